@@ -23,7 +23,7 @@ import { keepTraces } from './keep-traces.ts';
 import { openLog } from './open-log.ts';
 import { RefusedRequests } from './refused-requests.ts';
 import type { ClusterContext } from './serve-cluster.ts';
-import { openGuardFiles } from './serve-files.ts';
+import { openGuardFiles } from '../addons/files/serve.ts';
 import { followCertificate } from './serving-certificate.ts';
 
 /** What `serve` is given besides its command line. */

@@ -15,7 +15,7 @@ import { sentence } from '../../text/sentence.ts';
 import { askApiServer } from '../check/dry-run.ts';
 import { explained } from '../command.ts';
 import { isGuarding, type CommandApi, type Guards } from '../guards/guards.ts';
-import { listLocks } from './locks.ts';
+import { listLocks } from '../../addons/locks/listed.ts';
 import {
   whyNotJudged,
   isJudged,

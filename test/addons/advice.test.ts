@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { serveAdvice } from '../../../src/webhook/admission/advice.ts';
+import { serveAdvice } from '../../src/webhook/admission/advice.ts';
 
 const SPEC = { selector: { matchLabels: { app: 'etcd' } } };
 const LOCK =

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { printed, lockTable } from '../../../src/cli/status/output.ts';
-import { listLocks } from '../../../src/cli/status/locks.ts';
+import { listLocks } from '../../../src/addons/locks/listed.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import { lockObject } from '../../addons/locks/cluster/lock-objects.ts';
+import { lockObject } from './cluster/lock-objects.ts';
 
 const NOW = Date.parse('2026-05-01T12:00:00Z');
 

@@ -1,17 +1,17 @@
-import { loadGuards } from '../cli/guards/guards.ts';
-import type { ClusterView } from '../decision/cluster-view.ts';
-import type { Guard } from '../decision/situation.ts';
-import { problemText } from '../addons/files/document.ts';
-import { followGuardFiles, type LoadedGuard } from '../addons/files/file-guards.ts';
-import { FileSource, type FileSourceContext } from '../addons/files/file-source.ts';
-import { guardKey } from '../cluster/guards/guard-name.ts';
-import { refreshClusters } from '../addons/files/refresh.ts';
-import { fileSnapshot, rivalsAmong } from '../addons/files/file-snapshot.ts';
-import { observe } from '../status/observation.ts';
-import type { StatusSource } from '../addons/page/looks.ts';
-import { standingOf, type Standing } from '../status/weaknesses.ts';
-import { activeOfThisProcess } from '../sharing/clock.ts';
-import type { Backend, Observers } from './backend.ts';
+import { loadGuards } from '../../cli/guards/guards.ts';
+import type { ClusterView } from '../../decision/cluster-view.ts';
+import type { Guard } from '../../decision/situation.ts';
+import { problemText } from './document.ts';
+import { followGuardFiles, type LoadedGuard } from './file-guards.ts';
+import { FileSource, type FileSourceContext } from './file-source.ts';
+import { guardKey } from '../../cluster/guards/guard-name.ts';
+import { refreshClusters } from './refresh.ts';
+import { fileSnapshot, rivalsAmong } from './file-snapshot.ts';
+import { observe } from '../../status/observation.ts';
+import type { StatusSource } from '../page/looks.ts';
+import { standingOf, type Standing } from '../../status/weaknesses.ts';
+import { activeOfThisProcess } from '../../sharing/clock.ts';
+import type { Backend, Observers } from '../../serve/backend.ts';
 
 /** Guards from files, which are followed; throws a CommandError that names every problem. */
 export async function openGuardFiles(

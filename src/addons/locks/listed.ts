@@ -1,10 +1,10 @@
 import { readable, type KubernetesApi, type KubernetesObject } from '../../cluster/api/api.ts';
 import { selectorText } from '../../cluster/guards/label-selector.ts';
-import { decodeLock, locksIn } from '../../addons/locks/cluster/resource.ts';
-import { exclusiveText } from '../../addons/locks/cluster/status.ts';
-import { isInForce } from '../../addons/locks/judge.ts';
+import { decodeLock, locksIn } from './cluster/resource.ts';
+import { exclusiveText } from './cluster/status.ts';
+import { isInForce } from './judge.ts';
 import { oneLine } from '../../text/plain.ts';
-import { documentOf, type ShownLock } from './shown.ts';
+import { documentOf, type ShownLock } from '../../cli/status/shown.ts';
 
 const LIST_MS = 10_000;
 
