@@ -5,6 +5,7 @@ import type { Streams, Terminal } from './cli/streams.ts';
 import { parseConfig, type Config, type ConfigOf } from './cli/options.ts';
 import { unsuitableNode } from './cli/node-release.ts';
 import { onlyLines } from './text/plain.ts';
+import { ADD_ONS } from './addons/registry.ts';
 
 const EXIT_USAGE = 2;
 /** Exit codes for our own failures. `check` gives 1 for denied, so that a failure to ask is "can't be judged". */
@@ -14,8 +15,7 @@ const EXIT_BY_SIGNAL = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /** Each command is loaded only when it is asked for: `serve` should be ready at once. */
 async function run(config: Config, streams: Streams): Promise<number> {
-  const environment = process.env;
-  const around = { streams, environment };
+  const around = { streams, environment: process.env, addOns: ADD_ONS };
   switch (config.command) {
     case 'serve':
       return (await import('./serve/serve.ts')).serve(config, {

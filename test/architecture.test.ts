@@ -7,9 +7,9 @@ const SRC = resolve(import.meta.dirname, '../src');
 /** The floors of the house, from the top down: each imports only from those below it. */
 const FLOORS = [
   'main.ts',
+  'addons',
   'serve',
   'cli',
-  'addons',
   'status',
   'cluster',
   'webhook',
@@ -54,7 +54,7 @@ function place(file: string): string {
 
 /** `addons/locks` of a file in it; null for what is no add-on. */
 function addOn(file: string): string | null {
-  return /^addons\/[^/]+/.exec(file)?.[0] ?? null;
+  return /^addons\/[^/]+(?=\/)/.exec(file)?.[0] ?? null;
 }
 
 describe('the layout of src', () => {
@@ -65,6 +65,7 @@ describe('the layout of src', () => {
   test('imports lead downwards only', () => {
     const wrong = imports().filter(({ file, target }) => {
       const [from, to] = [place(file), place(target)];
+      if (from === 'cli' && addOn(target) === 'addons/discovery') return false;
       return from !== to && !target.startsWith('..') && FLOORS.indexOf(to) < FLOORS.indexOf(from);
     });
     expect(wrong).toEqual([]);
@@ -76,6 +77,19 @@ describe('the layout of src', () => {
       return from !== null && to !== null && from !== to;
     });
     expect(wrong).toEqual([]);
+  });
+
+  test('an add-on is registered in one line, and loaded only when one of its hooks is called', () => {
+    const lines = readFileSync(join(SRC, 'addons/registry.ts'), 'utf8').split('\n');
+    const registered = lines.flatMap((line) => [
+      ...new Set(line.match(/(?<==> import\('\.\/)[^/]+/g)),
+    ]);
+    const folders = readdirSync(join(SRC, 'addons')).filter((name) => name !== 'registry.ts');
+    expect([...new Set([...registered, 'discovery'])].sort()).toEqual(folders.sort());
+    expect(lines.filter((line) => /^import (?!type)/.test(line))).toEqual([]);
+    expect(
+      imports().filter(({ file, target }) => file === 'main.ts' && addOn(target) !== null),
+    ).toEqual([]);
   });
 
   test('etcd is used through its port, and connected to only where commands begin', () => {

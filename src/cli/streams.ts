@@ -1,3 +1,5 @@
+import type { LazyHooks, CommandHooks } from './hooks.ts';
+
 /** Where a command writes, control characters left out, and what it may ask of its surroundings; given by `main.ts`. */
 export interface Streams {
   readonly out: (text: string) => void;
@@ -29,4 +31,5 @@ export interface Surroundings {
   readonly streams: Streams;
   /** For the Kubernetes configuration: KUBECONFIG, HOME and the like. */
   readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly addOns: readonly LazyHooks<CommandHooks>[];
 }

@@ -1,9 +1,9 @@
 import type { RecordEvent } from '../webhook/admission/announce.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
-import type { StatusSource } from '../addons/page/looks.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { Metrics } from '../telemetry/metrics.ts';
+import type { StatusSource } from '../status/observation.ts';
 import type { Traces } from './keep-traces.ts';
 import type { CertificateCluster } from './serving-certificate.ts';
 
@@ -18,7 +18,7 @@ export interface Observers {
 export interface Backend {
   readonly source: GuardSource;
   readonly announce: RecordEvent;
-  /** What is answered beside `/validate`, by path: one for each capability that is turned on. */
+  /** What is answered beside `/validate`, by path. */
   readonly others?: ReadonlyMap<string, ReviewHandler>;
   readonly status: StatusSource;
   /** Where a certificate can be kept; absent with guards from files. */

@@ -5,22 +5,19 @@ import { watchGuards } from '../status/watched-guards.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
 import { guardKey } from '../cluster/guards/guard-name.ts';
-import type { ApiError, KubernetesApi } from '../cluster/api/api.ts';
+import type { ApiError } from '../cluster/api/api.ts';
 import { Lease, type LeaseClaim } from '../cluster/api/lease.ts';
 import { WatchConfirmation } from '../cluster/api/watch-confirmation.ts';
-import type { ClusterReader } from '../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../cluster/guards/guard-resource.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
 import { Warnings } from '../telemetry/warnings.ts';
-import type { Capability, ClusterContext } from './serve-cluster.ts';
+import type { Surroundings } from '../cli/streams.ts';
+import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
-interface KeepStatusContext extends ClusterContext {
-  readonly api: KubernetesApi;
-  readonly reader: ClusterReader;
+interface KeepStatusContext extends AddOnContext, Pick<Surroundings, 'environment'> {
   /** That of the pod in which this runs, where the Lease is; null: it runs in none. */
   readonly namespace: string | null;
-  /** Whatever else one replica does for all. */
-  readonly beside: readonly Pick<Capability, 'onHeld' | 'onLost' | 'followerOf'>[];
+  readonly running: readonly RunningAddOn[];
 }
 
 /** A replica that knows the guards, and keeps their status while it holds the Lease. */
@@ -32,8 +29,8 @@ const DEFAULT_NAMESPACE = 'etcd-guard';
 
 /** Begins at once. Nothing that goes wrong here keeps a review from being answered. */
 export function keepStatus(context: KeepStatusContext) {
-  const { api, reader, metrics, log, beside } = context;
-  const { roleLabels, capabilities, webhookConfiguration } = context;
+  const { api, reader, metrics, log, running, webhookConfiguration } = context;
+  const { roleLabels, capabilities } = context.config;
   const warnings = new Warnings(log);
   /** What the gauges show of each guard that this replica has looked at: no other has it. */
   const looked = new Map<string, GuardRow>();
@@ -62,7 +59,7 @@ export function keepStatus(context: KeepStatusContext) {
     mayWrite,
     roleLabels,
     injects: capabilities.includes('injection'),
-    followers: beside.flatMap((one) => one.followerOf?.({ api, mayWrite, onFailed }) ?? []),
+    followers: running.flatMap((one) => one.followerOf?.({ api, mayWrite, onFailed }) ?? []),
     onLooked({ namespace, name }, { view, voters, ...row }) {
       const key = guardKey({ namespace, name });
       warnings.over(key);
@@ -74,18 +71,18 @@ export function keepStatus(context: KeepStatusContext) {
   });
   metrics.unguardedAtScrape(() => keeper.unguardedPods);
   const lease = new Lease(api, claimOf(context), {
-    onHeld() {
+    onStartedLeading() {
       warnings.over('Lease');
       log.info({ lease: LEASE_NAME }, 'keeping the status of EtcdGuards');
       metrics.keepsStatus(true);
       keeper.start();
-      for (const one of beside) one.onHeld?.();
+      for (const one of running) one.onStartedLeading?.();
     },
-    onLost() {
+    onStoppedLeading() {
       log.info({ lease: LEASE_NAME }, 'no longer keeping the status of EtcdGuards');
       metrics.keepsStatus(false);
       keeper.stop();
-      for (const one of beside) one.onLost?.();
+      for (const one of running) one.onStoppedLeading?.();
       metrics.forgetClusters();
       looked.clear();
     },

@@ -2,13 +2,7 @@ import { timeLeft } from '../webhook/admission/deadline.ts';
 import { serveAdvice } from '../webhook/admission/advice.ts';
 import type { RecordEvent } from '../webhook/admission/announce.ts';
 import { connectTo, OR_FILES } from '../cli/guards/from-cluster.ts';
-import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
-import type { Registration } from './certificates/context.ts';
-import type { CapabilityName, ServeConfig } from '../cli/options.ts';
-import { serveClaims } from '../addons/claims/webhook.ts';
-import { serveInjection, type InjectionContext } from '../addons/injection/cluster/webhook.ts';
-import { keepUnansweredLocks } from '../addons/locks/cluster/unanswered.ts';
-import { serveLocks, type LocksContext } from '../addons/locks/cluster/webhook.ts';
+import type { ServeConfig } from '../cli/options.ts';
 import type { KnownGuard } from '../status/watched-guards.ts';
 import type { KubernetesApi } from '../cluster/api/api.ts';
 import { findClusterAccess } from '../cluster/api/kube-config.ts';
@@ -25,40 +19,18 @@ import { KubernetesSource } from '../cluster/guards/kubernetes-source.ts';
 import { readScope } from '../cluster/guards/protection.ts';
 import { unprotectedNow } from '../cluster/guards/unprotected-pods.ts';
 import { clusterSnapshot } from '../status/cluster-snapshot.ts';
-import type { FollowerContext, LookFollower } from '../status/look-follower.ts';
-import { observe } from '../status/observation.ts';
-import type { StatusSource } from '../addons/page/looks.ts';
-import { serveStatefulSets } from '../addons/statefulsets/webhook.ts';
+import { observe, type StatusSource } from '../status/observation.ts';
 import type { Logger } from '../telemetry/logger.ts';
+import type { Surroundings } from '../cli/streams.ts';
+import { loadHooks } from '../cli/hooks.ts';
 import type { Backend, Observers } from './backend.ts';
 import { keepStatus, type KeptStatus } from './keep-status.ts';
+import type { AddOn } from './add-on.ts';
 
-export interface ClusterContext
-  extends Observers, Pick<ServeConfig, 'roleLabels' | 'capabilities' | 'controlPlane'> {
-  /** Name of the ValidatingWebhookConfiguration that has the API server ask us. */
-  readonly webhookConfiguration: string;
-  readonly environment: Readonly<Record<string, string | undefined>>;
+interface ClusterContext extends Observers, Pick<Surroundings, 'environment'> {
+  readonly config: ServeConfig;
+  readonly addOns: readonly AddOn[];
 }
-
-/** Something that is answered besides deletions of etcd pods. */
-export interface Capability {
-  /** Where the API server asks for it. */
-  readonly path: string;
-  readonly handle: ReviewHandler;
-  /** What has the API server ask for it, and is to trust our certificate. */
-  readonly registration?: Registration;
-  /** What it writes by what is found when a guard's status is renewed. */
-  followerOf?(context: FollowerContext): LookFollower;
-  /** Called in turn with `onLost`, on the one replica that writes what all share. */
-  onHeld?(): void;
-  onLost?(): void;
-  /** Ends within a few seconds; never rejects. */
-  close?(): Promise<void>;
-}
-
-const OPEN: Readonly<
-  Record<CapabilityName, (context: LocksContext & InjectionContext) => Capability>
-> = { 'exclusive-locks': serveLocks, injection: serveInjection };
 
 const LAST_EVENTS_MS = 2_000;
 
@@ -67,7 +39,9 @@ export async function openCluster(
   kubeconfig: string | null,
   context: ClusterContext,
 ): Promise<Backend> {
-  const { metrics, traces, environment, controlPlane } = context;
+  const { metrics, traces, environment, config } = context;
+  const { controlPlane } = config;
+  const webhookConfiguration = config.certificate.configuration;
   const nodeFiles = controlPlane === null ? undefined : nodeFilesReader(controlPlane);
   const access = findClusterAccess(kubeconfig, environment);
   const api = await connectTo(access, OR_FILES);
@@ -85,45 +59,31 @@ export async function openCluster(
     in: (namespace) => status?.confirmed(namespace) ?? null,
   });
   const known = (): readonly KnownGuard[] => status?.known() ?? [];
-  const page = statusFromCluster(api, readerOf, known, context.webhookConfiguration);
+  const page = statusFromCluster(api, readerOf, known, webhookConfiguration);
   const events = eventsOf(api, context.log);
   const announce: RecordEvent = (announcement) => events.announce(announcement);
   const mayWrite = (): boolean => status?.mayWrite() ?? false;
-  const writing = { ...context, api, discovery: api, announce, mayWrite };
-  const capabilities = context.capabilities.map((name) => OPEN[name](writing));
-  const locks = context.capabilities.includes('exclusive-locks')
-    ? []
-    : [keepUnansweredLocks(writing)];
-  const judging = { ...context, reader, announce };
-  const always = [
-    serveStatefulSets(judging),
-    serveClaims(judging),
-    serveAdvice(context.capabilities),
-  ];
+  const given = { ...context, api, reader, announce, webhookConfiguration, mayWrite };
+  const running = (await loadHooks(context.addOns, 'serveCluster')).map((serve) => serve(given));
+  const advice = serveAdvice(running.flatMap(({ advise }) => advise ?? []));
   return {
     source,
     others: new Map(
-      [...capabilities, ...always].map(({ path, handle }) => [path, handle] as const),
+      [...running, advice].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
     ),
     announce,
     status: page,
     certificates: {
       api,
       namespace: environment['POD_NAMESPACE'] || api.namespace || 'etcd-guard',
-      others: capabilities.flatMap(({ registration }) => registration ?? []),
+      others: running.flatMap(({ registration }) => registration ?? []),
     },
     start() {
       const inPod = access?.kind === 'service-account' ? api.namespace : null;
-      status = keepStatus({
-        ...context,
-        api,
-        reader,
-        namespace: environment['POD_NAMESPACE'] || inPod,
-        beside: [...capabilities, ...locks],
-      });
+      status = keepStatus({ ...given, running, namespace: environment['POD_NAMESPACE'] || inPod });
     },
     async close() {
-      await Promise.all(capabilities.map(async (capability) => capability.close?.()));
+      await Promise.all(running.map(async (addOn) => addOn.close?.()));
       await Promise.all([status?.stop(), events.close(LAST_EVENTS_MS)]);
       reader.close();
       page.close();

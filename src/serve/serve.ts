@@ -2,11 +2,9 @@ import { once } from 'node:events';
 import { hostname } from 'node:os';
 import { createReviewHandler } from '../webhook/admission/admit.ts';
 import { PATHS } from '../webhook/admission/review-handler.ts';
-import type { Streams, Surroundings } from '../cli/streams.ts';
+import type { Surroundings } from '../cli/streams.ts';
 import { exitFor } from '../cli/command.ts';
 import type { ServeConfig } from '../cli/options.ts';
-import { DecisionLog } from '../addons/page/decisions.ts';
-import { StatusPage } from '../addons/page/status-page.ts';
 import { ServerError } from '../webhook/server/error.ts';
 import { startServers, type RunningServers } from '../webhook/server/lifecycle.ts';
 import { parseListenAddress } from '../webhook/server/listen.ts';
@@ -17,34 +15,34 @@ import { systemClock } from '../sharing/clock.ts';
 import { FairQueue } from '../sharing/fair-queue.ts';
 import type { LogStream } from '../telemetry/log-output.ts';
 import { Metrics } from '../telemetry/metrics.ts';
+import { requireHook, loadHooks } from '../cli/hooks.ts';
+import type { Decided } from '../webhook/admission/announce.ts';
 import { accessOf, type Access } from './access.ts';
 import type { Backend, Observers } from './backend.ts';
 import { keepTraces } from './keep-traces.ts';
 import { openLog } from './open-log.ts';
 import { RefusedRequests } from './refused-requests.ts';
-import type { ClusterContext } from './serve-cluster.ts';
-import { openGuardFiles } from '../addons/files/serve.ts';
 import { followCertificate } from './serving-certificate.ts';
+import type { AddOn } from './add-on.ts';
 
 /** What `serve` is given besides its command line. */
 export interface ServeSurroundings extends Surroundings {
   readonly version: string;
   readonly stdout: LogStream;
+  readonly addOns: readonly AddOn[];
 }
 
 /** `etcd-guard serve`: runs until it is asked to stop; resolves with the exit code. */
 export async function serve(
   config: ServeConfig,
-  { streams, version, stdout, environment }: ServeSurroundings,
+  { streams, version, stdout, environment, addOns }: ServeSurroundings,
 ): Promise<number> {
   const metrics = new Metrics(version);
   const { log, close } = openLog(config, stdout, streams.terminal, metrics);
   try {
     const traces = await keepTraces(environment, { version, log });
-    const observers = { metrics, log, traces };
-    const backend = await openBackend(config, { ...observers, environment });
-    const replica = environment['POD_NAME'] || hostname();
-    await run(config, backend, { streams, version, environment, replica, ...observers });
+    const around = { streams, version, environment, addOns, metrics, log, traces };
+    await run(config, await openBackend(config, around), around);
     return 0;
   } catch (error) {
     if (!(error instanceof ServerError)) return exitFor(error, streams);
@@ -55,38 +53,33 @@ export async function serve(
   }
 }
 
-async function openBackend(
-  { guards, certificate, ...config }: ServeConfig,
-  context: Observers & Pick<ClusterContext, 'environment'>,
-): Promise<Backend> {
-  if (guards.kind === 'files') return openGuardFiles(guards.files, context);
+async function openBackend(config: ServeConfig, around: Running): Promise<Backend> {
+  const { guards } = config;
+  if (guards.kind === 'files') {
+    return (await requireHook(around.addOns, 'serveFiles', '--guards'))(guards.files, around);
+  }
   // Loaded only here: client-node costs four tenths of a second and 40 MiB.
   const { openCluster } = await import('./serve-cluster.ts');
-  const webhookConfiguration = certificate.configuration;
-  return openCluster(guards.kubeconfig, { ...config, ...context, webhookConfiguration });
+  return openCluster(guards.kubeconfig, { ...around, config });
 }
 
-interface Running extends Observers, Pick<ServeSurroundings, 'environment'> {
-  readonly streams: Streams;
-  readonly version: string;
-  /** What people know this process by. */
-  readonly replica: string;
-}
+type Running = Observers & Omit<ServeSurroundings, 'stdout'>;
 
 async function run(config: ServeConfig, backend: Backend, around: Running): Promise<void> {
-  const { streams, version, replica, metrics, log } = around;
+  const { streams, version, environment, metrics, log } = around;
   const access = await accessOf(config, around);
-  const decisions = config.statusPage ? new DecisionLog() : null;
+  const [servePage] = config.statusPage ? await loadHooks(around.addOns, 'servePage') : [];
   const refused = new RefusedRequests(log);
-  const webhook = webhookServer(backend, decisions, refused, { ...around, ...access });
+  const onDecided = (decided: Decided): void => page?.onDecided(decided);
+  const webhook = webhookServer(backend, onDecided, refused, { ...around, ...access });
   const certificate = await followCertificate(config, backend.certificates ?? null, {
     ...around,
     webhook,
   });
   const unready = readinessCheck(webhook);
   metrics.readyAtScrape(async () => (await unready()) === null);
-  const { status: source } = backend;
-  const page = decisions && new StatusPage({ source, decisions, version, replica, unready });
+  const replica = environment['POD_NAME'] || hostname();
+  const page = servePage?.({ source: backend.status, version, replica, unready });
   const observability = createObservabilityServer({
     page: page?.routes,
     metrics,
@@ -137,7 +130,7 @@ async function listenForService(
 
 function webhookServer(
   { source, announce, others }: Backend,
-  decisions: DecisionLog | null,
+  keepDecision: (decided: Decided) => void,
   refused: RefusedRequests,
   { metrics, log, traces, clients }: Running & Pick<Access, 'clients'>,
 ): WebhookServer {
@@ -146,7 +139,7 @@ function webhookServer(
     metrics,
     log,
     announce,
-    ...(decisions !== null && { keepDecision: (decided) => decisions.add(decided) }),
+    keepDecision,
     turns: new FairQueue(systemClock),
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),

@@ -7,10 +7,12 @@ import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Answer, Guard, Operation, Reason } from '../decision/situation.ts';
 import type { ObjectMeta } from '../cluster/api/api.ts';
 import type { Unprotected } from '../cluster/guards/protection.ts';
+import type { GuardName } from '../cluster/guards/guard-name.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import { outlastsDrain } from './drain.ts';
 import { isConclusive, judgePod, REVIEW_MS, type Judges, unlessUnprotected } from './dry-run.ts';
 import type { Acceptance } from './spec-acceptance.ts';
+import type { Standing } from './weaknesses.ts';
 
 /** An object as the API server has it, or as a file does: then it has no status. */
 export interface StoredObject {
@@ -142,4 +144,19 @@ export function answerWords(answer: Answer | undefined): string {
 export function unheardWords(answers: ReadonlyMap<string, Answer>): string {
   const causes = [...answers].slice(0, 3).map(([pod, answer]) => `${pod}: ${answerWords(answer)}`);
   return `no member answers from here (${causes.join(', ')})`;
+}
+
+/** A guard, and all that is known of it without asking. */
+export interface ListedGuard extends GuardName {
+  readonly standing: Standing;
+}
+
+/** The port to the guards, wherever they come from. */
+export interface StatusSource {
+  /** Looks that may begin within any second, for all clients together. */
+  readonly looksPerSecond: number;
+  /** In no order; costs nothing but memory. */
+  known(): readonly ListedGuard[];
+  /** Asks etcd and judges each pod as a dry run; null: there is no such guard. Rejects with a sentence. */
+  look(guard: GuardName): Promise<Observation | null>;
 }

@@ -13,6 +13,7 @@ import {
   object,
   status as refusal,
 } from '../cluster/api/fake-api-server.ts';
+import { ADD_ONS } from '../../src/addons/registry.ts';
 import { said } from './said.ts';
 
 const GUARD = { ...object('etcd', 1), spec: { selector: { matchLabels: { app: 'etcd' } } } };
@@ -53,7 +54,7 @@ describe('an API server that starts, and says when to come back', () => {
       const { streams, stop, out, err } = said();
       const watching = status(
         { command: 'status', ...asked(), allNamespaces: false, output, watch: true },
-        { streams, environment: {} },
+        { streams, environment: {}, addOns: ADD_ONS },
       );
       await until('the first look', () => out() !== '');
       server.handle = STARTING;
@@ -70,7 +71,7 @@ describe('an API server that starts, and says when to come back', () => {
       const { streams, out, err } = said();
       const waiting = wait(
         { command: 'wait', ...asked(), pod: 'etcd-0', condition, timeoutMs: 500 },
-        { streams, environment: {} },
+        { streams, environment: {}, addOns: ADD_ONS },
       );
       await until('it is told', () => err().includes('with HTTP 503: starting'), AT_ONCE);
       expect(await waiting).toBe(1);

@@ -42,7 +42,7 @@ interface Verdict extends ClaimOutcome, Told {
 }
 
 /** Reviews of PersistentVolumeClaims that are to be deleted, by the EtcdGuards of a cluster. */
-export function serveClaims(context: ClaimsContext) {
+export function serveCluster(context: ClaimsContext) {
   const telling = { ...context, reviews: context.metrics.add(CLAIM_METRICS).claims };
   const handle = reviewHandler<ClaimRequest>({
     read: claimIn,

@@ -1,4 +1,3 @@
-import { loadGuards } from '../../cli/guards/guards.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { Guard } from '../../decision/situation.ts';
 import { problemText } from './document.ts';
@@ -7,17 +6,14 @@ import { FileSource, type FileSourceContext } from './file-source.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { refreshClusters } from './refresh.ts';
 import { fileSnapshot, rivalsAmong } from './file-snapshot.ts';
-import { observe } from '../../status/observation.ts';
-import type { StatusSource } from '../page/looks.ts';
+import { observe, type StatusSource } from '../../status/observation.ts';
 import { standingOf, type Standing } from '../../status/weaknesses.ts';
 import { activeOfThisProcess } from '../../sharing/clock.ts';
 import type { Backend, Observers } from '../../serve/backend.ts';
+import { loadGuards } from './commands.ts';
 
 /** Guards from files, which are followed; throws a CommandError that names every problem. */
-export async function openGuardFiles(
-  files: readonly string[],
-  context: Observers,
-): Promise<Backend> {
+export async function serveFiles(files: readonly string[], context: Observers): Promise<Backend> {
   const guards = await loadGuards(files);
   const source = guardSource(guards, context, (guard, view) => status.saw(guard, view));
   const status = statusFromFiles(source);

@@ -4,26 +4,40 @@ import { decodeLock, locksIn } from './cluster/resource.ts';
 import { exclusiveText } from './cluster/status.ts';
 import { isInForce } from './judge.ts';
 import { oneLine } from '../../text/plain.ts';
-import { documentOf, type ShownLock } from '../../cli/status/shown.ts';
+import { documentOf, type ShownObject } from '../../cli/status/shown.ts';
 
 const LIST_MS = 10_000;
 
+const KIND: ShownObject['kind'] = {
+  noun: 'lock',
+  plural: 'locks',
+  columns: [
+    { title: 'LOCK', wraps: true },
+    { title: 'SELECTOR', wraps: true },
+    { title: 'EXCLUSIVE', wraps: true },
+    { title: 'MATCHED' },
+    { title: 'UNTIL' },
+    { title: 'IN FORCE' },
+  ],
+};
+
 /** The ExclusiveLocks of a namespace, or of all; none where that component is not installed. */
-export async function listLocks(
+export async function listObjects(
   api: Pick<KubernetesApi, 'list'>,
   namespace: string | null,
   nowMs: number,
-): Promise<readonly ShownLock[]> {
+): Promise<readonly ShownObject[]> {
   // The right to see locks is optional.
   const objects = await readable(api.list(locksIn(namespace), {}, LIST_MS));
   return (objects ?? []).map((object) => shownLock(object, nowMs));
 }
 
-function shownLock(object: KubernetesObject, nowMs: number): ShownLock {
+function shownLock(object: KubernetesObject, nowMs: number): ShownObject {
   const decoded = decodeLock(object);
   const { namespace, name, lock, status } = decoded;
   const untilMs = lock?.untilMs ?? null;
   return {
+    kind: KIND,
     title: `${namespace}/${name}`,
     facts: {
       selector: oneLine(lock === null ? '?' : selectorText(lock.selector)),

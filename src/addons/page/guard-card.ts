@@ -1,11 +1,11 @@
 import type { Reason } from '../../decision/situation.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { figuresOf } from '../../status/cluster-status.ts';
-import type { Observation } from '../../status/observation.ts';
+import type { Observation, ListedGuard } from '../../status/observation.ts';
 import { standingOf, type Standing } from '../../status/weaknesses.ts';
 import { upperFirst } from '../../text/sentence.ts';
 import { html, type Html, table } from './html.ts';
-import type { LastLook, KnownGuard } from './looks.ts';
+import type { LastLook } from './looks.ts';
 import { picture } from './picture.ts';
 import { onlyGuard } from './query.ts';
 import { rowsOf, type PodRow } from './rows.ts';
@@ -18,7 +18,7 @@ const ROWS_SHOWN = 30;
 const made = new WeakMap<LastLook, Html>();
 
 /** One guard, as it was last seen; null: not yet. */
-export function guardCard(guard: KnownGuard, looked: LastLook | null): Html {
+export function guardCard(guard: ListedGuard, looked: LastLook | null): Html {
   const card = (looked && made.get(looked)) ?? cardOf(guard, looked);
   if (looked !== null) made.set(looked, card);
   return card;
@@ -26,7 +26,7 @@ export function guardCard(guard: KnownGuard, looked: LastLook | null): Html {
 
 const STANDING = { fine: 'Healthy', trouble: 'Needs attention', unknown: 'Not seen yet' };
 
-function cardOf(guard: KnownGuard, looked: LastLook | null): Html {
+function cardOf(guard: ListedGuard, looked: LastLook | null): Html {
   const key = guardKey(guard);
   const id = `guard-${key}`;
   const { kind, standing, mayGo = '', more } = contentOf(guard, looked);
@@ -69,7 +69,7 @@ interface Content {
   readonly more?: Html;
 }
 
-function contentOf(guard: KnownGuard, looked: LastLook | null): Content {
+function contentOf(guard: ListedGuard, looked: LastLook | null): Content {
   if (looked === null) {
     return {
       kind: guard.standing,

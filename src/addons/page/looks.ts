@@ -1,23 +1,7 @@
 import { guardKey, type GuardName } from '../../cluster/guards/guard-name.ts';
 import { withTimes, type Since } from '../../status/cluster-status.ts';
-import type { Observation } from '../../status/observation.ts';
-import type { Standing } from '../../status/weaknesses.ts';
+import type { Observation, StatusSource } from '../../status/observation.ts';
 import { Semaphore } from '../../sharing/semaphore.ts';
-
-/** A guard, and all that is known of it without asking. */
-export interface KnownGuard extends GuardName {
-  readonly standing: Standing;
-}
-
-/** The port to the guards, wherever they come from. */
-export interface StatusSource {
-  /** Looks that may begin within any second, for all clients together. */
-  readonly looksPerSecond: number;
-  /** In no order; costs nothing but memory. */
-  known(): readonly KnownGuard[];
-  /** Asks etcd and judges each pod as a dry run; null: there is no such guard. Rejects with a sentence. */
-  look(guard: GuardName): Promise<Observation | null>;
-}
 
 /** The last look at a guard; both null: it has gone. */
 export interface LastLook {

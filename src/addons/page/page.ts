@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
+import type { ListedGuard } from '../../status/observation.ts';
 import { DECISIONS_KEPT } from './decisions.ts';
 import { clock, guardCard } from './guard-card.ts';
 import { html, trusted, type Html } from './html.ts';
-import type { KnownGuard, LastLook } from './looks.ts';
+import type { LastLook } from './looks.ts';
 import {
   DECISION_REASONS,
   DECISIONS,
@@ -186,7 +187,7 @@ function select(name: string, chosen: string, values: readonly string[]): Html {
 export function guardList(
   page: GuardPage,
   query: PageQuery,
-  lastLook: (guard: KnownGuard) => LastLook | null,
+  lastLook: (guard: ListedGuard) => LastLook | null,
 ): Html {
   return html`<div id="guards">
     <div class="guards">${page.guards.map((guard) => guardCard(guard, lastLook(guard)))}</div>

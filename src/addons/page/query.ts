@@ -2,7 +2,7 @@ import { byName } from '../../text/by-name.ts';
 import { REASONS } from '../../decision/situation.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import type { Standing } from '../../status/weaknesses.ts';
-import type { KnownGuard } from './looks.ts';
+import type { ListedGuard } from '../../status/observation.ts';
 
 /** What a page is asked to show; empty or null: everything. */
 export interface PageQuery {
@@ -78,7 +78,7 @@ export function onlyGuard(guard: string): string {
 
 /** Those guards that a page shows, and how many there are besides. */
 export interface GuardPage {
-  readonly guards: readonly KnownGuard[];
+  readonly guards: readonly ListedGuard[];
   /** Of all guards, whether they match or not. */
   readonly counts: Readonly<Record<Standing, number>>;
   /** That match. */
@@ -90,7 +90,7 @@ export interface GuardPage {
 const ORDER: Readonly<Record<Standing, number>> = { trouble: 0, unknown: 1, fine: 2 };
 
 /** Trouble first, then by name. */
-export function inOrder(guards: readonly KnownGuard[]): readonly KnownGuard[] {
+export function inOrder(guards: readonly ListedGuard[]): readonly ListedGuard[] {
   return guards.toSorted(
     (a, b) =>
       ORDER[a.standing] - ORDER[b.standing] ||
@@ -100,7 +100,7 @@ export function inOrder(guards: readonly KnownGuard[]): readonly KnownGuard[] {
 }
 
 /** `guards` in their order. */
-export function guardPage(guards: readonly KnownGuard[], query: PageQuery): GuardPage {
+export function guardPage(guards: readonly ListedGuard[], query: PageQuery): GuardPage {
   const chosen = guards.filter((guard) => isChosen(guardKey(guard), query));
   const pages = Math.max(1, Math.ceil(chosen.length / GUARDS_A_PAGE));
   const page = Math.min(query.page, pages);

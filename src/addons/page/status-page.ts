@@ -3,9 +3,12 @@ import { Router, type Request } from 'express';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { recordOf } from '../../text/json.ts';
 import { printableJson } from '../../text/plain.ts';
-import { chosenDecisions, decisionTable, type DecisionLog } from './decisions.ts';
+import type { ListedGuard } from '../../status/observation.ts';
+import type { PageContext, RunningPage } from '../../serve/add-on.ts';
+import type { Decided } from '../../webhook/admission/announce.ts';
+import { chosenDecisions, decisionTable, DecisionLog } from './decisions.ts';
 import { EventStreams } from './event-streams.ts';
-import { Looks, type LastLook, type KnownGuard, type StatusSource } from './looks.ts';
+import { Looks, type LastLook } from './looks.ts';
 import { nodesOf, nodeTable, type DrainedNode } from './nodes.ts';
 import {
   CONTENT_SECURITY_POLICY,
@@ -17,14 +20,8 @@ import {
 import { GUARDS_A_PAGE, guardPage, inOrder, readQuery, wrongIn, type PageQuery } from './query.ts';
 import { ICON } from './style.ts';
 
-export interface StatusPageOptions {
-  readonly source: StatusSource;
+export interface StatusPageOptions extends PageContext {
   readonly decisions: DecisionLog;
-  readonly version: string;
-  /** Which replica answers: its pod's name, or the host's. */
-  readonly replica: string;
-  /** The reason why this replica answers no reviews; null: it does. */
-  readonly unready: () => Promise<string | null>;
 }
 
 /** A page is shown with what was seen this lately. */
@@ -44,12 +41,16 @@ const HEADERS: Readonly<Record<string, string>> = {
   'X-Frame-Options': 'DENY',
 };
 
+export function servePage(context: PageContext): RunningPage {
+  return new StatusPage({ ...context, decisions: new DecisionLog() });
+}
+
 /** The status page, its JSON and its events; costs nothing without clients. */
 export class StatusPage {
   readonly routes = Router();
   readonly #options: StatusPageOptions;
   readonly #looks: Looks;
-  #ordered: { readonly guards: readonly KnownGuard[]; readonly at: number } | null = null;
+  #ordered: { readonly guards: readonly ListedGuard[]; readonly at: number } | null = null;
 
   constructor(options: StatusPageOptions) {
     this.#options = options;
@@ -75,6 +76,10 @@ export class StatusPage {
     this.routes.get('/events', (request, response) => {
       streams.open(request, response, readQuery(parametersOf(request)));
     });
+  }
+
+  onDecided(decided: Decided): void {
+    this.#options.decisions.add(decided);
   }
 
   /** No more guards are looked at. */
@@ -117,7 +122,7 @@ export class StatusPage {
   }
 
   /** By what was last seen of these guards. */
-  #nodesOf(guards: readonly KnownGuard[]): readonly DrainedNode[] {
+  #nodesOf(guards: readonly ListedGuard[]): readonly DrainedNode[] {
     return nodesOf(guards.flatMap((guard) => this.#looks.get(guard)?.look ?? []));
   }
 
@@ -147,7 +152,7 @@ export class StatusPage {
     };
   }
 
-  #guards(): readonly KnownGuard[] {
+  #guards(): readonly ListedGuard[] {
     const now = performance.now();
     if (this.#ordered === null || now - this.#ordered.at >= ORDER_MS) {
       this.#ordered = { guards: inOrder(this.#options.source.known()), at: now };
@@ -165,7 +170,7 @@ function parametersOf({ url }: Request): URLSearchParams {
  * One guard of `/api/status`: an item of `etcd-guard status -o json`, when it was seen, and why it could not be
  * looked at. null: not yet, or not known.
  */
-function statusItem({ namespace, name }: KnownGuard, looked: LastLook | null) {
+function statusItem({ namespace, name }: ListedGuard, looked: LastLook | null) {
   const { look, atMs } = looked ?? { look: null, atMs: null };
   const pods = look?.pods ?? [];
   return {

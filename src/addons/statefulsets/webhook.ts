@@ -53,7 +53,7 @@ interface GuardedStatefulSet {
 }
 
 /** Reviews of StatefulSets that are to lose pods, by the EtcdGuards of a cluster. */
-export function serveStatefulSets(context: StatefulSetsContext) {
+export function serveCluster(context: StatefulSetsContext) {
   const { reader, log } = context;
   const telling = { ...context, reviews: context.metrics.add(STATEFULSET_METRICS).shrinks };
   const handle = reviewHandler<ShrinkRequest>({

@@ -21,6 +21,7 @@ import { Semaphore } from '../../sharing/semaphore.ts';
 import { explained, CommandError } from '../command.ts';
 import { connectForCommand } from '../connect.ts';
 import type { Surroundings } from '../streams.ts';
+import { loadHooks } from '../hooks.ts';
 import { isGuarding, type Guards } from './guards.ts';
 
 export interface ClusterGuards extends Guards {
@@ -39,7 +40,7 @@ const AT_ONCE = 8;
  */
 export async function openCluster(
   { cluster, namespace }: { readonly cluster: ClusterConfig; readonly namespace: string | null },
-  { environment }: Pick<Surroundings, 'environment'>,
+  { environment, addOns }: Omit<Surroundings, 'streams'>,
   otherwise = 'give --kubeconfig FILE or set KUBECONFIG',
 ): Promise<ClusterGuards> {
   const api = await connectTo(accessFor(cluster, environment), otherwise);
@@ -56,6 +57,10 @@ export async function openCluster(
     source: new KubernetesSource(reader),
     namespace: here,
     find: (place, name = null) => findGuards({ api, reader }, place, name),
+    async others(place) {
+      const lists = await loadHooks(addOns, 'listObjects');
+      return (await Promise.all(lists.map((list) => list(api, place, Date.now())))).flat();
+    },
     async pod(name) {
       const object = await api.get(podsIn(here), name, READ_MS);
       return object === null ? null : decodePod(object);

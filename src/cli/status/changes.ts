@@ -1,6 +1,6 @@
 import { healthOf } from '../../status/cluster-status.ts';
 import { deleteNow } from './output.ts';
-import type { AllShown, Shown, ShownLock } from './shown.ts';
+import type { AllShown, Shown, ShownObject } from './shown.ts';
 
 type Facts = ReadonlyMap<string, string>;
 
@@ -16,11 +16,11 @@ export function changesBetween(before: AllShown, after: AllShown): readonly stri
   return [...changed, ...gone.map((title) => `${title}: gone`)];
 }
 
-function factsByTitle({ guards, locks }: AllShown): ReadonlyMap<string, Facts> {
+function factsByTitle({ guards, others }: AllShown): ReadonlyMap<string, Facts> {
   return new Map([
     ...guards.map((one) => [one.title, factsOfGuard(one)] as const),
     // A guard may have the same name.
-    ...locks.map((one) => [`lock ${one.title}`, factsOfLock(one)] as const),
+    ...others.map((one) => [`${one.kind.noun} ${one.title}`, factsOfOther(one)] as const),
   ]);
 }
 
@@ -45,7 +45,7 @@ function factsOfGuard({ item: { status, pods }, leaderless }: Shown): Facts {
   ]);
 }
 
-function factsOfLock({ facts }: ShownLock): Facts {
+function factsOfOther({ facts }: ShownObject): Facts {
   return new Map(Object.entries(facts).filter(([, value]) => value !== ''));
 }
 

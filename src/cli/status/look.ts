@@ -15,7 +15,6 @@ import { sentence } from '../../text/sentence.ts';
 import { askApiServer } from '../check/dry-run.ts';
 import { explained } from '../command.ts';
 import { isGuarding, type CommandApi, type Guards } from '../guards/guards.ts';
-import { listLocks } from '../../addons/locks/listed.ts';
 import {
   whyNotJudged,
   isJudged,
@@ -36,7 +35,7 @@ const AT_ONCE = 8;
 export type Wanted = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
 
 /**
- * Guards as they are now, and locks, but none where one guard is asked for. etcd is given the time that a review
+ * Guards as they are now, and the objects of add-ons, but none where one guard is asked for. etcd is given the time that a review
  * of that many milliseconds would have, or else one that the API server sends by default.
  */
 export async function lookAtAll(
@@ -45,11 +44,11 @@ export async function lookAtAll(
   timeoutMs?: number,
 ): Promise<AllShown> {
   const asking = { guards, via, slots: new Semaphore(AT_ONCE), timeoutMs };
-  const [shown, locks] = await Promise.all([
+  const [shown, others = []] = await Promise.all([
     guards.find(namespace, name).then((all) => Promise.all(all.map((one) => look(one, asking)))),
-    name !== null || guards.api === null ? [] : listLocks(guards.api, namespace, Date.now()),
+    name === null ? guards.others?.(namespace) : [],
   ]);
-  return { guards: shown, locks };
+  return { guards: shown, others };
 }
 
 interface Asking extends Pick<Wanted, 'via'> {

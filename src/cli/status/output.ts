@@ -5,7 +5,7 @@ import { verdictWords } from '../check/dry-run.ts';
 import { printedDocument } from '../printed-document.ts';
 import type { Terminal } from '../streams.ts';
 import { table, wrap, type Column } from '../table.ts';
-import type { AllShown, PodStatus, Shown, ShownLock } from './shown.ts';
+import type { AllShown, PodStatus, Shown, ShownObject } from './shown.ts';
 
 const POD: Column = { title: 'POD', wraps: true };
 const DELETE_NOW: Column = { title: 'DELETE NOW' };
@@ -18,9 +18,12 @@ const MEMBER_COLUMNS: readonly Column[] = [
 ];
 const SAID_COLUMNS: readonly Column[] = [POD, { title: 'MEMBER', wraps: true }, DELETE_NOW];
 
-/** The guards one below the other, then the locks, if there are any. */
-export function allTables({ guards, locks }: AllShown, width?: number): string {
-  const last = locks.length > 0 ? [lockTable(locks, width)] : [];
+/** The guards one below the other, then a table for each kind of the others. */
+export function allTables({ guards, others }: AllShown, width?: number): string {
+  const last = byKind(others).map(([{ columns }, all]) => {
+    const rows = all.map(({ title, facts }) => [title, ...Object.values(facts)]);
+    return table(columns, rows, width ?? Infinity);
+  });
   return [...guards.map((one) => tables(one, width)), ...last].join('\n');
 }
 
@@ -42,21 +45,6 @@ function columnOf(name: string): Column {
   const title = name.toUpperCase();
   const [short = title] = title.split(' ');
   return { title, short, wraps: name === 'Leader' };
-}
-
-const LOCK_COLUMNS: readonly Column[] = [
-  { title: 'LOCK', wraps: true },
-  { title: 'SELECTOR', wraps: true },
-  { title: 'EXCLUSIVE', wraps: true },
-  { title: 'MATCHED' },
-  { title: 'UNTIL' },
-  { title: 'IN FORCE' },
-];
-
-/** The locks beside the guards, a row each. */
-export function lockTable(locks: readonly ShownLock[], width = Infinity): string {
-  const rows = locks.map(({ title, facts }) => [title, ...Object.values(facts)]);
-  return table(LOCK_COLUMNS, rows, width);
 }
 
 function noteOn(title: string, note: string, width: number): string {
@@ -92,18 +80,19 @@ export function printed(
   terminal: Terminal | null = null,
 ): string {
   if (output === 'table') return allTables(all, terminal?.size().columns);
-  const { guards, locks } = all;
+  const { guards, others } = all;
   const document = {
     items: guards.map(({ item }) => item),
-    ...(locks.length > 0 && { locks: locks.map(({ item }) => item) }),
+    ...Object.fromEntries(
+      byKind(others).map(([{ plural }, same]) => [plural, same.map(({ item }) => item)]),
+    ),
   };
   if (output !== 'name') return printedDocument(document, output);
-  return [
-    ...guards.map(({ title }) => `etcdguard.etcd-guard.io/${nameIn(title)}\n`),
-    ...locks.map(({ title }) => `exclusivelock.etcd-guard.io/${nameIn(title)}\n`),
-  ].join('');
+  return [...guards, ...others]
+    .map(({ item }) => `${item.kind.toLowerCase()}.etcd-guard.io/${item.metadata.name}\n`)
+    .join('');
 }
 
-function nameIn(title: string): string {
-  return title.slice(title.indexOf('/') + 1);
+function byKind(objects: readonly ShownObject[]) {
+  return [...Map.groupBy(objects, ({ kind }) => kind)];
 }

@@ -6,6 +6,7 @@ import type { ShownStatus } from '../../status/cluster-status.ts';
 import { type StoredObject, answerWords, type Observation } from '../../status/observation.ts';
 import { weaknessesOf } from '../../status/weaknesses.ts';
 import { sentence, upperFirst } from '../../text/sentence.ts';
+import type { Column } from '../table.ts';
 import { lastKnownNote, ledgerIn } from './recorded-status.ts';
 
 /** What a delete of one pod would get now; null: that can't be told from here. */
@@ -17,7 +18,7 @@ export interface PodStatus {
 }
 
 /** An object without its status, as `-o json` shows it: without what only the API server has a use for. */
-export function documentOf(kind: 'EtcdGuard' | 'ExclusiveLock', object: StoredObject) {
+export function documentOf(kind: string, object: StoredObject) {
   const { managedFields: _, ...metadata } = { managedFields: null, ...object.metadata };
   return { apiVersion: 'etcd-guard.io/v1alpha1', kind, metadata, spec: object['spec'] };
 }
@@ -45,20 +46,25 @@ export interface Shown {
   readonly sure: boolean;
 }
 
-export interface ShownLock {
-  /** `default/lockred` */
+/** An add-on's object, which is a row in the table of its kind. */
+export interface ShownObject {
+  /** What people call one, the key of all in `-o json`, and their table. */
+  readonly kind: {
+    readonly noun: string;
+    readonly plural: string;
+    readonly columns: readonly Column[];
+  };
+  /** `NAMESPACE/NAME` */
   readonly title: string;
   /** What the table shows of it, in the order of its columns; empty: there is nothing to say. */
-  readonly facts: Readonly<
-    Record<'selector' | 'exclusive' | 'matched' | 'until' | 'in force', string>
-  >;
+  readonly facts: Readonly<Record<string, string>>;
   /** In the output of `etcd-guard status -o json`, as it is stored. */
   readonly item: ReturnType<typeof documentOf> & { readonly status: unknown };
 }
 
 export interface AllShown {
   readonly guards: readonly Shown[];
-  readonly locks: readonly ShownLock[];
+  readonly others: readonly ShownObject[];
 }
 
 export function shownObservation(seen: Observation): Shown {

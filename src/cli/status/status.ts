@@ -16,7 +16,7 @@ export const status = command(openGuards, async (config: ConfigOf<'status'>, gua
     streams.err(`etcd-guard: ${await nothingFound(wanted, guards)}\n`);
     if (config.name !== null) return 4;
     const isText = config.output === 'table' || config.output === 'name';
-    if (isText && first.locks.length === 0) return 0;
+    if (isText && first.others.length === 0) return 0;
   }
   if (config.watch) {
     guards.api?.failFast();

@@ -151,9 +151,9 @@ function newsIn(
 /** That of the look, which a condition has, too, where its own has not been written. */
 const TIMES: ReadonlySet<string> = new Set(['lastTransitionTime', 'lastCheckTime']);
 
-function withoutTimes({ guards, locks }: AllShown): string {
+function withoutTimes({ guards, others }: AllShown): string {
   return JSON.stringify(
-    [...guards, ...locks].map(({ item }) => item),
+    [...guards, ...others].map(({ item }) => item),
     (key, value: unknown) => (TIMES.has(key) ? undefined : value),
   );
 }

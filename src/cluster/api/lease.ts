@@ -26,8 +26,8 @@ export interface LeaseClaim {
 
 /** What becomes of a claim; held and lost take turns. */
 interface LeaseEvents {
-  readonly onHeld: () => void;
-  readonly onLost: () => void;
+  readonly onStartedLeading: () => void;
+  readonly onStoppedLeading: () => void;
   /** An attempt failed; it is made again. */
   readonly onFailed: (error: ApiError) => void;
 }
@@ -58,7 +58,7 @@ export class Lease {
   /** The attempt under way; it never rejects. */
   #attempt = Promise.resolve(0);
   #stopped = false;
-  /** `onHeld` was the last that was told. */
+  /** `onStartedLeading` was the last that was told. */
   #told = false;
   /** Before the request that last renewed it; null: it is another's. */
   #renewedAt: number | null = null;
@@ -162,7 +162,7 @@ export class Lease {
     this.#expiry.unref();
     if (this.#told || this.#stopped) return;
     this.#told = true;
-    this.#events.onHeld();
+    this.#events.onStartedLeading();
   }
 
   #lose(): void {
@@ -170,7 +170,7 @@ export class Lease {
     this.#renewedAt = null;
     if (!this.#told) return;
     this.#told = false;
-    this.#events.onLost();
+    this.#events.onStoppedLeading();
   }
 
   async #release(): Promise<void> {

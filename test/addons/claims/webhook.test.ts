@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Announcement } from '../../../src/webhook/admission/announce.ts';
-import { serveClaims } from '../../../src/addons/claims/webhook.ts';
+import { serveCluster } from '../../../src/addons/claims/webhook.ts';
 import { ApiError, type KubernetesObject } from '../../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
@@ -65,7 +65,7 @@ interface Answer {
 }
 
 async function answerTo(claim: string | KubernetesObject, by = reader): Promise<Answer> {
-  const { handle } = serveClaims({
+  const { handle } = serveCluster({
     reader: by,
     metrics: new Metrics('test'),
     announce: (one) => void told.push(one),

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { printed, lockTable } from '../../../src/cli/status/output.ts';
-import { listLocks } from '../../../src/addons/locks/listed.ts';
+import { printed } from '../../../src/cli/status/output.ts';
+import { listObjects } from '../../../src/addons/locks/listed.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { lockObject } from './cluster/lock-objects.ts';
@@ -35,8 +35,8 @@ const OTHERS = [
 
 describe('the locks that status shows', () => {
   test('are those of the namespace, with whether they hold', async () => {
-    const locks = await listLocks(new FakeKubernetes(HELD, ...OTHERS), 'default', NOW);
-    expect(lockTable(locks)).toBe(
+    const locks = await listObjects(new FakeKubernetes(HELD, ...OTHERS), 'default', NOW);
+    expect(printed({ guards: [], others: locks }, 'table')).toBe(
       `LOCK                SELECTOR  EXCLUSIVE                        MATCHED  UNTIL                 IN FORCE
 default/lockred     aura=red  ServiceAccount default/jonny-op  3                              yes (Enforced)
 default/over        aura=red  ServiceAccount default/jonny-op  3        2026-05-01T12:00:00Z  no (Expired)
@@ -45,28 +45,30 @@ default/fresh       aura=red  ServiceAccount default/jonny-op  ?        2027-01-
 default/void        ?         nobody                           ?                              no (InvalidSpec)
 `,
     );
-    expect(await listLocks(new FakeKubernetes(...OTHERS), null, NOW)).toHaveLength(5);
+    expect(await listObjects(new FakeKubernetes(...OTHERS), null, NOW)).toHaveLength(5);
   });
 
   test('stand beside the items for programs, and are not there if there are none', async () => {
-    const locks = await listLocks(new FakeKubernetes(HELD), 'default', NOW);
-    expect(JSON.parse(printed({ guards: [], locks }, 'json'))).toMatchObject({
+    const locks = await listObjects(new FakeKubernetes(HELD), 'default', NOW);
+    expect(JSON.parse(printed({ guards: [], others: locks }, 'json'))).toMatchObject({
       items: [],
       locks: [{ kind: 'ExclusiveLock', metadata: { name: 'lockred' }, status: { matched: 3 } }],
     });
-    expect(JSON.parse(printed({ guards: [], locks: [] }, 'json'))).toEqual({ items: [] });
-    expect(printed({ guards: [], locks }, 'name')).toBe('exclusivelock.etcd-guard.io/lockred\n');
+    expect(JSON.parse(printed({ guards: [], others: [] }, 'json'))).toEqual({ items: [] });
+    expect(printed({ guards: [], others: locks }, 'name')).toBe(
+      'exclusivelock.etcd-guard.io/lockred\n',
+    );
   });
 
   test.each(['not-found', 'forbidden'] as const)('are none where they are %s', async (code) => {
     const api = new FakeKubernetes();
     api.fault = () => new ApiError(code, 'went wrong');
-    await expect(listLocks(api, 'default', NOW)).resolves.toEqual([]);
+    await expect(listObjects(api, 'default', NOW)).resolves.toEqual([]);
   });
 
   test('are a failure while the API server does not answer', async () => {
     const api = new FakeKubernetes();
     api.fault = () => new ApiError('timeout', 'went wrong');
-    await expect(listLocks(api, 'default', NOW)).rejects.toThrow('went wrong');
+    await expect(listObjects(api, 'default', NOW)).rejects.toThrow('went wrong');
   });
 });

@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { REASONS } from '../../../src/decision/situation.ts';
 import { STATUS_COLUMNS } from '../../../src/cluster/guards/guard-resource-schema.ts';
 import { guardCard } from '../../../src/addons/page/guard-card.ts';
-import type { KnownGuard } from '../../../src/addons/page/looks.ts';
 import { rowsOf } from '../../../src/addons/page/rows.ts';
 import { headline, IN_SHORT } from '../../../src/addons/page/words.ts';
+import type { ListedGuard } from '../../../src/status/observation.ts';
 import { guardLook, type LookOptions } from './guard-look.ts';
 
 const UNVERIFIABLE: LookOptions['verdicts'] = [0, 1, 2].map(() => ['deny', 'Unverifiable']);
 
-const GUARD: KnownGuard = { namespace: 'default', name: 'etcd', standing: 'fine' };
+const GUARD: ListedGuard = { namespace: 'default', name: 'etcd', standing: 'fine' };
 
 function cardOf(options: LookOptions = {}, guard = GUARD): string {
   return guardCard(guard, { look: guardLook(options), failure: null, atMs: 0 }).toString();

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import type { Standing } from '../../../src/status/weaknesses.ts';
-import type { KnownGuard } from '../../../src/addons/page/looks.ts';
 import {
   GUARDS_A_PAGE,
   guardPage,
@@ -8,9 +7,10 @@ import {
   readQuery,
   writeQuery,
 } from '../../../src/addons/page/query.ts';
+import type { ListedGuard } from '../../../src/status/observation.ts';
 
 const query = (text: string) => readQuery(new URLSearchParams(text));
-const guard = (name: string, standing: Standing = 'fine', namespace = 'default'): KnownGuard => ({
+const guard = (name: string, standing: Standing = 'fine', namespace = 'default'): ListedGuard => ({
   namespace,
   name,
   standing,

@@ -2,9 +2,8 @@ import { get as httpGet, type IncomingMessage, type Server } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { guardKey, type GuardName } from '../../../src/cluster/guards/guard-name.ts';
-import type { Observation } from '../../../src/status/observation.ts';
+import type { Observation, ListedGuard } from '../../../src/status/observation.ts';
 import { DecisionLog } from '../../../src/addons/page/decisions.ts';
-import { type KnownGuard } from '../../../src/addons/page/looks.ts';
 import { standingOf } from '../../../src/status/weaknesses.ts';
 import { StatusPage } from '../../../src/addons/page/status-page.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
@@ -30,7 +29,7 @@ beforeEach(async () => {
   page = new StatusPage({
     source: {
       looksPerSecond: 20,
-      known: (): readonly KnownGuard[] =>
+      known: (): readonly ListedGuard[] =>
         [...guards.values()].map(({ guard, view }) => ({
           namespace: guard.namespace,
           name: guard.name,

@@ -2,7 +2,7 @@ import { beforeEach, expect, it } from 'vitest';
 import type { Announcement } from '../../../src/webhook/admission/announce.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
-import { serveStatefulSets } from '../../../src/addons/statefulsets/webhook.ts';
+import { serveCluster } from '../../../src/addons/statefulsets/webhook.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
@@ -54,7 +54,7 @@ async function answerTo(request: object): Promise<readonly string[]> {
     nowMs: () => Date.now(),
     viewed: () => undefined,
   });
-  const { handle } = serveStatefulSets({
+  const { handle } = serveCluster({
     reader,
     metrics,
     announce: (one) => void told.push(one),

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Announcement } from '../../../src/webhook/admission/announce.ts';
 import { openGuards, type Guards } from '../../../src/cli/guards/guards.ts';
 import { answers, FakeApiServer, object, status } from '../../cluster/api/fake-api-server.ts';
+import { ADD_ONS } from '../../../src/addons/registry.ts';
 
 const MOVED: Announcement = {
   about: [
@@ -30,7 +31,10 @@ beforeEach(async () => {
     kubeconfig: join(directory, 'kubeconfig'),
     context: null,
   } as const;
-  guards = await openGuards({ guards: cluster, namespace: null }, { environment: {} });
+  guards = await openGuards(
+    { guards: cluster, namespace: null },
+    { environment: {}, addOns: ADD_ONS },
+  );
 });
 afterEach(async () => {
   guards.close();

@@ -10,6 +10,7 @@ import { fileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 import { said } from '../said.ts';
+import { ADD_ONS } from '../../../src/addons/registry.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
@@ -74,7 +75,7 @@ function setUp({
       timeoutMs: 500,
       ...options,
     };
-    const around = { streams: { ...streams, ask }, environment: {} };
+    const around = { streams: { ...streams, ask }, environment: {}, addOns: ADD_ONS };
     const code = await command(async () => opened, moveLeadership)(config, around);
     return { code, out: out(), err: err() };
   }

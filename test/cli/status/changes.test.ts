@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { changesBetween, Leaders } from '../../../src/cli/status/changes.ts';
-import type { AllShown, Shown, ShownLock } from '../../../src/cli/status/shown.ts';
+import type { AllShown, Shown, ShownObject } from '../../../src/cli/status/shown.ts';
 import { shownLock } from './shown-lock.ts';
 
 function shown(leader: string | null, more: Partial<Shown> = {}): Shown {
@@ -29,8 +29,8 @@ function shown(leader: string | null, more: Partial<Shown> = {}): Shown {
   };
 }
 
-function all(guards: readonly Shown[], locks: readonly ShownLock[] = []): AllShown {
-  return { guards, locks };
+function all(guards: readonly Shown[], locks: readonly ShownObject[] = []): AllShown {
+  return { guards, others: locks };
 }
 
 describe('changes', () => {

@@ -1,15 +1,24 @@
-import type { ShownLock } from '../../../src/cli/status/shown.ts';
+import type { ShownObject } from '../../../src/cli/status/shown.ts';
+
+const KIND = {
+  noun: 'lock',
+  plural: 'locks',
+  columns: ['LOCK', 'SELECTOR', 'EXCLUSIVE', 'MATCHED', 'UNTIL', 'IN FORCE'].map((title) => ({
+    title,
+  })),
+};
 
 /** A lock in force that lets nobody pass, and that nobody has counted yet. */
 export function shownLock({
   title = 'default/lockred',
   facts = {},
   item,
-}: Partial<Pick<ShownLock, 'title' | 'item'>> & {
-  readonly facts?: Partial<ShownLock['facts']>;
-} = {}): ShownLock {
+}: Partial<Pick<ShownObject, 'title' | 'item'>> & {
+  readonly facts?: ShownObject['facts'];
+} = {}): ShownObject {
   const [namespace = '', name = ''] = title.split('/');
   return {
+    kind: KIND,
     title,
     facts: {
       selector: 'aura=red',

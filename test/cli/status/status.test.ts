@@ -2,20 +2,16 @@ import { expect, it } from 'vitest';
 import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
 import type { Guards } from '../../../src/cli/guards/guards.ts';
 import { lookAtAll } from '../../../src/cli/status/look.ts';
-import { ApiError, type KubernetesObject } from '../../../src/cluster/api/api.ts';
+import { ApiError } from '../../../src/cluster/api/api.ts';
 import { fileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
+import { shownLock } from './shown-lock.ts';
 
 const ALL = { name: null, namespace: null, via: 'direct' } as const;
-const LOCK: KubernetesObject = {
-  metadata: { namespace: 'default', name: 'lockred', uid: 'u1', resourceVersion: '1' },
-};
-
-const unasked = () => Promise.reject(new Error('nobody asks for that'));
 
 /** One guard; what lists of locks give, absent: there is no API server. */
-function guardsWith(locks?: () => Promise<readonly KubernetesObject[]>) {
+function guardsWith(locks?: Guards['others']) {
   const etcd = new FakeEtcd(['etcd-0']);
   const askedMs = new Set<number>();
   const ask = etcd.ask.bind(etcd);
@@ -24,11 +20,11 @@ function guardsWith(locks?: () => Promise<readonly KubernetesObject[]>) {
     return ask(endpoints, withinMs, ...rest);
   };
   const source = sourceOf(etcd, loadedGuard({ pods: ['etcd-0'] }));
-  const api = locks && { list: locks, get: unasked, dryRun: unasked, failFast: () => undefined };
   const guards: Guards = {
     namespace: 'default',
     source,
-    api: api ?? null,
+    api: null,
+    ...(locks && { others: locks }),
     find: async () => source.guards.map((one) => fileSnapshot(one, source.guards)),
     pod: async () => null,
     announce: async () => null,
@@ -38,9 +34,9 @@ function guardsWith(locks?: () => Promise<readonly KubernetesObject[]>) {
 }
 
 it('looks at the locks beside the guards, each time anew', async () => {
-  const found = [[], [LOCK]];
+  const found = [[], [shownLock()]];
   const { guards } = guardsWith(async () => found.shift() ?? []);
-  const titles = async () => (await lookAtAll(guards, ALL)).locks.map(({ title }) => title);
+  const titles = async () => (await lookAtAll(guards, ALL)).others.map(({ title }) => title);
   expect(await titles()).toEqual([]);
   expect(await titles()).toEqual(['default/lockred']);
 });
@@ -55,12 +51,12 @@ it('gives members the time of a review that takes as long', async () => {
 });
 
 it('has no locks beside guards from files', async () => {
-  expect(await lookAtAll(guardsWith().guards, ALL)).toMatchObject({ locks: [] });
+  expect(await lookAtAll(guardsWith().guards, ALL)).toMatchObject({ others: [] });
 });
 
 it('asks for no locks where one guard is wanted', async () => {
   const { guards } = guardsWith(() => Promise.reject(new Error('asked for locks')));
-  expect(await lookAtAll(guards, { ...ALL, name: 'etcd' })).toMatchObject({ locks: [] });
+  expect(await lookAtAll(guards, { ...ALL, name: 'etcd' })).toMatchObject({ others: [] });
 });
 
 it('fails where the locks can’t be read', async () => {

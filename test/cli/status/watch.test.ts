@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { AllShown, ShownLock } from '../../../src/cli/status/shown.ts';
+import type { AllShown, ShownObject } from '../../../src/cli/status/shown.ts';
 import { watch } from '../../../src/cli/status/watch.ts';
 import { until } from '../../harness/until.ts';
 import { said } from '../said.ts';
 import { shownLock } from './shown-lock.ts';
 
-function withLocks(...locks: readonly ShownLock[]): AllShown {
-  return { guards: [], locks };
+function withLocks(...locks: readonly ShownObject[]): AllShown {
+  return { guards: [], others: locks };
 }
 
 /** Looks that find each of these in turn, and the last of them ever after. */

@@ -41,8 +41,8 @@ function replica(identity: string): Replica {
   };
   const claim = { namespace: 'etcd-guard', name: 'status', identity };
   const lease = new Lease(link, claim, {
-    onHeld: () => told.push('held'),
-    onLost: () => told.push('lost'),
+    onStartedLeading: () => told.push('held'),
+    onStoppedLeading: () => told.push('lost'),
     onFailed: ({ code }) => told.push(code),
   });
   const made: Replica = { lease, told, cut: false };

@@ -40,11 +40,11 @@ export function keepUnansweredLocks(context: Omit<LocksContext, 'announce' | 'me
     onFailed: (about, error) => warnings.warn(about, "can't keep the status of locks", error),
   });
   return {
-    onHeld() {
+    onStartedLeading() {
       locks.start();
       keeper.start();
     },
-    onLost() {
+    onStoppedLeading() {
       locks.stop();
       keeper.stop();
     },

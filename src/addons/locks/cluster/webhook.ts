@@ -56,8 +56,8 @@ export function serveLocks(context: LocksContext) {
       name: webhookConfiguration,
       without: 'no change is held against ExclusiveLocks',
     },
-    onHeld: () => keeper.start(),
-    onLost: () => keeper.stop(),
+    onStartedLeading: () => keeper.start(),
+    onStoppedLeading: () => keeper.stop(),
     async close() {
       source.stop();
       keeper.stop();

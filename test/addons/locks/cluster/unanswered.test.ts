@@ -27,10 +27,10 @@ test.each([
     mayWrite: () => true,
     log: createLogger('info', { write: (line) => void said.push(line) }),
   });
-  keeping.onHeld();
+  keeping.onStartedLeading();
   const status = () => decodeLock(api.at('ExclusiveLock', 'lockred')).status;
   await until('it says so', () => status().reason === 'WebhookNotRegistered');
   expect(status()).toMatchObject({ matched: 0 });
-  keeping.onLost();
+  keeping.onStoppedLeading();
   expect(said).toEqual([]);
 });

@@ -1,0 +1,42 @@
+import type { Guards } from '../../cli/guards/guards.ts';
+import { connectForCommand } from '../../cli/connect.ts';
+import { activeOfThisProcess } from '../../sharing/clock.ts';
+import { namedPod } from '../../status/dry-run.ts';
+import { CommandError } from '../../cli/command.ts';
+import { FileSource } from './file-source.ts';
+import { fileSnapshot } from './file-snapshot.ts';
+import { type LoadedGuard, loadGuardFiles } from './file-guards.ts';
+import { problemText } from './document.ts';
+
+/** The guards of these files; throws a CommandError that names every problem. */
+export async function openFiles(
+  files: readonly string[],
+  namespace: string | null,
+): Promise<Guards> {
+  const source = new FileSource(await loadGuards(files), {
+    connect: connectForCommand,
+    activeMs: activeOfThisProcess,
+    viewed: () => undefined,
+  });
+  const here = namespace ?? 'default';
+  return {
+    namespace: here,
+    source,
+    api: null,
+    find: async (place, name = null) =>
+      source.guards
+        .filter(({ guard }) => place === null || guard.namespace === place)
+        .filter(({ guard }) => name === null || guard.name === name)
+        .map((one) => fileSnapshot(one, source.guards)),
+    pod: async (name) => namedPod(here, name),
+    announce: async () => null,
+    close: () => source.close(),
+  };
+}
+
+/** Throws a CommandError that names every problem. */
+export async function loadGuards(files: readonly string[]): Promise<readonly LoadedGuard[]> {
+  const { guards, problems } = await loadGuardFiles(files);
+  if (problems !== undefined) throw new CommandError(problems.map(problemText));
+  return guards;
+}

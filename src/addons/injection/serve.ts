@@ -1,0 +1,10 @@
+import type { AddOnContext, RunningAddOn } from '../../serve/add-on.ts';
+import { recordOf } from '../../text/json.ts';
+import { NOTHING_INJECTED } from '../../webhook/admission/components.ts';
+import { serveInjection } from './cluster/webhook.ts';
+
+/** Injects where the component is installed; elsewhere warns those who ask for it. */
+export function serveCluster(context: AddOnContext): RunningAddOn {
+  if (context.config.capabilities.includes('injection')) return serveInjection(context);
+  return { advise: ({ spec }) => (recordOf(spec)['inject'] ? NOTHING_INJECTED : null) };
+}

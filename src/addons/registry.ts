@@ -1,0 +1,12 @@
+import type { AddOn } from '../serve/add-on.ts';
+
+/** All add-ons. Nothing else imports one: to be rid of it, delete its line and its folder. */
+// prettier-ignore
+export const ADD_ONS: readonly AddOn[] = [
+  { serveCluster: () => import('./statefulsets/webhook.ts') },
+  { serveCluster: () => import('./claims/webhook.ts') },
+  { serveCluster: () => import('./injection/serve.ts') },
+  { serveCluster: () => import('./locks/serve.ts'), listObjects: () => import('./locks/listed.ts') },
+  { servePage: () => import('./page/status-page.ts') },
+  { serveFiles: () => import('./files/serve.ts'), openFiles: () => import('./files/commands.ts') },
+];
