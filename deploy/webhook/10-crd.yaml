@@ -446,6 +446,13 @@ spec:
                         this etcd, and refuses from then on.
                       enum: [Deny, Allow, AllowUntilSeen]
                       default: Deny
+                    shutdown:
+                      type: string
+                      description: >-
+                        What happens when a StatefulSet of this etcd is deleted or scaled to 0. Deny, also
+                        where nothing is set, refuses what would cost the quorum; Allow lets it go with all
+                        of its pods, unchecked and with a warning.
+                      enum: [Deny, Allow]
                     maxRaftLag:
                       type: integer
                       format: int64

@@ -28,6 +28,8 @@ export interface Policy {
   readonly exempt?: readonly string[] | undefined;
   readonly quorum: 'Enforce' | 'Warn';
   readonly unknown: 'Deny' | 'Allow' | 'AllowUntilSeen';
+  /** `Allow`: a StatefulSet may be deleted or scaled to 0, with all of its pods. Absent: `Deny`. */
+  readonly shutdown?: 'Deny' | 'Allow' | undefined;
   /** Entries behind at which a voter no longer counts as healthy. */
   readonly maxRaftLag: number;
 }
@@ -63,6 +65,8 @@ export interface TargetFacts {
   readonly unscheduled: boolean;
   /** Phase Succeeded or Failed. */
   readonly finished: boolean;
+  /** Its StatefulSet is scaled to 0, or deleted with its pods. Absent: it is not, or was not read. */
+  readonly shutDown?: true;
   readonly breakGlass: BreakGlass | null;
   /** Why its member can't be running; null: it may be. */
   readonly down: DownCause | null;

@@ -26,7 +26,7 @@ import type { Reason } from './situation.ts';
 const ROWS: readonly (readonly Rule[])[] = [
   [notGuarded.rule],
   [alreadyGoing.rule],
-  [suspended.rule],
+  [suspended.rule, suspended.withStatefulSet],
   [notRunningHere.neverRan, notRunningHere.finished],
   [preconditionStale.rule],
   [breakGlass.rule],

@@ -51,7 +51,7 @@ export interface PodSnapshot {
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
   /** The controller that made it; null: none. */
-  readonly owner: { readonly kind: string; readonly name: string } | null;
+  readonly owner: Readonly<Record<'apiVersion' | 'kind' | 'name' | 'uid', string>> | null;
   readonly terminating: boolean;
   readonly mirror: boolean;
   readonly nodeName: string | null;
@@ -100,9 +100,9 @@ function ownerIn(metadata: Json): PodSnapshot['owner'] {
   const owner = listOf(metadata['ownerReferences'])
     .map(recordOf)
     .find(({ controller }) => controller === true);
-  return owner === undefined
-    ? null
-    : { kind: stringOf(owner['kind']), name: stringOf(owner['name']) };
+  if (owner === undefined) return null;
+  const { apiVersion = '', kind = '', name = '', uid = '' } = stringsOf(owner);
+  return { apiVersion, kind, name, uid };
 }
 
 function containerOf(container: Json, pod: Json): ContainerSnapshot {

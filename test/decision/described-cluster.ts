@@ -138,7 +138,10 @@ function situationOf(
     guards: ['etcd', 'other', 'third'].slice(0, guards).map((guard, index) => ({
       namespace: 'default',
       name: guard,
-      policy: policyOf(words),
+      policy: {
+        ...policyOf(words),
+        ...(index === 0 && { shutdown: words.choice('shutdown', ['Deny', 'Allow'] as const) }),
+      },
       ...(index < suspended && { suspended: true as const }),
       ...(words.has('expected') && { voters: Number(words.text('expected')) }),
       ...(words.has('fromFile') && { podsFrom: 'addresses' as const }),
@@ -175,6 +178,7 @@ function targetOf(words: Words, name: string): Situation['target'] {
     down: downCause(words),
     data: dataOf(words),
     looksLikeEtcd: words.has('looksLikeEtcd'),
+    ...(words.has('setGoes') && { shutDown: true as const }),
     ...(words.has('noSign') && { noSignOfEtcd: true as const }),
   };
 }

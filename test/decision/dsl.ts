@@ -78,6 +78,8 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   misconfigured: 'why etcd can not be asked',
   guards: 'how many guards select the target',
   suspended: 'how many of these guards are suspended; all without a number',
+  shutdown: 'policy.shutdown of the first guard',
+  setGoes: 'the StatefulSet of the target is deleted or scaled to 0',
   standIns: 'the pods stand for members that run on their nodes',
   pending: 'stand-ins that do not run',
   restart: 'an update that restarts etcd in its pod',

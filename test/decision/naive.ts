@@ -65,6 +65,8 @@ function withoutEtcd(s: Situation): Core | null {
   if (s.target.terminating) return allow(s, 'AlreadyGoing', null, 'no');
   if (s.guards.filter(({ suspended }) => suspended).length === s.guards.length)
     return allow(s, 'Suspended', null, 'no');
+  if (s.target.shutDown && !s.guards.some(({ policy }) => policy.shutdown !== 'Allow'))
+    return allow(s, 'Suspended', null, 'ifPossible');
   if (s.target.mirror || s.target.unscheduled)
     return allow(s, 'NotRunningHere', null, 'ifPossible');
   if (s.guards.length > 1)

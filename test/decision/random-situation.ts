@@ -103,6 +103,7 @@ const policySketch = fc.record({
   exempt: weighted([30, []], [1, ['alice']], [1, ['group:ops', 'bob']]),
   quorum: weighted([3, 'Enforce' as const], [1, 'Warn' as const]),
   unknown: weighted([3, 'Deny' as const], [1, 'Allow' as const], [1, 'AllowUntilSeen' as const]),
+  shutdown: weighted([4, undefined], [1, 'Deny' as const], [1, 'Allow' as const]),
   maxRaftLag: fc.constant(1000),
 });
 
@@ -150,6 +151,7 @@ function scenesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<Scene> {
       expected: weighted([6, null], [1, 3], [1, 5], [1, 7]),
       standIns: oneIn(4),
       neverSeen: oneIn(4),
+      shutDown: oneIn(12),
       facts: targetSketch,
       pods: fc.array(podSketch, { minLength: 9, maxLength: 9 }),
       own: weighted([12, null], [1, 5_000], [1, 59_999], [1, 60_001], [1, 100_000]),
@@ -189,6 +191,7 @@ interface SceneSketch {
   readonly expected: number | null;
   readonly standIns: boolean;
   readonly neverSeen: boolean;
+  readonly shutDown: boolean;
   readonly facts: Omit<Situation['target'], 'namespace' | 'name' | 'uid' | 'noSignOfEtcd'> & {
     readonly hasSign: boolean;
   };
@@ -223,6 +226,7 @@ function buildScene(sketch: SceneSketch): Scene {
         name: podName(target),
         uid: 'uid',
         ...facts,
+        ...(sketch.shutDown && { shutDown: true as const }),
         ...(!hasSign && { noSignOfEtcd: true as const }),
       },
       guards: Array.from({ length: sketch.guards }, (_, i) => ({

@@ -60,6 +60,8 @@ export interface Surroundings {
   readonly onEmptyDirs?: true;
   /** Guards have never seen a quorum, and begin without a way to any member. */
   readonly neverSeen?: true;
+  /** `policy.shutdown`, of a StatefulSet that is scaled to 0 now and then, and up again. */
+  readonly shutdown?: 'Deny' | 'Allow';
 }
 
 /** An API request lives 60 s. */
@@ -78,6 +80,8 @@ export interface World {
   version: number;
   /** `status.quorumSeenTime` is there. */
   quorumSeen: boolean;
+  /** Until when the StatefulSet has no replicas. */
+  atZeroUntilMs: number;
   /** Which members each guard can't reach. */
   readonly cutOff: readonly Set<number>[];
   /** Pods whose container does not run, as their status says. */
@@ -163,7 +167,9 @@ export class SimulatedGuard {
       case 'deny':
         return null;
       case 'allow':
-        return (yield* this.#secured(decision, situation)) ? this.#permit(decision) : 'again';
+        return (yield* this.#secured(decision, situation))
+          ? this.#permit(decision, situation)
+          : 'again';
       case 'ask': {
         const answers = yield* this.#answers(situation);
         const asked = { ...situation, answers, proof: null };
@@ -224,11 +230,13 @@ export class SimulatedGuard {
           ? { kind: 'goes', where: 'on an emptyDir' }
           : { kind: 'stays' },
       looksLikeEtcd: true,
+      ...(this.#world.nowMs < this.#world.atZeroUntilMs && { shutDown: true }),
     };
   }
 
   #guard(quorumSeen: boolean): Guard {
-    const guard = { namespace: 'default', name: 'etcd', policy: POLICY };
+    const { shutdown } = this.#world.surroundings;
+    const guard = { namespace: 'default', name: 'etcd', policy: { ...POLICY, shutdown } };
     if (this.#world.surroundings.neverSeen !== true) return guard;
     const policy = { ...POLICY, unknown: 'AllowUntilSeen' } as const;
     return { ...guard, policy, ...(!quorumSeen && { neverSeen: true }) };
@@ -405,9 +413,10 @@ export class SimulatedGuard {
     this.#replace(held.entry, this.#world.design.restore ? held.before : null);
   }
 
-  #permit({ reason: given, reserve }: Allow): Permit {
+  #permit({ reason: given, reserve }: Allow, { answers }: Situation): Permit {
     // Under an entry that stands it keeps the reason of that one, but is judged by now.
-    const reason = given === 'Unverifiable' && reserve === 'no' ? 'Spared' : given;
+    const isUnjudged = given === 'Unverifiable' || given === 'Suspended';
+    const reason = isUnjudged && reserve === 'no' && answers !== null ? 'Spared' : given;
     return { ask: this.#ask, reason, askedAt: this.#askedAt, seenAt: this.#seenAt };
   }
 

@@ -53,6 +53,19 @@ test('nor does anything go unjudged by guards that have never seen a quorum, onc
   expect(count('Spared')).toBeGreaterThan(20);
 }, 600_000);
 
+test.each(['Allow', 'Deny'] as const)(
+  'nor after a shutdown that is taken back, with shutdown: %s',
+  (shutdown) => {
+    const surroundings = { ...USUAL, shutdown };
+    expect(breakOf(WHOLE, RUNS / 3, surroundings)).toBeNull();
+    const unchecked = seeds(50).some((seed) =>
+      simulate(seed, WHOLE, surroundings).reasons.has('Suspended'),
+    );
+    expect(unchecked).toBe(shutdown === 'Allow');
+  },
+  600_000,
+);
+
 describe('data that goes with its pod', () => {
   const surroundings = { ...USUAL, onEmptyDirs: true } as const;
 

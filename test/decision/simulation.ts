@@ -38,7 +38,8 @@ export class BrokenError extends Error {
  *   before the guard began to ask. What breaks later than that no guard can foresee; or
  * - a dead member may go with its data, though fewer than a quorum of the others have been seen with
  *   theirs since the guard began to ask; or
- * - a member goes unjudged, though some guard has seen a quorum.
+ * - a member goes unjudged, though some guard has seen a quorum; or
+ * - a member goes unchecked, though its StatefulSet has had replicas ever since it was asked for.
  */
 export function simulate(
   seed: number,
@@ -69,6 +70,8 @@ class Simulation {
   /** Pods that were taken by a permit, until their member is back. */
   readonly #taken = new Set<number>();
   #refusals = 0;
+  /** When each pod was last let go whatever the ledger had; kept in runs with shutdowns. */
+  readonly #regardlessMs = new Map<string, number>();
 
   constructor(seed: number, design: Design, surroundings: Surroundings) {
     this.#dice = new Dice(seed);
@@ -83,6 +86,7 @@ class Simulation {
       resumed: 0,
       entries: [],
       version: 0,
+      atZeroUntilMs: 0,
       quorumSeen: surroundings.neverSeen !== true,
       cutOff: [new Set(cutOff), new Set(cutOff)],
       containersDown: new Set(),
@@ -161,7 +165,15 @@ class Simulation {
       { permit, untilMs: ask.startedMs + this.#world.surroundings.requestMs },
     ];
     if (reason === 'Spared' || reason === 'NothingToLose') this.#checkQuorum(permit);
+    if (this.#world.surroundings.shutdown === 'Allow') this.#checkShutdown(permit);
     if (reason === 'KnownDown') this.#checkData(permit);
+  }
+
+  #checkShutdown({ ask, reason }: Permit): void {
+    const { nowMs, atZeroUntilMs } = this.#world;
+    if (reason === 'Suspended' || reason === 'KnownDown') this.#regardlessMs.set(ask.pod, nowMs);
+    if (reason !== 'Suspended' || atZeroUntilMs > ask.startedMs) return;
+    this.#broken(`${ask.pod} goes unchecked, though its etcd is to run`);
   }
 
   #checkData({ ask, askedAt }: Permit): void {
@@ -179,7 +191,11 @@ class Simulation {
   #checkQuorum({ ask, askedAt }: Permit): void {
     const { members, quorum } = this.#cluster;
     this.#forgetLate();
-    const lost = members.filter(
+    // What goes during this review whatever the ledger has would go after it just as well.
+    const foreseeable = members.filter(
+      ({ pod }) => (this.#regardlessMs.get(pod) ?? -1) < ask.startedMs,
+    );
+    const lost = foreseeable.filter(
       ({ index, pod, uselessSince }) =>
         this.#taken.has(index) ||
         this.#pending.some(({ permit }) => permit.ask.pod === pod) ||
@@ -213,7 +229,7 @@ class Simulation {
     const member = this.#cluster.of(ask.pod);
     if (this.#dice.oneIn(4)) return this.#note(`something else refuses ${ask.pod}`);
     if (member.uid !== ask.uid || member.terminating) return;
-    this.#checkLeader(pending.permit, member);
+    if (pending.permit.reason !== 'Suspended') this.#checkLeader(pending.permit, member);
     this.#note(`${ask.pod} is deleted`);
     member.terminating = true;
     this.#taken.add(member.index);
@@ -286,9 +302,15 @@ class Simulation {
       () => this.#dice.pick(this.#world.cutOff).add(member.index),
       () => this.#cluster.elect(member, 'cluster'),
       () => this.#kill(),
+      ...(this.#world.surroundings.shutdown === undefined ? [] : [() => this.#scaleToZero()]),
     ];
     this.#dice.pick(deeds)();
     this.#note(`${member.pod}: up ${active(member)}, group ${member.group}, names ${member.names}`);
+  }
+
+  #scaleToZero(): void {
+    this.#world.atZeroUntilMs = this.#world.nowMs + 2_000;
+    this.#note('the StatefulSet is scaled to 0, for two seconds');
   }
 
   /** A guard's process ends in the middle of a review, and takes nothing back. */

@@ -45,7 +45,13 @@ export function podObject(name: string, options: PodOptions = {}) {
 
 function ownedBy({ owner: name, ownerKind: kind = 'StatefulSet' }: PodOptions) {
   if (name === undefined) return {};
-  const reference = { apiVersion: 'apps/v1', kind, name, uid: 'set', controller: true };
+  const reference = {
+    apiVersion: 'apps/v1',
+    kind,
+    name,
+    uid: `uid-of-set-${name}`,
+    controller: true,
+  };
   return { ownerReferences: [reference] };
 }
 

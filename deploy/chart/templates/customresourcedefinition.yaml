@@ -398,6 +398,12 @@ spec:
                         - Enforce
                         - Warn
                       type: string
+                    shutdown:
+                      description: What happens when a StatefulSet of this etcd is deleted or scaled to 0. Deny, also where nothing is set, refuses what would cost the quorum; Allow lets it go with all of its pods, unchecked and with a warning.
+                      enum:
+                        - Deny
+                        - Allow
+                      type: string
                     unknown:
                       default: Deny
                       description: "What happens when etcd can't be judged: it does not answer, or not in time, or its members disagree. Deny refuses; Allow lets the pod go with a warning, be it the leader or not. AllowUntilSeen does so until etcd-guard has once seen a quorum of this etcd, and refuses from then on."

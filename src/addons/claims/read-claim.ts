@@ -1,6 +1,7 @@
 import { timeLeft } from '../../webhook/admission/deadline.ts';
 import { GuardSourceError, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import type { PodFacts } from '../../decision/situation.ts';
+import { prevailing } from '../../cluster/guards/auto-made.ts';
 import { API_MS, unreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { decodeGuard, guardsIn, type EtcdGuard } from '../../cluster/guards/guard-resource.ts';
 import { podFacts, type LivePod } from '../../cluster/members/live-pod.ts';
@@ -40,7 +41,7 @@ export async function readClaim(
   if (objects.length === 0 || (await isNamespaceTerminating(reader.reads, namespace, left())))
     return null;
   const found = await Promise.all(objects.map((object) => usersBy(object, request, reader, left)));
-  const users = found.filter((one) => one !== null);
+  const users = prevailing(found.filter((one) => one !== null));
   const [only, ...others] = users;
   if (only === undefined) return readToCome(request, objects, reader, left);
   if (others.length > 0) {

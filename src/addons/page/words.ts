@@ -9,7 +9,8 @@ import type { PodRow } from './rows.ts';
 export const IN_SHORT: Readonly<Record<Reason, string>> = {
   NotGuarded: 'No guard selects it.',
   AlreadyGoing: 'It is being deleted already.',
-  Suspended: 'Its etcd is being shut down (spec.suspend), so nothing is checked.',
+  Suspended:
+    'Its etcd is being shut down (spec.suspend or policy.shutdown), so nothing is checked.',
   NotRunningHere: 'No etcd member runs in it.',
   PreconditionStale: 'The request is for an earlier pod of that name.',
   BreakGlass: 'It has the break-glass annotation, so nothing is checked.',

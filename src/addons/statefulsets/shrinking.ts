@@ -44,6 +44,10 @@ export function judgeEarly(s: Shrinking): ShrinkingVerdict | null {
   if (s.guards.every(({ suspended }) => suspended === true)) {
     return warned(s, 'Suspended', 'unchecked: its EtcdGuard is suspended (spec.suspend)');
   }
+  if (s.to === 0 && s.guards.every(({ policy }) => policy.shutdown === 'Allow')) {
+    const lost = s.takesClaims ? ', and its data is deleted with its claims' : '';
+    return warned(s, 'Suspended', `(policy.shutdown: Allow): etcd stops${lost}`);
+  }
   if (isExempt(s.user, s.guards)) {
     return warned(s, 'ExemptCaller', 'unchecked: policy.exempt names the caller');
   }

@@ -1,4 +1,4 @@
-import type { ObjectMeta } from '../api/api.ts';
+import type { KubernetesObject, ObjectMeta } from '../api/api.ts';
 
 const KEY = 'etcd-guard.io/made-by';
 const VALUE = 'auto-protect';
@@ -9,4 +9,12 @@ export const AUTO_MADE: Readonly<Record<string, string>> = { [KEY]: VALUE };
 /** Whether nobody asked for this EtcdGuard: one that people make of the same pods counts instead. */
 export function isAutoMade({ labels }: Pick<ObjectMeta, 'labels'>): boolean {
   return labels?.[KEY] === VALUE;
+}
+
+/** Of the guards of one pod, those that count. */
+export function prevailing<T extends { readonly object: KubernetesObject }>(
+  guards: readonly T[],
+): readonly T[] {
+  const byPeople = guards.filter(({ object }) => !isAutoMade(object.metadata));
+  return byPeople.length > 0 ? byPeople : guards;
 }

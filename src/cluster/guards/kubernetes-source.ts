@@ -33,6 +33,7 @@ import {
   memberPort,
   type LivePod,
 } from '../members/live-pod.ts';
+import { isShutDown } from '../members/shutdown.ts';
 import type { ReadGuard } from './resource-ledger.ts';
 import { isSuspended, selectingOf } from './selecting-guards.ts';
 
@@ -100,11 +101,22 @@ export class KubernetesSource implements GuardSource {
     if (pod === null) return { target: factsOfName(namespace, name), clusters: [] };
     if (isOfJob(pod)) return { target: factsOfPod(pod, null), clusters: [] };
     const selecting = selectingOf(objects, pod);
-    // A guard that was made in the last seconds may not be known yet.
-    if (named !== null && selecting.every(isSuspended)) return this.#read(subject, left, 'all');
     const enough = named === null ? 'all' : atLeast;
     const request = { subject, pod, left, readAtMs, going, atLeast: enough };
-    return this.#readGuarded(selecting, request);
+    const [found, shutDown] = await Promise.all([
+      this.#readGuarded(selecting, request),
+      this.#isShutDown(selecting, request),
+    ]);
+    const isUnchecked = shutDown || selecting.every(isSuspended);
+    // A guard that was made in the last seconds may not be known yet.
+    if (named !== null && isUnchecked) return this.#read(subject, left, 'all');
+    return shutDown ? { ...found, target: { ...found.target, shutDown } } : found;
+  }
+
+  /** The StatefulSet is read only where that can make a difference. */
+  async #isShutDown(selecting: readonly NamedGuard[], { pod, left }: Request): Promise<boolean> {
+    const matters = selecting.some(({ guard }) => guard?.spec.policy.shutdown === 'Allow');
+    return matters && !pod.terminating && isShutDown(pod, this.#reader.reads, left());
   }
 
   async #readGuarded(selecting: readonly NamedGuard[], request: Request): Promise<GuardedTarget> {

@@ -103,6 +103,8 @@ export const policy = z.strictObject({
   exempt: z.array(exemptEntry).max(64).optional(),
   quorum: z.enum(['Enforce', 'Warn']).default('Enforce'),
   unknown: z.enum(['Deny', 'Allow', 'AllowUntilSeen']).default('Deny'),
+  // Without a default, as `exempt`.
+  shutdown: z.enum(['Deny', 'Allow']).optional(),
   maxRaftLag: z.int().min(1).max(Number.MAX_SAFE_INTEGER).default(1000),
 });
 
@@ -151,6 +153,10 @@ export const guardDocument = z.strictObject({
     members,
     policy: policy
       .extend({
+        shutdown: policy.shape.shutdown.refine(
+          (value) => value !== 'Allow',
+          'is for EtcdGuards in a cluster, where StatefulSets can be read: set spec.suspend to shut etcd down',
+        ),
         unknown: policy.shape.unknown.refine(
           (value) => value !== 'AllowUntilSeen',
           'is for EtcdGuards in a cluster, whose status keeps whether etcd was seen: set Deny or Allow',

@@ -3,7 +3,7 @@ import { matchesLabels } from './label-selector.ts';
 import { isLabelledAsEtcd } from '../../pods/signs.ts';
 import { byName } from '../../text/by-name.ts';
 import type { KubernetesObject } from '../api/api.ts';
-import { isAutoMade } from './auto-made.ts';
+import { prevailing } from './auto-made.ts';
 import type { NamedGuard } from './cluster-reader.ts';
 import { decodeGuard } from './guard-resource.ts';
 
@@ -24,8 +24,7 @@ export function selectingOf(
     if (selector === null) perhaps.push(one);
     else if (matchesLabels(selector, labels)) sure.push(one);
   }
-  const byPeople = sure.filter(({ object }) => !isAutoMade(object.metadata));
-  const chosen = byPeople.length > 0 ? byPeople : sure;
+  const chosen = prevailing(sure);
   const found = chosen.length > 0 || !isLabelledAsEtcd(labels) ? chosen : perhaps;
   // A watch and a list have them in orders of their own; what is said of them must not depend on it.
   return found.toSorted((a, b) => byName(a.object.metadata.name, b.object.metadata.name));

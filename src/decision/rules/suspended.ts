@@ -10,6 +10,16 @@ export const rule: Rule = {
   outcome: () => allow('Suspended', 'no'),
 };
 
+export const withStatefulSet: Rule = {
+  id: 'shut-down',
+  reason: 'Suspended',
+  why: 'its StatefulSet is deleted or scaled to 0, and each EtcdGuard that selects the pod has `shutdown: Allow`',
+  applies: ({ situation: { guards, target } }) =>
+    target.shutDown === true && guards.every(({ policy }) => policy.shutdown === 'Allow'),
+  // The StatefulSet may be scaled up again before this pod has gone.
+  outcome: () => allow('Suspended', 'ifPossible'),
+};
+
 export const words: Words = {
   message: (c) => `${pod(c)} may go, whatever etcd says: ${shutDown(c)}.`,
   warnings: (c) => [`etcd-guard lets ${pod(c)} go unchecked: ${shutDown(c)}.`],
@@ -17,6 +27,9 @@ export const words: Words = {
 
 function shutDown(c: Parameters<typeof cluster>[0]): string {
   const { guards } = c.situation;
+  if (!guards.every(({ suspended }) => suspended === true)) {
+    return 'its StatefulSet is deleted or scaled to 0 (policy.shutdown: Allow)';
+  }
   return guards.length === 1
     ? `${cluster(c)} is suspended (spec.suspend)`
     : 'every EtcdGuard that selects it is suspended (spec.suspend)';

@@ -235,6 +235,14 @@ describe('what goes without a question to etcd', () => {
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 
+  it('what the guard of people lets go, whatever one says that was made by itself', async () => {
+    const made = guardObject({ name: 'made' });
+    const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
+    api.put({ ...made, metadata: { ...made.metadata, labels } });
+    api.put(guardObject({ spec: { suspend: true } }));
+    expect((await answerTo('data-etcd-2')).is).toBe('allowed');
+  });
+
   it('claims of an etcd that is being shut down, with a warning that the data goes', async () => {
     api.put(guardObject({ spec: { suspend: true } }));
     const { is, warnings } = await answerTo('data-etcd-2');

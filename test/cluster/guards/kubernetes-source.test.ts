@@ -656,6 +656,44 @@ describe('a suspended guard', () => {
   });
 });
 
+describe('with shutdown: Allow, the leader of a StatefulSet', () => {
+  const owned = { owner: 'etcd' };
+  const deletionTimestamp = '2026-03-04T05:06:07Z';
+  beforeEach(() => void api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } })));
+
+  test.each([
+    ['that runs', 3, {}, 'deny LeaderProtected'],
+    ['that is scaled to 0', 0, {}, 'allow Suspended'],
+    ['that is being deleted', 3, { deletionTimestamp }, 'allow Suspended'],
+    [
+      'that leaves its pods',
+      3,
+      { deletionTimestamp, finalizers: ['orphan'] },
+      'deny LeaderProtected',
+    ],
+    ['that is gone', 3, { name: 'other' }, 'allow Suspended'],
+    ['that was made anew', 3, { uid: 'another' }, 'allow Suspended'],
+  ])('%s', async (_, replicas, metadata, verdict) => {
+    const set = statefulSetObject('etcd', replicas);
+    api.put({ ...set, metadata: { ...set.metadata, ...metadata } });
+    expect(await verdictOn(deleting('etcd-0', owned))).toBe(verdict);
+  });
+
+  test('that can’t be read stays', async () => {
+    failing('statefulsets', 'get', forbidden);
+    expect(await verdictOn(deleting('etcd-0', owned))).toBe('deny LeaderProtected');
+  });
+
+  test('of another API group stays, as does one of none', async () => {
+    const owner = { apiVersion: 'apps.kruise.io/v1beta1', kind: 'StatefulSet', controller: true };
+    const pod = podObject('etcd-0');
+    const metadata = { ...pod.metadata, ownerReferences: [{ ...owner, name: 'etcd' }] };
+    api.put({ ...pod, metadata });
+    expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
+    expect((await read(eviction('etcd-0'))).target.shutDown).toBeUndefined();
+  });
+});
+
 describe('when the API server fails', () => {
   test.each([
     [deletion('etcd-1'), 'etcdguards', 'list'],

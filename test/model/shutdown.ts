@@ -1,0 +1,96 @@
+import type { Model, Step } from './explore.ts';
+
+/**
+ * `policy.shutdown: Allow` on three voters, while their StatefulSet is scaled to 0 and back at any moment. Each pod has one
+ * review, which reads ledger and pods, reads the StatefulSet, and writes, as steps of their own.
+ */
+
+/** Parts that can be left out, to see what each is there for. */
+export interface Parts {
+  /** Each review reads the StatefulSet itself, and takes it from no watch. */
+  readonly readsLive: boolean;
+  /** A pod that goes with its StatefulSet is entered in the ledger. */
+  readonly reserves: boolean;
+}
+
+export const WHOLE: Parts = { readsLive: true, reserves: true };
+
+interface Pod {
+  readonly stage: 'runs' | 'readsSet' | 'unchecked' | 'spared' | 'permitted' | 'gone';
+  readonly reserved: boolean;
+  /** By the ledger and the pods that its review read. */
+  readonly canBeSpared: boolean;
+  /** The ledger is still the one that was read. */
+  readonly fresh: boolean;
+  /** The StatefulSet has been at 0 since its review began. */
+  readonly wasAtZero: boolean;
+}
+
+interface State {
+  readonly atZero: boolean;
+  readonly watchedAtZero: boolean;
+  readonly pods: readonly Pod[];
+  readonly wrong: string | null;
+}
+
+const RUNS: Pod = {
+  stage: 'runs',
+  reserved: false,
+  canBeSpared: false,
+  fresh: false,
+  wasAtZero: false,
+};
+
+export function shutdown(parts: Parts): Model<State> {
+  return {
+    start: { atZero: false, watchedAtZero: false, pods: [RUNS, RUNS, RUNS], wrong: null },
+    steps: (state) => [
+      scaling(state),
+      { label: 'the watch catches up', next: { ...state, watchedAtZero: state.atZero } },
+      ...state.pods.map((pod, at) => ({
+        label: `${at} ${pod.stage}`,
+        next: advanced(state, pod, at, parts),
+      })),
+    ],
+    key: (state) => JSON.stringify(state),
+    broken: ({ wrong }) => wrong,
+  };
+}
+
+function scaling(state: State): Step<State> {
+  const pods = state.pods.map((pod) => ({ ...pod, wasAtZero: true }));
+  const atZero = !state.atZero;
+  return { label: `scaled to ${atZero ? 0 : 3}`, next: { ...state, atZero, pods } };
+}
+
+function advanced(state: State, pod: Pod, at: number, parts: Parts): State {
+  const to = (next: Pod, { pods } = state): State => ({ ...state, pods: pods.with(at, next) });
+  const written = { ...state, pods: state.pods.map((one) => ({ ...one, fresh: false })) };
+  const permitted = (reserved: boolean, wrong: string | null): State =>
+    reserved && !pod.fresh
+      ? to(RUNS)
+      : { ...to({ ...RUNS, stage: 'permitted', reserved }, reserved ? written : state), wrong };
+  const moves: Readonly<Record<Pod['stage'], () => State>> = {
+    runs() {
+      const canBeSpared = state.pods.every((one) => !one.reserved && one.stage !== 'gone');
+      return to({ ...pod, stage: 'readsSet', canBeSpared, fresh: true, wasAtZero: state.atZero });
+    },
+    readsSet() {
+      const atZero = parts.readsLive ? state.atZero : state.watchedAtZero;
+      if (atZero) return to({ ...pod, stage: 'unchecked' });
+      return to(pod.canBeSpared ? { ...pod, stage: 'spared' } : RUNS);
+    },
+    unchecked: () =>
+      permitted(
+        parts.reserves,
+        pod.wasAtZero ? null : 'it goes unchecked, though its etcd is to run',
+      ),
+    spared() {
+      const isSecond = state.pods.some(({ stage }) => stage === 'permitted' || stage === 'gone');
+      return permitted(true, isSecond ? 'it is spared, though another one goes' : null);
+    },
+    permitted: () => to({ ...RUNS, stage: 'gone' }),
+    gone: () => to(RUNS),
+  };
+  return moves[pod.stage]();
+}
