@@ -34,11 +34,10 @@ export function askedOnceMore(
     );
   };
   return {
-    // Without `isEnough`: people who ask want to see how every member is.
-    ask: (endpoints, withinMs, { keepMs } = {}) =>
+    ask: (endpoints, withinMs, options) =>
       withPatience(
         withinMs,
-        () => etcd.ask(endpoints, withinMs, keepMs === undefined ? {} : { keepMs }),
+        () => etcd.ask(endpoints, withinMs, options),
         ({ kind }) => kind === 'silent',
       ),
     prove: (endpoints, withinMs) =>

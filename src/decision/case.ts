@@ -26,8 +26,6 @@ export interface Case {
   readonly remainingHealthyVoters: readonly MemberView[];
   /** Voters without the target that would be healthy if they did not lag. */
   readonly laggards: readonly MemberView[];
-  /** Voters without the target that have not answered yet, and may turn out to be healthy. */
-  readonly awaited: readonly MemberView[];
   /** The target's own reservation, if it was allowed to go before. */
   readonly own: Reservation | null;
 }

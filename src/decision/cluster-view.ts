@@ -24,8 +24,6 @@ export interface MemberView {
   readonly health: Health;
   /** Why it is not healthy, in a few words; empty if it is. */
   readonly why: string;
-  /** It has not answered yet, and may turn out to be healthy. */
-  readonly awaited: boolean;
   /** Entries behind the highest raft index that any voter gave; null while it does not answer. */
   readonly lag: bigint | null;
   /** It would be healthy if it did not lag. */
@@ -274,28 +272,24 @@ function memberView(member: ListedMember, context: HealthContext): MemberView {
   const losing = read.find((pod) => pod.losing !== undefined)?.losing ?? null;
   const self = { id, name, learner, peerUrls, pods };
   const known = { ...self, lag, onlyLags, leavingBecause, losing, namesItselfLeader };
-  if (own.length === 0) return { ...known, ...silenceOf(known, fault, context) };
-  return { ...known, health: fault === '' ? 'Healthy' : 'Unhealthy', why: fault, awaited: false };
+  if (own.length === 0) return { ...known, ...silenceOf(known, context) };
+  return { ...known, health: fault === '' ? 'Healthy' : 'Unhealthy', why: fault };
 }
 
-/** How one is that does not answer; `fault` is what is known against it all the same. */
+/** The health of a member that gives no Status. */
 function silenceOf(
   { id, pods }: Pick<MemberView, 'id' | 'pods'>,
-  fault: string,
   { answers, identities, pods: all }: HealthContext,
-): Pick<MemberView, 'health' | 'why' | 'awaited'> {
+): Pick<MemberView, 'health' | 'why'> {
   const silences = pods.flatMap((pod) => {
     const answer = answers.get(pod);
     return answer === undefined || answer.kind === 'status' ? [] : [answer];
   });
   const health = silences.some(({ kind }) => kind === 'refused') ? 'Unhealthy' : 'Unknown';
-  // A missing answer is no fault, but what is known without it may be one.
-  const isLate = silences.some(({ kind }) => kind === 'awaited');
-  if (isLate && fault !== '') return { health, why: fault, awaited: false };
   const perhaps = all.some(({ name }) => identities.readingsOf(name).includes(id));
   const podless = perhaps ? 'no pod is known to run it' : 'it has no pod';
   const silence = pods.length === 0 ? podless : 'no answer';
-  return { health, why: silences[0]?.cause ?? silence, awaited: isLate };
+  return { health, why: silences[0]?.cause ?? silence };
 }
 
 /** All that keeps an answering member from being healthy, but for lag; `leavingBecause`: why its pod is about to go. */

@@ -1,6 +1,5 @@
 import type { Case } from './case.ts';
 import { viewOf, type ClusterView } from './cluster-view.ts';
-import { isIncomplete, isSettled, lateProvers } from './missing-answers.ts';
 import { comesToHandOff } from './rules/leader-protected.ts';
 import type { Guard, Situation } from './situation.ts';
 import { RULES } from './table.ts';
@@ -8,25 +7,10 @@ import type { Decision } from './verdict.ts';
 import { worded } from './worded.ts';
 
 /**
- * Decides by the table in `table.ts`: total, deterministic, without I/O. While answers or proofs are
- * awaited it asks for them again, unless none of them could change what it decides.
+ * Decides by the table in `table.ts`: total, deterministic, without I/O. Where the pod may be one of several
+ * members, it is judged as each of them and as none, and allowed only if every reading is.
  */
 export function decide(situation: Situation): Decision {
-  const decision = decideAsHeard(situation);
-  // With an obstacle there is no more to come.
-  if (situation.obstacle !== null || !isIncomplete(situation)) return decision;
-  if (isSettled(situation, viewIn(situation), decideAsHeard)) return decision;
-  const { proof } = situation;
-  return lateProvers(proof).length > 0
-    ? { kind: 'prove', pods: [...(proof?.keys() ?? [])] }
-    : { kind: 'ask' };
-}
-
-/**
- * Where the pod may be one of several members, it is judged as each of them and as none, and allowed
- * only if every reading is.
- */
-function decideAsHeard(situation: Situation): Decision {
   return combine(casesOf(situation).map(decideOne));
 }
 
@@ -98,7 +82,6 @@ function casesOf(situation: Situation): readonly Case[] {
       member: view?.members.find(({ id }) => id === memberId) ?? null,
       remainingHealthyVoters: others.filter(({ health }) => health === 'Healthy'),
       laggards: others.filter(({ onlyLags }) => onlyLags),
-      awaited: others.filter(({ awaited }) => awaited),
     };
   });
 }

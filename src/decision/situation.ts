@@ -154,6 +154,8 @@ export const NODE_CORDONED = 'its pod has no node: one that could take it is cor
 export interface SilentAnswer {
   readonly kind: 'silent';
   readonly cause: string;
+  /** It was waited for until its time was up. */
+  readonly timedOut?: true;
   /** Its pod's status says that no container of it runs. */
   readonly isStopped?: true;
   /** Its pod's status says that this container has ended; lasting: for minutes, or again and again. */
@@ -165,9 +167,7 @@ export type Answer =
   | StatusAnswer
   | SilentAnswer
   /** Something at the address answered, but refused to tell (a missing right, an unknown method). */
-  | { readonly kind: 'refused'; readonly cause: string }
-  /** It was asked and may answer yet: neither its health nor its silence is known. */
-  | { readonly kind: 'awaited'; readonly cause: string };
+  | { readonly kind: 'refused'; readonly cause: string };
 
 /** One member's part of a proof: its own linearizable read, and a Status asked after it. */
 export interface ProofAnswer {
@@ -175,8 +175,6 @@ export interface ProofAnswer {
   /** null: the Status after the read did not come. */
   readonly after: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader'> | null;
   readonly cause: string | null;
-  /** It may prove itself yet; counted as not proven until then. */
-  readonly awaited?: true;
 }
 
 /** A live entry of the reservation ledger. */

@@ -1,11 +1,11 @@
 import { lookup as lookUpName } from 'node:dns/promises';
 import { memberIdToDecimal } from '../decision/member-id.ts';
 import { systemClock, type Clock } from '../sharing/clock.ts';
-import { SharedRounds, type KeepContext } from '../sharing/shared-rounds.ts';
+import { Semaphore } from '../sharing/semaphore.ts';
 import { Authentication } from './authentication.ts';
 import { noAnswerWithin, TIMED_OUT, type Outcome } from './failure.ts';
-import { HANGS_MS, requestWindow, type MemberRequest } from './member-connection.ts';
-import { ConnectionPool, MemberConnections } from './member-connections.ts';
+import { requestWindow, type MemberRequest } from './member-connection.ts';
+import { MemberConnections, type IdlePool } from './member-connections.ts';
 import {
   EtcdRequestError,
   type ConnectionSettings,
@@ -14,11 +14,11 @@ import {
   type MemberEndpoint,
   type RoundOptions,
 } from './port.ts';
-import { ASK, beginRound, PROOF, type Question } from './rounds.ts';
+import { ASK, askMember, PROOF, type Question } from './rounds.ts';
+import { SingleFlight } from './single-flight.ts';
 
-/** What tests change, and tracing. */
+/** What tests and commands change. */
 export interface ConnectOptions {
-  readonly keepContext?: KeepContext;
   readonly clock?: Clock;
   /** Rejects unless the host resolves. */
   readonly lookup?: (host: string) => Promise<unknown>;
@@ -27,9 +27,10 @@ export interface ConnectOptions {
 }
 
 const IDLE_MS = 5 * 60_000;
-// All clusters share it: what is scarce is the memory of this process.
-const POOL = new ConnectionPool();
-const UNLIMITED = new ConnectionPool(Infinity);
+// All clusters share these two: what is scarce is the memory and the processor of this process. A connection takes
+// some 100 KB; and of hundreds of rounds at once, all would hear their members too late.
+const POOL: IdlePool = { idle: new Set(), most: 256 };
+const ROUND_SLOTS = new Semaphore(32);
 // The leader keeps the request's deadline as well, and may say before us that it has passed.
 const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
 
@@ -37,7 +38,7 @@ const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
 export function connectEtcd(
   { tls, auth }: ConnectionSettings,
   observer: EtcdRequestObserver,
-  { clock = systemClock, lookup = lookUpName, keepContext, keepsAll }: ConnectOptions = {},
+  { clock = systemClock, lookup = lookUpName, keepsAll }: ConnectOptions = {},
 ): EtcdCluster {
   const lookUps = new Map<string, Promise<unknown>>();
   /** One that hangs holds one of libuv's few threads, however many members go by that name. */
@@ -47,54 +48,48 @@ export function connectEtcd(
     return running;
   };
   const context = { tls, clock, observer, lookup: lookUpOnce };
-  const connections = new MemberConnections(context, keepsAll ? UNLIMITED : POOL);
+  const pool: IdlePool = keepsAll ? { idle: new Set(), most: Infinity } : POOL;
+  const connections = new MemberConnections(context, pool);
   const authentication = new Authentication(auth, clock);
 
-  function roundsOf<Said, A>(question: Question<Said, A>, endpoints: readonly MemberEndpoint[]) {
-    return new SharedRounds<ReadonlyMap<string, A>>(
-      {
-        patienceMs: HANGS_MS,
-        begin(untilMs, news) {
-          const window = requestWindow(clock, untilMs);
-          // Found anew for each round, which may begin long after the one that it follows.
-          const members = endpoints.map((endpoint) => ({
-            pod: endpoint.pod,
-            connection: connections.use(endpoint, 0),
-          }));
-          return beginRound(question, members, { authentication, window }, news);
-        },
-        nothing: (withinMs) =>
-          new Map(endpoints.map(({ pod }) => [pod, question.silent(noAnswerWithin(withinMs))])),
-      },
-      clock,
-      keepContext,
-    );
+  /** Asks all members at once. */
+  async function round<Said, A>(
+    question: Question<Said, A>,
+    endpoints: readonly MemberEndpoint[],
+    withinMs: number,
+    keepMs: number,
+  ): Promise<ReadonlyMap<string, A>> {
+    const window = requestWindow(clock, clock.now() + withinMs);
+    const { promise: timeUp, resolve } = Promise.withResolvers<void>();
+    const cancel = clock.after(withinMs, resolve);
+    const answers = endpoints.map(async ({ address, ...endpoint }): Promise<[string, A]> => {
+      if (address === null) return [endpoint.pod, question.silent('no address yet')];
+      const answer = await connections.use({ ...endpoint, address }, keepMs, (connection) =>
+        askMember(question, connection, { authentication, window, withinMs, timeUp }),
+      );
+      return [endpoint.pod, answer];
+    });
+    return new Map(await Promise.all(answers).finally(cancel));
   }
 
-  /** Calls share rounds when they name the same endpoints in the same order. */
+  /** Calls share a round when they name the same time, and the same endpoints in the same order. */
   function asking<Said, A>(question: Question<Said, A>) {
-    const kept = new Map<string, SharedRounds<ReadonlyMap<string, A>>>();
+    const flights = new SingleFlight<ReadonlyMap<string, A>>(ROUND_SLOTS, clock);
     return (
       endpoints: readonly MemberEndpoint[],
       withinMs: number,
-      { keepMs = IDLE_MS, isEnough }: RoundOptions<A> = {},
+      { keepMs = IDLE_MS }: RoundOptions = {},
     ): Promise<ReadonlyMap<string, A>> => {
-      for (const endpoint of endpoints) connections.use(endpoint, keepMs);
-      // Pods come and go; idle rounds need not be kept.
-      for (const [key, { idle }] of kept) if (idle) kept.delete(key);
-      const key = endpoints.map(({ pod, address }) => `${pod} ${address}`).join();
-      const rounds = kept.get(key) ?? roundsOf(question, endpoints);
-      kept.set(key, rounds);
-      return rounds.join(withinMs, isEnough);
+      const key = [withinMs, ...endpoints.map(({ pod, address }) => `${pod} ${address}`)].join();
+      return flights.join(key, () => round(question, endpoints, withinMs, keepMs));
     };
   }
 
   return {
     ask: asking(ASK),
     prove: asking(PROOF),
-    async moveLeader(leader, to, withinMs) {
-      const connection = connections.use(leader, IDLE_MS);
-      if (connection === null) {
+    async moveLeader({ address, ...leader }, to, withinMs) {
+      if (address === null) {
         throw new EtcdRequestError('unreachable', `MoveLeader: ${leader.pod} has no address yet`);
       }
       // Nothing is sent twice: the first may have moved the leadership already.
@@ -107,7 +102,9 @@ export function connectEtcd(
         send: (client, options) =>
           client.maintenance.moveLeader({ targetID: memberIdToDecimal(to) }, options),
       };
-      const moving = authentication.request(connection, request, window, () => undefined);
+      const moving = connections.use({ ...leader, address }, IDLE_MS, (connection) =>
+        authentication.request(connection, request, window, () => undefined),
+      );
       const outcome = await Promise.race([moving, timeout]).finally(cancel);
       if (outcome.ok) return;
       const { failure } = outcome;

@@ -1,7 +1,6 @@
 import { isIP } from 'node:net';
 import type { Etcd3 } from 'etcd3';
 import type { Clock } from '../sharing/clock.ts';
-import { Semaphore } from '../sharing/semaphore.ts';
 import { failureOf, failureOfLookUp, TIMED_OUT, type Failure, type Outcome } from './failure.ts';
 import type { EtcdMethod, EtcdRequestObserver, TlsSettings } from './port.ts';
 import { clientOptions, hostOf, Session, type MemberTarget } from './session.ts';
@@ -23,18 +22,11 @@ export interface RequestWindow {
   readonly untilMs: number;
   /** untilMs on the wall clock, as grpc-js wants it. */
   readonly deadline: number;
-  /** Aborted when the answers are no longer waited for: what has not been sent by then never is. */
-  readonly abandoned: AbortController;
 }
 
 export function requestWindow(clock: Clock, untilMs: number): RequestWindow {
   const sinceMs = clock.now();
-  return {
-    sinceMs,
-    untilMs,
-    deadline: Date.now() + untilMs - sinceMs,
-    abandoned: new AbortController(),
-  };
+  return { sinceMs, untilMs, deadline: Date.now() + untilMs - sinceMs };
 }
 
 export interface ConnectionContext {
@@ -47,20 +39,6 @@ export interface ConnectionContext {
 
 // One lost connection, and others that broke while it was replaced.
 const ATTEMPTS = 4;
-// Reviews leave requests behind at a member that hangs, many a second. All rounds that may be waited for at
-// once send fewer.
-const MOST_REQUESTS = 64;
-/** A member that owes an answer for so long hangs, until it says something. */
-export const HANGS_MS = 250;
-
-/** Requests of one kind that a member has not answered. */
-interface Owed {
-  running: number;
-  /** Since when it has answered none; Infinity: it owes nothing. */
-  sinceMs: number;
-}
-
-const NOTHING_OWED: Readonly<Owed> = { running: 0, sinceMs: Infinity };
 
 /**
  * Asks one member over one connection that is kept, and made anew after any request that was lost
@@ -69,35 +47,18 @@ const NOTHING_OWED: Readonly<Owed> = { running: 0, sinceMs: Infinity };
 export class MemberConnection {
   readonly #target: MemberTarget;
   readonly #context: ConnectionContext;
-  readonly #onIdle: () => void;
   #session: Session | null = null;
   #opening: Promise<Session | Failure> | null = null;
-  readonly #slots = new Semaphore(MOST_REQUESTS);
-  readonly #owed = new Map<EtcdMethod | null, Owed>();
+  #closed = false;
 
-  constructor(target: MemberTarget, context: ConnectionContext, onIdle: () => void) {
+  constructor(target: MemberTarget, context: ConnectionContext) {
     this.#target = target;
     this.#context = context;
-    this.#onIdle = onIdle;
-  }
-
-  /** Requests are running. */
-  get busy(): boolean {
-    return [...this.#owed.values()].some(({ running }) => running > 0);
   }
 
   /** Its name is being looked up, so nothing has been sent. */
   get resolving(): boolean {
     return this.#opening !== null;
-  }
-
-  /** It owes answers to such requests since before that moment, and has for a while. */
-  hangs(methods: readonly EtcdMethod[], beforeMs: number): boolean {
-    const lately = this.#context.clock.now() - HANGS_MS;
-    return methods.some((method) => {
-      const { sinceMs } = this.#owed.get(method) ?? NOTHING_OWED;
-      return sinceMs < beforeMs && sinceMs <= lately;
-    });
   }
 
   /** With a token where one is given. Never rejects; may outlive the window only while a name is being looked up. */
@@ -106,37 +67,15 @@ export class MemberConnection {
     window: RequestWindow,
     token: Interceptor | null,
   ): Promise<Outcome<T>> {
-    // Of what is never sent no answer is owed: the member would seem to hang in the next round.
-    if (window.abandoned.signal.aborted) return { ok: false, failure: TIMED_OUT };
-    const { clock } = this.#context;
-    const owed = this.#owed.get(request.method) ?? { ...NOTHING_OWED };
-    this.#owed.set(request.method, owed);
-    owed.running += 1;
-    owed.sinceMs = Math.min(owed.sinceMs, clock.now());
-    const outcome = await this.#inTurn(request, window, token);
-    owed.running -= 1;
-    if (outcome.ok || outcome.failure.kind !== 'timeout') {
-      owed.sinceMs = owed.running > 0 ? clock.now() : Infinity;
-    }
-    if (!this.busy) this.#onIdle();
+    const outcome = await this.#attempt(request, window, token);
+    if (this.#closed) this.discard();
     return outcome;
   }
 
-  async #inTurn<T>(
-    request: MemberRequest<T>,
-    window: RequestWindow,
-    token: Interceptor | null,
-  ): Promise<Outcome<T>> {
-    try {
-      await this.#slots.acquire(window.abandoned.signal);
-    } catch {
-      return { ok: false, failure: TIMED_OUT };
-    }
-    try {
-      return await this.#attempt(request, window, token);
-    } finally {
-      this.#slots.release();
-    }
+  /** Lets running requests end; no connection stays open after them. */
+  close(): void {
+    this.#closed = true;
+    this.discard();
   }
 
   /** Forgets the present connection, so that the next request makes a new one. */

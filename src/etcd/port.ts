@@ -26,12 +26,7 @@ export interface TlsSettings {
   readonly insecureSkipVerify?: boolean;
 }
 
-export interface RoundOptions<T> {
-  /**
-   * Asked once only members are missing that hang: `awaited` in what has come so far. True: what they may
-   * still say makes no difference. Absent: all are waited for.
-   */
-  readonly isEnough?: (soFar: ReadonlyMap<string, T>) => boolean;
+export interface RoundOptions {
   /** Milliseconds from now for which the connections stay open at least; absent: as for reviews. */
   readonly keepMs?: number;
 }
@@ -47,19 +42,19 @@ export interface EtcdCluster {
   /**
    * Status and MemberList of every endpoint, side by side. Calls that wait at the same time and
    * name the same endpoints share one round; a round that began before the call never answers it.
-   * After withinMs, a member that has not answered is silent.
+   * A member that has not answered `withinMs` after the round began is silent. The round may have to
+   * wait for others first, so a caller with a deadline keeps it itself.
    */
   ask(
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
-    options?: RoundOptions<Answer>,
+    options?: RoundOptions,
   ): Promise<ReadonlyMap<string, Answer>>;
 
   /** A linearizable read served by each endpoint itself, then its Status. Shared like `ask`. */
   prove(
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
-    options?: RoundOptions<ProofAnswer>,
   ): Promise<ReadonlyMap<string, ProofAnswer>>;
 
   /** Sent to the leader's own endpoint; rejects with an EtcdRequestError. */

@@ -1,11 +1,15 @@
 import type { IMember, IRangeResponse, IStatusResponse } from 'etcd3';
-import type { Answer, ListedMember, StatusAnswer, ProofAnswer } from '../decision/situation.ts';
-import type { Round } from '../sharing/shared-rounds.ts';
+import type {
+  Answer,
+  ListedMember,
+  SilentAnswer,
+  StatusAnswer,
+  ProofAnswer,
+} from '../decision/situation.ts';
 import type { Authentication } from './authentication.ts';
 import { noAnswerWithin, type Failure, type Outcome } from './failure.ts';
 import { identityIn, listIn, statusIn, WITHOUT_ID } from './member-answer.ts';
 import type { MemberRequest, MemberConnection, RequestWindow } from './member-connection.ts';
-import type { EtcdMethod } from './port.ts';
 
 /** Answered by the member alone, whether or not there is a quorum. */
 export const STATUS: MemberRequest<IStatusResponse> = {
@@ -28,72 +32,43 @@ export const LINEARIZABLE_READ: MemberRequest<IRangeResponse> = {
   send: (client, options) => client.kv.range(READ, options),
 };
 
-type Connection = Pick<MemberConnection, 'request' | 'resolving' | 'discard' | 'hangs'>;
+type Connection = Pick<MemberConnection, 'request' | 'resolving' | 'discard'>;
 
-/** A pod's member and the connection to it, null where it has no address. */
-export interface AskedMember {
-  readonly pod: string;
-  readonly connection: Connection | null;
-}
-
+/** What the members of one round have in common. */
 export interface RoundContext {
   readonly authentication: Authentication;
   readonly window: RequestWindow;
+  /** The time that each member has, and what resolves when it has passed. */
+  readonly withinMs: number;
+  readonly timeUp: Promise<void>;
 }
 
 /** What a round asks of each member, and what it makes of what that has said. */
 export interface Question<Said, A> {
-  readonly methods: readonly EtcdMethod[];
   readonly unheard: () => Said;
   /** Fills in `said` as answers come. */
   readonly ask: (connection: Connection, said: Said, context: RoundContext) => Promise<unknown>;
-  /** Whatever has come so far, for a caller with that timeout in milliseconds. */
+  /** Makes the answer of whatever has come within that many milliseconds. */
   readonly answerOf: (said: Said, withinMs: number, connection: Connection) => A;
   readonly isSilent: (said: Said) => boolean;
-  /** Of one that hangs. */
-  readonly awaited: A;
   /** Of one that has said nothing, for this reason. */
   readonly silent: (cause: string) => A;
 }
 
-/** Asks all members at once, and calls `news` for each that has nothing more to say. */
-export function beginRound<Said, A>(
-  { methods, unheard, ask, answerOf, isSilent, awaited, silent }: Question<Said, A>,
-  members: readonly AskedMember[],
+/** Gives what one member has said when it has no more to say, or when the round's time is up. */
+export async function askMember<Said, A>(
+  { unheard, ask, answerOf, isSilent }: Question<Said, A>,
+  connection: Connection,
   context: RoundContext,
-  news: () => void = () => undefined,
-): Round<ReadonlyMap<string, A>> {
-  const { window } = context;
-  const all = members.map((member) => ({ ...member, said: unheard(), isOver: false }));
-  type Heard = (typeof all)[number];
-  const hangs = ({ connection }: Heard): boolean =>
-    connection?.hangs(methods, window.sinceMs) === true;
-  const answer = ({ connection, said }: Heard, withinMs: number): A =>
-    connection === null ? silent('no address yet') : answerOf(said, withinMs, connection);
-  const byPod = (read: (member: Heard) => A) =>
-    new Map(all.map((member) => [member.pod, read(member)]));
-  return {
-    ended: Promise.all(
-      all.map(async (member) => {
-        await (member.connection && ask(member.connection, member.said, context));
-        member.isOver = true;
-        news();
-      }),
-    ),
-    snapshot: (withinMs) => byPod((member) => answer(member, withinMs)),
-    soFar(isLate) {
-      const missing = all.filter(({ isOver }) => !isOver);
-      if (missing.length === 0 || !(isLate || missing.every(hangs))) return null;
-      const allowedMs = window.untilMs - window.sinceMs;
-      return byPod((member) => (member.isOver ? answer(member, allowedMs) : awaited));
-    },
-    giveUp(timeIsUp) {
-      window.abandoned.abort();
-      if (!timeIsUp) return;
-      // Their deadlines pass at this moment too; the next round must not wait for that.
-      for (const { connection, said } of all) if (isSilent(said)) connection?.discard();
-    },
-  };
+): Promise<A> {
+  const said = unheard();
+  const isLate = await Promise.race([
+    ask(connection, said, context).then(() => false),
+    context.timeUp.then(() => true),
+  ]);
+  // Its requests end at this moment too, but the next round must not be sent over the same connection.
+  if (isLate && isSilent(said)) connection.discard();
+  return answerOf(said, context.withinMs, connection);
 }
 
 interface Asked {
@@ -106,7 +81,6 @@ interface Asked {
 
 /** Status and MemberList, side by side. Answers are read as they come, while others are still waited for. */
 export const ASK: Question<Asked, Answer> = {
-  methods: ['Status', 'MemberList'],
   unheard: () => ({ status: null, list: null, refusal: null }),
   async ask(connection, said, { authentication, window }) {
     const note = (failure: Failure): void => {
@@ -129,14 +103,11 @@ export const ASK: Question<Asked, Answer> = {
     const { status, list } = said;
     if (status?.ok) return { ...status.value, list: list?.ok ? list.value : null };
     if (status?.failure.kind === 'refused') return { kind: 'refused', cause: status.failure.words };
-    const cause = silence(connection, status?.failure, withinMs);
+    const silent = silence(connection, status?.failure, withinMs);
     const heard = heardOtherwise(said);
-    return heard === null
-      ? { kind: 'silent', cause }
-      : { kind: 'refused', cause: `${heard}; then ${cause}` };
+    return heard === null ? silent : { kind: 'refused', cause: `${heard}; then ${silent.cause}` };
   },
   isSilent: ({ status }) => status === null,
-  awaited: { kind: 'awaited', cause: 'no answer yet' },
   silent: (cause) => ({ kind: 'silent', cause }),
 };
 
@@ -151,10 +122,11 @@ function silence(
   { resolving }: Connection,
   failure: Failure | undefined,
   withinMs: number,
-): string {
-  if (failure?.kind === 'unreachable') return failure.words;
+): SilentAnswer {
+  if (failure?.kind === 'unreachable') return { kind: 'silent', cause: failure.words };
   const words = noAnswerWithin(withinMs);
-  return resolving ? `name did not resolve: ${words}` : words;
+  const cause = resolving ? `name did not resolve: ${words}` : words;
+  return { kind: 'silent', cause, timedOut: true };
 }
 
 interface Proving {
@@ -165,7 +137,6 @@ interface Proving {
 
 /** A linearizable read that the member serves itself, then its Status. */
 export const PROOF: Question<Proving, ProofAnswer> = {
-  methods: ['Range', 'Status'],
   unheard: () => ({ read: null, after: null }),
   async ask(connection, said, { authentication, window }) {
     // Without a token: none can have expired, and etcd's complaint comes after the read index.
@@ -185,7 +156,6 @@ export const PROOF: Question<Proving, ProofAnswer> = {
     return { served: true, after: value, cause: value === null ? WITHOUT_ID.words : null };
   },
   isSilent: ({ after }) => after === null,
-  awaited: { served: false, after: null, cause: 'no proof yet', awaited: true },
   silent: (cause) => ({ served: false, after: null, cause }),
 };
 

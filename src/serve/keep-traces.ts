@@ -32,12 +32,7 @@ export async function keepTraces(
   const tracing = new Tracing({ version, sampler, ratio, onFailed });
   return {
     connect: (settings, observer) =>
-      tracedEtcd(
-        connectEtcd(settings, tracedRequests(observer, tracing), {
-          keepContext: tracing.keepContext,
-        }),
-        tracing,
-      ),
+      tracedEtcd(connectEtcd(settings, tracedRequests(observer, tracing)), tracing),
     reviews: (handle) => tracedReviews(handle, tracing),
     close: () => tracing.close(),
   };

@@ -11,8 +11,6 @@ import { parseListenAddress } from '../webhook/server/listen.ts';
 import { createObservabilityServer } from '../webhook/server/observability-server.ts';
 import { readinessCheck } from '../webhook/server/readiness.ts';
 import { WebhookServer } from '../webhook/server/webhook-server.ts';
-import { systemClock } from '../sharing/clock.ts';
-import { FairQueue } from '../sharing/fair-queue.ts';
 import type { LogStream } from '../telemetry/log-output.ts';
 import { Metrics } from '../telemetry/metrics.ts';
 import { requireHook, loadHooks } from '../cli/hooks.ts';
@@ -140,7 +138,6 @@ function webhookServer(
     log,
     announce,
     keepDecision,
-    turns: new FairQueue(systemClock),
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),
   });

@@ -97,7 +97,7 @@ export async function observe(snapshot: GuardSnapshot, judges: Judges): Promise<
 export async function askMembers(
   cluster: GuardedCluster,
   timeoutMs = REVIEW_MS,
-  options: Pick<RoundOptions<Answer>, 'keepMs'> = {},
+  options: RoundOptions = {},
 ): Promise<Answered> {
   const { fullMemberMs } = deadlineFor(timeoutMs, 0, () => 0);
   const answers = await cluster.etcd.ask(cluster.endpoints, fullMemberMs, options);

@@ -4,7 +4,6 @@ import type {
   Guard,
   ListedMember,
   PodFacts,
-  ProofAnswer,
   Reason,
   Situation,
   StatusAnswer,
@@ -640,53 +639,4 @@ function combine(verdicts: readonly Core[]): Core {
   const [verdict] = [...verdicts].sort((a, b) => rank(a) - rank(b));
   if (verdict === undefined) throw new Error('there is always a reading');
   return verdict;
-}
-
-// ---- answers that are missing ----
-
-/** What answers and proofs turn out to be once all are there. */
-interface Later {
-  readonly answers: ReadonlyMap<string, Answer>;
-  readonly proof: ReadonlyMap<string, ProofAnswer>;
-}
-
-/** Whether that is among what clause 14 of the documentation counts with, while some are missing. */
-export function couldStillSay(s: Situation, later: Later): boolean {
-  const [guard] = s.guards;
-  if (guard === undefined || s.answers === null) throw new Error('nobody has been asked');
-  const soFar = look(s, guard, s.answers);
-  const atLast = look(s, guard, later.answers);
-  const missing = s.pods
-    .map(({ name }) => name)
-    .filter((pod) => s.answers?.get(pod)?.kind === 'awaited');
-  const unproven = s.pods
-    .map(({ name }) => name)
-    .filter((pod) => s.proof?.get(pod)?.awaited === true);
-  return (
-    agreedLists(atLast.heard).length <= 1 &&
-    missing.every((pod) => isItself(soFar, pod, later) && knowsNoMore(soFar, pod, later)) &&
-    [...missing, ...unproven].every((pod) => !tellsOfElection(soFar, pod, later))
-  );
-}
-
-/** It answers as the member that its silent pod was taken for. */
-function isItself(w: World, pod: string, { answers }: Later): boolean {
-  const answer = answers.get(pod);
-  if (answer?.kind !== 'status') return true;
-  const [only, another] = readings({ ...w, s: { ...w.s, target: { ...w.s.target, name: pod } } });
-  return another === undefined && only === answer.id && answer.clusterId === w.clusterId;
-}
-
-function knowsNoMore(w: World, pod: string, { answers }: Later): boolean {
-  const leader = w.heard.find(({ status }) => status.id === w.leader)?.status;
-  const answer = answers.get(pod);
-  if (answer?.kind !== 'status' || leader === undefined) return true;
-  const { raftIndex, corrupt } = answer;
-  return raftIndex <= leader.raftIndex && corrupt.every((id) => leader.corrupt.includes(id));
-}
-
-/** By its proof the target leads, which those who were heard did not say. */
-function tellsOfElection(w: World, pod: string, { proof }: Later): boolean {
-  const named = proof.get(pod)?.after?.leader ?? null;
-  return named !== null && named !== w.leader && readings(w).includes(named);
 }

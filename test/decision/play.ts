@@ -1,11 +1,9 @@
 import { decide, viewIn } from '../../src/decision/decide.ts';
 import type { MemberId } from '../../src/decision/member-id.ts';
-import type { Answer, Situation } from '../../src/decision/situation.ts';
+import type { Situation } from '../../src/decision/situation.ts';
 import type { Decision, Verdict } from '../../src/decision/verdict.ts';
 import { clusterOf, type Cluster } from './described-cluster.ts';
 import type { Description, Item } from './dsl.ts';
-
-const AWAITED: Answer = { kind: 'awaited', cause: 'no answer yet' };
 
 /** More steps than any request may take: ask, prove, hand off, prove again, and one to spare. */
 const STEP_LIMIT = 8;
@@ -57,15 +55,11 @@ function follow(decision: Decision, turn: Turn): Next {
   }
 }
 
-/** The second time everybody is waited for. */
 function ask(turn: Turn): Next {
-  const { description, situation, cluster, leader, steps } = turn;
-  const again = situation.answers !== null;
-  steps.push(again ? 'waited for all' : 'asked');
+  const { situation, cluster, leader, steps } = turn;
+  steps.push('asked');
   const obstacle = outOfTimeAfterAnswers(turn) ? ({ kind: 'OutOfTime' } as const) : null;
-  const late = again ? [] : (description.words.get('awaited') ?? []);
-  const awaited = late.map(({ name }): [string, Answer] => [name, AWAITED]);
-  const answers = new Map([...cluster.answers(leader), ...awaited]);
+  const answers = cluster.answers(leader);
   return { situation: { ...situation, answers, proof: null, obstacle }, leader };
 }
 

@@ -54,8 +54,8 @@ export interface Surroundings {
   readonly clocksApartMs: number;
   /** How long after it was asked for a permitted deletion may still be carried out. */
   readonly requestMs: number;
-  /** Members take so long that guards decide, half of the time, as soon as missing answers can't matter. */
-  readonly slowMembers?: true;
+  /** Silent members hang, so that a review does not ask them again, even if they have come back. */
+  readonly hangingMembers?: true;
   /** Members keep their data on emptyDirs. */
   readonly onEmptyDirs?: true;
   /** Guards have never seen a quorum, and begin without a way to any member. */
@@ -108,9 +108,6 @@ export interface Permit {
   readonly seenAt: number;
 }
 
-const AWAITED: Answer = { kind: 'awaited', cause: 'no answer yet' };
-const UNPROVEN: ProofAnswer = { served: false, after: null, cause: null, awaited: true };
-
 const LIVES_MS = 120_000;
 const TIME_ALLOWED_MS = 9_000;
 /** A hand-off that was entered so long ago is nobody's any more. */
@@ -129,6 +126,7 @@ export class SimulatedGuard {
   #handOff: HandOffState = { kind: 'none' };
   /** The entry that this request made for a hand-off, and the one that stood there before. */
   #held: { readonly entry: LedgerEntry; readonly before: LedgerEntry | null } | null = null;
+  readonly #timedOut = new Map<string, Answer>();
   #version = 0;
   #askedAt = 0;
   #seenAt = 0;
@@ -171,14 +169,14 @@ export class SimulatedGuard {
           ? this.#permit(decision, situation)
           : 'again';
       case 'ask': {
-        const answers = yield* this.#answers(situation);
+        const answers = yield* this.#answers();
         const asked = { ...situation, answers, proof: null };
         return (yield* this.#sawFirstQuorum(asked)) ? 'again' : yield* this.#pursue(asked);
       }
       case 'prove':
         return yield* this.#pursue({
           ...situation,
-          proof: yield* this.#proof(decision.pods, situation),
+          proof: yield* this.#proof(decision.pods),
         });
       case 'handOff':
         if (yield* this.#move(decision)) return 'again';
@@ -283,43 +281,30 @@ export class SimulatedGuard {
     };
   }
 
-  /** Asked again, everybody is waited for. */
-  *#answers(situation: Situation): Generator<void, ReadonlyMap<string, Answer>> {
+  *#answers(): Generator<void, ReadonlyMap<string, Answer>> {
     this.#askedAt = this.#world.cluster.moment;
-    const { cluster, dice, cutOff } = this.#world;
-    const order = dice.shuffled(cluster.members);
-    const answers = new Map<string, Answer>(order.map(({ pod }) => [pod, AWAITED]));
-    for (const member of order) {
-      if (situation.answers === null && this.#goesOn({ ...situation, answers: new Map(answers) }))
-        break;
+    const { cluster, dice, cutOff, surroundings } = this.#world;
+    const answers = new Map(this.#timedOut);
+    for (const member of dice.shuffled(cluster.members)) {
+      if (answers.has(member.pod)) continue;
       yield* this.#pause();
       const cut = cutOff[this.#ask.guard]?.has(member.index) === true || member.uid === null;
-      answers.set(
-        member.pod,
-        cut ? { kind: 'silent', cause: 'no route to host' } : cluster.status(member),
-      );
+      const answer: Answer = cut
+        ? { kind: 'silent', cause: 'no route to host' }
+        : cluster.status(member);
+      answers.set(member.pod, answer);
+      if (surroundings.hangingMembers && answer.kind === 'silent')
+        this.#timedOut.set(member.pod, answer);
     }
     this.#seenAt = this.#askedAt;
     return answers;
   }
 
-  /** Whether it waits for no more answers. */
-  #goesOn(soFar: Situation): boolean {
-    const { dice, surroundings } = this.#world;
-    if (surroundings.slowMembers !== true || dice.oneIn(2)) return false;
-    const { kind } = decide(soFar);
-    return kind !== 'ask' && (kind !== 'prove' || soFar.proof === null);
-  }
-
-  *#proof(
-    pods: readonly string[],
-    situation: Situation,
-  ): Generator<void, ReadonlyMap<string, ProofAnswer>> {
+  *#proof(pods: readonly string[]): Generator<void, ReadonlyMap<string, ProofAnswer>> {
     const { cluster, dice, cutOff, design } = this.#world;
     const order = dice.shuffled(pods);
-    const proof = new Map<string, ProofAnswer>(order.map((pod) => [pod, UNPROVEN]));
+    const proof = new Map<string, ProofAnswer>();
     for (const pod of order) {
-      if (this.#goesOn({ ...situation, proof: new Map(proof) })) break;
       yield* this.#pause();
       const member = cluster.of(pod);
       const cut = cutOff[this.#ask.guard]?.has(member.index) === true;

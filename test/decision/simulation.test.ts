@@ -39,8 +39,8 @@ test('what is permitted takes neither the leader nor the quorum', () => {
   expect(breakOf(WHOLE, RUNS)).toBeNull();
 }, 600_000);
 
-test('nor does what is permitted before all members have answered', () => {
-  expect(breakOf(WHOLE, RUNS, { ...USUAL, slowMembers: true })).toBeNull();
+test('nor does what is permitted without asking a silent member again', () => {
+  expect(breakOf(WHOLE, RUNS, { ...USUAL, hangingMembers: true })).toBeNull();
 }, 600_000);
 
 test('nor does anything go unjudged by guards that have never seen a quorum, once one of them has', () => {

@@ -6,7 +6,7 @@ import { failureOf } from '../../src/etcd/failure.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
 import { requestWindow } from '../../src/etcd/member-connection.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
-import { beginRound, PROOF } from '../../src/etcd/rounds.ts';
+import { askMember, PROOF } from '../../src/etcd/rounds.ts';
 import { systemClock } from '../../src/sharing/clock.ts';
 
 const CLIENT = new Etcd3();
@@ -20,7 +20,6 @@ function member(error: string) {
   return {
     resolving: false,
     discard: () => undefined,
-    hangs: () => false,
     request: async <T>(request: MemberRequest<T>): Promise<Outcome<T>> =>
       request.method === 'Range'
         ? { ok: false, failure: failureOf(new Error(error)) }
@@ -31,10 +30,9 @@ function member(error: string) {
 async function served(error: string): Promise<boolean | undefined> {
   const authentication = new Authentication(null, systemClock);
   const window = requestWindow(systemClock, systemClock.now() + 1000);
-  const context = { authentication, window };
-  const round = beginRound(PROOF, [{ pod: 'etcd-0', connection: member(error) }], context);
-  await round.ended;
-  return round.snapshot(1000).get('etcd-0')?.served;
+  const { promise: timeUp } = Promise.withResolvers<void>();
+  const context = { authentication, window, withinMs: 1000, timeUp };
+  return (await askMember(PROOF, member(error), context)).served;
 }
 
 describe('a linearizable read that fails', () => {

@@ -1,12 +1,7 @@
 import { memberId, type MemberId } from '../../src/decision/member-id.ts';
 import { quorumOf } from '../../src/decision/cluster-view.ts';
 import type { Answer, ListedMember, ProofAnswer } from '../../src/decision/situation.ts';
-import {
-  EtcdRequestError,
-  type EtcdCluster,
-  type MemberEndpoint,
-  type RoundOptions,
-} from '../../src/etcd/port.ts';
+import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/port.ts';
 
 /** One call of the port, as far as a test may want to look at it or hold it back. */
 export type FakeCall = 'ask' | 'prove' | 'moveLeader';
@@ -38,8 +33,6 @@ export interface FakeMember {
 }
 
 const CLUSTER_ID = 'c1';
-const AWAITED: Answer = { kind: 'awaited', cause: 'no answer yet' };
-const UNPROVEN: ProofAnswer = { served: false, after: null, cause: 'no proof yet', awaited: true };
 const RAFT_INDEX = 1_000_000n;
 
 /**
@@ -104,19 +97,17 @@ export class FakeEtcd implements EtcdCluster {
   async ask(
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
-    { isEnough }: RoundOptions<Answer> = {},
   ): Promise<ReadonlyMap<string, Answer>> {
     const answerOf = (endpoint: MemberEndpoint): Answer => this.#answerOf(endpoint);
-    return this.#round('ask', endpoints, withinMs, { answerOf, awaited: AWAITED, isEnough });
+    return this.#round('ask', endpoints, withinMs, answerOf);
   }
 
   async prove(
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
-    { isEnough }: RoundOptions<ProofAnswer> = {},
   ): Promise<ReadonlyMap<string, ProofAnswer>> {
     const answerOf = (endpoint: MemberEndpoint): ProofAnswer => this.#proofOf(endpoint);
-    return this.#round('prove', endpoints, withinMs, { answerOf, awaited: UNPROVEN, isEnough });
+    return this.#round('prove', endpoints, withinMs, answerOf);
   }
 
   async moveLeader(leader: MemberEndpoint, to: MemberId, withinMs: number): Promise<void> {
@@ -150,25 +141,13 @@ export class FakeEtcd implements EtcdCluster {
     call: FakeCall,
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
-    {
-      answerOf,
-      awaited,
-      isEnough,
-    }: {
-      readonly answerOf: (endpoint: MemberEndpoint) => T;
-      readonly awaited: T;
-      readonly isEnough: RoundOptions<T>['isEnough'] | undefined;
-    },
+    answerOf: (endpoint: MemberEndpoint) => T,
   ): Promise<ReadonlyMap<string, T>> {
     await this.#enter(call);
     const answers = new Map(endpoints.map((endpoint) => [endpoint.pod, answerOf(endpoint)]));
-    const hanging = endpoints.filter((endpoint) => this.#hangs(endpoint, call));
-    const soFar = new Map([...answers, ...hanging.map(({ pod }) => [pod, awaited] as const)]);
-    // Whoever hangs is waited for until the round ends, unless the others are enough, as by the real adapter.
-    const isDone = hanging.length === 0 || isEnough?.(soFar) === true;
-    if (!isDone) await passing(withinMs);
+    if (endpoints.some((endpoint) => this.#hangs(endpoint, call))) await passing(withinMs);
     await this.hold(call, 'end');
-    return isDone ? soFar : answers;
+    return answers;
   }
 
   #at({ pod, address }: MemberEndpoint): FakeMember | null {
@@ -186,7 +165,7 @@ export class FakeEtcd implements EtcdCluster {
     const member = this.#at(endpoint);
     if (member === null) return { kind: 'silent', cause: 'no address' };
     if (!member.running) return { kind: 'silent', cause: 'connection refused' };
-    if (member.reach === 'hangs') return { kind: 'silent', cause: 'timed out' };
+    if (member.reach === 'hangs') return { kind: 'silent', cause: 'timed out', timedOut: true };
     if (member.reach === 'forbids') return { kind: 'refused', cause: 'permission denied' };
     return {
       kind: 'status',

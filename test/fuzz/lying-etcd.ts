@@ -1,13 +1,6 @@
 import type { IMember, IStatusResponse } from 'etcd3';
 import { quorumOf } from '../../src/decision/cluster-view.ts';
-import {
-  ASK,
-  beginRound,
-  PROOF,
-  type AskedMember,
-  type Question,
-  type RoundContext,
-} from '../../src/etcd/rounds.ts';
+import { ASK, askMember, PROOF, type Question, type RoundContext } from '../../src/etcd/rounds.ts';
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { failureOf, type Outcome } from '../../src/etcd/failure.ts';
 import { requestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
@@ -53,7 +46,7 @@ const ERRORS: readonly string[] = [
 export class LyingEtcd implements EtcdCluster {
   readonly members: readonly MadeMember[];
   readonly #random: Random;
-  readonly #context: Omit<RoundContext, 'window'>;
+  readonly #context: Pick<RoundContext, 'authentication'>;
   leader: string;
 
   constructor(members: readonly MadeMember[], leader: string, random: Random) {
@@ -83,10 +76,12 @@ export class LyingEtcd implements EtcdCluster {
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
   ) {
-    const context = { ...this.#context, window: this.#window(withinMs) };
-    const round = beginRound(question, this.#asked(endpoints), context);
-    await round.ended;
-    return round.snapshot(withinMs);
+    const { promise: timeUp } = Promise.withResolvers<void>();
+    const context = { ...this.#context, window: this.#window(withinMs), withinMs, timeUp };
+    const answers = this.#asked(endpoints).map(
+      async ({ pod, connection }) => [pod, await askMember(question, connection, context)] as const,
+    );
+    return new Map(await Promise.all(answers));
   }
 
   /** A liar says that it was done. */
@@ -110,13 +105,12 @@ export class LyingEtcd implements EtcdCluster {
     return found;
   }
 
-  #asked(endpoints: readonly MemberEndpoint[]): readonly AskedMember[] {
+  #asked(endpoints: readonly MemberEndpoint[]) {
     return endpoints.map(({ pod }) => ({
       pod,
       connection: {
         resolving: false,
         discard: () => undefined,
-        hangs: () => false,
         request: async <T>(request: MemberRequest<T>): Promise<Outcome<T>> => {
           const outcome = this.#outcome(this.#member(pod), request.method);
           // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- a liar is of no type

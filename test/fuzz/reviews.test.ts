@@ -3,8 +3,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createReviewHandler } from '../../src/webhook/admission/admit.ts';
 import type { Reply } from '../../src/webhook/admission/response.ts';
-import { systemClock } from '../../src/sharing/clock.ts';
-import { FairQueue } from '../../src/sharing/fair-queue.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
@@ -76,7 +74,6 @@ function handler(): ReturnType<typeof createReviewHandler> {
     loadedGuard({ namespace: 'other', pods: two, policy: { leader: 'HandOff' } }),
   );
   return createReviewHandler({
-    turns: new FairQueue(systemClock),
     guards: source,
     metrics: new Metrics('0'),
     log: createLogger('debug', { write: (line) => void JSON.parse(line) }),

@@ -6,7 +6,7 @@ import { systemClock } from '../../src/sharing/clock.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
 import { requestWindow } from '../../src/etcd/member-connection.ts';
-import { ConnectionPool, MemberConnections } from '../../src/etcd/member-connections.ts';
+import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { ConnectionSettings } from '../../src/etcd/port.ts';
 import { LINEARIZABLE_READ } from '../../src/etcd/rounds.ts';
 import { endpointsOf, kindsOf, Observations } from '../etcd/asking.ts';
@@ -33,14 +33,14 @@ afterAll(() => cluster.stop());
 function reader(auth: ConnectionSettings['auth']) {
   const authentication = new Authentication(auth, systemClock);
   const context = { tls: null, clock: systemClock, observer: new Observations(), lookup };
-  const connections = new MemberConnections(context, new ConnectionPool());
+  const connections = new MemberConnections(context, { idle: new Set(), most: 10 });
   return {
     async read(name: string): Promise<Outcome<unknown>> {
-      const [endpoint] = endpointsOf([cluster.member(name)]);
-      const connection = endpoint === undefined ? null : connections.use(endpoint, 60_000);
-      if (connection === null) throw new Error('no address');
+      const endpoint = { pod: name, address: cluster.member(name).address };
       const window = requestWindow(systemClock, systemClock.now() + 5000);
-      return authentication.request(connection, LINEARIZABLE_READ, window, () => undefined);
+      return connections.use(endpoint, 60_000, (connection) =>
+        authentication.request(connection, LINEARIZABLE_READ, window, () => undefined),
+      );
     },
     close: () => connections.close(),
   };

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { memberId } from '../../src/decision/member-id.ts';
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
-import { ConnectionPool, MemberConnections } from '../../src/etcd/member-connections.ts';
+import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
 import { requestWindow } from '../../src/etcd/member-connection.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
@@ -37,16 +37,16 @@ async function ask(
   { tls, auth }: ConnectionSettings,
 ): Promise<Readonly<Record<string, Outcome<unknown>>>> {
   const context = { tls, clock: systemClock, observer: new Observations(), lookup };
-  const connections = new MemberConnections(context, new ConnectionPool());
+  const connections = new MemberConnections(context, { idle: new Set(), most: 10 });
   const authentication = new Authentication(auth, systemClock);
   const window = requestWindow(systemClock, systemClock.now() + 5000);
   try {
-    const outcomes = endpointsOf(members).map(async (endpoint) => {
-      const connection = connections.use(endpoint, 60_000);
-      if (connection === null) throw new Error('no address');
+    const outcomes = members.map(async ({ name: pod, address }) => {
       return [
-        endpoint.pod,
-        await authentication.request(connection, request, window, () => undefined),
+        pod,
+        await connections.use({ pod, address }, 60_000, (connection) =>
+          authentication.request(connection, request, window, () => undefined),
+        ),
       ] as const;
     });
     return Object.fromEntries(await Promise.all(outcomes));

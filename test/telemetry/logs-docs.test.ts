@@ -2,8 +2,6 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, test } from 'vitest';
 import { createReviewHandler } from '../../src/webhook/admission/admit.ts';
-import { systemClock } from '../../src/sharing/clock.ts';
-import { FairQueue } from '../../src/sharing/fair-queue.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
@@ -80,7 +78,6 @@ describe('docs/observability.md', () => {
     ];
     for (const [review, guard = { pods: PODS }] of reviews) {
       const handle = createReviewHandler({
-        turns: new FairQueue(systemClock),
         guards: sourceOf(new FakeEtcd(PODS), loadedGuard(guard)),
         metrics: new Metrics('test'),
         log: createLogger('debug', {

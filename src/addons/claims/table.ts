@@ -310,7 +310,6 @@ function caseOf(c: JudgedClaim, memberId: MemberId | null): Case {
     readings: members.map(({ id }) => id),
     remainingHealthyVoters,
     laggards: laggardsOf(c),
-    awaited: [],
     own: null,
   };
 }

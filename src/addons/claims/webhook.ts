@@ -13,6 +13,7 @@ import {
   type ReviewId,
 } from '../../webhook/admission/response.ts';
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../webhook/admission/review-handler.ts';
+import { ReviewRounds } from '../../webhook/admission/review-rounds.ts';
 import type { Obstacle } from '../../decision/situation.ts';
 import { isLabelledAsEtcd } from '../../pods/signs.ts';
 import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
@@ -74,15 +75,12 @@ async function judge(
   reader: ClaimsContext['reader'],
   deadline: Deadline,
 ): Promise<Verdict | null> {
+  const rounds = new ReviewRounds(deadline);
   for (;;) {
     const reading = orRefuse(readClaim(request, reader, deadline.remainingMs()));
     const found = await inTime(deadline, reading, 'its pods were not read');
     if (found === null) return null;
-    const { outcome, judged } = await hear(
-      situationOf(request, found),
-      found.clusters[0],
-      deadline,
-    );
+    const { outcome, judged } = await hear(situationOf(request, found), found.clusters[0], rounds);
     const secured = outcome.reserve ? await reserve(found.clusters[0], request, deadline) : null;
     if (secured === 'conflict') continue;
     const { clusters } = found;
@@ -119,22 +117,18 @@ interface Heard {
 /** Does what the table asks for. */
 async function hear(
   situation: ClaimSituation,
-  { etcd, endpoints }: Pick<GuardedCluster, 'etcd' | 'endpoints'>,
-  deadline: Deadline,
+  cluster: GuardedCluster,
+  rounds: ReviewRounds,
 ): Promise<Heard> {
   const decision = decideClaim(situation);
   if ('judged' in decision) return { outcome: decision, judged: decision.judged };
-  const withinMs = deadline.memberMs();
-  if (withinMs <= 0) {
-    return hear({ ...situation, obstacle: { kind: 'OutOfTime' } }, { etcd, endpoints }, deadline);
-  }
+  const outOfTime: ClaimSituation = { ...situation, obstacle: { kind: 'OutOfTime' } };
   if (decision.kind === 'ask') {
-    const answers = await etcd.ask(endpoints, withinMs);
-    return hear({ ...situation, answers }, { etcd, endpoints }, deadline);
+    const answers = await rounds.ask(cluster);
+    return hear(answers === null ? outOfTime : { ...situation, answers }, cluster, rounds);
   }
-  const asked = endpoints.filter(({ pod }) => decision.pods.includes(pod));
-  const proof = await etcd.prove(asked, withinMs);
-  return hear({ ...situation, proof }, { etcd, endpoints }, deadline);
+  const proof = await rounds.prove(cluster, decision.pods);
+  return hear(proof === null ? outOfTime : { ...situation, proof }, cluster, rounds);
 }
 
 /** null: the entry stands. */

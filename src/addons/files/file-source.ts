@@ -7,7 +7,6 @@ import type {
 } from '../../webhook/admission/guard-source.ts';
 import type { Subject } from '../../webhook/admission/request.ts';
 import { viewOf, type ClusterView } from '../../decision/cluster-view.ts';
-import { isIncomplete } from '../../decision/missing-answers.ts';
 import type { Answer, Guard, PodFacts } from '../../decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../etcd/port.ts';
 import type { ActiveMs } from '../../sharing/clock.ts';
@@ -33,8 +32,6 @@ export interface FileGuard {
   readonly guard: Guard;
   readonly ledger: MemoryLedger;
   readonly loaded: LoadedGuard;
-  /** The last round was answered before all members were: how the others are has not been seen. */
-  readonly isPartlySeen: boolean;
   readonly etcd: EtcdCluster;
   /** The cluster as it would be read for this pod; null asks for no pod in particular. */
   clusterFor(pod: string | null): GuardedCluster;
@@ -67,10 +64,6 @@ export class FileSource implements GuardSource {
     }
     this.#guards = next;
     this.#byNamespace = Map.groupBy(next.values(), ({ guard }) => guard.namespace);
-  }
-
-  isUnguarded(subject: Subject): boolean {
-    return this.#selecting(subject).length === 0;
   }
 
   async read(subject: Subject): Promise<GuardedTarget> {
@@ -123,14 +116,10 @@ function fileGuard(
     const { reservations } = ledger.read('');
     return viewOf({ guard, pods, reservations }, answers);
   };
-  let isPartlySeen = false;
   return {
     guard,
     ledger,
     loaded,
-    get isPartlySeen() {
-      return isPartlySeen;
-    },
     etcd,
     clusterFor(pod) {
       const { version, readAt, reservations } = ledger.read(pod ?? '');
@@ -154,8 +143,7 @@ function fileGuard(
           const trusted = heardAll || context.activeMs() - activeSinceMs < BUSY_MS;
           const states = ledger.size > 0 && trusted ? statesIn(answers, pods, guard) : null;
           const ended = states !== null && ledger.observe(readAt, states);
-          isPartlySeen = isIncomplete({ answers, proof: null });
-          if (!isPartlySeen) context.viewed(guard, ended ? viewNow(answers) : view);
+          context.viewed(guard, ended ? viewNow(answers) : view);
           return ended;
         },
       };

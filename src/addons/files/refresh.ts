@@ -7,7 +7,7 @@ const MEMBER_MS = 2_000;
 
 /**
  * Keeps the gauges fresh without reviews. A cluster is looked at every second while it has reservations, so that a
- * member that is back ends its own, or reviews that do not wait for all of its members.
+ * member that is back ends its own.
  */
 export function refreshClusters(
   source: Pick<FileSource, 'guards'>,
@@ -35,8 +35,8 @@ export function refreshClusters(
   return { stop: () => clearInterval(timer) };
 }
 
-function isPressing({ ledger, isPartlySeen }: FileGuard): boolean {
-  return ledger.size > 0 || isPartlySeen;
+function isPressing({ ledger }: FileGuard): boolean {
+  return ledger.size > 0;
 }
 
 async function lookAt(guard: FileGuard): Promise<void> {

@@ -7,6 +7,7 @@ import { deadlineFor, readMs, timeLeft, type Deadline } from '../../webhook/admi
 import { currentView } from '../../webhook/admission/expected-voters.ts';
 import { referenceTo, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../webhook/admission/review-handler.ts';
+import { ReviewRounds } from '../../webhook/admission/review-rounds.ts';
 import {
   allowed,
   denied,
@@ -163,9 +164,9 @@ async function judge(
   const shrinking = { ...request, guards, takesClaims };
   const early = judgeEarly(shrinking);
   if (early !== null) return early;
-  const { fault = null } = cluster;
-  const answers =
-    fault === null ? await cluster.etcd.ask(cluster.endpoints, deadline.memberMs()) : new Map();
+  const heard = cluster.fault === undefined ? await new ReviewRounds(deadline).ask(cluster) : null;
+  const fault = heard === null ? (cluster.fault ?? 'time ran out') : null;
+  const answers = heard ?? new Map<string, Answer>();
   const view = await currentView(cluster, answers, deadline.memberMs());
   // An etcd that never came up has no member list, and its pods may go, each by its own review.
   const pods = view.list === 'agreed' ? cluster.pods : running(cluster.pods, answers);

@@ -81,8 +81,9 @@ export function explainingSilence(
     async ask(...asked) {
       const answers = new Map(await etcd.ask(...asked));
       for (const [pod, explained] of explanations) {
-        if (answers.get(pod)?.kind === 'silent') {
-          answers.set(pod, { kind: 'silent', isStopped: true, ...explained });
+        const answer = answers.get(pod);
+        if (answer?.kind === 'silent') {
+          answers.set(pod, { ...answer, isStopped: true, ...explained });
         }
       }
       return answers;

@@ -146,9 +146,6 @@ function whyNeeded(c: Case): string | null {
 
 /** Only the leader itself can hand over. */
 function awaitElection(c: Case): string {
-  if (c.answer?.kind === 'awaited') {
-    return 'It has not answered etcd-guard yet: if it hangs, the others elect another within seconds; try again then.';
-  }
   return `It does not answer etcd-guard (${whyNotHealthy(c)}), but others still name it: if it is down, they elect another within seconds; try again then.`;
 }
 

@@ -1,5 +1,5 @@
 import { isConfirmedLeader, neededWithout, type Case } from '../case.ts';
-import { facts, healthyVoters, left, quorumNeeded, cluster, names, pod } from '../words/wording.ts';
+import { facts, healthyVoters, left, quorumNeeded, cluster, pod } from '../words/wording.ts';
 import { allow, type Rule, type Words } from './rule.ts';
 
 export const rule: Rule = {
@@ -15,7 +15,7 @@ export const words: Words = {
   warnings: (c) =>
     c.remainingHealthyVoters.length === neededWithout(c)
       ? [
-          `${cluster(c)} can lose no further member after ${pod(c)}${unlessHeard(c)}: ${healthyVoters(c.remainingHealthyVoters.length)} would be left, which is ${quorumNeeded(c)}.`,
+          `${cluster(c)} can lose no further member after ${pod(c)}: ${healthyVoters(c.remainingHealthyVoters.length)} would be left, which is ${quorumNeeded(c)}.`,
         ]
       : [],
 };
@@ -24,11 +24,4 @@ export const words: Words = {
 function standing(c: Case): string {
   if (isConfirmedLeader(c)) return `leads ${cluster(c)} but would hand over first`;
   return `follows in ${cluster(c)}`;
-}
-
-function unlessHeard({ awaited }: Case): string {
-  if (awaited.length === 0) return '';
-  const missing = awaited.map(({ pods, id }) => pods[0] ?? id);
-  const who = names(missing, 1);
-  return ` unless ${who} ${awaited.length === 1 ? 'answers' : 'answer'}`;
 }

@@ -116,11 +116,8 @@ export function leaderWithoutPod(c: Case): string {
 
 function unhealthy(sick: readonly MemberView[], c: Case): string {
   if (sick.length === 0) return '';
-  const heard = sick.filter(({ awaited }) => !awaited);
-  const told = names(heard.map((member) => `${memberName(member)} (${causeOf(member, c)})`));
-  const late = names(sick.filter(({ awaited }) => awaited).map(memberName));
-  const found = [told && `Not healthy: ${told}.`, late && `Still to answer: ${late}.`];
-  return [...found, whatHelps(sick, c)].filter((sentence) => sentence !== '').join(' ');
+  const told = names(sick.map((member) => `${memberName(member)} (${causeOf(member, c)})`));
+  return `Not healthy: ${told}. ${whatHelps(sick, c)}`;
 }
 
 function whatHelps(sick: readonly MemberView[], c: Case): string {

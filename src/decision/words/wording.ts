@@ -42,15 +42,11 @@ export function facts({ memberId, readings, view }: Case): string {
   if (view === null || view.list !== 'agreed') return '';
   const perhaps = readings.length > 1 ? 'perhaps ' : '';
   const id = memberId === null ? '' : `${perhaps}member ${memberId}, `;
-  const late = view.members.filter(({ awaited, learner }) => awaited && !learner).length;
-  const missing = late === 0 ? '' : `, ${late} still to answer`;
-  return `(${id}term ${view.term ?? '?'}; ${view.healthyVoters}/${view.voters} voters healthy${missing}, quorum ${view.quorum})`;
+  return `(${id}term ${view.term ?? '?'}; ${view.healthyVoters}/${view.voters} voters healthy, quorum ${view.quorum})`;
 }
 
-/** A range while some have not answered yet. */
-export function left({ remainingHealthyVoters, awaited }: Case): string {
-  const least = awaited.length === 0 ? '' : `${remainingHealthyVoters.length} to `;
-  return `${least}${healthyVoters(remainingHealthyVoters.length + awaited.length)} would be left`;
+export function left({ remainingHealthyVoters }: Case): string {
+  return `${healthyVoters(remainingHealthyVoters.length)} would be left`;
 }
 
 export function healthyVoters(count: number): string {

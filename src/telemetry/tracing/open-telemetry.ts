@@ -64,9 +64,6 @@ export class Tracing {
     this.#tracer = this.#provider.getTracer('etcd-guard', version);
   }
 
-  /** What is run later by what this returns is part of what is being traced now. */
-  readonly keepContext = (): (<R>(run: () => R) => R) => AsyncLocalStorage.snapshot();
-
   /** Traces a request to us: the work that follows from it is part of it. */
   request<T>(name: string, work: () => Promise<T>, outcome: (result: T) => Outcome): Promise<T> {
     return this.#traced(this.#start(name, SpanKind.SERVER), work, outcome);

@@ -1,6 +1,5 @@
 import { getsHandOff } from '../../decision/callers.ts';
 import type { Reason } from '../../decision/situation.ts';
-import type { FairQueue } from '../../sharing/fair-queue.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { HandOffOutcome, Metrics } from '../../telemetry/metrics.ts';
 import {
@@ -24,7 +23,6 @@ import { decodeRequest, type GuardedRequest } from './request.ts';
 
 /** What answering reviews needs from outside. */
 export interface AdmitContext extends ReviewerContext {
-  readonly turns: Pick<FairQueue, 'take'>;
   readonly metrics: Metrics;
   readonly log: Logger;
   readonly announce: RecordEvent;

@@ -3,7 +3,7 @@ const MEMBER_LIMIT_MS = 2_000;
 
 /** How much of a request's time may be spent on deciding, and how much of that on one member. */
 export class Deadline {
-  /** What `memberMs` gives while enough is left. */
+  /** The time that a member has to answer: a third of the whole at most. */
   readonly fullMemberMs: number;
   readonly #endsAtMs: number;
   readonly #nowMs: () => number;
@@ -19,14 +19,9 @@ export class Deadline {
     return Math.max(0, this.#endsAtMs - this.#nowMs());
   }
 
-  /** For one round of calls: at most a third of the whole, and never more than is left. */
+  /** For any other single call: as much as a member has, and never more than is left. */
   memberMs(): number {
     return Math.min(this.fullMemberMs, this.remainingMs());
-  }
-
-  /** How long a review may wait for its turn, so that a round has its full time afterwards. */
-  patienceMs(): number {
-    return Math.max(0, this.remainingMs() - this.fullMemberMs);
   }
 }
 
@@ -38,7 +33,7 @@ export function deadlineFor(timeoutMs: number, arrivedAtMs: number, nowMs: () =>
   return new Deadline(timeoutMs - Math.min(1_000, timeoutMs / 10), arrivedAtMs, nowMs);
 }
 
-/** Something else than etcd took longer than the request may. */
+/** Something took longer than the request may. */
 export class OutOfTimeError extends Error {
   override readonly name = 'OutOfTimeError';
 }

@@ -15,8 +15,6 @@ import type { Subject } from './request.ts';
 
 /** The port to guards, their pods and their ledgers: files, or the Kubernetes API. */
 export interface GuardSource {
-  /** Tells at once that no guard selects the pod, where that is known; absent: it has to be read. */
-  isUnguarded?(subject: Subject): boolean;
   /**
    * Everything about the pod that is not asked of etcd; read anew at every call, ledger before pods.
    * Rejects with a GuardSourceError.
@@ -27,6 +25,11 @@ export interface GuardSource {
 /** Guards or pods could not be read; the message is a sentence for the caller who is refused. */
 export class GuardSourceError extends Error {
   override readonly name = 'GuardSourceError';
+}
+
+/** What went wrong, in words. */
+export function causeOf(error: unknown): string {
+  return error instanceof Error ? error.message : 'unknown';
 }
 
 /** What one read found. */
@@ -105,7 +108,7 @@ export interface GuardedCluster {
    */
   readonly recordQuorum?: () => Promise<'recorded' | 'conflict'>;
   /**
-   * Hears of every round that had its full time, or was enough before that, and of what it amounts to.
+   * Hears of every round that asked all members, and of what it amounts to.
    * True: that has ended entries among `reservations`, so the review should read anew.
    */
   endReservations(answers: ReadonlyMap<string, Answer>, view: ClusterView): boolean;

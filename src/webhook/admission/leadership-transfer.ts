@@ -3,7 +3,12 @@ import type { HandOffState, Reservation, Situation } from '../../decision/situat
 import type { HandOff } from '../../decision/verdict.ts';
 import { EtcdRequestError } from '../../etcd/port.ts';
 import { inTime, type Deadline } from './deadline.ts';
-import type { GuardedCluster, NewReservation, OwnReservation } from './guard-source.ts';
+import {
+  causeOf,
+  type GuardedCluster,
+  type NewReservation,
+  type OwnReservation,
+} from './guard-source.ts';
 
 /** How often a move of leadership is looked for while its confirmation is waited for. */
 const CONFIRM_EVERY_MS = 20;
@@ -115,11 +120,6 @@ export class LeadershipTransfer {
 /** A hand-off of the target that another review makes; one that is abandoned may be made anew. */
 function isUnderWay({ own, handOffTo, ageMs }: Reservation): boolean {
   return own && handOffTo !== null && ageMs < ABANDONED_MS;
-}
-
-/** What went wrong, in words. */
-export function causeOf(error: unknown): string {
-  return error instanceof Error ? error.message : 'unknown';
 }
 
 function notConfirmed(): EtcdRequestError {

@@ -49,14 +49,10 @@ async function reloaded(next: LoadedGuard) {
   return made;
 }
 
-/** With or without waiting for members that hang. */
-async function look(
-  { clusterOf }: ReturnType<typeof sourceWith>,
-  waitsForAll = true,
-): Promise<boolean> {
+async function look({ clusterOf }: ReturnType<typeof sourceWith>): Promise<boolean> {
   const cluster = clusterOf('etcd-0');
   const { etcd, endpoints } = cluster;
-  const answers = await etcd.ask(endpoints, 0, { isEnough: () => !waitsForAll });
+  const answers = await etcd.ask(endpoints, 0);
   return cluster.endReservations(answers, viewOf(cluster, answers));
 }
 
@@ -214,20 +210,6 @@ describe('what etcd answers', () => {
     made.etcd.member('etcd-1').lagEntries = 0;
     expect(await look(made)).toBe(true);
     expect(made.clusterOf('etcd-0').reservations).toEqual([]);
-  });
-
-  it('is neither passed on nor taken for silence while a member is still to answer', async () => {
-    const made = await reserved();
-    const [guard] = made.source.guards;
-    made.etcd.member('etcd-1').reach = 'hangs';
-    expect(await look(made, false)).toBe(false);
-    expect(made.viewed).toEqual(['etcd 2']);
-    expect(guard?.isPartlySeen).toBe(true);
-    made.etcd.member('etcd-1').reach = 'answers';
-    expect(await look(made)).toBe(false);
-    expect(made.viewed).toEqual(['etcd 2', 'etcd 2']);
-    expect(guard?.isPartlySeen).toBe(false);
-    expect(made.clusterOf('etcd-0').reservations).toHaveLength(1);
   });
 
   it('ends nothing if this process was too busy to hear its member', async () => {

@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { viewOf } from '../../../src/decision/cluster-view.ts';
 import type { FileGuard } from '../../../src/addons/files/file-source.ts';
 import { FileSource } from '../../../src/addons/files/file-source.ts';
 import { refreshClusters } from '../../../src/addons/files/refresh.ts';
@@ -21,12 +20,7 @@ afterEach(() => {
  * Looks at so many guards from files for some seconds; the first of them have reservations, or were seen by a
  * review that did not wait for all members.
  */
-async function looked({
-  guards,
-  reserved = 0,
-  partlySeen = 0,
-  seconds,
-}: Readonly<Record<string, number>>) {
+async function looked({ guards, reserved = 0, seconds }: Readonly<Record<string, number>>) {
   const loaded = Array.from({ length: guards ?? 0 }, (_, at) =>
     loadedGuard({ name: `etcd-${at}`, pods: PODS }),
   );
@@ -38,11 +32,6 @@ async function looked({
   const entry = { reason: 'Spared', by: 'alice', gracePeriodSeconds: 30, handOffTo: null } as const;
   for (const guard of source.guards.slice(0, reserved)) {
     await guard.clusterFor('etcd-1').reserve(entry);
-  }
-  for (const guard of source.guards.slice(0, partlySeen)) {
-    const cluster = guard.clusterFor(null);
-    const answers = new Map([['etcd-2', { kind: 'awaited', cause: 'no answer yet' } as const]]);
-    cluster.endReservations(answers, viewOf(cluster, answers));
   }
   const seen: { readonly name: string; readonly second: number }[] = [];
   let second = 0;
@@ -64,12 +53,6 @@ describe('clusters of guards from files are looked at', () => {
     const { of } = await looked({ guards: 40, reserved: 1, seconds: 60 });
     expect(of('etcd-0')).toHaveLength(60);
     for (const at of [1, 17, 39]) expect(of(`etcd-${at}`)).toHaveLength(2);
-  });
-
-  it('every second while reviews do not wait for all of its members', async () => {
-    const { of } = await looked({ guards: 40, partlySeen: 1, seconds: 60 });
-    expect(of('etcd-0')).toHaveLength(60);
-    expect(of('etcd-1')).toHaveLength(2);
   });
 
   it('8 a second in turn where there are many', async () => {

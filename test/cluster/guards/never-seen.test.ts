@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
-import { reviewRequest, type ReviewerContext } from '../../../src/webhook/admission/review.ts';
+import { reviewRequest } from '../../../src/webhook/admission/review.ts';
 import { decodePod } from '../../../src/pods/pod.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/cluster/guards/kubernetes-source.ts';
@@ -36,11 +36,7 @@ function useApi(next: FakeKubernetes): void {
 const monotonicMs = (): number => performance.now();
 
 /** By a replica that has just started, and so remembers nothing. */
-async function verdictOn(
-  name: string,
-  request: RequestOptions = {},
-  turns?: ReviewerContext['turns'],
-) {
+async function verdictOn(name: string, request: RequestOptions = {}) {
   const reader = new ClusterReader({
     api,
     connect: () => etcd,
@@ -50,7 +46,7 @@ async function verdictOn(
   readers.push(reader);
   const pod = decodePod(api.at('Pod', name));
   const guards = new KubernetesSource(reader);
-  const context = { guards, nowMs: () => Date.now(), ...(turns && { turns }) };
+  const context = { guards, nowMs: () => Date.now() };
   const deadline = deadlineFor(10_000, monotonicMs(), monotonicMs);
   const judged = reviewRequest({ ...deletion(name, request), pod }, context, deadline);
   const waiting = new Set([judged]);
@@ -95,8 +91,8 @@ describe('a guard that has never seen a quorum', () => {
   });
 
   test('refuses while it is only for a moment that etcd can’t be asked', async () => {
-    const crowd = { take: () => Promise.resolve(null) };
-    expect(await verdictOn('etcd-0', {}, crowd)).toMatchObject({ kind: 'deny' });
+    etcd.hold = () => new Promise(() => undefined);
+    expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
     const members = { tls: { secretName: 'etcd-tls' } };
     api.put(guardObject({ spec: { members, policy: POLICY } }));
     api.fault = ({ plural }) => (plural === 'secrets' ? 'hangs' : null);

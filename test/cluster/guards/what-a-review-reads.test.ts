@@ -203,7 +203,7 @@ const SHOWN: readonly Row[] = [
   {
     review: 'follower of an etcd that has lost voters, DELETE',
     verdict: 'deny QuorumAtRisk',
-    makes: `${READ} → *ask* → ${LISTED} → *ask* → get statefulsets`,
+    makes: `${READ} → *ask* → get statefulsets → ${LISTED} → *ask* → get statefulsets`,
     of() {
       api.put(guardObject({ status: { ...statusWith(PODS), expectedVoters: 5 } }));
       api.put(statefulSetObject('etcd', 5));

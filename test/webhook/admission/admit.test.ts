@@ -2,8 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { createReviewHandler, type AdmitContext } from '../../../src/webhook/admission/admit.ts';
 import { GuardSourceError, type GuardSource } from '../../../src/webhook/admission/guard-source.ts';
 import type { ReviewContext } from '../../../src/webhook/admission/request.ts';
-import { systemClock } from '../../../src/sharing/clock.ts';
-import { FairQueue } from '../../../src/sharing/fair-queue.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
@@ -30,7 +28,6 @@ function arrived(): ReviewContext {
 function handlerOf(guards: GuardSource, ports: Partial<AdmitContext> = {}) {
   const metrics = new Metrics('test');
   const handle = createReviewHandler({
-    turns: new FairQueue(systemClock),
     guards,
     metrics,
     log: createLogger('error', { write: () => undefined }),

@@ -8,8 +8,6 @@ import {
 } from '../../../src/webhook/admission/guard-source.ts';
 import type { ReviewResult } from '../../../src/webhook/admission/review.ts';
 import type { Policy } from '../../../src/decision/situation.ts';
-import { systemClock } from '../../../src/sharing/clock.ts';
-import { FairQueue } from '../../../src/sharing/fair-queue.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
@@ -51,7 +49,6 @@ async function announced(
 
 function handler(source: GuardSource, announce: (one: Announcement) => void) {
   return createReviewHandler({
-    turns: new FairQueue(systemClock),
     guards: source,
     metrics: new Metrics('test'),
     log: createLogger('error', { write: () => undefined }),

@@ -40,21 +40,6 @@ describe('a deadline', () => {
     expect(deadline.remainingMs()).toBe(0);
   });
 
-  it.each([
-    { timeoutMs: 10_000, passedMs: 0, patienceMs: 7_000 },
-    { timeoutMs: 10_000, passedMs: 6_000, patienceMs: 1_000 },
-    { timeoutMs: 10_000, passedMs: 8_000, patienceMs: 0 },
-    { timeoutMs: 1_000, passedMs: 0, patienceMs: 600 },
-  ])(
-    'of $timeoutMs ms leaves $patienceMs for waiting after $passedMs, so that a round has its full time',
-    ({ timeoutMs, passedMs, patienceMs }) => {
-      const time = clock(0);
-      const deadline = deadlineFor(timeoutMs, 0, time.now);
-      time.pass(passedMs);
-      expect(deadline.patienceMs()).toBeCloseTo(patienceMs);
-    },
-  );
-
   it('allows three rounds in a row even of a second', () => {
     const time = clock(0);
     const deadline = deadlineFor(1_000, 0, time.now);

@@ -648,61 +648,75 @@ describe('beside members that hang, a review', () => {
       of: deletion('etcd-1'),
       outcome: 'allow Spared',
     },
-  ] as const)('$what waits for none', async ({ hang, of, outcome: expected }) => {
-    expect(await judgedBeside(clusterOf(5), hang, of)).toEqual([expected, 0]);
-  });
-
-  it.each([
     {
-      why: 'one of two may make up the quorum',
+      what: 'of a follower, beside two',
       hang: two,
       of: deletion('etcd-1'),
       outcome: 'deny QuorumAtRisk',
-      rounds: 1,
     },
     {
-      why: 'its own silence is evidence',
+      what: 'of the one that hangs',
       hang: one,
       of: deletion('etcd-4'),
       outcome: 'allow NothingToLose',
-      rounds: 1,
     },
-    {
-      why: 'the proof of another does not come, so that of the missing one is needed',
-      hang: { 'etcd-3': 'servesNoRead', 'etcd-4': 'hangs' },
-      of: deletion('etcd-1'),
-      outcome: 'deny Unverifiable',
-      rounds: 3,
-    },
-  ] as const)('waits where $why', async ({ hang, of, outcome: expected, rounds }) => {
-    expect(await judgedBeside(clusterOf(5), hang, of)).toEqual([expected, rounds]);
+  ] as const)('$what waits once', async ({ hang, of, outcome: expected }) => {
+    expect(await judgedBeside(clusterOf(5), hang, of)).toEqual([expected, 1]);
   });
 
-  it('with a hand-off that depends on members that lag waits for no more of their reads than it needs', async () => {
-    const cluster = clusterOf(5);
-    for (const pod of ['etcd-3', 'etcd-4']) cluster.etcd.member(pod).lagEntries = 5_000;
-    const judged = await judgedBeside(cluster, { 'etcd-4': 'servesNoRead' }, eviction('etcd-0'));
-    expect(judged).toEqual(['allow Spared', 0]);
+  it('counts on none of them where the proof of another does not come', async () => {
+    const hang = { 'etcd-3': 'servesNoRead', 'etcd-4': 'hangs' } as const;
+    const judged = await judgedBeside(clusterOf(5), hang, deletion('etcd-1'));
+    expect(judged).toEqual(['deny Unverifiable', 2]);
   });
 
-  it('goes on without one that answers late, and says that it has not answered yet', async () => {
+  it('leaves nothing behind for the next, which asks them again', async () => {
+    const cluster = clusterOf(3);
+    const request = deletion('etcd-1');
+    expect(await judgedBeside(cluster, { 'etcd-2': 'hangs' }, request)).toEqual([
+      'deny QuorumAtRisk',
+      1,
+    ]);
+    expect(await judgedBeside(cluster, { 'etcd-2': 'answers' }, request)).toEqual([
+      'allow Spared',
+      0,
+    ]);
+  });
+
+  it('does not end by their old silence a reservation that was made since', async () => {
     const { etcd, source } = clusterOf(5);
     etcd.member('etcd-4').reach = 'hangs';
-    const { verdict } = await settled(judge(source, deletion('etcd-0')));
-    expect(verdict.message).toMatch(/4\/5 voters healthy, 1 still to answer, quorum 3/);
-    expect(verdict.message).not.toMatch(/etcd-4|not healthy/i);
+    const slow = judge(source, deletion('etcd-1'));
+    await vi.advanceTimersByTimeAsync(100);
+    etcd.member('etcd-4').reach = 'answers';
+    expect(await outcomeOf(source, deletion('etcd-4'))).toBe('allow Spared');
+    expect(outcome(await settled(slow))).toBe('allow Spared');
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
   });
+});
 
-  it('waits for all in the end if time allows, where the first to answer are not enough', async () => {
-    const { etcd, source } = clusterOf(5);
-    etcd.member('etcd-3').reach = 'servesNoRead';
-    etcd.member('etcd-4').reach = 'hangs';
-    etcd.hold = () => {
-      // It was only slow, and answers when it is asked again.
-      if (etcd.calls.length === 3) etcd.member('etcd-4').reach = 'answers';
-    };
-    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
-    expect(etcd.calls).toEqual(['ask', 'prove', 'ask', 'prove']);
+describe('a review whose time runs out while it waits for a round', () => {
+  it.each([{ finished: true }, { down: 'ContainersEnded', data: { kind: 'stays' } }] as const)(
+    'does not take that for the silence of a pod with %o',
+    async (facts) => {
+      const { etcd, source } = clusterOf(3);
+      etcd.member('etcd-1').reach = 'hangs';
+      const readIn = (ms: number): GuardSource => ({
+        async read(subject) {
+          await passing(ms);
+          const found = await source.read(subject, 1_000);
+          return { ...found, target: { ...found.target, ...facts } };
+        },
+      });
+      expect(await outcomeOf(readIn(8_500), deletion('etcd-1'))).toBe('deny Unverifiable');
+      expect(await outcomeOf(readIn(0), deletion('etcd-1'))).toMatch(/KnownDown|NotRunningHere/);
+    },
+  );
+
+  it('keeps the last answers, so that unknown: Allow frees no leader', async () => {
+    const { etcd, source } = clusterOf(3, { unknown: 'Allow' });
+    etcd.hold = () => (etcd.calls.length > 1 ? forever() : undefined);
+    expect(await outcomeOf(conflicting(source), eviction('etcd-0'))).toBe('deny LeaderProtected');
   });
 });
 

@@ -1,0 +1,44 @@
+import type { Obstacle, Situation } from '../../decision/situation.ts';
+import type { Allow, HandOff } from '../../decision/verdict.ts';
+import { inTime, type Deadline } from './deadline.ts';
+import { causeOf, type GuardedCluster, type NewReservation } from './guard-source.ts';
+import type { GuardedRequest } from './request.ts';
+
+/** The ledger's entry for a request that is allowed, or that gets a hand-off. */
+export function reservationFor(
+  { user, gracePeriodSeconds }: GuardedRequest,
+  decision: Allow | HandOff,
+): NewReservation {
+  const handOffTo = decision.kind === 'handOff' ? decision.to.id : null;
+  return { reason: decision.reason, by: user.name, gracePeriodSeconds, handOffTo };
+}
+
+/**
+ * Sees to it that the ledger has the entry that an allow rests on. Gives `conflict` if the ledger has changed since it
+ * was read, and an obstacle if it can't be written.
+ */
+export async function secureAllow(
+  allow: Allow,
+  situation: Situation & { readonly request: GuardedRequest },
+  cluster: GuardedCluster,
+  deadline: Deadline,
+): Promise<'secured' | 'conflict' | Obstacle> {
+  const isOptional = allow.reserve === 'ifPossible';
+  if (allow.reserve === 'no' && !reliesOnOwnEntry(situation)) return 'secured';
+  try {
+    const entry = reservationFor(situation.request, allow);
+    const outcome = await (allow.reserve === 'no'
+      ? inTime(deadline, cluster.confirmReservation(), 'it was not read')
+      : inTime(deadline, cluster.reserve(entry), 'it was not written'));
+    const givesUp = isOptional && deadline.remainingMs() <= 0;
+    return outcome === 'conflict' && !givesUp ? 'conflict' : 'secured';
+  } catch (error) {
+    return isOptional ? 'secured' : { kind: 'LedgerUnavailable', cause: causeOf(error) };
+  }
+}
+
+/** A repeated request goes under the entry of the first, which may have ended or be about to be taken back. */
+function reliesOnOwnEntry({ request, reservations, answers, obstacle }: Situation): boolean {
+  const wasJudged = answers !== null && obstacle === null;
+  return !request.dryRun && wasJudged && reservations.some(({ own }) => own);
+}

@@ -1,0 +1,68 @@
+import { describe, expect, it } from 'vitest';
+import { SingleFlight } from '../../src/etcd/single-flight.ts';
+import { Semaphore } from '../../src/sharing/semaphore.ts';
+import { FakeClock, settled } from '../sharing/fake-clock.ts';
+
+/** Rounds end when the test says so. */
+function flights(slots: number) {
+  const clock = new FakeClock();
+  const flight = new SingleFlight<string>(new Semaphore(slots), clock);
+  const begun: PromiseWithResolvers<string>[] = [];
+  const join = (key: string) =>
+    flight.join(key, () => {
+      const round = Promise.withResolvers<string>();
+      begun.push(round);
+      return round.promise;
+    });
+  return { clock, begun, join };
+}
+
+describe('a round', () => {
+  it('never answers those who come while it runs: they share the next', async () => {
+    const { clock, begun, join } = flights(8);
+    const first = join('a');
+    await settled();
+    const later = [join('a'), join('a')];
+    await settled();
+    expect(begun).toHaveLength(1);
+    begun[0]?.resolve('old');
+    await settled();
+    begun[1]?.resolve('new');
+    expect(await Promise.all([first, ...later])).toEqual(['old', 'new', 'new']);
+    expect([begun.length, clock.timers]).toEqual([2, 0]);
+  });
+
+  it.each([
+    ['the next of its etcd', 8, 'a'],
+    ['one that waits for its slot', 1, 'b'],
+  ])('that hangs holds up %s for a quarter of a second', async (_, slots, key) => {
+    const { clock, begun, join } = flights(slots);
+    void join('a');
+    await settled();
+    void join(key);
+    await clock.advance(249);
+    expect(begun).toHaveLength(1);
+    await clock.advance(1);
+    expect(begun).toHaveLength(2);
+  });
+
+  it('gives its slot back once, also if it ends late', async () => {
+    const { clock, begun, join } = flights(1);
+    for (const key of ['a', 'b', 'c']) void join(key);
+    await clock.advance(250);
+    begun[0]?.resolve('late');
+    await settled();
+    expect(begun).toHaveLength(2);
+  });
+
+  it('that fails makes way for the next', async () => {
+    const { begun, join } = flights(1);
+    const failed = join('a');
+    await settled();
+    void join('a');
+    begun[0]?.reject(new Error('a bug'));
+    await expect(failed).rejects.toThrow('a bug');
+    await settled();
+    expect(begun).toHaveLength(2);
+  });
+});
