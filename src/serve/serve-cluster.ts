@@ -132,7 +132,7 @@ function statusFromCluster(
       const scope = readScope(slow, webhookConfiguration);
       const pods = look.reading?.live ?? [];
       const unprotected = await unprotectedNow(reader.reads, namespace, scope, pods);
-      const read = { ...look, object, others: known(), unprotected };
+      const read = { ...look, others: known(), unprotected };
       return observe(clusterSnapshot(read), { source });
     },
     close: () => reader.close(),

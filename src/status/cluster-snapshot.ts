@@ -1,7 +1,11 @@
 import { showsQuorum } from '../decision/cluster-view.ts';
 import { selectorText } from '../cluster/guards/label-selector.ts';
-import { decodeGuard, shownIn, type GuardStatus } from '../cluster/guards/guard-resource.ts';
+import type { GuardStatus } from '../cluster/guards/guard-resource.ts';
 import { byName } from '../text/by-name.ts';
+import type { Look } from '../cluster/guards/cluster-reader.ts';
+import { type ConditionState, isFalse } from '../cluster/api/metav1.ts';
+import { recordOf } from '../text/json.ts';
+import { NOTHING_INJECTED } from '../webhook/admission/components.ts';
 import {
   clusterStatus,
   withTimes,
@@ -10,7 +14,6 @@ import {
   type MemberStatus,
 } from './cluster-status.ts';
 import { inForce } from './in-force.ts';
-import { injectsNothing } from './injects.ts';
 import type { GuardSnapshot } from './observation.ts';
 import { acceptance, type ReadEtcdGuard } from './spec-acceptance.ts';
 
@@ -28,26 +31,22 @@ export function clusterSnapshot(read: ReadEtcdGuard): GuardSnapshot {
     accepted,
     statusOf(answered, now) {
       const seen = answered === null ? { fault, pods } : { ...answered, pods, selector };
-      const quorumSeenTime = seenSince(
-        object,
-        answered !== null && showsQuorum(answered.view),
-        now,
-      );
+      const quorumSeenTime = seenSince(read, answered !== null && showsQuorum(answered.view), now);
       const isSeen = quorumSeenTime !== null;
       const InForce = inForce(cluster.guard.policy, isSeen, seen);
       const besides = { InForce, Injects: injectsNothing(read), isSeen };
       const known = withLastKnown(clusterStatus(seen, accepted, now, besides), read);
-      return { ...withTimes(known, shownIn(object).conditions ?? []), quorumSeenTime };
+      return { ...withTimes(known, read.recorded.conditions ?? []), quorumSeenTime };
     },
   };
 }
 
 /** When a quorum of its etcd was first seen; null: never. Earlier versions kept the number of voters alone. */
-function seenSince(object: ReadEtcdGuard['object'], isSeen: boolean, now: string): string | null {
-  const { quorumSeenTime, voters, lastCheckTime = now } = shownIn(object);
+function seenSince({ guard, recorded }: Look, isSeen: boolean, now: string): string | null {
+  const { quorumSeenTime, voters, lastCheckTime = now } = recorded;
   if (quorumSeenTime !== undefined) return quorumSeenTime;
   if (voters !== undefined) return lastCheckTime;
-  return isSeen || decodeGuard(object).guard?.seen === true ? now : null;
+  return isSeen || guard?.seen === true ? now : null;
 }
 
 /**
@@ -56,7 +55,7 @@ function seenSince(object: ReadEtcdGuard['object'], isSeen: boolean, now: string
  * alone: decisions read none of it.
  */
 function withLastKnown(status: ClusterStatus, read: ReadEtcdGuard): ClusterStatus {
-  const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = shownIn(read.object);
+  const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = read.recorded;
   if (status.voters !== null || voters === 0 || !isSameCluster(read)) return status;
   const former = members.filter(({ id }) => id !== undefined).map(silent);
   const names = new Set(former.map(({ pod }) => pod));
@@ -77,12 +76,19 @@ function wasAsked({ conditions }: ClusterStatus, { reading }: ReadEtcdGuard): bo
 }
 
 /** A selector may have been changed to another cluster's pods, whose voters are others. */
-function isSameCluster({ object, reading }: ReadEtcdGuard): boolean {
-  const { observedGeneration, members = [] } = shownIn(object);
+function isSameCluster({ object, recorded, reading }: ReadEtcdGuard): boolean {
+  const { observedGeneration, members = [] } = recorded;
   if (observedGeneration === (object.metadata.generation ?? 0) || reading === null) return true;
   return members.some(({ pod }) => reading.live.some(({ name }) => name === pod));
 }
 
 function silent({ pod, name, id }: NonNullable<GuardStatus['members']>[number]): MemberStatus {
   return { ...UNSEEN, pod: pod ?? null, name: name ?? null, id: id ?? null };
+}
+
+/** Says that nothing is injected, although the spec names something; null: it does not, or the component is installed. */
+function injectsNothing({ object, recorded, injects }: ReadEtcdGuard): ConditionState | null {
+  const isInstalled = injects ?? !recorded.conditions?.some(({ type }) => type === 'Injects');
+  const { inject = null } = recordOf(object['spec']);
+  return inject === null || isInstalled ? null : isFalse('InjectionNotInstalled', NOTHING_INJECTED);
 }

@@ -12,6 +12,7 @@ export interface LookFollower {
   clear(): void;
 }
 
+/** What the holder of the Lease writes with. */
 export interface FollowerContext {
   readonly api: KubernetesApi;
   /** Asked right before each write. */

@@ -1,29 +1,23 @@
 import { isDeepStrictEqual } from 'node:util';
 import { recordOf, type Json } from '../text/json.ts';
 import type { KubernetesObject } from '../cluster/api/api.ts';
-import { activeReservations, type LedgerPod } from '../cluster/guards/resource-ledger.ts';
+import { activeReservations, type LedgerReading } from '../cluster/guards/resource-ledger.ts';
 import {
   isShown,
   shownIn,
   type Condition,
-  type EtcdGuard,
   type GuardStatus,
   type MemberStatus,
 } from '../cluster/guards/guard-resource.ts';
+import type { Look } from '../cluster/guards/cluster-reader.ts';
 import type { ClusterStatus } from './cluster-status.ts';
-import { isOld } from '../sharing/last-check.ts';
 import { oneLine, shortLine } from '../text/plain.ts';
+import { isOld } from './intervals.ts';
 
-export interface StatusUpdate {
-  /** The guard as it was read before its pods and etcd. */
-  readonly object: KubernetesObject;
+interface StatusUpdate extends Pick<Look, 'object' | 'recorded'> {
+  /** What tells which reservations have ended; null: not known, and all stay. */
+  readonly reading: Pick<LedgerReading, 'guard' | 'pods' | 'readAtMs'> | null;
   readonly status: ClusterStatus;
-  /** What ended entries are told by; null: not known, and all entries stay. */
-  readonly ledger: {
-    readonly guard: EtcdGuard;
-    readonly pods: readonly LedgerPod[];
-    readonly readAtMs: number;
-  } | null;
   /** Other words alone, for what is the same otherwise, are no reason to write now. */
   readonly holdWords: boolean;
   /** How old the time of the last look may get while nothing else changes. */
@@ -45,8 +39,7 @@ const NOTABLE_LAG = 1_000;
  * when the last that was written is old.
  */
 export function withStatus(seen: StatusUpdate): StatusWrite | null {
-  const { object } = seen;
-  const before = shownIn(object);
+  const { object, recorded: before } = seen;
   const shown = likeBefore(shownStatus(seen), before);
   const entries = recordOf(recordOf(object['status'])['disruptedPods']);
   const kept = keptEntries(entries, seen);
@@ -123,8 +116,8 @@ function ageless({ message }: Condition): string {
 }
 
 /** The entries as they stand in the object, with what another version has added to them. */
-function keptEntries(entries: Json, { ledger }: StatusUpdate): Json {
-  if (ledger === null) return entries;
-  const living = activeReservations(ledger.guard.ledger, ledger.pods, ledger.readAtMs);
+function keptEntries(entries: Json, { reading }: StatusUpdate): Json {
+  if (reading === null) return entries;
+  const living = activeReservations(reading.guard.ledger, reading.pods, reading.readAtMs);
   return Object.fromEntries(Object.entries(entries).filter(([uid]) => Object.hasOwn(living, uid)));
 }

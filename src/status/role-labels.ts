@@ -1,21 +1,15 @@
 import { leads, type ClusterView } from '../decision/cluster-view.ts';
 import { matchesLabels } from '../cluster/guards/label-selector.ts';
-import { reportable, type ApiError, type KubernetesApi } from '../cluster/api/api.ts';
+import { reportable } from '../cluster/api/api.ts';
 import { API_MS, podsIn, type Look } from '../cluster/guards/cluster-reader.ts';
 import { livePod, type LivePod } from '../cluster/members/live-pod.ts';
 import type { KnownGuard } from './watched-guards.ts';
+import type { FollowerContext } from './look-follower.ts';
 
 /** On the pods of members, for policies that can't ask etcd. */
 export const ROLE_LABEL = 'etcd-guard.io/role';
 
 type Role = 'leader' | 'follower' | 'learner';
-
-interface Writing {
-  readonly api: KubernetesApi;
-  /** Asked right before each write. */
-  readonly mayWrite: () => boolean;
-  readonly onFailed: (about: string, error: ApiError) => void;
-}
 
 /**
  * Keeps `etcd-guard.io/role` on the pods of members: writes what has changed. As long as no leader is confirmed
@@ -25,7 +19,7 @@ interface Writing {
 export async function labelRoles(
   { cluster, reading }: Look,
   seen: ClusterView,
-  writing: Writing,
+  writing: FollowerContext,
 ): Promise<void> {
   // The fallback policy would keep the leader of an etcd that is being shut down.
   const view = cluster.guard.suspended === true ? null : seen;
@@ -41,7 +35,10 @@ export async function labelRoles(
 }
 
 /** Takes the label from pods that none of all these guards selects any more. */
-export async function sweepRoles(guards: readonly KnownGuard[], writing: Writing): Promise<void> {
+export async function sweepRoles(
+  guards: readonly KnownGuard[],
+  writing: FollowerContext,
+): Promise<void> {
   const everywhere = { prefix: '/api/v1', plural: 'pods', namespace: null };
   try {
     const labelled = await writing.api.list(everywhere, { labelSelector: ROLE_LABEL }, API_MS);
@@ -58,7 +55,7 @@ export async function sweepRoles(guards: readonly KnownGuard[], writing: Writing
 async function label(
   { namespace, name, uid }: LivePod,
   role: Role | null,
-  writing: Writing,
+  writing: FollowerContext,
 ): Promise<boolean> {
   if (!writing.mayWrite()) return false;
   // The uid makes it fail for a pod that has taken the other's name meanwhile.
@@ -72,7 +69,7 @@ async function label(
 }
 
 /** Whether the pod is gone, and its label with it; any other failure is told. */
-function isGone(error: unknown, { onFailed }: Writing): boolean {
+function isGone(error: unknown, { onFailed }: FollowerContext): boolean {
   const failure = reportable(error, 'role labels could not be kept');
   if (failure.code === 'not-found' || failure.code === 'conflict') return true;
   onFailed('role labels', failure);

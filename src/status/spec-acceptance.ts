@@ -5,15 +5,13 @@ import {
   type LabelSelector,
   selectorText,
 } from '../cluster/guards/label-selector.ts';
-import type { KubernetesObject } from '../cluster/api/api.ts';
 import type { ClusterReading, Look } from '../cluster/guards/cluster-reader.ts';
-import { decodeGuard, type EtcdGuard } from '../cluster/guards/guard-resource.ts';
+import type { EtcdGuard } from '../cluster/guards/guard-resource.ts';
 import type { Unprotected } from '../cluster/guards/protection.ts';
 import { isFalse, isTrue, isUnknown, type ConditionState } from '../cluster/api/metav1.ts';
 
 /** An EtcdGuard as it was read, and what stands around it. */
 export interface ReadEtcdGuard extends Look {
-  readonly object: KubernetesObject;
   /** All guards of its namespace, or more; which pods they mean can't be read where the selector is null. */
   readonly others: readonly (GuardName & {
     readonly selector: LabelSelector | null;
@@ -33,9 +31,8 @@ export interface Acceptance extends ConditionState {
 
 /** Whether the spec can do what it is for; what etcd says plays no part. */
 export function acceptance(read: ReadEtcdGuard): Acceptance {
-  const { object, reading, unprotected } = read;
-  const { guard, fault } = decodeGuard(object);
-  if (guard === undefined) return isFalse('Invalid', fault);
+  const { guard, fault, reading, unprotected } = read;
+  if (guard === null) return isFalse('Invalid', fault);
   if (guard.spec.suspend === true) return overlap(read) ?? suspended();
   if (unprotected !== null) return isFalse(unprotected.reason, unprotected.message);
   if (reading === null) return isUnknown('PodsNotRead', "its pods can't be read");

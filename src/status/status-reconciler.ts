@@ -4,54 +4,49 @@ import type { Guard } from '../decision/situation.ts';
 import { UNTIL_NEXT_LOOK_MS } from '../etcd/port.ts';
 import { guardKey, guardOf, type GuardName } from '../cluster/guards/guard-name.ts';
 import { matchesLabels, mayOverlap } from '../cluster/guards/label-selector.ts';
-import {
-  reportable,
-  type ApiError,
-  type KubernetesApi,
-  type KubernetesObject,
-} from '../cluster/api/api.ts';
+import { reportable, type KubernetesObject } from '../cluster/api/api.ts';
 import { API_MS, type ClusterReader, type Look } from '../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../cluster/guards/guard-resource.ts';
+import type { GuardRow } from '../telemetry/metrics.ts';
 import { clusterSnapshot } from './cluster-snapshot.ts';
 import type { ClusterStatus } from './cluster-status.ts';
-import type { LookFollower } from './look-follower.ts';
+import type { LookFollower, FollowerContext } from './look-follower.ts';
 import { askMembers, type Answered } from './observation.ts';
-import { renewAfterMs } from '../sharing/last-check.ts';
 import { WorkQueue, type RefreshTiming } from '../sharing/work-queue.ts';
-import { FIRST_MS, RequeueIntervals, type Pressing } from './requeue-intervals.ts';
-import { withStatus, type StatusUpdate } from './next-status.ts';
+import { withStatus } from './next-status.ts';
 import { PodWatches, type KnownPod, unguardedPods } from './pod-watches.ts';
 import { ProtectedNamespaces } from './protected-namespaces.ts';
 import { labelRoles, sweepRoles } from './role-labels.ts';
 import { type KnownGuard, type WatchedGuards } from './watched-guards.ts';
+import { renewAfterMs, type Pace, SOON_MS, nextLookMs, quietMs } from './intervals.ts';
 
-interface StatusKeeperContext {
-  readonly api: KubernetesApi;
+export interface ClusterFigures extends Omit<GuardRow, keyof GuardName> {
+  readonly view: ClusterView;
+  /** As last known; null: they never were. */
+  readonly voters: number | null;
+}
+
+interface ReconcilerContext extends FollowerContext {
   readonly reader: ClusterReader;
   readonly guards: WatchedGuards;
   /** Name of the ValidatingWebhookConfiguration that says where the webhook is asked. */
   readonly webhookConfiguration: string;
-  /** Asked right before each write: whether this replica holds the Lease at this moment. */
-  readonly mayWrite: () => boolean;
   readonly roleLabels: boolean;
   /** Whether pods are given what specs name. */
   readonly injects: boolean;
   readonly followers: readonly LookFollower[];
   readonly onLooked: (guard: GuardName, looked: ClusterFigures) => void;
-  /** `about` is the guard, or what else could not be read or written. */
-  readonly onFailed: (about: string, error: ApiError) => void;
 }
 
-export interface ClusterFigures {
-  readonly view: ClusterView;
-  /** As last known; null: they never were. */
-  readonly voters: number | null;
-  readonly reservations: number;
-  readonly pods: number;
-  readonly suspended: boolean;
-  readonly inForce: boolean;
-  /** Pods whose data goes with them, as their claim does. */
-  readonly losing: number;
+/** What is remembered of a guard between two looks. */
+interface GuardState extends Pace {
+  /** The gist of what etcd said last. */
+  seen?: string;
+  /** How many of its pods the API server does not ask about. */
+  unasked: number;
+  /** The version that the last write gave it, once that is answered. */
+  ownVersion: Promise<string | null>;
+  writtenAt: number;
 }
 
 /** Until this time the guard is checked every second. */
@@ -61,6 +56,8 @@ const WORDS_MS = 30_000;
 /** The timeout of one look, all its reads together. */
 const LOOK_MS = 10_000;
 const SWEEP_MS = 1_000;
+/** The longest time between two looks while a follower waits, unless many take turns. */
+const WAITING_MS = 3_000;
 
 /**
  * Reviews race for the version that a status write takes from them: at most one write a second, and
@@ -70,19 +67,16 @@ const TIMING: RefreshTiming = { settleMs: 100, spacingMs: 1_000, concurrency: 8 
 
 /** Writes what each guard's cluster looks like to its status, as long as it is held to. */
 export class StatusReconciler {
-  readonly #context: StatusKeeperContext;
+  readonly #context: ReconcilerContext;
   readonly #queue = new WorkQueue((key) => this.#refresh(key), TIMING);
   readonly #pods: PodWatches;
   readonly #namespaces: ProtectedNamespaces;
-  readonly #paces = new RequeueIntervals(() => this.#context.guards.count);
-  /** What this keeper has written itself: the version, and when. */
-  readonly #written = new Map<string, { readonly version: string; readonly at: number }>();
-  /** Guards that are being written: the version that was seen meanwhile, or null. */
-  readonly #writing = new Map<string, string | null>();
+  /** By key, of all guards while this replica keeps their status. */
+  readonly #states = new Map<string, GuardState>();
   #sweep: NodeJS.Timeout | undefined;
   #keeping = false;
 
-  constructor(context: StatusKeeperContext) {
+  constructor(context: ReconcilerContext) {
     const { api, onFailed, webhookConfiguration } = context;
     this.#context = context;
     this.#pods = new PodWatches(api, {
@@ -100,6 +94,7 @@ export class StatusReconciler {
     this.#namespaces.start();
     this.#pods.start();
     for (const namespace of this.#context.guards.namespaces) this.#followPods(namespace);
+    for (const guard of this.#context.guards.all) this.#stateOf(guardKey(guard));
     this.#namespaceChanged(null);
     this.#sweepLater();
   }
@@ -109,9 +104,7 @@ export class StatusReconciler {
     this.#queue.clear();
     this.#pods.stop();
     this.#namespaces.stop();
-    this.#paces.clear();
-    this.#written.clear();
-    this.#unasked.clear();
+    this.#states.clear();
     for (const follower of this.#context.followers) follower.clear();
     clearTimeout(this.#sweep);
   }
@@ -119,7 +112,7 @@ export class StatusReconciler {
   /** How many running pods of each protected namespace look like etcd and have no guard, or have one and don't. */
   get unguardedPods(): ReadonlyMap<string, number> {
     const counts = new Map(unguardedPods(this.#context.guards, this.#pods, this.#namespaces));
-    for (const [key, count] of this.#unasked) {
+    for (const [key, { unasked: count }] of this.#states) {
       const { namespace } = guardOf(key);
       if (count > 0) counts.set(namespace, (counts.get(namespace) ?? 0) + count);
     }
@@ -135,18 +128,16 @@ export class StatusReconciler {
       this.#rivalsChanged([guard, before]);
       this.#sweepLater();
     }
-    // Its event may come before the answer to the write.
-    if (this.#writing.has(key)) this.#writing.set(key, guard.resourceVersion);
-    else if (this.#written.get(key)?.version !== guard.resourceVersion) this.#changed(key);
+    // The event of our own write may come before its answer.
+    void this.#stateOf(key).ownVersion.then(
+      (own) => own === guard.resourceVersion || this.#changed(key),
+    );
   }
 
   guardGone(guard: KnownGuard): void {
     const key = guardKey(guard);
     this.#queue.forget(key);
-    this.#paces.delete(key);
-    this.#written.delete(key);
-    this.#seen.delete(key);
-    this.#unasked.delete(key);
+    this.#states.delete(key);
     for (const follower of this.#context.followers) follower.forget(key);
     if (!this.#keeping) return;
     this.#followPods(guard.namespace);
@@ -168,17 +159,26 @@ export class StatusReconciler {
   /** What a review saw; a view that the last look did not give is a reason for another look. */
   reviewed(guard: Guard, view: ClusterView): void {
     const key = guardKey(guard);
-    // It may have been deleted during the review.
-    const isKnown = this.#context.guards.get(guard) !== null;
-    if (this.#keeping && isKnown && this.#seen.get(key) !== gist(view)) this.#changed(key);
+    if (this.#states.get(key)?.seen !== gist(view)) this.#changed(key);
   }
 
-  readonly #seen = new Map<string, string>();
-  /** How many pods of each guard the API server does not ask about. */
-  readonly #unasked = new Map<string, number>();
+  #stateOf(key: string): GuardState {
+    const state = this.#states.get(key) ?? {
+      changedAt: -Infinity,
+      jitter: Math.random(),
+      unasked: 0,
+      ownVersion: Promise.resolve(null),
+      writtenAt: -Infinity,
+    };
+    this.#states.set(key, state);
+    return state;
+  }
 
   #changed(key: string): void {
-    this.#paces.changed(key);
+    const state = this.#states.get(key);
+    // It is gone, or another replica keeps its status.
+    if (state === undefined) return;
+    state.changedAt = performance.now();
     this.#queue.changed(key);
   }
 
@@ -218,42 +218,36 @@ export class StatusReconciler {
 
   /** Gives the milliseconds until the next look; never rejects. */
   async #refresh(key: string): Promise<number> {
-    const guard = this.#context.guards.get(guardOf(key));
-    if (guard === null) return this.#paces.quietMs;
+    const { reader, onFailed } = this.#context;
+    const { namespace, name } = guardOf(key);
+    const state = this.#stateOf(key);
     // What is not known yet must not be written as if all were well.
     await this.#namespaces.settled();
     try {
-      const object = await this.#context.reader.reads.get(
-        guardsIn(guard.namespace),
-        guard.name,
-        API_MS,
-      );
-      if (object === null || !this.#keeping) return this.#paces.quietMs;
-      const found = await this.#look(key, object);
-      return this.#paces.after(key, { ...found, isWatched: isWatched(object) });
+      const object = await reader.reads.get(guardsIn(namespace), name, API_MS);
+      if (object !== null && this.#keeping) {
+        await this.#look(key, object, state);
+        return isWatched(object) ? SOON_MS : nextLookMs(state, this.#states);
+      }
     } catch (error) {
-      return this.#failed(key, error);
+      const failure = reportable(error, 'its status could not be kept');
+      // There was another write: what was seen rests on an older version, so everything is looked at anew.
+      if (failure.code === 'conflict') return SOON_MS;
+      if (failure.code !== 'not-found') onFailed(key, failure);
     }
+    return quietMs(this.#states.size);
   }
 
-  #failed(key: string, error: unknown): number {
-    const failure = reportable(error, 'its status could not be kept');
-    // There was another write: what was seen rests on an older version, so everything is looked at anew.
-    if (failure.code === 'conflict') return FIRST_MS;
-    if (failure.code !== 'not-found') this.#context.onFailed(key, failure);
-    return this.#paces.quietMs;
-  }
-
-  async #look(key: string, object: KubernetesObject): Promise<Omit<Pressing, 'isWatched'>> {
+  async #look(key: string, object: KubernetesObject, state: GuardState): Promise<void> {
     const { reader, onLooked, roleLabels, followers } = this.#context;
     const look = await reader.look(object, timeLeft(LOOK_MS, API_MS));
-    const isSoonAgain = isWatched(object) || this.#paces.of(key) < UNTIL_NEXT_LOOK_MS;
+    const isSoonAgain = isWatched(object) || nextLookMs(state, this.#states) < UNTIL_NEXT_LOOK_MS;
     const keepMs = isSoonAgain ? UNTIL_NEXT_LOOK_MS : 0;
     const { view, answers } = await askMembers(look.cluster, LOOK_MS, { keepMs });
     // Who has heard that the guard is gone must not hear of it again.
-    if (!this.#keeping || this.#context.guards.get(guardOf(key)) === null) return NOTHING;
-    this.#seen.set(key, gist(view));
-    const status = this.#statusOf(object, look, { view, answers });
+    if (this.#states.get(key) !== state) return;
+    state.seen = gist(view);
+    const status = this.#statusOf(look, { view, answers }, state);
     const { cluster } = look;
     onLooked(cluster.guard, {
       view,
@@ -264,56 +258,42 @@ export class StatusReconciler {
       losing: cluster.pods.filter(({ losing }) => losing !== undefined).length,
       inForce: !status.conditions.some((one) => one.type === 'InForce' && one.status === 'False'),
     });
-    const next = this.#nextStatus(key, { object, status, ledger: look.reading });
-    if (next !== null) await this.#write(key, next.object);
+    await this.#write(look, status, state);
     if (roleLabels) await labelRoles(look, view, this.#context);
     const waiting = await Promise.all(followers.map((one) => one.follow(key, look, answers)));
-    return { news: next?.news ?? false, waits: waiting.includes(true) };
+    if (waiting.includes(true))
+      state.changedAt = Math.max(state.changedAt, performance.now() - WAITING_MS);
   }
 
-  #statusOf(object: KubernetesObject, look: Look, answered: Answered): ClusterStatus {
+  #statusOf(look: Look, answered: Answered, state: GuardState): ClusterStatus {
+    const { guards, injects } = this.#context;
     const { fault, guard } = look.cluster;
-    const others = this.#context.guards.in(guard.namespace);
-    const pods = look.reading?.live ?? [];
-    const unprotected = this.#namespaces.unprotected(guard.namespace, pods);
-    const unasked = guard.suspended === true ? [] : (unprotected?.pods ?? []);
-    this.#unasked.set(guardKey(guard), unasked.length);
-    const { injects } = this.#context;
-    const snapshot = clusterSnapshot({ ...look, object, others, unprotected, injects });
+    const others = guards.in(guard.namespace);
+    const unprotected = this.#namespaces.unprotected(guard.namespace, look.reading?.live ?? []);
+    state.unasked = guard.suspended === true ? 0 : (unprotected?.pods?.length ?? 0);
+    const snapshot = clusterSnapshot({ ...look, others, unprotected, injects });
     return snapshot.statusOf(fault === undefined ? answered : null, new Date().toISOString());
   }
 
-  /** null: nothing has to be written. */
-  #nextStatus(key: string, seen: Pick<StatusUpdate, 'object' | 'status' | 'ledger'>) {
-    const sinceWrittenMs = performance.now() - (this.#written.get(key)?.at ?? -Infinity);
-    return withStatus({
-      ...seen,
+  /** Writes the status, unless it says nothing new. */
+  async #write(look: Look, status: ClusterStatus, state: GuardState): Promise<void> {
+    const { api, mayWrite } = this.#context;
+    const sinceWrittenMs = performance.now() - state.writtenAt;
+    const next = withStatus({
+      ...look,
+      status,
       holdWords: sinceWrittenMs < WORDS_MS,
-      renewAfterMs: renewAfterMs(this.#context.guards.count, sinceWrittenMs),
+      renewAfterMs: renewAfterMs(this.#states.size, sinceWrittenMs),
     });
-  }
-
-  async #write(key: string, next: KubernetesObject): Promise<void> {
-    if (!this.#context.mayWrite()) return;
-    const { namespace = null } = next.metadata;
-    this.#writing.set(key, null);
-    try {
-      const written = await this.#context.api.replace(guardsIn(namespace), next, {
-        subresource: 'status',
-        withinMs: API_MS,
-      });
-      const { resourceVersion: version } = written.metadata;
-      this.#written.set(key, { version, at: performance.now() });
-    } finally {
-      const seen = this.#writing.get(key) ?? null;
-      this.#writing.delete(key);
-      const isOther = seen !== null && seen !== this.#written.get(key)?.version;
-      if (isOther && this.#keeping) this.#changed(key);
-    }
+    if (next === null || !mayWrite()) return;
+    const options = { subresource: 'status', withinMs: API_MS } as const;
+    const writing = api.replace(guardsIn(look.cluster.guard.namespace), next.object, options);
+    state.ownVersion = writing.then(({ metadata }) => metadata.resourceVersion).catch(() => null);
+    await writing;
+    state.writtenAt = performance.now();
+    if (next.news) state.changedAt = state.writtenAt;
   }
 }
-
-const NOTHING = { news: false, waits: false };
 
 function isWatched({ metadata: { annotations = {} } }: KubernetesObject): boolean {
   return Date.now() < Date.parse(annotations[WATCH_UNTIL] ?? '');

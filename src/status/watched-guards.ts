@@ -4,7 +4,12 @@ import { isAutoMade } from '../cluster/guards/auto-made.ts';
 import type { LabelSelector } from '../cluster/guards/label-selector.ts';
 import type { KubernetesApi, KubernetesObject } from '../cluster/api/api.ts';
 import { Informer, type FollowedEvents } from '../cluster/api/informer.ts';
-import { decodeGuard, guardsIn, shownIn } from '../cluster/guards/guard-resource.ts';
+import {
+  decodeGuard,
+  guardsIn,
+  shownIn,
+  type GuardStatus,
+} from '../cluster/guards/guard-resource.ts';
 
 /** What is remembered of a guard: no more than that, since there may be thousands. */
 export interface KnownGuard extends GuardName {
@@ -35,8 +40,8 @@ export function watchGuards(api: KubernetesApi, events: FollowedEvents<KnownGuar
 
 export function knownGuard(object: KubernetesObject): KnownGuard {
   const { namespace = '', name, uid, resourceVersion, generation = 0 } = object.metadata;
-  const { selector } = decodeGuard(object);
-  const standing = standingIn(object);
+  const { selector, guard } = decodeGuard(object);
+  const standing = standingIn(guard?.status ?? shownIn(object));
   const autoMade = isAutoMade(object.metadata);
   return { namespace, name, uid, resourceVersion, generation, selector, autoMade, standing };
 }
@@ -44,8 +49,7 @@ export function knownGuard(object: KubernetesObject): KnownGuard {
 const UNSAFE: ReadonlySet<string> = new Set(['Accepted', 'Resilient', 'DataKept']);
 
 /** Trouble too if it can't be told while a replica keeps the status. */
-function standingIn(object: KubernetesObject): Standing {
-  const { conditions = [] } = shownIn(object);
+function standingIn({ conditions = [] }: GuardStatus): Standing {
   const isWrong = conditions.some(({ type, status }) => status === 'False' && UNSAFE.has(type));
   if (isWrong) return 'trouble';
   const healthy = conditions.find(({ type }) => type === 'Healthy');

@@ -97,7 +97,14 @@ describe('beside replicas of another version', () => {
       lastCheckTime: new Date(NOW_MS).toISOString(),
       quorumSeenTime: null,
     };
-    const seen = { object, status, ledger: ledgerRead, holdWords: false, renewAfterMs: 60_000 };
+    const seen = {
+      object,
+      status,
+      recorded: ledgerRead.guard.status,
+      reading: ledgerRead,
+      holdWords: false,
+      renewAfterMs: 60_000,
+    };
     expect(withStatus(seen)?.object).toMatchObject({
       status: { leader: 'etcd-1', promises: { x: 1 }, disruptedPods: { b: NEWER, c: OLDER } },
     });

@@ -53,7 +53,14 @@ function guardStatus(fault: string): unknown {
   const object = { apiVersion, kind, metadata: { ...metadata, uid: 'u', resourceVersion: '1' } };
   const unasked = clusterStatus({ fault }, accepted(0), '2026-03-04T05:06:07Z');
   const status = { ...unasked, leader: fault };
-  const seen = { object, status, ledger: null, holdWords: false, renewAfterMs: 60_000 };
+  const seen = {
+    object,
+    status,
+    recorded: {},
+    reading: null,
+    holdWords: false,
+    renewAfterMs: 60_000,
+  };
   return withStatus(seen)?.object['status'];
 }
 

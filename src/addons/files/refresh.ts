@@ -1,6 +1,6 @@
 import { viewOf } from '../../decision/cluster-view.ts';
 import { UNTIL_NEXT_LOOK_MS } from '../../etcd/port.ts';
-import { PRESSING_PER_SECOND, quietMs } from '../../sharing/look-pace.ts';
+import { PRESSING_PER_SECOND, quietMs } from '../../status/intervals.ts';
 import type { FileGuard, FileSource } from './file-source.ts';
 
 const MEMBER_MS = 2_000;

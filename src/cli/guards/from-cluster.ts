@@ -118,7 +118,7 @@ async function findGuards(
     const look = await reader.look(object, timeLeft(READ_MS, READ_MS));
     const pods = look.reading?.live ?? [];
     const unprotected = await unprotectedNow(reads, namespace, findScope(reads), pods);
-    return clusterSnapshot({ ...look, object, others, unprotected });
+    return clusterSnapshot({ ...look, others, unprotected });
   };
   const slots = new Semaphore(AT_ONCE);
   const chosen = objects.filter(({ metadata }) => wanted === null || metadata.name === wanted);

@@ -26,7 +26,7 @@ import {
   type ReadTarget,
 } from './resource-ledger.ts';
 import { formerVotersOf } from '../members/former-voters.ts';
-import { decodeGuard, type EtcdGuard } from './guard-resource.ts';
+import { decodeGuard, type EtcdGuard, shownIn } from './guard-resource.ts';
 import {
   explanationsOf,
   isCordoned,
@@ -75,7 +75,9 @@ export type WhichPods =
 const NOBODY: ReadTarget = { uid: '', name: '' };
 
 /** A guard as it stands, with no pod about to go. */
-export interface Look {
+export interface Look extends NamedGuard {
+  /** Its status as last written. */
+  readonly recorded: EtcdGuard['status'];
   /** Its `fault` says why it can't be asked. */
   readonly cluster: GuardedCluster;
   /** null: the guard is not valid, or its pods can't be read. */
@@ -109,13 +111,17 @@ export class ClusterReader {
   /** Reads one guard, given as it was just read; never rejects because of what it finds. */
   async look(object: KubernetesObject, left: () => number): Promise<Look> {
     const readAtMs = this.#context.nowMs();
-    const { guard, fault } = decodeGuard(object);
-    if (guard === undefined) {
-      return { cluster: unreadCluster({ object, guard: null, fault }), reading: null };
-    }
+    const { guard = null, fault = '' } = decodeGuard(object);
+    const decoded = { object, guard, fault, recorded: guard?.status ?? shownIn(object) };
+    if (guard === null) return { ...decoded, cluster: unreadCluster(decoded), reading: null };
     const reading = await this.read({ object, guard, readAtMs }, left);
-    if (!(reading instanceof ApiError)) return { cluster: this.cluster(reading), reading };
-    return { cluster: withoutPods({ object, guard, readAtMs }, reading), reading: null };
+    if (!(reading instanceof ApiError))
+      return { ...decoded, cluster: this.cluster(reading), reading };
+    return {
+      ...decoded,
+      cluster: withoutPods({ object, guard, readAtMs }, reading),
+      reading: null,
+    };
   }
 
   /**

@@ -163,7 +163,9 @@ export function shownIn(content: unknown): EtcdGuard['status'] {
 /** What can be read of an object whose fields are all optional; another version may have written the rest. */
 export function readableFields<T>(schema: z.ZodType<T>, given: unknown): Partial<T> {
   const fields = recordOf(given);
-  const broken = new Set(schema.safeParse(fields).error?.issues.map(({ path }) => path[0]));
+  const whole = schema.safeParse(fields);
+  if (whole.success) return whole.data;
+  const broken = new Set(whole.error.issues.map(({ path }) => path[0]));
   const rest = Object.entries(fields).filter(([field]) => !broken.has(field));
   return schema.safeParse(Object.fromEntries(rest)).data ?? {};
 }

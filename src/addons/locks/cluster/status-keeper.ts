@@ -14,8 +14,8 @@ import {
   type NamespaceLabels,
   type Scope,
 } from '../../../cluster/guards/protection.ts';
-import { isOld, renewAfterMs } from '../../../sharing/last-check.ts';
 import { WorkQueue, type RefreshTiming } from '../../../sharing/work-queue.ts';
+import { isOld, renewAfterMs } from '../../../status/intervals.ts';
 import { LockCounting } from './counting.ts';
 import type { LockReader } from './reader.ts';
 import { decodeLock, keyOf, locksIn, type LockObject, type LockStatus } from './resource.ts';
