@@ -6,6 +6,7 @@ import { parseConfig, type Config, type ConfigOf } from './cli/options.ts';
 import { unsuitableNode } from './cli/node-release.ts';
 import { onlyLines } from './text/plain.ts';
 import { ADD_ONS } from './addons/registry.ts';
+import { messageOf } from './text/error.ts';
 
 const EXIT_USAGE = 2;
 /** Exit codes for our own failures. `check` gives 1 for denied, so that a failure to ask is "can't be judged". */
@@ -140,7 +141,7 @@ endWithReader(config);
 try {
   process.exitCode = refuseOtherNode() ?? (await run(config, processStreams(config)));
 } catch (error) {
-  complain(`etcd-guard: ${error instanceof Error ? error.message : String(error)}\n`);
+  complain(`etcd-guard: ${messageOf(error)}\n`);
   process.exitCode = config.command === 'serve' ? EXIT_INTERNAL.serve : EXIT_INTERNAL.other;
 }
 // Connections to etcd members that hang must not keep a finished command alive; nor must a log that is not read.

@@ -1,6 +1,7 @@
 import { GuardSourceError } from '../webhook/admission/guard-source.ts';
 import { ApiError } from '../cluster/api/api.ts';
 import { oneLine } from '../text/plain.ts';
+import { messageOf } from '../text/error.ts';
 import type { Streams, Surroundings } from './streams.ts';
 
 /** Why a command can't do what it was asked to: a line for each reason, and the exit code that this is. */
@@ -62,7 +63,7 @@ export function explained(error: unknown): string {
     const helps = WHAT_HELPS[cause.code];
     return helps === undefined ? cause.message : `${cause.message}. ${helps}`;
   }
-  return error instanceof Error ? error.message : String(error);
+  return messageOf(error);
 }
 
 /** Those errors that say something about the cluster rather than about this program. */

@@ -109,7 +109,7 @@ async function keptInCluster(
         log.error({ err: error }, 'could not look after the certificate');
         return AFTER_FAULT_MS;
       }),
-    { settleMs: 0, spacingMs: SPACING_MS, concurrency: 1 },
+    { spacingMs: SPACING_MS },
   );
   const onChanged = (): void => looks.changed('certificate');
   onChanged();

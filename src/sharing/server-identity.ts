@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import { checkServerIdentity, type PeerCertificate, createSecureContext } from 'node:tls';
 
 const IP_NAME = 'IP Address:';
 
@@ -25,4 +25,14 @@ export function checkIdentities(
 ): Error | undefined {
   const faults = names.map((name) => checkIdentity(name, certificate));
   return faults.includes(undefined) ? undefined : faults.at(-1);
+}
+
+/** Throws unless all can be read: OpenSSL passes over what it can't, and then trusts no certificate. */
+export function checkAuthorities(ca: string): void {
+  const blocks = ca.match(
+    /-----BEGIN (?:(?:TRUSTED|X509) )?CERTIFICATE-----.*?-----END [^-]*-----/gs,
+  );
+  if (blocks === null) throw new Error('it holds no certificate');
+  for (const block of blocks) void new X509Certificate(block);
+  createSecureContext({ ca });
 }

@@ -1,8 +1,7 @@
-import { systemClock, type Clock } from './clock.ts';
 import { Semaphore } from './semaphore.ts';
 
 /** When a key is worked on again. */
-export interface RefreshTiming {
+export interface QueueTiming {
   /** After a change, for what comes right after it. */
   readonly settleMs: number;
   /** Between the beginnings of two runs for one key, whatever happens. */
@@ -13,7 +12,7 @@ export interface RefreshTiming {
 
 interface Entry {
   readonly key: string;
-  cancelTimer: () => void;
+  timer?: NodeJS.Timeout;
   /** When it is to run next, also while it runs. */
   dueAt: number;
   startedAt: number;
@@ -26,8 +25,7 @@ interface Entry {
  */
 export class WorkQueue {
   readonly #work: (key: string) => Promise<number>;
-  readonly #timing: RefreshTiming;
-  readonly #clock: Clock;
+  readonly #timing: QueueTiming;
   readonly #entries = new Map<string, Entry>();
   readonly #slots: Semaphore;
   /** Those that are queued or run. */
@@ -38,13 +36,11 @@ export class WorkQueue {
   /** `work` never rejects, and resolves with the milliseconds until its key is due again. */
   constructor(
     work: (key: string) => Promise<number>,
-    timing: RefreshTiming,
-    clock: Clock = systemClock,
+    { settleMs = 0, spacingMs = 0, concurrency = 1 }: Partial<QueueTiming> = {},
   ) {
     this.#work = work;
-    this.#timing = timing;
-    this.#clock = clock;
-    this.#slots = new Semaphore(timing.concurrency);
+    this.#timing = { settleMs, spacingMs, concurrency };
+    this.#slots = new Semaphore(concurrency);
   }
 
   /** There is work for this key, which waits for the next run if there is to be one anyway. */
@@ -56,18 +52,17 @@ export class WorkQueue {
   changed(key: string): void {
     const entry = this.#entries.get(key) ?? this.#added(key);
     const { settleMs, spacingMs } = this.#timing;
-    this.#schedule(entry, Math.max(this.#clock.now() + settleMs, entry.startedAt + spacingMs));
+    this.#schedule(entry, Math.max(performance.now() + settleMs, entry.startedAt + spacingMs));
   }
 
   /** There is no more work for it; what runs now comes to its end. */
   forget(key: string): void {
-    this.#entries.get(key)?.cancelTimer();
+    clearTimeout(this.#entries.get(key)?.timer);
     this.#entries.delete(key);
   }
 
   clear(): void {
-    for (const { cancelTimer } of this.#entries.values()) cancelTimer();
-    this.#entries.clear();
+    for (const key of this.#entries.keys()) this.forget(key);
   }
 
   /** From now on nothing waits until it is due. Resolves when all is done, or after so long. */
@@ -79,19 +74,13 @@ export class WorkQueue {
     if (this.#busy === 0) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#onIdle = resolve;
-    const cancel = this.#clock.after(withinMs, resolve);
+    const timer = setTimeout(resolve, withinMs);
     await promise;
-    cancel();
+    clearTimeout(timer);
   }
 
   #added(key: string): Entry {
-    const entry: Entry = {
-      key,
-      cancelTimer: () => undefined,
-      dueAt: Infinity,
-      startedAt: -Infinity,
-      state: 'waiting',
-    };
+    const entry: Entry = { key, dueAt: Infinity, startedAt: -Infinity, state: 'waiting' };
     this.#entries.set(key, entry);
     return entry;
   }
@@ -102,13 +91,13 @@ export class WorkQueue {
     entry.dueAt = at;
     if (entry.state === 'running') return;
     if (this.#closing) return this.#enqueue(entry);
-    entry.cancelTimer();
-    const ms = Math.max(0, at - this.#clock.now());
-    entry.cancelTimer = this.#clock.afterIdle(ms, () => this.#enqueue(entry));
+    clearTimeout(entry.timer);
+    const ms = Math.max(0, at - performance.now());
+    entry.timer = setTimeout(() => this.#enqueue(entry), ms).unref();
   }
 
   #enqueue(entry: Entry): void {
-    entry.cancelTimer();
+    clearTimeout(entry.timer);
     entry.state = 'queued';
     this.#busy += 1;
     void this.#slots
@@ -124,10 +113,10 @@ export class WorkQueue {
     if (isForgotten()) return;
     entry.state = 'running';
     entry.dueAt = Infinity;
-    entry.startedAt = this.#clock.now();
+    entry.startedAt = performance.now();
     const nextMs = await this.#work(entry.key);
     if (isForgotten()) return;
-    const at = Math.min(entry.dueAt, this.#clock.now() + nextMs);
+    const at = Math.min(entry.dueAt, performance.now() + nextMs);
     entry.state = 'waiting';
     entry.dueAt = Infinity;
     this.#schedule(entry, at);

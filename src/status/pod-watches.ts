@@ -32,7 +32,6 @@ const LIKE_ETCD = [
   ['app', 'etcd'],
   ['app.kubernetes.io/name', 'etcd'],
 ] as const;
-const ALL_PODS: Resource = { prefix: '/api/v1', plural: 'pods', namespace: null };
 
 /**
  * Each watch is a connection and some memory, and all begin with a list at the same moment, for which
@@ -58,7 +57,7 @@ export class PodWatches {
 
   start(): void {
     this.#likeEtcd = LIKE_ETCD.map(([key, value]) =>
-      this.#watch(ALL_PODS, { labelSelector: `${key}=${value}` }),
+      this.#watch(podsIn(null), { labelSelector: `${key}=${value}` }),
     );
   }
 

@@ -40,11 +40,7 @@ export class ProtectedNamespaces {
   readonly #configuration: string;
   readonly #events: NamespaceEvents;
   readonly #namespaces: Informer<KnownNamespace>;
-  readonly #queue = new WorkQueue(() => this.#look(), {
-    settleMs: 0,
-    spacingMs: 0,
-    concurrency: 1,
-  });
+  readonly #queue = new WorkQueue(() => this.#look());
   #scope: Scope | null = null;
   #patience: NodeJS.Timeout | undefined;
   #settling = Promise.withResolvers<void>();

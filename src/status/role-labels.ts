@@ -26,7 +26,7 @@ export async function labelRoles(
   if (view !== null && (view.list !== 'agreed' || view.leader.kind !== 'confirmed')) return;
   const changes = (reading?.live ?? [])
     .map((pod) => ({ pod, role: view && roleOf(pod, view) }))
-    .filter(({ pod, role }) => labelOf(pod) !== role)
+    .filter(({ pod, role }) => (pod.labels[ROLE_LABEL] ?? null) !== role)
     .toSorted((one, other) => Number(other.role === 'leader') - Number(one.role === 'leader'));
   for (const { pod, role } of changes) {
     // Without the new leader's label the former one keeps its own.
@@ -39,9 +39,8 @@ export async function sweepRoles(
   guards: readonly KnownGuard[],
   writing: FollowerContext,
 ): Promise<void> {
-  const everywhere = { prefix: '/api/v1', plural: 'pods', namespace: null };
   try {
-    const labelled = await writing.api.list(everywhere, { labelSelector: ROLE_LABEL }, API_MS);
+    const labelled = await writing.api.list(podsIn(null), { labelSelector: ROLE_LABEL }, API_MS);
     const stray = labelled
       .flatMap((object) => livePod(object) ?? [])
       .filter((pod) => !guards.some((guard) => selects(guard, pod)));
@@ -82,10 +81,6 @@ function roleOf({ name }: LivePod, view: ClusterView): Role | null {
   if (member === undefined) return null;
   if (leads(view, member.id)) return 'leader';
   return member.learner ? 'learner' : 'follower';
-}
-
-function labelOf({ labels }: LivePod): string | null {
-  return Object.hasOwn(labels, ROLE_LABEL) ? (labels[ROLE_LABEL] ?? null) : null;
 }
 
 function selects(guard: KnownGuard, pod: LivePod): boolean {

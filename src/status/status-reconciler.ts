@@ -12,7 +12,7 @@ import { clusterSnapshot } from './cluster-snapshot.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import type { LookFollower, FollowerContext } from './look-follower.ts';
 import { askMembers, type Answered } from './observation.ts';
-import { WorkQueue, type RefreshTiming } from '../sharing/work-queue.ts';
+import { WorkQueue, type QueueTiming } from '../sharing/work-queue.ts';
 import { withStatus } from './next-status.ts';
 import { PodWatches, type KnownPod, unguardedPods } from './pod-watches.ts';
 import { ProtectedNamespaces } from './protected-namespaces.ts';
@@ -63,7 +63,7 @@ const WAITING_MS = 3_000;
  * Reviews race for the version that a status write takes from them: at most one write a second, and
  * the first a little after the change, when the next reservation may have come as well.
  */
-const TIMING: RefreshTiming = { settleMs: 100, spacingMs: 1_000, concurrency: 8 };
+const TIMING: QueueTiming = { settleMs: 100, spacingMs: 1_000, concurrency: 8 };
 
 /** Writes what each guard's cluster looks like to its status, as long as it is held to. */
 export class StatusReconciler {

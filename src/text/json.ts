@@ -52,3 +52,12 @@ export function stringsOf(value: unknown): Readonly<Record<string, string>> {
 function isRecord(value: unknown): value is Json {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
+
+/** Parses JSON; gives undefined, which JSON can't say, where it is none. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,12 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import {
-  errorCode,
-  faultOfLine,
-  faultOfTls,
-  lineIn,
-} from '../../cluster/connections/credentials.ts';
+import { faultOfLine, faultOfTls, lineIn } from '../../cluster/connections/credentials.ts';
 import type { ConnectionSettings } from '../../etcd/port.ts';
 import { utf8 } from '../../text/decode.ts';
+import { errorCode } from '../../text/error.ts';
 import type { GuardDocument, Problem } from './document.ts';
 
 type Members = GuardDocument['spec']['members'];

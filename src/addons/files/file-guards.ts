@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import type { ConnectionSettings } from '../../etcd/port.ts';
 import { repeatedly, type Repeating } from '../../sharing/repeat.ts';
 import { readText } from '../../text/decode.ts';
-import { errorCode } from '../../cluster/connections/credentials.ts';
+import { errorCode } from '../../text/error.ts';
 import { readConnection } from './connection.ts';
 import { parseGuards, type Checked, type GuardDocument, type Problem } from './document.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';

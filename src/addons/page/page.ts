@@ -1,16 +1,11 @@
 import { createHash } from 'node:crypto';
 import type { ListedGuard } from '../../status/observation.ts';
+import { DECISIONS } from '../../telemetry/metric-definitions.ts';
 import { DECISIONS_KEPT } from './decisions.ts';
 import { clock, guardCard } from './guard-card.ts';
 import { html, trusted, type Html } from './html.ts';
 import type { LastLook } from './looks.ts';
-import {
-  DECISION_REASONS,
-  DECISIONS,
-  writeQuery,
-  type GuardPage,
-  type PageQuery,
-} from './query.ts';
+import { DECISION_REASONS, writeQuery, type GuardPage, type PageQuery } from './query.ts';
 import { SCRIPT } from './script.ts';
 import type { StatusPageOptions } from './status-page.ts';
 import { STYLE } from './style.ts';

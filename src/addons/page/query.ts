@@ -3,6 +3,7 @@ import { REASONS } from '../../decision/situation.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import type { Standing } from '../../status/weaknesses.ts';
 import type { ListedGuard } from '../../status/observation.ts';
+import { DECISIONS } from '../../telemetry/metric-definitions.ts';
 
 /** What a page is asked to show; empty or null: everything. */
 export interface PageQuery {
@@ -16,8 +17,6 @@ export interface PageQuery {
   readonly reason: string;
   readonly dryRun: string;
 }
-
-export const DECISIONS = ['allow', 'deny', 'error'] as const;
 
 export const DECISION_REASONS: readonly string[] = [...REASONS, 'InternalError'];
 

@@ -6,6 +6,7 @@ import { printableJson } from '../../text/plain.ts';
 import type { ListedGuard } from '../../status/observation.ts';
 import type { PageContext, RunningPage } from '../../serve/add-on.ts';
 import type { Decided } from '../../webhook/admission/announce.ts';
+import { ExpiringCache } from '../../sharing/expiring-cache.ts';
 import { chosenDecisions, decisionTable, DecisionLog } from './decisions.ts';
 import { EventStreams } from './event-streams.ts';
 import { Looks, type LastLook } from './looks.ts';
@@ -50,7 +51,7 @@ export class StatusPage {
   readonly routes = Router();
   readonly #options: StatusPageOptions;
   readonly #looks: Looks;
-  #ordered: { readonly guards: readonly ListedGuard[]; readonly at: number } | null = null;
+  readonly #ordered = new ExpiringCache<readonly ListedGuard[]>(ORDER_MS);
 
   constructor(options: StatusPageOptions) {
     this.#options = options;
@@ -153,11 +154,7 @@ export class StatusPage {
   }
 
   #guards(): readonly ListedGuard[] {
-    const now = performance.now();
-    if (this.#ordered === null || now - this.#ordered.at >= ORDER_MS) {
-      this.#ordered = { guards: inOrder(this.#options.source.known()), at: now };
-    }
-    return this.#ordered.guards;
+    return this.#ordered.get('all', () => inOrder(this.#options.source.known()));
   }
 }
 

@@ -3,7 +3,7 @@ import { knownGuard } from '../../status/watched-guards.ts';
 import { memberIn } from '../../addons/discovery/member.ts';
 import { matchesLabels } from '../../cluster/guards/label-selector.ts';
 import { isOfJob } from '../../cluster/members/pod-facts.ts';
-import { ApiError, type KubernetesApi, type KubernetesObject } from '../../cluster/api/api.ts';
+import { type KubernetesApi, type KubernetesObject, onApiError } from '../../cluster/api/api.ts';
 import { NODES, podsIn } from '../../cluster/guards/cluster-reader.ts';
 import { decodeGuard, guardsIn, shownIn } from '../../cluster/guards/guard-resource.ts';
 import { byName } from '../../text/by-name.ts';
@@ -94,12 +94,7 @@ export function titleOf({ pod }: EtcdPod): string {
 
 /** None where nodes can't be read: who names it is believed. */
 async function labelsOfNode(name: string, api: Pick<KubernetesApi, 'get'>): Promise<object> {
-  try {
-    const node = await api.get(NODES, name, READ_MS);
-    if (node === null) throw new CommandError([`there is no node ${name}`], 4);
-    return node.metadata.labels ?? {};
-  } catch (error) {
-    if (error instanceof ApiError && error.code === 'forbidden') return {};
-    throw error;
-  }
+  const node = await api.get(NODES, name, READ_MS).catch(onApiError(undefined, 'forbidden'));
+  if (node === null) throw new CommandError([`there is no node ${name}`], 4);
+  return node?.metadata.labels ?? {};
 }

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { z } from 'zod';
 import { shortLine } from '../../text/plain.ts';
+import { parseJson } from '../../text/json.ts';
 import { ApiError, type Resource } from './api.ts';
 
 /** What is asked of the API server, in the words of its RBAC. */
@@ -34,15 +35,6 @@ const statusSchema = z.object({
 /** A metav1.Status, which is what the API server answers when it refuses; empty: this is none. */
 export function statusOf(value: unknown): Partial<z.infer<typeof statusSchema>> {
   return statusSchema.safeParse(value).data ?? {};
-}
-
-/** undefined: this is not JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /** `get pods/etcd-0 in namespace default` */

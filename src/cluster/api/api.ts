@@ -123,12 +123,16 @@ export function reportable(error: unknown, message: string): ApiError {
   return error instanceof ApiError ? error : new ApiError('refused', message, error);
 }
 
-/** null: there is none, or no right to read it. */
-export async function readable<T>(reading: Promise<T>): Promise<T | null> {
-  try {
-    return await reading;
-  } catch (error) {
-    if (error instanceof ApiError && ['forbidden', 'not-found'].includes(error.code)) return null;
+/** Makes a handler of rejections that gives `value` for an ApiError of these codes, or of any; the rest is thrown on. */
+export function onApiError<const T>(value: T, ...codes: readonly ApiError['code'][]) {
+  return (error: unknown): T => {
+    if (error instanceof ApiError && (codes.length === 0 || codes.includes(error.code)))
+      return value;
     throw error;
-  }
+  };
+}
+
+/** Gives what is read; null: there is none, or no right to read it. */
+export function readable<T>(reading: Promise<T>): Promise<T | null> {
+  return reading.catch(onApiError(null, 'forbidden', 'not-found'));
 }

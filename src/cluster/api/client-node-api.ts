@@ -1,4 +1,5 @@
-import { parseJson, refusal, saysNoSuchObject, type Answer } from './api-failure.ts';
+import { parseJson } from '../../text/json.ts';
+import { refusal, saysNoSuchObject, type Answer } from './api-failure.ts';
 import type { KubernetesApi, KubernetesObject, WriteAs } from './api.ts';
 import { CredentialSource } from './credentials.ts';
 import { discover, type ResourceDiscovery } from './discovery.ts';
@@ -96,12 +97,6 @@ export async function connectKubernetes(
   };
 }
 
-function queryOf({ fieldManager, dryRun = false }: WriteAs): Pick<Call, 'query'> {
-  if (fieldManager === undefined && !dryRun) return {};
-  return {
-    query: {
-      ...(fieldManager !== undefined && { fieldManager }),
-      ...(dryRun && { dryRun: 'All' }),
-    },
-  };
+function queryOf(as: WriteAs): Pick<Call, 'query'> {
+  return { query: { fieldManager: as.fieldManager, dryRun: as.dryRun ? 'All' : undefined } };
 }

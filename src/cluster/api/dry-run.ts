@@ -2,14 +2,8 @@ import { z } from 'zod';
 import { noticedReason } from '../../webhook/admission/response.ts';
 import { REASONS, type Operation, type Reason } from '../../decision/situation.ts';
 import { oneLine } from '../../text/plain.ts';
-import {
-  parseJson,
-  refusal,
-  saysNoSuchObject,
-  statusOf,
-  type Answer,
-  type Subject,
-} from './api-failure.ts';
+import { parseJson } from '../../text/json.ts';
+import { refusal, saysNoSuchObject, statusOf, type Answer, type Subject } from './api-failure.ts';
 import type { Resource } from './api.ts';
 import type { Call } from './transport.ts';
 

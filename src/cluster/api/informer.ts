@@ -1,4 +1,13 @@
-import type { ApiError, KubernetesApi, KubernetesObject, ListOptions, Resource } from './api.ts';
+import type {
+  ApiError,
+  KubernetesApi,
+  KubernetesObject,
+  ListOptions,
+  Resource,
+  ObjectMeta,
+} from './api.ts';
+
+type ObjectName = Pick<ObjectMeta, 'namespace' | 'name'>;
 
 /** What happens to objects, each change told of once, whether an event or a list shows it. */
 export interface FollowedEvents<T> {
@@ -75,16 +84,18 @@ export class Informer<T> {
     return [...(this.#kept.get(namespace)?.values() ?? [])].map(({ value }) => value);
   }
 
-  get({ namespace = '', name }: Named): T | null {
+  get({ namespace = '', name }: ObjectName): T | null {
     return this.#kept.get(namespace)?.get(name)?.value ?? null;
   }
 
   #listed(objects: readonly KubernetesObject[]): void {
-    const listed = new Set(objects.map(({ metadata }) => keyOf(metadata)));
+    const listed = new Set(
+      objects.map(({ metadata: { namespace = '', name } }) => `${namespace}/${name}`),
+    );
     this.#complete = true;
     for (const [namespace, neighbours] of this.#kept) {
       for (const name of neighbours.keys()) {
-        if (!listed.has(keyOf({ namespace, name }))) this.#gone({ namespace, name });
+        if (!listed.has(`${namespace}/${name}`)) this.#gone({ namespace, name });
       }
     }
     for (const object of objects) this.#changed(object);
@@ -102,7 +113,7 @@ export class Informer<T> {
     this.#events.onChanged(value, before?.value ?? null);
   }
 
-  #gone({ namespace = '', name }: Named): void {
+  #gone({ namespace = '', name }: ObjectName): void {
     const neighbours = this.#kept.get(namespace);
     const last = neighbours?.get(name);
     if (neighbours === undefined || last === undefined) return;
@@ -110,13 +121,4 @@ export class Informer<T> {
     if (neighbours.size === 0) this.#kept.delete(namespace);
     this.#events.onGone(last.value);
   }
-}
-
-interface Named {
-  readonly namespace?: string;
-  readonly name: string;
-}
-
-function keyOf({ namespace = '', name }: Named): string {
-  return `${namespace}/${name}`;
 }

@@ -2,9 +2,9 @@ import { isIPv6 } from 'node:net';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { parse, YAMLParseError } from 'yaml';
 import { z } from 'zod';
-import { errorCode } from '../connections/credentials.ts';
 import { readText } from '../../text/decode.ts';
 import { withCause } from '../../text/pasted.ts';
+import { errorCode } from '../../text/error.ts';
 import { ApiError } from './api.ts';
 import { isProxyUrl, proxyFor } from './proxy.ts';
 

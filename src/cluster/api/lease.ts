@@ -49,11 +49,7 @@ export class Lease {
   readonly #claim: LeaseClaim;
   readonly #events: LeaseEvents;
   readonly #place: Resource;
-  readonly #queue = new WorkQueue(() => (this.#attempt = this.#try()), {
-    settleMs: 0,
-    spacingMs: 0,
-    concurrency: 1,
-  });
+  readonly #queue = new WorkQueue(() => (this.#attempt = this.#try()));
   #expiry: NodeJS.Timeout | undefined;
   /** The attempt under way; it never rejects. */
   #attempt = Promise.resolve(0);

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { nonsense, parseJson, refusal, type Answer } from './api-failure.ts';
+import { parseJson } from '../../text/json.ts';
+import { nonsense, refusal, type Answer } from './api-failure.ts';
 import type { KubernetesObject, ListOptions } from './api.ts';
 import type { Call, Deadline, Query, Transport } from './transport.ts';
 

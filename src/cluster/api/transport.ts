@@ -3,11 +3,13 @@ import { request as httpsRequest } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import { onAbort, unlessAborted } from '../../sharing/abort.ts';
 import { Semaphore } from '../../sharing/semaphore.ts';
+import { errorCode } from '../../text/error.ts';
 import { noAnswer, unreachable, type Answer, type Subject } from './api-failure.ts';
 import { ApiError } from './api.ts';
 import type { Credentials, CredentialSource } from './credentials.ts';
 
-export type Query = Readonly<Record<string, string>>;
+/** The parameters of a URL; those that are undefined are left out. */
+export type Query = Readonly<Record<string, string | undefined>>;
 
 /** One request: its subject has its method and its path. */
 export interface Call extends Subject {
@@ -42,7 +44,7 @@ export interface Deadline {
 /** How a connection ends that was good before. */
 const BROKEN = new Set(['ECONNRESET', 'EPIPE']);
 const RETRY_MS = 100;
-const HURRIED_WAIT_MS = 1_000;
+const FAIL_FAST_WAIT_MS = 1_000;
 
 /** Connections at most: in a storm a TLS handshake for each request would cost more than waiting for one. */
 const MOST_AT_ONCE = 32;
@@ -64,7 +66,7 @@ export class Transport {
 
   /** From now on a server that wants more than a moment's time gets no second try: its answer stands. */
   failFast(): void {
-    this.#longestWaitMs = HURRIED_WAIT_MS;
+    this.#longestWaitMs = FAIL_FAST_WAIT_MS;
   }
 
   /** Aborts on `close`, with an ApiError as its reason. */
@@ -215,8 +217,11 @@ export function methodOf({ verb, path }: Call): string {
 
 /** The path of a request with its query, below the server's own. */
 export function pathOf(call: Call): string {
-  const { path = pathTo(call), query } = call;
-  return query === undefined ? path : `${path}?${new URLSearchParams(query).toString()}`;
+  const { path = pathTo(call), query = {} } = call;
+  const given = Object.entries(query).filter(
+    (one): one is [string, string] => one[1] !== undefined,
+  );
+  return given.length === 0 ? path : `${path}?${new URLSearchParams(given).toString()}`;
 }
 
 function pathTo({ resource, name, subresource }: Subject): string {
@@ -228,9 +233,9 @@ function pathTo({ resource, name, subresource }: Subject): string {
 
 /** A server may close a kept connection just when a request goes out on it. */
 function brokeHarmlessly(call: Call, error: unknown): boolean {
-  if (methodOf(call) !== 'GET' || !(error instanceof ApiError)) return false;
-  const { cause } = error;
-  return cause instanceof Error && 'code' in cause && BROKEN.has(String(cause.code));
+  return (
+    methodOf(call) === 'GET' && error instanceof ApiError && BROKEN.has(errorCode(error.cause))
+  );
 }
 
 export async function readAnswer(response: IncomingMessage): Promise<Answer> {

@@ -2,14 +2,8 @@ import { IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { onAbort } from '../../sharing/abort.ts';
-import {
-  describeSubject,
-  nonsense,
-  parseJson,
-  refusal,
-  statusOf,
-  withoutSecrets,
-} from './api-failure.ts';
+import { parseJson } from '../../text/json.ts';
+import { describeSubject, nonsense, refusal, statusOf, withoutSecrets } from './api-failure.ts';
 import { ApiError, reportable, type ListOptions, type Resource, type WatchEvents } from './api.ts';
 import { isObject, listAll, selecting } from './objects.ts';
 import { readAnswer, type Call, type Transport } from './transport.ts';

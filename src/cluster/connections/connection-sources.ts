@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { recordOf, stringOf, type Json } from '../../text/json.ts';
-import { errorCode } from './credentials.ts';
 import { utf8 } from '../../text/decode.ts';
 import { ApiError, mayPass, type KubernetesApi } from '../api/api.ts';
+import { errorCode } from '../../text/error.ts';
 
 /** One key of a Secret, a ConfigMap or the node's own files. */
 export interface Source {

@@ -1,12 +1,8 @@
 import { isUtf8 } from 'node:buffer';
-import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import type { TlsSettings } from '../../etcd/port.ts';
-
-/** ENOENT and the like: enough to act on, without the error's own words. */
-export function errorCode(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : 'unreadable';
-}
+import { checkAuthorities } from '../../sharing/server-identity.ts';
+import { messageOf } from '../../text/error.ts';
 
 /**
  * What can't be used of certificates and key, and OpenSSL's words against it, which repeat nothing of the
@@ -14,7 +10,7 @@ export function errorCode(error: unknown): string {
  */
 export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, TlsPart>) {
   const checks: Readonly<Record<TlsPart, () => unknown>> = {
-    ca: () => ca !== null && checkAuthorities(ca),
+    ca: () => ca !== null && checkAuthorities(ca.toString('latin1')),
     cert: () => cert !== null && createSecureContext({ cert }),
     key: () => cert !== null && key !== null && checkKey(cert, key),
   };
@@ -22,23 +18,13 @@ export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, TlsPart>) {
     try {
       checks[part]();
     } catch (error) {
-      return { part, words: error instanceof Error ? error.message : 'unknown' };
+      return { part, words: messageOf(error) };
     }
   }
   return null;
 }
 
 type TlsPart = 'ca' | 'cert' | 'key';
-
-/** OpenSSL passes over what it can't read in a list of authorities, and then trusts no certificate. */
-function checkAuthorities(ca: Buffer): void {
-  const blocks = ca
-    .toString('latin1')
-    .match(/-----BEGIN (?:(?:TRUSTED|X509) )?CERTIFICATE-----.*?-----END [^-]*-----/gs);
-  if (blocks === null) throw new Error('it holds no certificate');
-  for (const block of blocks) void new X509Certificate(block);
-  createSecureContext({ ca });
-}
 
 /** Of a key with a passphrase OpenSSL says now this, now that: without one, what it decrypts is chance. */
 function checkKey(cert: Buffer, key: Buffer): void {

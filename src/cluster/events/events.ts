@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import type { Announcement } from '../../webhook/admission/announce.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import { WorkQueue } from '../../sharing/work-queue.ts';
-import { ApiError, mayPass, type KubernetesApi } from '../api/api.ts';
+import { ApiError, mayPass, type KubernetesApi, onApiError } from '../api/api.ts';
 import { eventObject, eventPatch, eventsIn, newEventName, type Series } from './event-object.ts';
 
 /** Hears of Events that do not come about. */
@@ -49,11 +49,7 @@ export class Events {
   readonly #observer: EventsObserver;
   readonly #instance: string;
   // Never from `announce`: the answer to the review goes out first.
-  readonly #queue = new WorkQueue((key) => this.#write(key), {
-    settleMs: 0,
-    spacingMs: 0,
-    concurrency: AT_ONCE,
-  });
+  readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: AT_ONCE });
   /** By what goes into one Event: the same object, reason and type; the longest unused first. */
   readonly #kept = new Map<string, Kept>();
   #closing = false;
@@ -179,13 +175,10 @@ export class Events {
   /** False: it is not there any more. */
   async #patch(series: Series): Promise<boolean> {
     const resource = eventsIn(series.on.namespace);
-    try {
-      await this.#api.patch(resource, series.name, eventPatch(series), { withinMs: WRITE_MS });
-      return true;
-    } catch (error) {
-      if (error instanceof ApiError && error.code === 'not-found') return false;
-      throw error;
-    }
+    const patching = this.#api.patch(resource, series.name, eventPatch(series), {
+      withinMs: WRITE_MS,
+    });
+    return patching.then(() => true, onApiError(false, 'not-found'));
   }
 
   #drop(announcement: Announcement): void {

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { editDistance } from '../../text/edit-distance.ts';
+import { fieldOf } from '../../text/json.ts';
 import { guardDocument } from './schema.ts';
 
 /** What is wrong where: `spec.policy.quorum`, `spec.selector.matchExpressions[0].values`. */
@@ -116,12 +117,7 @@ function found(path: readonly PropertyKey[], content: unknown): string {
 }
 
 function valueAt(path: readonly PropertyKey[], content: unknown): unknown {
-  let value = content;
-  for (const key of path) {
-    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, key)) return undefined;
-    value = Reflect.get(value, key);
-  }
-  return value;
+  return path.reduce((value, key) => fieldOf(value, String(key)), content);
 }
 
 function pathText(path: readonly PropertyKey[]): string {

@@ -2,7 +2,12 @@ import { z } from 'zod';
 import { PATHS } from '../../webhook/admission/review-handler.ts';
 import { matchesLabels, unmetBy, type LabelRequirement } from './label-selector.ts';
 import { labelSelector } from './schema.ts';
-import { ApiError, type KubernetesApi, type KubernetesObject, type Resource } from '../api/api.ts';
+import {
+  type KubernetesApi,
+  type KubernetesObject,
+  type Resource,
+  onApiError,
+} from '../api/api.ts';
 
 export const NAMESPACES: Resource = { prefix: '/api/v1', plural: 'namespaces', namespace: null };
 const WEBHOOK_CONFIGURATIONS: Resource = {
@@ -115,30 +120,23 @@ export async function readScope(
   wanted: keyof typeof ASSUMED = 'reviews',
   unread: Scope['webhooks'] = [ASSUMED[wanted]],
 ): Promise<Scope> {
-  try {
-    const object = await api.get(WEBHOOK_CONFIGURATIONS, configuration, READ_MS);
-    return scopeOf(object, configuration, wanted);
-  } catch (error) {
-    if (!(error instanceof ApiError) || error.code !== 'forbidden') throw error;
-    return { configuration, webhooks: unread };
-  }
+  return api
+    .get(WEBHOOK_CONFIGURATIONS, configuration, READ_MS)
+    .then((object) => scopeOf(object, configuration, wanted))
+    .catch(onApiError({ configuration, webhooks: unread }, 'forbidden'));
 }
 
 /** The same for who does not know its name: of the standard one, and of all others that have a webhook of ours. */
 export async function findScope(api: Pick<KubernetesApi, 'list'>): Promise<Scope> {
   const configuration = 'etcd-guard';
-  try {
-    const all = await api.list(WEBHOOK_CONFIGURATIONS, {}, READ_MS);
-    const webhooks = all.flatMap((one) => {
-      const found = scopeOf(one, configuration).webhooks;
-      const isOurs = found.some(({ name }) => name.endsWith('.etcd-guard.io'));
-      return isOurs || one.metadata.name === configuration ? found : [];
-    });
-    return { configuration, webhooks };
-  } catch (error) {
-    if (!(error instanceof ApiError)) throw error;
-    return { configuration, webhooks: [ASSUMED.reviews] };
-  }
+  const all = await api.list(WEBHOOK_CONFIGURATIONS, {}, READ_MS).catch(onApiError(null));
+  if (all === null) return { configuration, webhooks: [ASSUMED.reviews] };
+  const webhooks = all.flatMap((one) => {
+    const found = scopeOf(one, configuration).webhooks;
+    const isOurs = found.some(({ name }) => name.endsWith('.etcd-guard.io'));
+    return isOurs || one.metadata.name === configuration ? found : [];
+  });
+  return { configuration, webhooks };
 }
 
 /** Whether a webhook is asked about an operation on these objects. */
@@ -233,11 +231,6 @@ export async function isNamespaceTerminating(
   namespace: string,
   withinMs: number,
 ): Promise<boolean> {
-  try {
-    const object = await reads.get(NAMESPACES, namespace, withinMs);
-    return object?.metadata.deletionTimestamp !== undefined;
-  } catch (error) {
-    if (error instanceof ApiError) return false;
-    throw error;
-  }
+  const object = await reads.get(NAMESPACES, namespace, withinMs).catch(onApiError(null));
+  return object?.metadata.deletionTimestamp !== undefined;
 }

@@ -5,6 +5,7 @@ import type { PodFacts } from '../../decision/situation.ts';
 import { hostOf, withPort } from '../connections/address.ts';
 import type { KubernetesObject } from '../api/api.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
+import { formatAddress } from '../../webhook/server/listen.ts';
 import { explanationOf, type Explained } from './stopped-member.ts';
 
 /** The port of etcd if neither the guard nor the pod says. */
@@ -91,7 +92,7 @@ export function podFacts(pod: LivePod, spec: GuardSpec): PodFacts {
   const port = memberPort(spec, pod);
   const given = givenAddress(pod, spec);
   const [ip] = pod.podIps;
-  const own = ip === undefined ? null : hostPort(ip, port);
+  const own = ip === undefined ? null : formatAddress({ host: ip, port });
   const host = given === null ? null : hostOf(given);
   return {
     name,
@@ -199,10 +200,6 @@ export function isOutOfService(node: KubernetesObject): boolean {
 /** `kubectl cordon` and drains set it. */
 export function isCordoned(node: KubernetesObject): boolean {
   return fieldOf(fieldOf(node, 'spec'), 'unschedulable') === true;
-}
-
-function hostPort(ip: string, port: number): string {
-  return ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`;
 }
 
 /** Rather one that is not on loopback, where only the pod itself reaches it. */

@@ -2,6 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import { ApiError, type KubernetesObject, type Resource } from '../../cluster/api/api.ts';
 import { checkCertificate, type ServingCertificate } from '../../webhook/server/certificate.ts';
 import { recordOf, stringOf } from '../../text/json.ts';
+import { messageOf } from '../../text/error.ts';
 import { WITHIN_MS, type KeeperContext } from './context.ts';
 import { certificatesIn, hasSigned, isSigningKey, pemOf } from './pem.ts';
 import { WriteBackoff } from './write-backoff.ts';
@@ -94,7 +95,7 @@ function servingOf(
     if (issuer !== undefined) return { ...certificate, issuer };
     faults.push('no authority of ca.crt has signed tls.crt');
   } catch (error) {
-    faults.push(error instanceof Error ? error.message : 'tls.crt or tls.key is unusable');
+    faults.push(messageOf(error));
   }
   return null;
 }

@@ -13,14 +13,11 @@ import {
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
 import {
-  AlwaysOffSampler,
-  AlwaysOnSampler,
   BatchSpanProcessor,
-  ParentBasedSampler,
   TraceIdRatioBasedSampler,
   TracerProvider,
-  type Sampler,
 } from '@opentelemetry/sdk-trace';
+import { messageOf } from '../../text/error.ts';
 import type { Wanted } from './wanted.ts';
 
 export type Attributes = Readonly<Record<string, string | number | boolean>>;
@@ -58,7 +55,7 @@ export class Tracing {
     const ours = { 'service.name': 'etcd-guard', 'service.version': version };
     this.#provider = new TracerProvider({
       resource: resourceFromAttributes(ours).merge(detectResources({ detectors: [envDetector] })),
-      sampler: samplerOf(sampler, ratio),
+      sampler: new TraceIdRatioBasedSampler(shareOf(sampler, ratio)),
       spanProcessors: [new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })],
     });
     this.#tracer = this.#provider.getTracer('etcd-guard', version);
@@ -106,8 +103,7 @@ export class Tracing {
       finish(span, outcome(result));
       return result;
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
-      span.setStatus({ code: SpanStatusCode.ERROR, message });
+      span.setStatus({ code: SpanStatusCode.ERROR, message: messageOf(error) });
       throw error;
     } finally {
       span.end();
@@ -120,13 +116,8 @@ function finish(span: Span, { attributes, failed }: Outcome): void {
   if (failed) span.setStatus({ code: SpanStatusCode.ERROR });
 }
 
-function samplerOf(name: string, ratio: number): Sampler {
-  const base = name.replace(/^parentbased_/, '');
-  const root =
-    base === 'always_off'
-      ? new AlwaysOffSampler()
-      : base === 'traceidratio'
-        ? new TraceIdRatioBasedSampler(ratio)
-        : new AlwaysOnSampler();
-  return base === name ? root : new ParentBasedSampler({ root });
+/** Gives the share of reviews that are traced. Each begins its own trace, so there is no parent to go by. */
+function shareOf(sampler: string, ratio: number): number {
+  if (sampler.endsWith('traceidratio')) return ratio;
+  return sampler.endsWith('always_off') ? 0 : 1;
 }

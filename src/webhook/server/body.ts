@@ -13,143 +13,73 @@ function tooLarge(limit: number): Refusal {
   return { kind: 'TooLarge', error: `the body is larger than ${limit} bytes` };
 }
 
+// Each Buffer.alloc(0) is a buffer of its own, for the garbage collector too.
+
+// Of what a sender only announces; room for more is made when it comes.
+
+type End = (body: Body) => void;
+
 /**
  * What all bodies that are being received may take together. The client that sends the largest is turned away
  * when there is no more: usual reviews are a few KiB, and get through beside any number of large ones.
  */
 export class ByteBudget {
-  readonly #bytes: number;
-  readonly #receptions = new Set<Reception>();
-  #held = 0;
+  /** The bytes of each body, by what ends it. */
+  readonly #held = new Map<End, number>();
+  #free: number;
 
   constructor(bytes: number) {
-    this.#bytes = bytes;
+    this.#free = bytes;
   }
 
-  enter(reception: Reception): void {
-    this.#receptions.add(reception);
-  }
-
-  /** Counts that many bytes more, which one of them holds already. */
-  grow(bytes: number): void {
-    this.#held += bytes;
-    while (this.#held > this.#bytes) {
-      const [largest] = [...this.#receptions].sort((a, b) => b.held() - a.held());
-      if (largest === undefined) return;
-      largest.end(NO_ROOM);
+  /** Takes note that a body holds so many bytes now. */
+  hold(end: End, bytes: number): void {
+    this.release(end);
+    this.#held.set(end, bytes);
+    this.#free -= bytes;
+    while (this.#free < 0) {
+      const [endLargest] = [...this.#held].reduce((a, b) => (b[1] > a[1] ? b : a));
+      endLargest(NO_ROOM);
     }
   }
 
-  leave(reception: Reception): void {
-    if (this.#receptions.delete(reception)) this.#held -= reception.held();
+  release(end: End): void {
+    this.#free += this.#held.get(end) ?? 0;
+    this.#held.delete(end);
   }
 }
 
 /**
- * Collects a request's body and gives it to `done`, once and perhaps at once; when it passes `limit` the
- * rest is discarded unread by us. Not a promise: one costs a review of an unguarded pod a hundredth of its
- * rate.
+ * Collects a request's body and gives it to `done`, once and perhaps at once; beyond `limit` the rest is discarded.
+ * Not a promise, which would keep the body for as long as the request lives.
  */
 export function readBody(
   request: IncomingMessage,
   limit: number,
   budget: ByteBudget,
-  done: (body: Body) => void,
+  done: End,
 ): void {
-  const announced = Number(request.headers['content-length'] ?? 0);
-  if (announced > limit) {
-    done(tooLarge(limit));
-    return;
-  }
-  const reception = new Reception(announced, budget, done);
-  const gone = (): void => reception.end('gone');
+  if (Number(request.headers['content-length']) > limit) return done(tooLarge(limit));
+  // One buffer that grows: chunks of one byte, kept as they come, would take a hundred times as much.
+  let buffer: Buffer | null = Buffer.alloc(0);
+  let size = 0;
+  const end: End = (body) => {
+    if (buffer === null) return;
+    buffer = null;
+    budget.release(end);
+    done(body);
+  };
   request.on('data', (chunk: Buffer) => {
-    if (reception.add(chunk) > limit) reception.end(tooLarge(limit));
+    if (buffer === null) return;
+    const needed = size + chunk.length;
+    if (needed > limit) return end(tooLarge(limit));
+    if (needed > buffer.length) buffer = Buffer.concat([buffer], Math.min(limit, needed + size));
+    size += chunk.copy(buffer, size);
+    budget.hold(end, buffer.length);
   });
-  request.on('end', () => reception.complete());
-  request.on('error', gone);
-  request.on('close', gone);
-}
-
-// Each Buffer.alloc(0) is a buffer of its own, for the garbage collector too.
-const NO_BYTES = Buffer.alloc(0);
-
-// Of what a sender only announces; room for more is made when it comes.
-const MOST_IN_ADVANCE = 1024 * 1024;
-
-/** A body in one buffer that grows: a chunk of one byte, kept as it comes, would take a hundred times as much. */
-class Reception {
-  readonly #inAdvance: number;
-  readonly #budget: ByteBudget;
-  readonly #done: (body: Body) => void;
-  #buffer: Buffer = NO_BYTES;
-  #size = 0;
-  #ended = false;
-
-  constructor(announced: number, budget: ByteBudget, done: (body: Body) => void) {
-    this.#inAdvance = Math.min(announced, MOST_IN_ADVANCE);
-    this.#budget = budget;
-    this.#done = done;
-    budget.enter(this);
-  }
-
-  // No accessor: V8 makes a hidden class in the old generation for each object with a getter of its
-  // own, which keeps the closure, and with it the whole request, until that is collected.
-  held(): number {
-    return this.#buffer.length;
-  }
-
-  /** The size so far. */
-  add(chunk: Buffer): number {
-    if (this.#ended) return 0;
-    const before = this.held();
-    this.#append(chunk);
-    this.#budget.grow(this.held() - before);
-    return this.#size;
-  }
-
-  complete(): void {
-    this.end(this.#bytes());
-  }
-
-  /** Whatever ends it first; the rest of what is sent goes nowhere. */
-  end(body: Body): void {
-    if (this.#ended) return;
-    this.#ended = true;
-    this.#budget.leave(this);
-    // The request outlives its body for as long as etcd is waited for.
-    this.#buffer = NO_BYTES;
-    this.#done(body);
-  }
-
-  #append(chunk: Buffer): void {
-    const size = this.#size + chunk.length;
-    if (this.#size === 0) {
-      this.#buffer = chunk;
-    } else if (size > this.#buffer.length) {
-      const larger = Buffer.allocUnsafeSlow(size <= this.#inAdvance ? this.#inAdvance : 2 * size);
-      this.#bytes().copy(larger);
-      chunk.copy(larger, this.#size);
-      this.#buffer = larger;
-    } else {
-      chunk.copy(this.#buffer, this.#size);
-    }
-    this.#size = size;
-  }
-
-  #bytes(): Buffer {
-    const { length } = this.#buffer;
-    return this.#size === length ? this.#buffer : this.#buffer.subarray(0, this.#size);
-  }
-}
-
-/** Parses JSON; undefined, which JSON can't say, when it is none. */
-export function parseJson(bytes: Buffer): unknown {
-  try {
-    return JSON.parse(bytes.toString('utf8'));
-  } catch {
-    return undefined;
-  }
+  request.on('end', () => buffer && end(buffer.subarray(0, size)));
+  request.on('error', () => end('gone'));
+  request.on('close', () => end('gone'));
 }
 
 /**

@@ -1,6 +1,7 @@
 import { X509Certificate, constants, createPrivateKey } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
-import { ServerError, reasonOf } from './error.ts';
+import { messageOf } from '../../text/error.ts';
+import { ServerError } from './error.ts';
 import { openFiles, type FollowedFiles } from './followed-files.ts';
 
 /** A certificate and its key in PEM, checked to belong together. */
@@ -65,6 +66,6 @@ function attempt<T>(failure: string, action: () => T): T {
   try {
     return action();
   } catch (error) {
-    throw new ServerError('certificate-invalid', `${failure}: ${reasonOf(error)}`, error);
+    throw new ServerError('certificate-invalid', `${failure}: ${messageOf(error)}`, error);
   }
 }

@@ -1,6 +1,8 @@
-import { X509Certificate } from 'node:crypto';
-import { createSecureContext, TLSSocket } from 'node:tls';
-import { ServerError, reasonOf } from './error.ts';
+import type { X509Certificate } from 'node:crypto';
+import { TLSSocket } from 'node:tls';
+import { messageOf } from '../../text/error.ts';
+import { checkAuthorities } from '../../sharing/server-identity.ts';
+import { ServerError } from './error.ts';
 import { openFiles, type FollowedFiles } from './followed-files.ts';
 import type { Refusal } from './refusal.ts';
 
@@ -8,14 +10,10 @@ import type { Refusal } from './refusal.ts';
 export function openClientAuthority(file: string): Promise<FollowedFiles<string>> {
   return openFiles([file], ([ca = '']) => {
     try {
-      // OpenSSL passes over what it can't read in such a file, and would then trust no client.
-      const blocks = ca.match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs);
-      if (blocks === null) throw new Error('it holds no certificate');
-      for (const block of blocks) void new X509Certificate(block);
-      createSecureContext({ ca });
+      checkAuthorities(ca);
       return ca;
     } catch (error) {
-      const message = `${file} can't be used as an authority for clients: ${reasonOf(error)}`;
+      const message = `${file} can't be used as an authority for clients: ${messageOf(error)}`;
       throw new ServerError('certificate-invalid', message, error);
     }
   });

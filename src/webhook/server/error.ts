@@ -15,7 +15,3 @@ export class ServerError extends Error {
     this.code = code;
   }
 }
-
-export function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

@@ -1,6 +1,7 @@
 import { repeatedly, type Repeating } from '../../sharing/repeat.ts';
 import { readText } from '../../text/decode.ts';
-import { ServerError, reasonOf } from './error.ts';
+import { messageOf } from '../../text/error.ts';
+import { ServerError } from './error.ts';
 
 /** Told of new versions of files; a broken one is reported once. */
 interface ReloadEvents<T> {
@@ -62,12 +63,12 @@ async function contentOf(file: string): Promise<string> {
   try {
     return await readText(file);
   } catch (error) {
-    throw new ServerError('file-unreadable', `${file} can't be read: ${reasonOf(error)}`, error);
+    throw new ServerError('file-unreadable', `${file} can't be read: ${messageOf(error)}`, error);
   }
 }
 
 function asServerError(error: unknown): ServerError {
   return error instanceof ServerError
     ? error
-    : new ServerError('certificate-invalid', reasonOf(error), error);
+    : new ServerError('certificate-invalid', messageOf(error), error);
 }

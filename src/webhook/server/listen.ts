@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { Server } from 'node:net';
-import { ServerError, reasonOf } from './error.ts';
+import { messageOf, errorCode } from '../../text/error.ts';
+import { ServerError } from './error.ts';
 
 /** Where to listen; `host` null is every address, IPv6 and IPv4. */
 export interface ListenAddress {
@@ -37,9 +38,9 @@ export async function listenOn(
     await once(server, 'listening');
   } catch (error) {
     const where = formatAddress({ host: host ?? '', port });
-    throw error instanceof Error && 'code' in error && error.code === 'EADDRINUSE'
+    throw errorCode(error) === 'EADDRINUSE'
       ? new ServerError('address-in-use', `${where} is already in use by another process`, error)
-      : new ServerError('address-unusable', `can't listen on ${where}: ${reasonOf(error)}`, error);
+      : new ServerError('address-unusable', `can't listen on ${where}: ${messageOf(error)}`, error);
   }
   return boundAddress(server);
 }

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
-import { reasonOf } from './error.ts';
+import { messageOf } from '../../text/error.ts';
 import { boundAddress } from './listen.ts';
 import type { WebhookServer } from './webhook-server.ts';
 
@@ -40,7 +40,7 @@ async function wrongWithHandshake(webhook: WebhookServer): Promise<string | null
     const isCurrent = current.includes(served);
     return isCurrent ? null : 'the HTTPS port serves another certificate than the current one';
   } catch (error) {
-    return `no TLS handshake with the HTTPS port: ${reasonOf(error)}`;
+    return `no TLS handshake with the HTTPS port: ${messageOf(error)}`;
   }
 }
 

@@ -5,7 +5,8 @@ import { TLSSocket, type SecureContextOptions } from 'node:tls';
 import type { ReviewHandler } from '../admission/review-handler.ts';
 import type { Reply } from '../admission/response.ts';
 import type { ReviewContext } from '../admission/request.ts';
-import { ByteBudget, MAX_VALUES, isTooDense, parseJson, readBody, type Body } from './body.ts';
+import { parseJson } from '../../text/json.ts';
+import { ByteBudget, MAX_VALUES, isTooDense, readBody, type Body } from './body.ts';
 import { secureContextOf, type ServingCertificate } from './certificate.ts';
 import { ClientGate } from './client-authority.ts';
 import { isUnused, trackConnections, type Connections } from './connections.ts';
@@ -79,7 +80,7 @@ const TOO_DENSE: Refusal = {
 const NOT_JSON: Refusal = { kind: 'NotJson', error: 'the body is not valid JSON' };
 
 /** `gone`: the client has left. */
-type Outcome = Reply | Refusal | 'gone';
+type RequestResult = Reply | Refusal | 'gone';
 
 /** The HTTPS side of the webhook: reviews by POST, and nothing else; handshakes fail until there is a certificate. */
 export class WebhookServer {
@@ -169,10 +170,10 @@ export class WebhookServer {
 
   #dispatch(request: IncomingMessage, response: ServerResponse): void {
     const arrivedAtMs = performance.now();
-    const stranger = this.#gate?.clientCertificateError(request.socket) ?? null;
-    const handle = this.#handlerAt(request.url ?? '');
+    const unauthorized = this.#gate?.clientCertificateError(request.socket) ?? null;
+    const handle = this.#handlers.get(pathOf(request.url ?? ''));
     // A client that may not ask may not hold a connection either.
-    if (stranger !== null) return this.#refuse(request, response, stranger, true);
+    if (unauthorized !== null) return this.#refuse(request, response, unauthorized, true);
     if (handle === undefined) return this.#refuse(request, response, NOT_FOUND);
     const wrong = wrongWith(request);
     if (wrong !== null) return this.#refuse(request, response, wrong);
@@ -180,46 +181,16 @@ export class WebhookServer {
     // generation fills up is copied and kept, at 60 KB a review.
     readBody(request, BODY_BYTES, this.#budget, (body) => {
       const context = { timeoutMs: this.#timeouts.of(request.url ?? ''), arrivedAtMs };
-      try {
-        const outcome = this.#judge(body, context, handle);
-        if (outcome instanceof Promise) void this.#sendLater(request, response, outcome);
-        else this.#send(request, response, outcome);
-      } catch (error) {
-        this.#fail(error, response);
-      }
+      answerTo(body, context, handle)
+        .then((result) => this.#send(request, response, result))
+        .catch((error: unknown) => this.#fail(error, response));
     });
   }
 
-  /** Capitals and a slash at the end make no difference; the API server sends neither. */
-  #handlerAt(url: string): ReviewHandler | undefined {
-    const query = url.indexOf('?');
-    const path = query < 0 ? url : url.slice(0, query);
-    return this.#handlers.get(path) ?? this.#handlers.get(plainPath(path));
-  }
-
-  async #sendLater(
-    request: IncomingMessage,
-    response: ServerResponse,
-    reply: Promise<Reply>,
-  ): Promise<void> {
-    try {
-      this.#send(request, response, await reply);
-    } catch (error) {
-      this.#fail(error, response);
-    }
-  }
-
-  #send(request: IncomingMessage, response: ServerResponse, outcome: Outcome): void {
-    if (outcome === 'gone') return;
-    if ('error' in outcome) this.#refuse(request, response, outcome);
-    else sendJson(response, outcome.status, outcome.body, this.#closes(request));
-  }
-
-  #judge(body: Body, context: ReviewContext, handle: ReviewHandler): Outcome | Promise<Reply> {
-    if (!Buffer.isBuffer(body)) return body;
-    if (isTooDense(body)) return TOO_DENSE;
-    const review = parseJson(body);
-    return review === undefined ? NOT_JSON : handle(review, context);
+  #send(request: IncomingMessage, response: ServerResponse, result: RequestResult): void {
+    if (result === 'gone') return;
+    if ('error' in result) this.#refuse(request, response, result);
+    else sendJson(response, result.status, result.body, this.#closes(request));
   }
 
   #fail(error: unknown, response: ServerResponse): void {
@@ -260,23 +231,33 @@ export class WebhookServer {
   }
 }
 
+async function answerTo(
+  body: Body,
+  context: ReviewContext,
+  handle: ReviewHandler,
+): Promise<RequestResult> {
+  if (!Buffer.isBuffer(body)) return body;
+  if (isTooDense(body)) return TOO_DENSE;
+  const review = parseJson(body.toString());
+  return review === undefined ? NOT_JSON : handle(review, context);
+}
+
 /** An end of stream in the middle of a request is a caller who gave up. */
 function isAnswerable(code: string): boolean {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return true;
   return code.startsWith('HPE_') && code !== 'HPE_INVALID_EOF_STATE';
 }
 
-/** Clients may send a whole URL in place of its path. */
-function plainPath(path: string): string {
-  const own = path.toLowerCase().replace(/^https?:\/\/[^/]*/, '');
-  return own.endsWith('/') ? own.slice(0, -1) : own;
+/** Gives the path of a request's target, which may be a whole URL; capitals and a last slash make no difference. */
+function pathOf(target: string): string {
+  const [path = ''] = target.toLowerCase().split('?', 1);
+  return path.replace(/^https?:\/\/[^/]*/, '').replace(/\/$/, '');
 }
 
 /** What can be told before the body is read. */
 function wrongWith({ method, headers }: IncomingMessage): Refusal | null {
   if (method !== 'POST') return NOT_ALLOWED;
-  const type = headers['content-type'] ?? '';
-  if (type !== 'application/json' && !JSON_TYPE.test(type)) return WRONG_TYPE;
+  if (!JSON_TYPE.test(headers['content-type'] ?? '')) return WRONG_TYPE;
   const encoding = headers['content-encoding'] ?? 'identity';
   return encoding.toLowerCase() === 'identity' ? null : COMPRESSED;
 }

@@ -3,6 +3,7 @@ import type { ResourceDiscovery, ServedResource } from '../../../cluster/api/dis
 import { selectorText } from '../../../cluster/guards/label-selector.ts';
 import { namedResource } from '../change.ts';
 import type { Lock } from '../judge.ts';
+import { ExpiringCache } from '../../../sharing/expiring-cache.ts';
 import { resourceOf } from './reader.ts';
 
 /** What a lock holds, as far as it can be told. */
@@ -32,9 +33,8 @@ type Served = ReadonlyMap<string, ServedResource> | null;
 /** Counts what locks hold; asks for metadata and nothing else. */
 export class LockCounting {
   readonly #context: CountingContext;
-  /** By group; forgotten together. */
-  readonly #served = new Map<string, Promise<Served>>();
-  #servedSince = -Infinity;
+  /** By group. */
+  readonly #served = new ExpiringCache<Promise<Served>>(SERVED_MS);
 
   constructor(context: CountingContext) {
     this.#context = context;
@@ -82,13 +82,7 @@ export class LockCounting {
   }
 
   #servedBy(group: string): Promise<Served> {
-    const now = performance.now();
-    if (now - this.#servedSince >= SERVED_MS) {
-      this.#served.clear();
-      this.#servedSince = now;
-    }
-    const served = this.#served.get(group) ?? this.#context.discovery.served(group, WITHIN_MS);
-    this.#served.set(group, served);
+    const served = this.#served.get(group, () => this.#context.discovery.served(group, WITHIN_MS));
     served.catch(() => this.#served.delete(group));
     return served;
   }

@@ -36,11 +36,7 @@ export class DenialLedger {
   readonly #api: Pick<KubernetesApi, 'get' | 'replace'>;
   readonly #onLost: (error: unknown, denials: number) => void;
   // Not at once: the answer goes out first.
-  readonly #queue = new WorkQueue((key) => this.#write(key), {
-    settleMs: 0,
-    spacingMs: 0,
-    concurrency: AT_ONCE,
-  });
+  readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: AT_ONCE });
   readonly #tallies = new Map<string, Tally>();
 
   /** `onLost` hears of what could not be written: the metrics and the log have it. */

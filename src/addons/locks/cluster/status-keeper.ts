@@ -14,7 +14,7 @@ import {
   type NamespaceLabels,
   type Scope,
 } from '../../../cluster/guards/protection.ts';
-import { WorkQueue, type RefreshTiming } from '../../../sharing/work-queue.ts';
+import { WorkQueue, type QueueTiming } from '../../../sharing/work-queue.ts';
 import { isOld, renewAfterMs } from '../../../status/intervals.ts';
 import { LockCounting } from './counting.ts';
 import type { LockReader } from './reader.ts';
@@ -44,7 +44,7 @@ const MISSING_MS = 2_000;
 const CONFIGURATION = '';
 const CONFLICT_MS = 1_000;
 /** Lists of many objects: few at a time, and never often for one lock. */
-const TIMING: RefreshTiming = { settleMs: 100, spacingMs: 2_000, concurrency: 2 };
+const TIMING: QueueTiming = { settleMs: 100, spacingMs: 2_000, concurrency: 2 };
 
 /** Writes what is known of each lock to its status, while this replica holds the Lease. */
 export class LockStatusKeeper {
