@@ -9,7 +9,7 @@ import {
 
 /** Tests that search at random for what nobody thought of. */
 const MODEL = [
-  'test/decision/{naive,pod-knowledge,properties,simulation}.test.ts',
+  'test/decision/{naive,properties,simulation,unread-pods}.test.ts',
   'test/addons/claims/naive.test.ts',
   'test/**/*-races.test.ts',
   'test/fuzz/**/*.test.ts',

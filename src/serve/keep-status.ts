@@ -7,8 +7,6 @@ import type { Guard } from '../decision/situation.ts';
 import { guardKey } from '../cluster/guards/guard-name.ts';
 import type { ApiError } from '../cluster/api/api.ts';
 import { Lease, type LeaseClaim } from '../cluster/api/lease.ts';
-import { WatchConfirmation } from '../cluster/api/watch-confirmation.ts';
-import { guardsIn } from '../cluster/guards/guard-resource.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
 import { Warnings } from '../telemetry/warnings.ts';
 import type { Surroundings } from '../cli/streams.ts';
@@ -89,13 +87,7 @@ export function keepStatus(context: KeepStatusContext) {
     onFailed: (error) =>
       warnings.warn('Lease', "can't get the Lease: status is not kept by this replica", error),
   });
-  const confirmation = new WatchConfirmation({
-    api,
-    resource: guardsIn(null),
-    onFailed: (error) => warnings.warn('EtcdGuards', "can't list the EtcdGuards", error),
-  });
   guards.start();
-  confirmation.start();
   lease.start();
   return {
     /** Takes in what a review saw. */
@@ -103,14 +95,8 @@ export function keepStatus(context: KeepStatusContext) {
     mayWrite,
     /** All guards, kept by this replica or not. */
     known: () => guards.all,
-    /** The guards of a namespace, as a LIST of the last seconds has confirmed them; null: none has. */
-    confirmed(namespace: string) {
-      const known = guards.in(namespace);
-      return confirmation.confirms(namespace, known) ? known : null;
-    },
     /** Ends within a few seconds; the Lease is given back. */
     async stop() {
-      confirmation.stop();
       guards.stop();
       await lease.stop();
     },

@@ -55,9 +55,7 @@ export async function openCluster(
     });
   const reader = readerOf(api);
   let status: KeptStatus | null = null;
-  const source = new KubernetesSource(reader, {
-    in: (namespace) => status?.confirmed(namespace) ?? null,
-  });
+  const source = new KubernetesSource(reader, 'name');
   const known = (): readonly KnownGuard[] => status?.known() ?? [];
   const page = statusFromCluster(api, readerOf, known, webhookConfiguration);
   const events = eventsOf(api, context.log);

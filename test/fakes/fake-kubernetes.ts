@@ -18,6 +18,7 @@ export interface FakeApiCall {
   /** Of a list: its label selector. */
   readonly name: string;
   readonly subresource?: 'status';
+  readonly cached?: true;
 }
 
 /** What goes wrong with one call. */
@@ -65,6 +66,8 @@ export class FakeKubernetes implements KubernetesApi {
   readonly #objects = new Map<string, KubernetesObject>();
   readonly #watches = new Set<(object: KubernetesObject, gone: boolean) => void>();
   #version = 100;
+  /** What cached lists show; null: the cache keeps up. */
+  #cache: ReadonlyMap<string, KubernetesObject> | null = null;
 
   constructor(...seeds: readonly Seed[]) {
     for (const seed of seeds) this.put(seed);
@@ -77,6 +80,11 @@ export class FakeKubernetes implements KubernetesApi {
     const key = keyOf({ prefix, plural, namespace }, name);
     const uid = seed.metadata.uid ?? this.#objects.get(key)?.metadata.uid ?? `uid-of-${name}`;
     return this.#store(key, { ...seed, metadata: { ...seed.metadata, uid, resourceVersion: '' } });
+  }
+
+  /** Has cached lists show the objects as they are now, whatever becomes of them. */
+  stallCache(): void {
+    this.#cache = new Map(this.#objects);
   }
 
   /** Changes an object that is there, as somebody else would. */
@@ -126,17 +134,21 @@ export class FakeKubernetes implements KubernetesApi {
 
   async list(
     resource: Resource,
-    { labelSelector = '' }: ListOptions,
+    { labelSelector = '', cached }: ListOptions,
     withinMs: number,
   ): Promise<readonly KubernetesObject[]> {
     const { plural } = resource;
-    return this.#serve({ verb: 'list', plural, name: labelSelector }, withinMs, () => {
-      const meets = selectorIn(labelSelector);
-      const prefix = keyOf(resource, '');
-      return [...this.#objects]
-        .filter(([key, { metadata }]) => key.startsWith(prefix) && meets(metadata.labels ?? {}))
-        .map(([, object]) => structuredClone(object));
-    });
+    return this.#serve(
+      { verb: 'list', plural, name: labelSelector, ...(cached && { cached }) },
+      withinMs,
+      () => {
+        const meets = selectorIn(labelSelector);
+        const prefix = keyOf(resource, '');
+        return [...((cached ? this.#cache : null) ?? this.#objects)]
+          .filter(([key, { metadata }]) => key.startsWith(prefix) && meets(metadata.labels ?? {}))
+          .map(([, object]) => structuredClone(object));
+      },
+    );
   }
 
   async create(

@@ -194,3 +194,9 @@ export function webhookObject(
     webhooks: [{ name: 'pods.etcd-guard.io', rules: asked, namespaceSelector }],
   };
 }
+
+/** A status of the guard's spec as it is, with these pods. */
+export function statusWith(pods: readonly string[]): Readonly<Record<string, unknown>> {
+  const members = pods.map((pod) => ({ pod, health: 'Healthy' }));
+  return { observedGeneration: 1, members, quorumSeenTime: '2026-03-04T05:06:07Z' };
+}

@@ -6,7 +6,7 @@ const LIMIT = 200_000;
 
 describe('two reviews while guards are edited, explored to the end', () => {
   it.each<[string, Partial<GuardReadings>]>([
-    ['guards that are known are read by GETs', {}],
+    ['the guard that the cache shows is read by a GET', {}],
     ['all are listed', { guardsReadBy: 'list' }],
   ])('agree on the ledger, and miss no guard: %s', (_, readings) => {
     const { counterexample, states } = explore(

@@ -2,13 +2,13 @@ import type { Model, Step } from './explore.ts';
 
 /**
  * Which guard a pod has, while somebody edits two guards that may select it: two reviews, each for another
- * pod of one etcd, by replicas that know the guards as they were at some earlier moment. Small enough to be
+ * pod of one etcd, while the API server's cache shows the guards as they were at some earlier moment. Small enough to be
  * explored to its end.
  */
 
 /** How reviews read the guards; parts can be left out, to see what each is there for. */
 export interface GuardReadings {
-  /** One LIST shows all guards at one moment; or each that is known is read by a GET, in any order. */
+  /** One LIST shows all guards at one moment; or the cache shows which selects the pod, and a GET reads that one. */
   readonly guardsReadBy: 'list' | 'gets';
   /** All are listed where one is not the one that was known, or has another spec by now. */
   readonly listsWhatChanged: boolean;
@@ -37,7 +37,7 @@ type Guards = readonly [Guard, Guard];
 
 interface Review {
   readonly stage: 'begins' | 'reads' | 'reserves' | 'reserved' | 'notGuarded' | 'suspended';
-  /** As the replica knows them. */
+  /** As the cache shows them. */
   readonly known: Guards;
   /** undefined: not read yet. */
   readonly read: readonly (Guard | undefined)[];
@@ -51,7 +51,7 @@ interface Review {
 
 interface State {
   readonly guards: Guards;
-  /** All that they have been, the oldest first: a replica may know any of it. */
+  /** All that they have been, the oldest first: the cache may show any of it. */
   readonly past: readonly Guards[];
   readonly reviews: readonly Review[];
 }
@@ -175,8 +175,9 @@ function reads(
 ): readonly Step<State>[] {
   const lists = [{ label: `${slot} LISTs the guards`, next: becomes(judged(guards)) }];
   if (readings.guardsReadBy === 'list') return lists;
-  // A guard that was not known is not read.
-  const unread = [0, 1].filter((index) => known[index] !== null && read[index] === undefined);
+  const selecting = [0, 1].filter((index) => known[index]?.selects === true);
+  if (selecting.length > 1) return lists;
+  const unread = selecting.filter((index) => read[index] === undefined);
   if (unread.length > 0) {
     return unread.map((index) => ({
       label: `${slot} GETs guard ${index}`,
@@ -184,7 +185,7 @@ function reads(
     }));
   }
   const found = [read[0] ?? null, read[1] ?? null] as const;
-  const hasChanged = found.some((guard, index) => guard?.version !== known[index]?.version);
+  const hasChanged = selecting.some((index) => found[index]?.version !== known[index]?.version);
   if (hasChanged && readings.listsWhatChanged) return lists;
   if (goesUnjudged(found, readings)) return lists;
   return [{ label: `${slot} relies on what it has read`, next: becomes(judged(found)) }];

@@ -30,6 +30,8 @@ export interface ListOptions {
   readonly fieldSelector?: string;
   /** Of the objects nothing but their metadata is asked for. */
   readonly metadataOnly?: boolean;
+  /** From the API server's cache: answered at once, and usually milliseconds old, but there is no bound to that. */
+  readonly cached?: boolean;
   /** What is kept of each object of a list, page by page: of thousands of pods all would be much. */
   readonly narrowed?: (object: KubernetesObject) => KubernetesObject;
 }
@@ -49,7 +51,7 @@ export interface WriteAs {
 }
 
 /**
- * The port to the API server: live reads (no resourceVersion, so never from a watch cache), writes
+ * The port to the API server: live reads (unless a list asks for `cached`), writes
  * that name the resourceVersion they rest on, and watches. Every method rejects with an ApiError and
  * keeps to its time. Reviews read, and write reservations; `create`, `patch`, `delete` and `watch` are for
  * what a replica does beside them: Events, its Lease, and keeping status fresh.

@@ -58,7 +58,10 @@ export async function listAll(
   const objects: KubernetesObject[] = [];
   const selected = selecting(options);
   const accept = options.metadataOnly === true ? METADATA_ONLY : undefined;
-  let query: Query = { ...selected, limit: PAGE };
+  let query: Query = {
+    ...selected,
+    ...(options.cached ? { resourceVersion: '0' } : { limit: PAGE }),
+  };
   for (;;) {
     const answer = await transport.exchange({ ...call, query, accept }, deadline);
     if (answer.status === 410 && query['continue'] !== undefined) {

@@ -1,7 +1,6 @@
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { GuardSourceError } from '../../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
-import type { PodKnowledge } from '../../decision/pod-knowledge.ts';
 import type { Guard, Policy } from '../../decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../etcd/port.ts';
 import { matchesLabels, selectorText } from './label-selector.ts';
@@ -59,18 +58,13 @@ export const NODES: Resource = { prefix: '/api/v1', plural: 'nodes', namespace: 
 /** A guard, its pods and how to reach their members: read in this order. */
 export interface ClusterReading extends LedgerReading {
   readonly live: readonly LivePod[];
-  readonly podKnowledge: PodKnowledge;
+  readonly mayLackPods: boolean;
   readonly connection: Awaited<ReturnType<Connections['to']>>;
   /** Where the data of those is that lose it with their pods, by pod. */
   readonly losing: ReadonlyMap<string, string>;
   /** The API, with the claims as they were read beside the pods. */
   readonly reads: Pick<KubernetesApi, 'get'>;
 }
-
-/** Which pods are to be read: all that the guard selects, or those of these names. */
-export type WhichPods =
-  | { readonly knowledge: 'all' }
-  | { readonly knowledge: 'named'; readonly names: ReadonlySet<string> };
 
 const NOBODY: ReadTarget = { uid: '', name: '' };
 
@@ -126,33 +120,31 @@ export class ClusterReader {
 
   /**
    * Gives an ApiError if the pods can't be read; `left` are the milliseconds that a request has, `target`
-   * a pod that counts among them whether or not it is selected.
+   * a pod that counts among them whether or not it is selected. Without `names` the pods are listed.
    */
   async read(
     read: ReadGuard,
     left: () => number,
     target: LivePod | null = null,
-    which: WhichPods = { knowledge: 'all' },
+    names: ReadonlySet<string> | null = null,
   ): Promise<ClusterReading | ApiError> {
     const { namespace, spec } = read.guard;
     const claims = new ClaimReads(this.reads, namespace);
-    const names = which.knowledge === 'named' ? which.names : null;
     const [found, connection] = await Promise.all([
-      this.#podsOf(read.guard, which, left()),
+      this.#podsOf(read.guard, names, left()),
       this.#connections.to(read.guard, left()),
       target !== null && fetchBeside(claims, target, { spec, names }, left()),
     ]);
     if (found instanceof ApiError) return found;
     const { selector } = spec;
     const selected = found.filter(
-      (pod) => !isOfJob(pod) && (which.knowledge === 'all' || matchesLabels(selector, pod.labels)),
+      (pod) => !isOfJob(pod) && (names === null || matchesLabels(selector, pod.labels)),
     );
     const live = target === null ? selected : withTarget(selected, target);
     const losing = await losingPods(live, read, claims, left);
     // A pod that lost its labels may still go by the ledger's entry.
     const pods = [...found, ...live];
-    const { knowledge: podKnowledge } = which;
-    return { ...read, pods, live, losing, reads: claims, connection, podKnowledge };
+    return { ...read, pods, live, losing, reads: claims, connection, mayLackPods: names !== null };
   }
 
   /** null: there is none, it is not ours to see, or it did not come in time. */
@@ -172,7 +164,7 @@ export class ClusterReader {
     return {
       guard: decided,
       uid: guard.uid,
-      podKnowledge: reading.podKnowledge,
+      mayLackPods: reading.mayLackPods,
       pods,
       withCordons: async (withinMs) => {
         const others = live.filter(({ name }) => name !== target.name);
@@ -195,7 +187,7 @@ export class ClusterReader {
       ),
       reserve: (entry) =>
         target === NOBODY ? refuseToWrite() : this.#ledger.reserve(reading, target, entry),
-      confirmReservation: () => this.#ledger.keep(reading, target.uid),
+      confirmReservation: () => this.#ledger.confirm(reading, target.uid),
       ...(!guard.seen && { recordQuorum: () => this.#ledger.recordQuorum(reading) }),
       endReservations: (_answers, view) => {
         this.#context.viewed(decided, view);
@@ -208,15 +200,15 @@ export class ClusterReader {
   /** Those that the guard selects; or those of these names that there are, whatever their labels. */
   async #podsOf(
     { namespace, spec }: EtcdGuard,
-    which: WhichPods,
+    names: ReadonlySet<string> | null,
     withinMs: number,
   ): Promise<readonly LivePod[] | ApiError> {
     const pods = podsIn(namespace);
     try {
       const objects =
-        which.knowledge === 'all'
+        names === null
           ? await this.reads.list(pods, { labelSelector: selectorText(spec.selector) }, withinMs)
-          : await Promise.all([...which.names].map((name) => this.reads.get(pods, name, withinMs)));
+          : await Promise.all([...names].map((name) => this.reads.get(pods, name, withinMs)));
       return objects.flatMap((object) => (object === null ? [] : (livePod(object) ?? [])));
     } catch (error) {
       if (error instanceof ApiError) return error;

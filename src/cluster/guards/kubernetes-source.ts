@@ -3,11 +3,10 @@ import {
   GuardSourceError,
   type GuardedTarget,
   type GuardSource,
+  type ReadBy,
 } from '../../webhook/admission/guard-source.ts';
 import type { Subject } from '../../webhook/admission/request.ts';
-import type { PodKnowledge } from '../../decision/pod-knowledge.ts';
 import type { DownCause } from '../../decision/situation.ts';
-import { matchesLabels } from './label-selector.ts';
 import { factsOfName, factsOfPod, isOfJob } from '../members/pod-facts.ts';
 import { ApiError, type KubernetesObject } from '../api/api.ts';
 import {
@@ -17,13 +16,12 @@ import {
   withoutPods,
   type ClusterReader,
   type NamedGuard,
-  type WhichPods,
 } from './cluster-reader.ts';
 import { claimNamesOf, readFates } from '../members/claims.ts';
 import { dataPlaceNow } from '../members/data-fate.ts';
 import { isNamespaceTerminating } from './protection.ts';
-import { guardsIn, type EtcdGuard } from './guard-resource.ts';
-import { isAsKnown, knownPods, MOST_GETS, type KnownGuards } from './known.ts';
+import { guardsIn } from './guard-resource.ts';
+import { podNamesOf } from './pod-names.ts';
 import {
   containersAreDown,
   isOutOfService,
@@ -43,116 +41,95 @@ const SHARE = 0.9;
 /** Milliseconds that the next request to the API server may take. */
 type TimeLeft = () => number;
 
-/** What one request is about, while its cluster is read. */
-interface Request {
+/** What one read is about. */
+interface TargetRead {
   readonly subject: Subject;
   /** As the request brought it, or as it was read for an eviction. */
   readonly pod: LivePod;
   readonly left: TimeLeft;
-  /** By the wall clock, before its guards were read. */
-  readonly readAtMs: number;
-  /** Whether its namespace is being deleted; null: not being read yet. */
-  readonly going: Promise<boolean> | null;
-  /** Nothing less of its pods will do. */
-  readonly atLeast: PodKnowledge;
+  readonly readBy: ReadBy;
 }
 
 /**
- * Guards from EtcdGuard objects: everything is read live at every call, the guard with its ledger
- * first, then its pods, so that whatever a decision rests on is no older than the review. Names alone may
- * be known from before: since Kubernetes 1.31 a GET is answered at once, and a LIST may wait 100 ms.
+ * Guards from EtcdGuard objects. Every call reads the guard with its ledger first, then its pods, and remembers
+ * nothing. Reading by name avoids consistent LISTs, which may wait 100 ms since Kubernetes 1.31 (docs/adr/0008).
  */
 export class KubernetesSource implements GuardSource {
   readonly #reader: ClusterReader;
-  readonly #known: KnownGuards | null;
+  readonly #readBy: ReadBy;
 
-  /** Without `known` everything is listed. */
-  constructor(reader: ClusterReader, known: KnownGuards | null = null) {
+  constructor(reader: ClusterReader, readBy: ReadBy = 'list') {
     this.#reader = reader;
-    this.#known = known;
+    this.#readBy = readBy;
   }
 
-  async read(
-    subject: Subject,
-    withinMs: number,
-    atLeast: PodKnowledge = 'named',
-  ): Promise<GuardedTarget> {
-    return orRefuse(this.#read(subject, timeLeft(withinMs * SHARE, API_MS), atLeast));
+  read(subject: Subject, withinMs: number, readBy = this.#readBy): Promise<GuardedTarget> {
+    return orRefuse(this.#read(subject, timeLeft(withinMs * SHARE, API_MS), readBy));
   }
 
-  /** Beside the guard, if one is known to select the pod; null: that has to be found out first. */
-  #readsNamespace({ pod }: Subject, left: TimeLeft): Promise<boolean> | null {
-    if (pod === null || pod.terminating) return null;
-    const { namespace, labels } = pod;
-    const known = this.#known?.in(namespace) ?? [];
-    const selects = known.some(({ selector }) => selector && matchesLabels(selector, labels));
-    return selects ? isNamespaceTerminating(this.#reader.reads, namespace, left()) : null;
-  }
-
-  async #read(subject: Subject, left: TimeLeft, atLeast: PodKnowledge): Promise<GuardedTarget> {
-    const { namespace, name } = subject;
-    const readAtMs = this.#reader.nowMs();
-    const going = this.#readsNamespace(subject, left);
-    const named = atLeast === 'all' ? null : await this.#guardsByName(subject, namespace, left);
-    const list = () => this.#reader.reads.list(guardsIn(namespace), {}, left());
-    const objects = named ?? (await readFor(subject, list));
+  async #read(subject: Subject, left: TimeLeft, readBy: ReadBy): Promise<GuardedTarget> {
+    const cached = readBy === 'name';
+    const objects = await this.#guardsFor(subject, cached, left);
     const pod = await this.#podOf(subject, left);
     // An eviction of a pod that is not there: the API server will say so itself.
-    if (pod === null) return { target: factsOfName(namespace, name), clusters: [] };
+    if (pod === null) return { target: factsOfName(subject.namespace, subject.name), clusters: [] };
     if (isOfJob(pod)) return { target: factsOfPod(pod, null), clusters: [] };
     const selecting = selectingOf(objects, pod);
-    const enough = named === null ? 'all' : atLeast;
-    const request = { subject, pod, left, readAtMs, going, atLeast: enough };
-    const [found, shutDown] = await Promise.all([
-      this.#readGuarded(selecting, request),
-      this.#isShutDown(selecting, request),
-    ]);
-    const isUnchecked = shutDown || selecting.every(isSuspended);
-    // A guard that was made in the last seconds may not be known yet.
-    if (named !== null && isUnchecked) return this.#read(subject, left, 'all');
-    return shutDown ? { ...found, target: { ...found.target, shutDown } } : found;
+    const read = { subject, pod, left, readBy };
+    if (!cached || needsNoGuard(pod)) return this.#readGuarded(selecting, read);
+    const found = await this.#readIfCurrent(selecting, read);
+    // A guard that the cache does not show yet may refuse the shutdown.
+    return found === null || found.target.shutDown ? this.#read(subject, left, 'list') : found;
   }
 
-  /** The StatefulSet is read only where that can make a difference. */
-  async #isShutDown(selecting: readonly NamedGuard[], { pod, left }: Request): Promise<boolean> {
-    const matters = selecting.some(({ guard }) => guard?.spec.policy.shutdown === 'Allow');
-    return matters && !pod.terminating && isShutDown(pod, this.#reader.reads, left());
-  }
-
-  async #readGuarded(selecting: readonly NamedGuard[], request: Request): Promise<GuardedTarget> {
-    const { pod, left, readAtMs, going: asked } = request;
-    const { namespace, terminating } = pod;
-    const [only, second] = selecting;
-    const target = factsOfPod(pod, null);
-    if (only === undefined) return { target, clusters: [] };
-    // These go whatever the rest is, and must not hang because of it.
-    if (terminating || selecting.every(isSuspended)) {
-      return { target, clusters: selecting.map(unreadCluster) };
+  /** Gives none if they can't be read for a pod that goes anyway: the kubelet's last DELETE must not hang. */
+  async #guardsFor({ namespace, pod }: Subject, cached: boolean, left: TimeLeft) {
+    try {
+      return await this.#reader.reads.list(guardsIn(namespace), cached ? { cached } : {}, left());
+    } catch (error) {
+      if (error instanceof ApiError && pod !== null && needsNoGuard(pod)) return [];
+      throw error;
     }
-    const { object, guard } = only;
-    const [going, found] = await Promise.all([
-      asked ?? isNamespaceTerminating(this.#reader.reads, namespace, left()),
-      second !== undefined || guard === null
-        ? { target, clusters: selecting.map(unreadCluster) }
-        : this.#readCluster({ object, guard, readAtMs }, request, whichPods(guard, request)),
-    ]);
-    return going ? { target: { ...target, looksLikeEtcd: false }, clusters: [] } : found;
   }
 
-  /** null: those that are known are not what there is now, so that all have to be listed. */
-  async #guardsByName(
-    subject: Subject,
-    namespace: string,
-    left: TimeLeft,
-  ): Promise<readonly KubernetesObject[] | null> {
-    const known = this.#known?.in(namespace) ?? null;
-    if (known === null || known.length > MOST_GETS) return null;
-    const resource = guardsIn(namespace);
-    const objects = await readFor(subject, () =>
-      Promise.all(known.map(({ name }) => this.#reader.reads.get(resource, name, left()))),
-    );
-    const found = objects.filter((object, index) => isAsKnown(object, known[index]));
-    return found.length === known.length ? found : null;
+  /**
+   * Reads the pods of a guard from the cache, and beside them the guard as it is now. Gives null where the cache can't
+   * be relied on: the guard has changed, or the verdict would rest on which other guards there are.
+   */
+  async #readIfCurrent(
+    [cached, another]: readonly NamedGuard[],
+    read: TargetRead,
+  ): Promise<GuardedTarget | null> {
+    if (!cached?.guard || another !== undefined || isSuspended(cached)) return null;
+    const { namespace, name } = cached.guard;
+    const [live, found] = await Promise.all([
+      this.#reader.reads.get(guardsIn(namespace), name, read.left()),
+      this.#readGuarded([cached], read),
+    ]);
+    if (live === null || !hasSameSpec(live, cached.object)) return null;
+    if (live.metadata.resourceVersion === cached.object.metadata.resourceVersion) return found;
+    // Its ledger is newer, and the pods have to be read after it.
+    return this.#readGuarded(selectingOf([live], read.pod), read);
+  }
+
+  async #readGuarded(selecting: readonly NamedGuard[], read: TargetRead): Promise<GuardedTarget> {
+    const { pod, left } = read;
+    const [only, another] = selecting;
+    const unread = { target: factsOfPod(pod, null), clusters: selecting.map(unreadCluster) };
+    // These go whatever the rest is, and must not hang because of it.
+    if (only === undefined || pod.terminating || selecting.every(isSuspended)) return unread;
+    const { object, guard } = only;
+    const { reads } = this.#reader;
+    const mayShutDown = selecting.some((one) => one.guard?.spec.policy.shutdown === 'Allow');
+    const [isTerminating, shutDown, found] = await Promise.all([
+      isNamespaceTerminating(reads, pod.namespace, left()),
+      mayShutDown && isShutDown(pod, reads, left()),
+      another !== undefined || guard === null
+        ? unread
+        : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, read),
+    ]);
+    if (isTerminating) return { target: { ...unread.target, looksLikeEtcd: false }, clusters: [] };
+    return shutDown ? { ...found, target: { ...found.target, shutDown } } : found;
   }
 
   /** A DELETE brings its pod along; the one of an eviction is read live, since a cache may hold its predecessor. */
@@ -164,12 +141,13 @@ export class KubernetesSource implements GuardSource {
     return object === null ? null : livePod(object);
   }
 
-  async #readCluster(read: ReadGuard, request: Request, which: WhichPods): Promise<GuardedTarget> {
-    const { subject, pod, left } = request;
+  async #readCluster(read: ReadGuard, about: TargetRead): Promise<GuardedTarget> {
+    const { subject, pod, left, readBy } = about;
     const { name } = pod;
-    const reading = await this.#reader.read(read, left, pod, which);
+    const names = readBy === 'name' ? podNamesOf(read.guard, name) : null;
+    const reading = await this.#reader.read(read, left, pod, names);
     if (reading instanceof ApiError) {
-      if (which.knowledge !== 'all') return this.#readCluster(read, request, { knowledge: 'all' });
+      if (names !== null) return this.#readCluster(read, { ...about, readBy: 'list' });
       const clusters = [withoutPods(read, reading)];
       return { target: factsOfPod(pod, null), clusters };
     }
@@ -200,9 +178,9 @@ export class KubernetesSource implements GuardSource {
   }
 }
 
-function whichPods(guard: EtcdGuard, { pod, atLeast }: Request): WhichPods {
-  const names = atLeast === 'all' ? null : knownPods(guard, pod.name);
-  return names === null ? { knowledge: 'all' } : { knowledge: 'named', names };
+function hasSameSpec({ metadata: now }: KubernetesObject, { metadata: before }: KubernetesObject) {
+  const isThere = now.uid === before.uid && now.deletionTimestamp === undefined;
+  return isThere && now.generation === before.generation;
 }
 
 type Help = Partial<Readonly<Record<ApiError['code'], string>>>;
@@ -229,20 +207,7 @@ export async function orRefuse<T>(
   }
 }
 
-/** Guarded or not, some may go, and the kubelet's last DELETE would leave them hanging. */
-async function readFor<T>(
-  subject: Subject,
-  read: () => Promise<readonly T[]>,
-): Promise<readonly T[]> {
-  try {
-    return await read();
-  } catch (error) {
-    if (error instanceof ApiError && needsNoGuard(subject)) return [];
-    throw error;
-  }
-}
-
 /** Terminating, or nothing that runs: allowed before any guard is looked at. */
-function needsNoGuard({ pod }: Subject): boolean {
-  return pod !== null && (pod.terminating || pod.mirror || pod.neverScheduled);
+function needsNoGuard(pod: NonNullable<Subject['pod']>): boolean {
+  return pod.terminating || pod.mirror || pod.neverScheduled;
 }

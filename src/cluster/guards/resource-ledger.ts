@@ -92,7 +92,7 @@ export class ResourceLedger {
    * The entry still stands as it was read. One of a hand-off, which its writer takes back if the move
    * fails, is written anew, so that its writer no longer finds it.
    */
-  async keep({ guard }: LedgerReading, uid: string): Promise<'kept' | 'conflict'> {
+  async confirm({ guard }: LedgerReading, uid: string): Promise<'kept' | 'conflict'> {
     const object = await this.#get(guard);
     const now = object === null ? undefined : decodeGuard(object).guard?.ledger;
     const entry = now?.[uid];

@@ -9,9 +9,11 @@ import type {
   Reservation,
   TargetFacts,
 } from '../../decision/situation.ts';
-import type { PodKnowledge } from '../../decision/pod-knowledge.ts';
 import type { EtcdCluster, MemberEndpoint } from '../../etcd/port.ts';
 import type { Subject } from './request.ts';
+
+/** How guards and pods are read: by the names that the API server has at hand, or by lists, which miss none. */
+export type ReadBy = 'name' | 'list';
 
 /** The port to guards, their pods and their ledgers: files, or the Kubernetes API. */
 export interface GuardSource {
@@ -19,7 +21,7 @@ export interface GuardSource {
    * Everything about the pod that is not asked of etcd; read anew at every call, ledger before pods.
    * Rejects with a GuardSourceError.
    */
-  read(subject: Subject, withinMs: number, atLeast?: PodKnowledge): Promise<GuardedTarget>;
+  read(subject: Subject, withinMs: number, readBy?: ReadBy): Promise<GuardedTarget>;
 }
 
 /** Guards or pods could not be read; the message is a sentence for the caller who is refused. */
@@ -72,8 +74,8 @@ export interface GuardedCluster {
   readonly fault?: string;
   /** It passes by itself: retried. */
   readonly faultPasses?: boolean;
-  /** Of `pods`; absent: all. What is decided by less has to hold for all: see `holdsForAll`. */
-  readonly podKnowledge?: PodKnowledge;
+  /** Its pods were read by name, so there may be more. */
+  readonly mayLackPods?: boolean;
   /** None of them counts as cordoned: see `withCordons`. */
   readonly pods: readonly PodFacts[];
   /**

@@ -1,7 +1,6 @@
-import { showsQuorum, type ClusterView } from '../../decision/cluster-view.ts';
+import { isWhole, showsQuorum, type ClusterView } from '../../decision/cluster-view.ts';
 import { choosesSuccessor, decide, viewIn } from '../../decision/decide.ts';
-import { holdsForAll, type PodKnowledge } from '../../decision/pod-knowledge.ts';
-import type { Guard, HandOffState, Obstacle, Situation } from '../../decision/situation.ts';
+import type { Answer, Guard, HandOffState, Obstacle, Situation } from '../../decision/situation.ts';
 import type { Allow, Step, Verdict } from '../../decision/verdict.ts';
 import { inTime, OutOfTimeError, type Deadline } from './deadline.ts';
 import { hasLostVoters, withExpectedVoters } from './expected-voters.ts';
@@ -14,6 +13,7 @@ import {
   type GuardedCluster,
   type GuardSource,
   type ObjectReference,
+  type ReadBy,
 } from './guard-source.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 import type { GuardedRequest } from './request.ts';
@@ -71,7 +71,8 @@ class Review {
   readonly #deadline: Deadline;
   readonly #rounds: ReviewRounds;
   readonly #transfer: LeadershipTransfer;
-  #podKnowledge: PodKnowledge = 'named';
+  /** Absent: as the source prefers. */
+  #readBy?: ReadBy;
   /** The last situation with answers of etcd. */
   #lastHeard: Situation | null = null;
   #hasRecordedQuorum = false;
@@ -82,8 +83,10 @@ class Review {
     this.#deadline = deadline;
     this.#rounds = new ReviewRounds(deadline);
     this.#transfer = new LeadershipTransfer(deadline, async (cluster, situation) => {
-      const asked = await this.#ask(cluster, situation);
-      return asked === 'again' ? null : (viewIn(asked)?.leader ?? null);
+      const answers = await this.#rounds.ask(cluster);
+      if (answers === null) return null;
+      this.#lastHeard = { ...situation, answers, proof: null };
+      return viewIn(this.#lastHeard)?.leader ?? null;
     });
   }
 
@@ -108,7 +111,7 @@ class Review {
   /** Reads the guard with its ledger, then its pods. */
   #read(): Promise<GuardedTarget> {
     const withinMs = this.#deadline.remainingMs();
-    const reading = this.#context.guards.read(this.#request, withinMs, this.#podKnowledge);
+    const reading = this.#context.guards.read(this.#request, withinMs, this.#readBy);
     return inTime(this.#deadline, reading, 'the guards were not read');
   }
 
@@ -117,7 +120,6 @@ class Review {
     const [cluster] = found.clusters;
     let progress: Progress = this.#situationOf(found, obstacle);
     while (progress !== 'again') {
-      if (this.#needsMorePods(cluster, progress)) return 'again';
       const situation = this.#orLastHeard(await this.#withCordons(cluster, progress));
       const decision = decide(situation);
       if (decision.kind === 'deny') return this.#result(decision, situation, found);
@@ -166,6 +168,10 @@ class Review {
     if (await this.#recordsFirstQuorum(cluster, view)) return 'again';
     // A silence from before the ledger was read says nothing of its entries.
     if (asksAll && cluster.endReservations(answers, view)) return 'again';
+    if (needsAllPods(cluster, view, answers.get(situation.target.name))) {
+      this.#readBy = 'list';
+      return 'again';
+    }
     const withinMs = this.#deadline.memberMs();
     const guard = await withExpectedVoters(cluster.guard, cluster, { view, withinMs });
     this.#lastHeard = { ...asked, guards: situation.guards.with(0, guard) };
@@ -175,18 +181,6 @@ class Review {
   async #secure(allow: Allow, cluster: GuardedCluster | undefined, situation: Situation) {
     if (cluster === undefined) return 'secured';
     return secureAllow(allow, { ...situation, request: this.#request }, cluster, this.#deadline);
-  }
-
-  /** Asked for once: if they can't be read, that is the obstacle by which it is decided. */
-  #needsMorePods(cluster: GuardedCluster | undefined, situation: Situation): boolean {
-    const wasAskedFor = this.#podKnowledge === 'all';
-    if (cluster?.podKnowledge !== 'named' || wasAskedFor) return false;
-    // StatefulSets are found by their pods.
-    const holds =
-      !hasLostVoters(cluster, viewIn(situation)) && holdsForAll(decide(situation), situation);
-    if (holds) return false;
-    this.#podKnowledge = 'all';
-    return true;
   }
 
   /**
@@ -262,6 +256,15 @@ class Review {
     const about = [{ kind: 'Pod', namespace, name, uid }, ...clusters.map(referenceTo)];
     return { verdict, guard, view: viewIn(situation), handOff: this.#transfer.state, about };
   }
+}
+
+/** Whether a pod that was not read could change the verdict. Voters that are lost are expected by their pods' owners. */
+function needsAllPods(
+  cluster: GuardedCluster,
+  view: ClusterView,
+  own: Answer | undefined,
+): boolean {
+  return cluster.mayLackPods === true && (!isWhole(view, own) || hasLostVoters(cluster, view));
 }
 
 /** Turns the failure of a later read into an obstacle: a verdict may stand without that read. */

@@ -8,13 +8,12 @@ import { quorumOf } from '../../../src/decision/cluster-view.ts';
 import type { EtcdCluster } from '../../../src/etcd/port.ts';
 import type { KubernetesApi } from '../../../src/cluster/api/api.ts';
 import { decodeGuard } from '../../../src/cluster/guards/guard-resource.ts';
-import type { KnownGuards } from '../../../src/cluster/guards/known.ts';
+import type { ReadBy } from '../../../src/webhook/admission/guard-source.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/cluster/guards/kubernetes-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import { knownGuards, statusWith } from '../../fakes/known-guards.ts';
-import { guardObject, ipOf, podObject } from '../../fakes/kubernetes-objects.ts';
+import { guardObject, ipOf, podObject, statusWith } from '../../fakes/kubernetes-objects.ts';
 import { Interleaving, moves, type Moves } from '../../fakes/interleaving.ts';
 import { deletion, eviction } from '../../fakes/requests.ts';
 
@@ -45,6 +44,8 @@ type Action =
   | { readonly kind: 'status' }
   /** One request to the API server is carried out, and its answer is lost. */
   | { readonly kind: 'lose' }
+  /** The API server's cache stays as it is now. */
+  | { readonly kind: 'stall' }
   | { readonly kind: 'pass'; readonly ms: number };
 
 /** One process of the guard: after a crash nothing that it began goes on. */
@@ -58,7 +59,7 @@ class Replica {
   constructor(
     api: KubernetesApi,
     etcd: EtcdCluster,
-    { skewMs, knows }: { readonly skewMs: number; readonly knows: KnownGuards | null },
+    { skewMs, readBy }: { readonly skewMs: number; readonly readBy: ReadBy },
   ) {
     const { promise, resolve } = Promise.withResolvers<'crashed'>();
     this.skewMs = skewMs;
@@ -73,7 +74,7 @@ class Replica {
       nowMs: this.nowMs,
       viewed: () => undefined,
     });
-    this.source = new KubernetesSource(reader, knows);
+    this.source = new KubernetesSource(reader, readBy);
   }
 
   readonly nowMs = (): number => Date.now() + this.skewMs;
@@ -106,8 +107,7 @@ class World {
   readonly #pods: readonly string[];
   /** Uids of pods that were let go and may be deleted at any moment. */
   readonly #going = new Map<string, number>();
-  /** null: replicas know no names, and list all. */
-  readonly #knows: KnownGuards | null;
+  readonly #readBy: ReadBy;
   #incarnation = 0;
   #losing = 0;
 
@@ -126,7 +126,7 @@ class World {
       this.#losing -= 1;
       return 'loses its answer';
     };
-    this.#knows = named ? knownGuards(this.api) : null;
+    this.#readBy = named ? 'name' : 'list';
     this.#replicas = [0, skewMs].map((skew) => this.#replica(skew));
   }
 
@@ -140,6 +140,8 @@ class World {
       case 'delete':
       case 'evict':
         return this.#review(action);
+      case 'stall':
+        return this.api.stallCache();
       case 'moves':
         this.etcd.whenMoved = action.whenMoved;
         return;
@@ -160,7 +162,7 @@ class World {
   }
 
   #replica(skewMs: number): Replica {
-    return new Replica(this.api, this.etcd, { skewMs, knows: this.#knows });
+    return new Replica(this.api, this.etcd, { skewMs, readBy: this.#readBy });
   }
 
   #podAt(index: number): string {
@@ -283,6 +285,7 @@ const disturbances: readonly fc.Arbitrary<Action>[] = [
   fc.record({ kind: fc.constant('crash'), replica }),
   fc.record({ kind: fc.constant('status') }),
   fc.record({ kind: fc.constant('lose') }),
+  fc.record({ kind: fc.constant('stall') }),
   fc.record({ kind: fc.constant('pass'), ms: fc.constantFrom(50, 700, 15_000, 45_000) }),
 ];
 const script = fc.array(fc.oneof({ arbitrary: reviews, weight: 7 }, ...disturbances), {
@@ -301,7 +304,7 @@ const skews = fc.constantFrom(0, -10_000, 10_000);
 describe('two replicas, in whatever order their steps come', { timeout: 120_000 }, () => {
   it.each([
     ['that list guards and pods', false],
-    ['that know their names', true],
+    ['that read by name, from a cache that may lag', true],
   ])(
     'never let go more than the quorum spares, the leader, or a candidate: replicas %s',
     async (_, named) => {

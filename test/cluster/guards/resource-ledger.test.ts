@@ -247,12 +247,12 @@ describe('release', () => {
   });
 });
 
-describe('keep', () => {
+describe('the confirmation', () => {
   test('of a plain entry looks whether it stands, and writes nothing', async () => {
     await reserved(plain);
     const reading = read();
     const before = api.at('EtcdGuard', 'etcd');
-    expect(await ledger.keep(reading, 'a')).toBe('kept');
+    expect(await ledger.confirm(reading, 'a')).toBe('kept');
     expect(api.at('EtcdGuard', 'etcd')).toEqual(before);
   });
 
@@ -260,17 +260,17 @@ describe('keep', () => {
     await reserved(plain);
     const reading = read();
     await reserved(handOff);
-    expect(await ledger.keep(reading, 'a')).toBe('conflict');
+    expect(await ledger.confirm(reading, 'a')).toBe('conflict');
     api.put(guardObject());
-    expect(await ledger.keep(reading, 'a')).toBe('conflict');
+    expect(await ledger.confirm(reading, 'a')).toBe('conflict');
     api.remove('EtcdGuard', 'etcd');
-    expect(await ledger.keep(reading, 'a')).toBe('conflict');
+    expect(await ledger.confirm(reading, 'a')).toBe('conflict');
   });
 
   test('of a hand-off: its writer can’t take it back, and the candidate stays named', async () => {
     const held = await reserved(handOff);
     const { time, ...entry } = entries()['a'] ?? { time: '' };
-    expect(await ledger.keep(read(), 'a')).toBe('kept');
+    expect(await ledger.confirm(read(), 'a')).toBe('kept');
     await held.release();
     expect(entries()['a']).toMatchObject(entry);
     expect(Date.parse(entries()['a']?.time ?? '')).toBe(Date.parse(time));
@@ -279,13 +279,13 @@ describe('keep', () => {
   test('of a hand-off that changes under it is a conflict', async () => {
     await reserved(handOff);
     interfere(1);
-    expect(await ledger.keep(read(), 'a')).toBe('conflict');
+    expect(await ledger.confirm(read(), 'a')).toBe('conflict');
   });
 
   test('rejects if that can’t be told', async () => {
     await reserved(plain);
     const reading = read();
     api.fault = () => new ApiError('unreachable', 'gone');
-    await expect(ledger.keep(reading, 'a')).rejects.toThrow('gone');
+    await expect(ledger.confirm(reading, 'a')).rejects.toThrow('gone');
   });
 });

@@ -15,7 +15,7 @@ import type { LockReader } from './reader.ts';
 import { adviceOn } from './resource.ts';
 
 /** Reads locks and the objects that they hold; live reads reject with a GuardSourceError. */
-export type LockSource = Pick<LockReader, 'known' | 'locksIn' | 'readAgain' | 'read'>;
+export type LockSource = Pick<LockReader, 'locksIn' | 'readAgain' | 'read'>;
 
 /** Told of every change that was judged; must not throw. */
 export interface LockObserver {
@@ -65,14 +65,13 @@ async function judged(
   // Before anything is read: kubelets and controllers write status all the time.
   if (isKnown(change) && isEssential(change)) return [change, allow('Essential')];
   const { namespace } = change.place;
-  const known = source.known(namespace);
-  const locks = known ?? (await source.locksIn(namespace));
+  const locks = await source.locksIn(namespace, withinMs);
   const concerned = locks.filter((lock) => concerns(lock, change, Date.now()));
   const whole = concerned.length > 0 ? await withObject(change, withinMs, source) : null;
   // Where there is no object, the API server says so itself.
   if (whole === null) return [change, allow('NotLocked')];
   const verdict = judgeChange(whole, concerned, Date.now());
-  if (known === null || verdict.locks.length === 0) return [whole, verdict];
+  if (verdict.locks.length === 0) return [whole, verdict];
   // A lock that holds is read as it is now: it may have been ended, or name other actors.
   const now = await source.readAgain(verdict.locks, withinMs);
   return [whole, judgeChange(whole, now, Date.now())];

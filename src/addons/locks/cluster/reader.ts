@@ -1,7 +1,6 @@
 import type { Json } from '../../../text/json.ts';
 import type { ApiError, KubernetesApi, Resource } from '../../../cluster/api/api.ts';
 import { Informer } from '../../../cluster/api/informer.ts';
-import { WatchConfirmation } from '../../../cluster/api/watch-confirmation.ts';
 import { orRefuse } from '../../../cluster/guards/kubernetes-source.ts';
 import type { ObjectPlace } from '../change.ts';
 import type { Lock } from '../judge.ts';
@@ -9,7 +8,7 @@ import { decodeLock, keyOf, locksIn, type LockObject } from './resource.ts';
 
 /**
  * The longest that one request to the API server may take, milliseconds: a review waits for three at
- * most, the list that was under way when it came, its own, and the object, and has 10 s.
+ * most, the list, the object and the locks that hold it, and has 10 s.
  */
 const API_MS = 2_500;
 
@@ -20,17 +19,10 @@ interface LockEvents {
   readonly onFailed: (error: ApiError) => void;
 }
 
-/**
- * The locks of all namespaces, as a watch shows them and a LIST of the last seconds has confirmed them; where that is
- * not enough they are read live.
- */
+/** Reads locks for reviews, and follows all of them for their status. */
 export class LockReader {
   readonly #api: Pick<KubernetesApi, 'get' | 'list'>;
   readonly #watched: Informer<LockObject>;
-  readonly #confirmation: WatchConfirmation;
-  /** By namespace: the end of the list under way, and the one that begins after it. */
-  readonly #ends = new Map<string, Promise<void>>();
-  readonly #next = new Map<string, Promise<readonly Lock[]>>();
 
   constructor(
     api: Pick<KubernetesApi, 'get' | 'list' | 'watch'>,
@@ -53,17 +45,14 @@ export class LockReader {
         onFailed,
       },
     );
-    this.#confirmation = new WatchConfirmation({ api, resource, onFailed });
   }
 
   start(): void {
     this.#watched.start();
-    this.#confirmation.start();
   }
 
   stop(): void {
     this.#watched.stop();
-    this.#confirmation.stop();
   }
 
   /** Of all locks, those that are being deleted too. */
@@ -71,10 +60,15 @@ export class LockReader {
     return this.#watched.all.map(keyOf);
   }
 
-  /** As they were some seconds ago at worst; null: that can't be said, and they have to be read. */
-  known(namespace: string): readonly Lock[] | null {
-    const locks = this.#watched.in(namespace).filter(({ terminating }) => !terminating);
-    return this.#confirmation.confirms(namespace, locks) ? locks.flatMap(holding) : null;
+  /** The locks of a namespace as the API server's cache has them. */
+  async locksIn(namespace: string, withinMs = API_MS): Promise<readonly Lock[]> {
+    const listing = this.#api.list(
+      locksIn(namespace),
+      { cached: true },
+      Math.min(API_MS, withinMs),
+    );
+    const objects = await orRefuse(listing, `which ExclusiveLocks there are in ${namespace}`, HELP);
+    return objects.map(decodeLock).flatMap(holding);
   }
 
   /** These locks as they are now, without those that are gone. */
@@ -90,34 +84,6 @@ export class LockReader {
       ),
     );
     return objects.flatMap((object) => (object === null ? [] : holding(decodeLock(object))));
-  }
-
-  /**
-   * All of a namespace. A list that began before a change came never answers for it: those that wait share the next,
-   * which therefore has an allowance of its own.
-   */
-  locksIn(namespace: string): Promise<readonly Lock[]> {
-    const list = async (): Promise<readonly Lock[]> => {
-      this.#next.delete(namespace);
-      const objects = this.#api.list(locksIn(namespace), {}, API_MS);
-      // Nothing of it is kept.
-      const end = Promise.allSettled([objects]).then(() => undefined);
-      this.#ends.set(namespace, end);
-      try {
-        const found = await orRefuse(
-          objects,
-          `which ExclusiveLocks there are in ${namespace}`,
-          HELP,
-        );
-        return found.map(decodeLock).flatMap(holding);
-      } finally {
-        if (this.#ends.get(namespace) === end) this.#ends.delete(namespace);
-      }
-    };
-    const before = this.#ends.get(namespace) ?? Promise.resolve();
-    const next = this.#next.get(namespace) ?? before.then(list);
-    this.#next.set(namespace, next);
-    return next;
   }
 
   /** null: there is no such object. */

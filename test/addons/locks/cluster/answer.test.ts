@@ -27,7 +27,6 @@ function handler(
 ) {
   const told: Told = { reads: [], judged: [], failed: [] };
   const source: LockSource = {
-    known: () => known,
     readAgain(again) {
       told.reads.push(...again.map(({ name }) => `lock ${name}`));
       if (locks instanceof Error) return Promise.reject(locks);
@@ -36,7 +35,7 @@ function handler(
     },
     locksIn(namespace) {
       told.reads.push(`locks in ${namespace}`);
-      return locks instanceof Error ? Promise.reject(locks) : Promise.resolve(locks);
+      return locks instanceof Error ? Promise.reject(locks) : Promise.resolve(known ?? locks);
     },
     read({ resource, name }) {
       told.reads.push(`${resource}/${name}`);
@@ -73,7 +72,11 @@ describe('a review of what is locked', () => {
         },
       },
     });
-    expect(told).toEqual({ reads: ['locks in default'], judged: ['Locked'], failed: [] });
+    expect(told).toEqual({
+      reads: ['locks in default', 'lock lockred'],
+      judged: ['Locked'],
+      failed: [],
+    });
   });
 
   test('is allowed without a word where no lock holds', async () => {
@@ -94,7 +97,7 @@ describe('a review of what is locked', () => {
     expect(await handle(eviction)).toMatchObject({
       body: { response: { allowed: false, status: { code: 403 } } },
     });
-    expect(told.reads).toEqual(['locks in default', 'pods/my-pod']);
+    expect(told.reads).toEqual(['locks in default', 'pods/my-pod', 'lock lockred']);
   });
 
   test('of an object that is not there is left to the API server', async () => {
@@ -190,7 +193,7 @@ describe('what can’t be judged', () => {
   );
 });
 
-describe('locks that are known', () => {
+describe('locks that the cache shows', () => {
   const BLUE = lock({ selector: { matchLabels: { aura: 'blue' } } });
 
   test.each<[string, readonly Lock[], readonly Lock[], string, readonly string[]]>([
@@ -202,6 +205,6 @@ describe('locks that are known', () => {
   ])('need not be read unless they hold: %s', async (_, known, now, reason, reads) => {
     const { handle, told } = handler(now, RED_POD, known);
     await handle(review());
-    expect(told).toEqual({ reads, judged: [reason], failed: [] });
+    expect(told).toEqual({ reads: ['locks in default', ...reads], judged: [reason], failed: [] });
   });
 });

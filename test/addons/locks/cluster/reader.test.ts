@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
 import { LockReader } from '../../../../src/addons/locks/cluster/reader.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
-import { settled } from '../../../sharing/fake-clock.ts';
 import { lockObject } from './lock-objects.ts';
 
 const SILENT = { onChanged: () => undefined, onGone: () => undefined, onFailed: () => undefined };
@@ -25,40 +24,6 @@ describe('the locks of a namespace', () => {
     expect(await names()).toEqual(['lockred', 'odd', 'new']);
     api.remove('ExclusiveLock', 'lockred');
     expect(await names()).toEqual(['odd', 'new']);
-  });
-
-  test('are listed anew for each change, but once for all that wait', async () => {
-    const api = new FakeKubernetes(lockObject());
-    const { promise: first, resolve: release } = Promise.withResolvers<void>();
-    api.hold = (_call, at) => (at === 'end' ? first : undefined);
-    const reader = new LockReader(api, SILENT);
-    const names = async (): Promise<readonly string[]> =>
-      (await reader.locksIn('default')).map(({ name }) => name);
-    const early = names();
-    const other = reader.locksIn('shop');
-    // Its list has been made already, and is on its way.
-    await settled();
-    api.put(lockObject({}, { name: 'new' }));
-    const late = Array.from({ length: 50 }, names);
-    release();
-    expect(await early).toEqual(['lockred']);
-    for (const found of await Promise.all(late)) expect(found).toEqual(['lockred', 'new']);
-    expect(await other).toEqual([]);
-    expect(api.calls).toHaveLength(3);
-    expect(await names()).toEqual(['lockred', 'new']);
-    expect(api.calls).toHaveLength(4);
-  });
-
-  test('are listed anew after a list that failed', async () => {
-    const api = new FakeKubernetes(lockObject());
-    let times = 0;
-    api.fault = () => {
-      times += 1;
-      return times === 1 ? new ApiError('timeout', 'away') : null;
-    };
-    const reader = new LockReader(api, SILENT);
-    await expect(reader.locksIn('default')).rejects.toThrow('away');
-    expect(await reader.locksIn('default')).toHaveLength(1);
   });
 
   test.each([

@@ -4,12 +4,10 @@ import { reviewRequest } from '../../../src/webhook/admission/review.ts';
 import { decodePod } from '../../../src/pods/pod.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
-import type { KnownGuards } from '../../../src/cluster/guards/known.ts';
 import { KubernetesSource } from '../../../src/cluster/guards/kubernetes-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import { knownGuards, statusWith } from '../../fakes/known-guards.ts';
-import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
+import { guardObject, podObject, statusWith } from '../../fakes/kubernetes-objects.ts';
 import { deletion } from '../../fakes/requests.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
@@ -18,7 +16,6 @@ const ENTRY = { by: 'joe', reason: 'Spared' };
 let etcd: FakeEtcd;
 let api: FakeKubernetes;
 let reader: ClusterReader;
-let known: KnownGuards;
 
 beforeEach(() => {
   vi.useFakeTimers({ now: Date.parse('2026-03-04T05:06:07.000Z') });
@@ -29,7 +26,6 @@ beforeEach(() => {
   );
   const connect = () => etcd;
   reader = new ClusterReader({ api, connect, nowMs: () => Date.now(), viewed: () => undefined });
-  known = knownGuards(api);
 });
 afterEach(() => {
   reader.close();
@@ -38,11 +34,11 @@ afterEach(() => {
 
 const monotonicMs = (): number => performance.now();
 
-/** The verdict on a DELETE, and whether anything was listed for it. */
+/** The verdict on a DELETE, and what took a consistent LIST for it. */
 async function outcome(name: string): Promise<string> {
   const pod = decodePod(api.at('Pod', name));
   if (pod === null) throw new Error('a pod needs a name');
-  const context = { guards: new KubernetesSource(reader, known), nowMs: () => Date.now() };
+  const context = { guards: new KubernetesSource(reader, 'name'), nowMs: () => Date.now() };
   const before = api.calls.length;
   const request = { ...deletion(name), pod };
   const judged = Promise.resolve(
@@ -50,7 +46,7 @@ async function outcome(name: string): Promise<string> {
   );
   await vi.advanceTimersByTimeAsync(3_000);
   const { verdict } = await judged;
-  const lists = api.calls.slice(before).filter(({ verb }) => verb === 'list');
+  const lists = api.calls.slice(before).filter(({ verb, cached }) => verb === 'list' && !cached);
   const listed = [...new Set(lists.map(({ plural }) => plural))];
   return [`${verdict.kind} ${verdict.reason}`, ...listed].join(', ');
 }
@@ -60,30 +56,46 @@ test('a healthy follower and the leader are judged without a list', async () => 
   expect(await outcome('etcd-1')).toBe('allow Spared');
 });
 
-describe('all guards are listed', () => {
+function putGuard(options: Parameters<typeof guardObject>[0], metadata: object = {}): void {
+  const guard = guardObject({ status: statusWith(PODS), ...options });
+  api.put({ ...guard, metadata: { ...guard.metadata, ...metadata } });
+}
+
+describe('while the cache of the API server lags', () => {
   test.each<[string, () => void]>([
-    ['where none is known to be confirmed', () => (known = { in: () => null })],
-    [
-      'where one was made anew',
-      () => {
-        const before = known.in('default');
-        api.put({ ...guardObject(), metadata: { ...guardObject().metadata, uid: 'another' } });
-        known = { in: () => before };
-      },
-    ],
-    [
-      'where one is gone, and another selects the pod',
-      () => {
-        const before = known.in('default');
-        api.remove('EtcdGuard', 'etcd');
-        api.put(guardObject({ name: 'second' }));
-        known = { in: () => before };
-      },
-    ],
-    ['where no known guard selects the pod', () => (known = { in: () => [] })],
-  ])('%s', async (_, change) => {
+    ['was made anew', () => putGuard({}, { uid: 'another' })],
+    ['has another spec', () => putGuard({}, { generation: 2 })],
+    ['is being deleted', () => putGuard({}, { deletionTimestamp: '2026-03-04T05:06:00Z' })],
+    ['is gone', () => api.remove('EtcdGuard', 'etcd')],
+  ])('a second guard is found if the first %s', async (_, change) => {
+    api.stallCache();
     change();
-    expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected, etcdguards/);
+    putGuard({ name: 'second' });
+    expect(await outcome('etcd-0')).toMatch(/^deny \w+, etcdguards/);
+  });
+
+  test.each<[string, () => void]>([
+    ['no guard', () => api.remove('EtcdGuard', 'etcd')],
+    ['a suspended guard', () => putGuard({ spec: { suspend: true } })],
+  ])('the leader stays though the cache shows %s', async (_, before) => {
+    before();
+    api.stallCache();
+    putGuard({}, { generation: 2 });
+    expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected/);
+  });
+
+  test('a guard that is gone makes no other ambiguous', async () => {
+    putGuard({ name: 'second' });
+    api.stallCache();
+    api.remove('EtcdGuard', 'second');
+    expect(await outcome('etcd-1')).toMatch(/^allow Spared/);
+  });
+
+  test('reservations count, and are made', async () => {
+    api.stallCache();
+    putGuard({});
+    expect(await outcome('etcd-1')).toBe('allow Spared');
+    expect(await outcome('etcd-2')).toBe('deny QuorumAtRisk');
   });
 });
 
@@ -104,6 +116,11 @@ describe('all pods are listed', () => {
     expect(await outcome('etcd-1')).toBe('allow Spared, pods');
   });
 
+  test('where a member is silent: its pod may be another than the one that was read', async () => {
+    etcd.stop('etcd-2');
+    expect(await outcome('etcd-0')).toBe('deny LeaderProtected, etcdguards, pods');
+  });
+
   test('before it is said that none can be spared', async () => {
     api.remove('Pod', 'etcd-2');
     expect(await outcome('etcd-1')).toBe('deny QuorumAtRisk, etcdguards, pods');
@@ -119,8 +136,21 @@ test('an entry of the ledger counts while its pod is there, whatever its labels 
   expect(await outcome('etcd-1')).toMatch(/^deny QuorumAtRisk/);
 });
 
-test('if the pods can’t be listed either, it is refused in time', async () => {
-  api.put(guardObject({ status: statusWith(['etcd-0']) }));
-  api.fault = ({ verb }) => (verb === 'list' ? new ApiError('unreachable', 'no answer') : null);
-  expect(await outcome('etcd-1')).toMatch(/^deny Unverifiable/);
+describe.each(['pods', 'etcdguards'])('where a LIST of %s fails', (listed) => {
+  beforeEach(() => {
+    api.fault = ({ verb, plural, cached }) =>
+      verb === 'list' && plural === listed && !cached ? new ApiError('timeout', 'no answer') : null;
+  });
+
+  test('nothing is concluded from a pod that was not read', async () => {
+    putGuard({ status: statusWith(['etcd-0']) });
+    expect(await outcome('etcd-1')).toMatch(/^deny Unverifiable/);
+  });
+
+  test('unknown: Allow frees no member that etcd has just named as leader or as needed', async () => {
+    putGuard({ spec: { policy: { unknown: 'Allow' } } });
+    api.remove('Pod', 'etcd-2');
+    expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected, etcdguards/);
+    expect(await outcome('etcd-1')).toMatch(/^deny QuorumAtRisk, etcdguards/);
+  });
 });

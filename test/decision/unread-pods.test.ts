@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decide } from '../../src/decision/decide.ts';
-import { holdsForAll } from '../../src/decision/pod-knowledge.ts';
+import { decide, viewIn } from '../../src/decision/decide.ts';
+import { isWhole } from '../../src/decision/cluster-view.ts';
 import type { Situation } from '../../src/decision/situation.ts';
 import { decideNaively } from './naive.ts';
 import { scenes, type Scene } from './random-situation.ts';
@@ -40,7 +40,8 @@ function verdictByNamed(scene: Scene): 'allow' | 'deny' | null {
   let { situation } = scene;
   for (let step = 0; step < STEPS; step += 1) {
     const decision = decide(situation);
-    if (!holdsForAll(decision, situation)) return null;
+    const view = viewIn(situation);
+    if (view !== null && !isWhole(view, scene.answers.get(situation.target.name))) return null;
     if (decision.kind === 'allow' || decision.kind === 'deny') return decision.kind;
     situation = after(decision, situation, scene);
   }
