@@ -5,6 +5,7 @@ export const PARTS = {
   load: 'rate and latency at 1, 32 and 256 connections',
   apiserver: "a real API server's DELETE with and without the webhook",
   hang: 'reviews while one of five members hangs',
+  crowd: 'reviews of hundreds of etcds at once',
   growth: '1 to 5,000 EtcdGuards in one process, from a file',
   'growth-cluster': '1 to 5,000 EtcdGuards from a real API server',
 } as const;

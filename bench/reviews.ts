@@ -5,6 +5,8 @@ export interface ReviewedPod {
   readonly dryRun: boolean;
   /** default otherwise. */
   readonly namespace?: string;
+  /** Who deletes it; a person otherwise. */
+  readonly user?: string;
 }
 
 const IMAGE = 'registry.k8s.io/etcd:3.5.21-0';
@@ -30,7 +32,7 @@ export function deletionReview(reviewed: ReviewedPod): Buffer {
       namespace,
       operation: 'DELETE',
       userInfo: {
-        username: 'oidc:jane.doe@example.com',
+        username: reviewed.user ?? 'oidc:jane.doe@example.com',
         uid: '1f2c3a60-8a3e-4f0e-9a52-0d2b1b2f7c11',
         groups: ['oidc:platform', 'oidc:on-call', 'system:authenticated'],
         extra: { 'authentication.kubernetes.io/credential-id': ['X509SHA256=4f1c09a2b7'] },

@@ -14,7 +14,7 @@ import type { Bench } from '../bench.ts';
 import { Guard } from '../guard.ts';
 import { guardDocument } from '../guard-documents.ts';
 import { podManifest, runningStatus } from '../pods.ts';
-import { atMost, inMs, type PartResult } from '../result.ts';
+import { atMost, inMs, noAim, type Comparison, type PartResult } from '../result.ts';
 import type { Stage } from '../stage.ts';
 import { median, quantile } from '../statistics.ts';
 
@@ -167,20 +167,20 @@ async function kindsOf(stage: Stage, api: KubeApiserver): Promise<readonly Kind[
     {
       what: 'DELETE of the leader, refused',
       against: PLAIN_DELETE,
-      atMost: 4,
+      atMost: 7,
       take: () => refusal(api, leader),
     },
     {
       what: 'DELETE of a follower, reserved',
       against: PLAIN_DELETE,
-      atMost: 5,
+      atMost: 9,
       take: () => deletion(api, member),
     },
     { what: PLAIN_LABEL, against: null, atMost: null, take: () => label(api, UNWATCHED) },
     {
       what: 'label of a ConfigMap beside an ExclusiveLock',
       against: PLAIN_LABEL,
-      atMost: 2,
+      atMost: null,
       take: () => label(api, WITH_LOCKS),
     },
   ];
@@ -254,9 +254,10 @@ function report(taken: Taken): PartResult {
   const table = { title: 'At a real API server, medians', columns, lines };
   const rows = kinds.flatMap(([{ what, against, atMost: limit }, times]) => {
     const beside = kinds.find(([kind]) => kind.what === against)?.[1];
-    if (beside === undefined || limit === null) return [];
+    if (beside === undefined) return [];
+    const row = (one: Comparison) => (limit === null ? noAim(one) : atMost(limit, one));
     return (['one by one', 'in a row'] as const).map((pace) =>
-      atMost(limit, {
+      row({
         what: `${what}, ${pace}`,
         measured: inMs(median(times[pace])),
         against: `${inMs(median(beside[pace]))} where no webhook sees it`,

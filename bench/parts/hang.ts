@@ -1,89 +1,49 @@
 import type { Bench } from '../bench.ts';
-import { atMost, inMs, perSecond, type PartResult, type Row } from '../result.ts';
-import type { Stage } from '../stage.ts';
+import { atMost, inMs, type PartResult } from '../result.ts';
+import { deletionReview } from '../reviews.ts';
+import { SPARED, type Stage } from '../stage.ts';
 import { median } from '../statistics.ts';
 
-const KINDS = ['unguarded', 'refused', 'spared'] as const;
-type Times = Readonly<Record<(typeof KINDS)[number], readonly number[]>>;
+const CONTROLLER = 'system:serviceaccount:kube-system:statefulset-controller';
 
 /**
- * One of five members is stopped by SIGSTOP and woken again, in turn: the kernel goes on accepting
- * connections for it, and nobody answers. The others can still be spared.
+ * One of five members is stopped by SIGSTOP: the kernel goes on accepting connections for it, and nobody answers. The
+ * others can still be spared. The figures are seconds.
  */
 export async function hang(bench: Bench): Promise<PartResult> {
   const stage = await bench.newStage(5);
-  const { hangs, perTurn } = bench.options.lengths;
+  const { etcd, load } = stage;
+  const { hangs } = bench.options.lengths;
   try {
-    await bench.warmUp(stage);
-    const victim = (await stage.etcd.followers()).at(-1)?.name ?? '';
-    const healthy: Times[] = [];
-    const hanging: Times[] = [];
-    for (let turn = 1; turn <= hangs; turn += 1) {
-      bench.progress(
-        `turn ${turn} of ${hangs}: ${perTurn} of each, with and without one that hangs`,
-      );
-      healthy.push(await look(stage, perTurn));
-      stage.etcd.pauseMember(victim);
-      hanging.push(await look(stage, perTurn));
-      stage.etcd.resumeMember(victim);
-      await stage.etcd.waitHealthy();
-    }
-    stage.etcd.pauseMember(victim);
-    const beside = await beside32(bench, stage);
-    stage.etcd.resumeMember(victim);
-    const table = {
-      title: `One of five members hangs: one connection, ${perTurn} of each in turn`,
-      columns: ['review', 'all answer', 'one hangs', 'slowest then'],
-      lines: KINDS.map((kind) => {
-        const then = all(hanging, kind);
-        return [
-          kind,
-          inMs(median(all(healthy, kind))),
-          inMs(median(then)),
-          inMs(Math.max(...then)),
-        ];
+    await prepareHandOff(stage);
+    const against = `${inMs(median(await load.latencies('spared', 200)))} while all answer`;
+    const victim = (await etcd.followers()).at(-1)?.name ?? '';
+    etcd.pauseMember(victim);
+    const crowded = await load.rate(['refused', 'spared'], { connections: 32, ms: hangs * 2_000 });
+    const measured = [
+      ['refused', 2.5, await load.latencies('refused', hangs)],
+      ['spared', 2.5, await load.latencies('spared', hangs)],
+      ['32 callers', 2.5, [crowded.p99Ms]],
+      ['hand-off', 5, await load.latencies('hand-off', 1)],
+    ] as const;
+    etcd.resumeMember(victim);
+    const rows = measured.map(([what, limit, times]) =>
+      atMost(limit, {
+        what: `${what}, one of five members hangs: slowest`,
+        measured: inMs(Math.max(...times)),
+        against,
+        figure: Math.max(...times) / 1_000,
       }),
-    };
-    const rates = {
-      title: 'While it hangs: 32 connections, half refused, half unguarded',
-      columns: ['answers', 'slowest of a hundred'],
-      lines: [[perSecond(beside.perSecond), inMs(beside.p99Ms)]],
-    };
-    const rows = [compared('refused', healthy, hanging), compared('spared', healthy, hanging)];
-    return { rows, tables: [table, rates], data: { healthy, hanging, beside } };
+    );
+    return { rows, tables: [], data: measured };
   } finally {
     await stage.stop();
   }
 }
 
-function compared(
-  kind: (typeof KINDS)[number],
-  healthy: readonly Times[],
-  hanging: readonly Times[],
-): Row {
-  const [before, then] = [median(all(healthy, kind)), median(all(hanging, kind))];
-  return atMost(1.5, {
-    what: `${kind}, one of five members hangs`,
-    measured: inMs(then),
-    against: `${inMs(before)} while all answer`,
-    figure: then / before,
-  });
-}
-
-function all(turns: readonly Times[], kind: (typeof KINDS)[number]): readonly number[] {
-  return turns.flatMap((times) => times[kind]);
-}
-
-async function look({ load }: Stage, count: number): Promise<Times> {
-  return {
-    unguarded: await load.latencies('unguarded', count),
-    refused: await load.latencies('refused', count),
-    spared: await load.latencies('spared', count),
-  };
-}
-
-async function beside32({ options }: Bench, { load }: Stage) {
-  const how = { connections: 32, ms: options.lengths.fullLoadMs / 4 };
-  const { answers, seconds, p99Ms } = await load.rate(['refused', 'unguarded'], how);
-  return { perSecond: answers / seconds, p99Ms };
+async function prepareHandOff(stage: Stage): Promise<void> {
+  const { leader } = await stage.roles();
+  const body = deletionReview({ name: leader, app: 'etcd', dryRun: false, user: CONTROLLER });
+  const target = stage.targetOf(stage.guard);
+  await stage.load.prepare({ name: 'hand-off', target, body, expected: SPARED });
 }

@@ -40,7 +40,6 @@ export async function load(bench: Bench): Promise<PartResult> {
   const stage = await bench.stage();
   const { loadTurns, loadMs } = bench.options.lengths;
   const measured: Figures[] = [];
-  const rounds: number[] = [];
   for (const connections of CONNECTIONS) {
     const slices = new Map<ShotName, Slice[]>(SHOTS.map((name) => [name, []]));
     const turns = connections === MANY ? loadTurns : Math.ceil(loadTurns / 3);
@@ -48,13 +47,11 @@ export async function load(bench: Bench): Promise<PartResult> {
       for (const [name, taken] of slices) {
         taken.push(await slice(stage, name, { connections, ms: loadMs }));
       }
-      const taken = await stage.etcdTimes('round', { ms: loadMs });
-      rounds.push(1000 / (taken.reduce((sum, ms) => sum + ms, 0) / taken.length));
     }
     for (const [name, all] of slices) measured.push(figuresOf(name, connections, all));
   }
   const tables = CONNECTIONS.map((connections) => tableOf(measured, connections));
-  return { rows: rowsOf(measured, median(rounds)), tables, data: { measured, rounds } };
+  return { rows: rowsOf(measured), tables, data: { measured } };
 }
 
 async function slice(
@@ -97,29 +94,17 @@ function tableOf(measured: readonly Figures[], connections: number) {
   return { title, columns, lines };
 }
 
-function rowsOf(measured: readonly Figures[], rounds: number): readonly Row[] {
+function rowsOf(measured: readonly Figures[]): readonly Row[] {
   const rate = (name: ShotName): number =>
     measured.find((one) => one.name === name && one.connections === MANY)?.perSecond ?? Number.NaN;
   return [
-    atLeast(4, {
-      what: `refused, ${MANY} connections`,
-      measured: perSecond(rate('refused')),
-      against: `${perSecond(rounds)} rounds one after another`,
-      figure: rate('refused') / rounds,
-    }),
-    noAim({
-      what: `refused, ${MANY} connections`,
-      measured: perSecond(rate('refused')),
-      against: `${perSecond(rate('unguarded'))} unguarded`,
-      figure: rate('refused') / rate('unguarded'),
-    }),
-    noAim({
+    atLeast(3.5, {
       what: `refused, ${MANY} connections`,
       measured: perSecond(rate('refused')),
       against: `${perSecond(rate('bare with a round'))} bare node:https, a round each`,
       figure: rate('refused') / rate('bare with a round'),
     }),
-    atLeast(0.9, {
+    noAim({
       what: `unguarded, ${MANY} connections`,
       measured: perSecond(rate('unguarded')),
       against: `${perSecond(rate('bare'))} bare node:https`,

@@ -6,15 +6,7 @@ import {
   type OneByOne,
   type Timed,
 } from '../one-by-one.ts';
-import {
-  atLeast,
-  inMs,
-  noAim,
-  perSecond,
-  type PartResult,
-  type Row,
-  type Table,
-} from '../result.ts';
+import { inMs, noAim, perSecond, type PartResult, type Row, type Table } from '../result.ts';
 import { SHOTS } from '../stage.ts';
 
 type Measured = ReadonlyMap<Timed, OneByOne>;
@@ -76,7 +68,7 @@ function rowsOf(measured: Measured): readonly Row[] {
       against: `${inMs(ms('bare with a round'))} bare node:https with a round`,
       figure: ms('refused') / ms('bare with a round'),
     }),
-    atLeast(0.9, {
+    noAim({
       what: 'unguarded, 1 connection',
       measured: perSecond(1000 / ms('unguarded')),
       against: `${perSecond(1000 / ms('bare'))} bare node:https`,

@@ -2,6 +2,7 @@ import type { Bench } from '../bench.ts';
 import type { PartName } from '../part-names.ts';
 import type { PartResult } from '../result.ts';
 import { apiserver } from './apiserver.ts';
+import { crowd } from './crowd.ts';
 import { growthCluster } from './growth-cluster.ts';
 import { growth } from './growth.ts';
 import { hang } from './hang.ts';
@@ -16,6 +17,7 @@ export const MEASURES: Readonly<Record<PartName, (bench: Bench) => Promise<PartR
   load,
   apiserver,
   hang,
+  crowd,
   growth,
   'growth-cluster': growthCluster,
 };
