@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { ReadinessGates } from '../../src/addons/injection/cluster/readiness-gates.ts';
 import { StatusReconciler, type ClusterFigures } from '../../src/status/status-reconciler.ts';
 import { watchGuards } from '../../src/status/watched-guards.ts';
 import { viewOf } from '../../src/decision/cluster-view.ts';
@@ -20,6 +19,7 @@ import {
   webhookObject,
 } from '../fakes/kubernetes-objects.ts';
 import { randomNumbers } from '../fakes/random-numbers.ts';
+import type { LookFollower } from '../../src/status/look-follower.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 /** What has the API server ask about pods of the namespace default. */
@@ -54,7 +54,12 @@ const mayWrite = (): boolean => holding;
 async function start({
   roleLabels = false,
   injects = false,
-}: { readonly roleLabels?: boolean; readonly injects?: boolean } = {}) {
+  followers = [],
+}: {
+  readonly followers?: readonly LookFollower[];
+  readonly roleLabels?: boolean;
+  readonly injects?: boolean;
+} = {}) {
   looked = [];
   failures = [];
   noteChanges();
@@ -79,7 +84,7 @@ async function start({
     mayWrite,
     roleLabels,
     injects,
-    followers: injects ? [new ReadinessGates({ api, mayWrite, onFailed })] : [],
+    followers,
     onLooked: (_guard, what) => looked.push(what),
     onFailed,
   });
@@ -188,10 +193,6 @@ function roleLabelsNow(): Readonly<Record<string, string | undefined>> {
 
 function patched(): readonly string[] {
   return api.calls.filter(({ verb }) => verb === 'patch').map(({ name }) => name);
-}
-
-function inSync(pod: string): boolean {
-  return JSON.stringify(api.at('Pod', pod)['status']).includes('"reason":"HealthyVoter"');
 }
 
 function looks(): number {
@@ -1235,50 +1236,41 @@ describe('spec.inject without its component', () => {
   });
 });
 
-describe('readiness gates', () => {
-  const GATED = { spec: { readinessGates: [{ conditionType: 'etcd-guard.io/InSync' }] } };
+describe('a follower of looks that waits', () => {
+  let waits: boolean;
+  let forgotten: string[];
 
-  beforeEach(() => {
-    for (const pod of PODS) api.put(podObject(pod, GATED));
+  beforeEach(async () => {
+    waits = true;
+    forgotten = [];
+    const follower: LookFollower = {
+      follow: async () => waits,
+      forget: (guard) => void forgotten.push(guard),
+      clear: () => void forgotten.push('all'),
+    };
+    await start({ followers: [follower] });
   });
 
-  test('are told within seconds that a member has caught up, however long it took', async () => {
-    etcd.member('etcd-2').lagEntries = 5_000;
-    await start({ injects: true });
-    expect(PODS.map(inSync)).toEqual([true, true, false]);
+  test('gets one every three seconds, however long it takes', async () => {
     await advance(10 * A_ROUND);
     const before = looks();
     await advance(30_000);
     expect(looks() - before).toBeGreaterThanOrEqual(9);
     expect(looks() - before).toBeLessThanOrEqual(11);
-    etcd.member('etcd-2').lagEntries = 0;
-    await advance(3_500);
-    expect(inSync('etcd-2')).toBe(true);
+    waits = false;
     await advance(10 * A_ROUND);
     const quiet = looks();
     await advance(A_ROUND);
     expect(looks() - quiet).toBeLessThanOrEqual(2);
   });
 
-  test('of a guard that is gone are not looked at any more', async () => {
-    etcd.member('etcd-2').lagEntries = 5_000;
-    await start({ injects: true });
+  test('gets none of a guard that is gone, and is told to forget it, and all at the end', async () => {
     api.remove('EtcdGuard', 'etcd');
     await advance(1_000);
     const before = looks();
     await advance(A_ROUND);
     expect(looks()).toBe(before);
-  });
-
-  test('are not written unless asked for, nor without the Lease', async () => {
-    await start();
-    await advance(A_ROUND);
-    expect(patched()).toEqual([]);
     keeper.stop();
-    reader.close();
-    holding = false;
-    await start({ injects: true });
-    await advance(A_ROUND);
-    expect(patched()).toEqual([]);
+    expect(forgotten).toEqual(['default/etcd', 'all']);
   });
 });

@@ -1,17 +1,7 @@
-import {
-  ANNOUNCED,
-  shownUser,
-  type RecordEvent,
-  type Announcement,
-} from '../../webhook/admission/announce.ts';
+import { ANNOUNCED, type RecordEvent } from '../../webhook/admission/announce.ts';
 import { deadlineFor, inTime, type Deadline } from '../../webhook/admission/deadline.ts';
-import { faultOf, referenceTo, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
-import {
-  allowed,
-  denied,
-  type ReviewAnswer,
-  type ReviewId,
-} from '../../webhook/admission/response.ts';
+import { faultOf, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
+import { allowed, denied } from '../../webhook/admission/response.ts';
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../webhook/admission/review-handler.ts';
 import { ReviewRounds } from '../../webhook/admission/review-rounds.ts';
 import type { Obstacle } from '../../decision/situation.ts';
@@ -19,7 +9,13 @@ import { isLabelledAsEtcd } from '../../pods/signs.ts';
 import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { orRefuse } from '../../cluster/guards/kubernetes-source.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import { labelsOf, type Metrics, type MetricsOf } from '../../telemetry/metrics.ts';
+import type { Metrics } from '../../telemetry/metrics.ts';
+import {
+  reportVerdict,
+  reportFailure,
+  type ObjectRequest,
+  type ObjectReporting,
+} from '../../webhook/admission/object-reviews.ts';
 import { CLAIM_METRICS } from './metrics.ts';
 import { claimIn, type ClaimRequest } from './claim-request.ts';
 import { readClaim, type GuardedClaim } from './read-claim.ts';
@@ -34,17 +30,18 @@ export interface ClaimsContext {
   readonly log: Logger;
 }
 
-interface Telling extends ClaimsContext {
-  readonly reviews: MetricsOf<typeof CLAIM_METRICS>['claims'];
-}
-
 interface Verdict extends ClaimOutcome, Told {
   readonly clusters: GuardedClaim['clusters'];
 }
 
 /** Reviews of PersistentVolumeClaims that are to be deleted, by the EtcdGuards of a cluster. */
 export function serveCluster(context: ClaimsContext) {
-  const telling = { ...context, reviews: context.metrics.add(CLAIM_METRICS).claims };
+  const reporting: ObjectReporting = {
+    announce: context.announce,
+    counter: context.metrics.add(CLAIM_METRICS).claims,
+    logVerdict: (fields) => context.log.info(fields, 'decided on a claim'),
+    logFailure: (fields) => context.log.error(fields, 'could not judge a claim'),
+  };
   const handle = reviewHandler<ClaimRequest>({
     read: claimIn,
     async judge({ asked, request, at }) {
@@ -53,18 +50,18 @@ export function serveCluster(context: ClaimsContext) {
       const deadline = deadlineFor(at.timeoutMs, at.arrivedAtMs, () => performance.now());
       const verdict = await judge(request, context.reader, deadline);
       if (verdict === null) return allowed(asked);
-      tell(request, verdict, telling);
-      return respond(asked, verdict);
+      const eventType = ANNOUNCED[verdict.reason];
+      return reportVerdict(asked, described(request), { ...verdict, eventType }, reporting);
     },
     failed({ asked, request }, error, message) {
-      tellFailure(request, error, telling);
+      reportFailure(described(request), error, reporting);
       const why = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${message ?? OUR_FAILURE}`;
       // Databases beside etcd have claims as well, and are not to wait for the guard.
       return isLabelledAsEtcd(request.labels)
         ? denied(asked, { operation: 'delete', message: why })
         : allowed(asked, { warnings: [why] });
     },
-    unreadable: (error) => context.log.error({ err: new Error(error) }, 'could not judge a claim'),
+    unreadable: (error) => reporting.logFailure({ err: new Error(error) }),
   });
   return { path: PATHS.claims, handle };
 }
@@ -148,53 +145,7 @@ async function reserve(
   }
 }
 
-function respond(
-  asked: ReviewId,
-  { kind, reason, message, warnings, clusters }: Verdict,
-): ReviewAnswer {
-  const [{ guard }] = clusters;
-  const audit = { decision: kind, reason, guard: `${guard.namespace}/${guard.name}` };
-  return kind === 'allow'
-    ? allowed(asked, { warnings, audit })
-    : denied(asked, { operation: 'delete', message, audit });
-}
-
-function tell(request: ClaimRequest, verdict: Verdict, { reviews, log, announce }: Telling): void {
-  const { kind: decision, reason, message, clusters } = verdict;
-  const [{ guard }] = clusters;
-  const called = `${guard.namespace}/${guard.name}`;
-  log.info(
-    { ...described(request), guard: called, decision, reason, message },
-    'decided on a claim',
-  );
-  if (request.dryRun) return;
-  const isTold = decision === 'deny' || ANNOUNCED[reason] !== undefined;
-  if (isTold) announce(announcementOf(request, verdict));
-  reviews.inc({ decision, reason, ...labelsOf(guard) });
-}
-
-function tellFailure(request: ClaimRequest, error: unknown, { reviews, log }: Telling): void {
-  log.error({ ...described(request), err: error }, 'could not judge a claim');
-  if (request.dryRun) return;
-  reviews.inc({ decision: 'error', reason: 'InternalError', ...labelsOf(null) });
-}
-
-function described({ uid, namespace, name, user, dryRun }: ClaimRequest) {
-  return { requestId: uid, namespace, claim: name, user: user.name, ...(dryRun && { dryRun }) };
-}
-
-/** What there is to tell, on the claim and its EtcdGuards. */
-function announcementOf(
-  { namespace, name, claimUid, user }: ClaimRequest,
-  { kind, reason, message, clusters }: Verdict,
-): Announcement {
-  const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name, uid: claimUid };
-  const isRefused = kind === 'deny';
-  return {
-    about: [claim, ...clusters.map(referenceTo)],
-    type: ANNOUNCED[reason] ?? 'Warning',
-    reason,
-    action: isRefused ? 'Refused' : 'Allowed',
-    message: `Delete of PersistentVolumeClaim ${name} by ${shownUser(user.name)} ${isRefused ? 'refused' : 'allowed'}: ${message}`,
-  };
+function described(request: ClaimRequest): ObjectRequest {
+  const object = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', uid: request.claimUid };
+  return { ...request, verb: 'Delete', object, logged: { claim: request.name } };
 }

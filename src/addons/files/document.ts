@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import { withPort } from '../../cluster/connections/address.ts';
 import { pastedIn, tabBehind, type Pasted } from '../../text/pasted.ts';
 import { faultsIn, type Fault } from '../../cluster/guards/faults.ts';
-import { guardDocument } from '../../cluster/guards/schema.ts';
+import { guardDocument } from './schema.ts';
 
 /** An EtcdGuard as a file gives it, defaults filled in; every address has a port. */
 export type GuardDocument = z.output<typeof guardDocument>;
@@ -103,7 +103,7 @@ function checkDocument(
   }
   if (content === null || content === undefined) return null;
   const checked = guardDocument.safeParse(content);
-  const faults = faultsIn(content, checked.error?.issues ?? []);
+  const faults = faultsIn(content, checked.error?.issues ?? [], guardDocument);
   return checked.success && faults.length === 0 ? { guard: withPorts(checked.data) } : { faults };
 }
 

@@ -1,19 +1,16 @@
-import {
-  shownUser,
-  type RecordEvent,
-  type Announcement,
-} from '../../webhook/admission/announce.ts';
+import type { RecordEvent } from '../../webhook/admission/announce.ts';
 import { deadlineFor, readMs, timeLeft, type Deadline } from '../../webhook/admission/deadline.ts';
 import { currentView } from '../../webhook/admission/expected-voters.ts';
-import { referenceTo, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
+import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../webhook/admission/review-handler.ts';
 import { ReviewRounds } from '../../webhook/admission/review-rounds.ts';
+import { allowed } from '../../webhook/admission/response.ts';
 import {
-  allowed,
-  denied,
-  type ReviewAnswer,
-  type ReviewId,
-} from '../../webhook/admission/response.ts';
+  reportVerdict,
+  reportFailure,
+  type ObjectRequest,
+  type ObjectReporting,
+} from '../../webhook/admission/object-reviews.ts';
 import { judgeByCluster, judgeEarly, type ShrinkingVerdict } from './shrinking.ts';
 import type { Answer, PodFacts } from '../../decision/situation.ts';
 import { names } from '../../decision/words/wording.ts';
@@ -24,7 +21,7 @@ import { orRefuse } from '../../cluster/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
 import { selectingOf } from '../../cluster/guards/selecting-guards.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import { labelsOf, type Metrics, type MetricsOf } from '../../telemetry/metrics.ts';
+import type { Metrics } from '../../telemetry/metrics.ts';
 import { STATEFULSET_METRICS } from './metrics.ts';
 import {
   factsOf,
@@ -42,10 +39,6 @@ export interface StatefulSetsContext {
   readonly log: Logger;
 }
 
-interface Telling extends StatefulSetsContext {
-  readonly reviews: MetricsOf<typeof STATEFULSET_METRICS>['shrinks'];
-}
-
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {
   readonly facts: StatefulSetFacts;
@@ -56,7 +49,12 @@ interface GuardedStatefulSet {
 /** Reviews of StatefulSets that are to lose pods, by the EtcdGuards of a cluster. */
 export function serveCluster(context: StatefulSetsContext) {
   const { reader, log } = context;
-  const telling = { ...context, reviews: context.metrics.add(STATEFULSET_METRICS).shrinks };
+  const reporting: ObjectReporting = {
+    announce: context.announce,
+    counter: context.metrics.add(STATEFULSET_METRICS).shrinks,
+    logVerdict: (fields) => log.info(fields, 'decided on a StatefulSet'),
+    logFailure: (fields) => log.error(fields, 'could not judge a StatefulSet'),
+  };
   const handle = reviewHandler<ShrinkRequest>({
     read: shrinkIn,
     async judge({ asked, request, at }) {
@@ -64,16 +62,15 @@ export function serveCluster(context: StatefulSetsContext) {
       if (found === null || runsNoEtcd(found)) return allowed(asked);
       const deadline = deadlineFor(at.timeoutMs, at.arrivedAtMs, () => performance.now());
       const verdict = withLosses(await judge(request, found, deadline), request, found);
-      tell(request, verdict, found, telling);
-      return respond(asked, verdict, found);
+      return reportVerdict(asked, described(request), { ...verdict, ...found }, reporting);
     },
     // As if no guard answered: whatever becomes of it, each pod is still judged.
     failed({ asked, request }, error, message) {
-      tellFailure(request, error, telling);
+      reportFailure(described(request), error, reporting);
       const warning = `etcd-guard has not checked this change: ${message ?? OUR_FAILURE}`;
       return allowed(asked, { warnings: [warning] });
     },
-    unreadable: (error) => log.error({ err: new Error(error) }, 'could not judge a StatefulSet'),
+    unreadable: (error) => reporting.logFailure({ err: new Error(error) }),
   });
   return { path: PATHS.statefulSets, handle };
 }
@@ -112,44 +109,6 @@ async function readFacts(
 ): Promise<StatefulSetFacts | null> {
   const object = await reads.get(statefulSetsIn(namespace), name, left());
   return object === null ? null : factsOf(object);
-}
-
-function tell(
-  request: ShrinkRequest,
-  verdict: ShrinkingVerdict,
-  { clusters }: GuardedStatefulSet,
-  { reviews, log, announce }: Telling,
-): void {
-  const { operation, dryRun } = request;
-  const { kind: decision, reason, message } = verdict;
-  const [{ guard }] = clusters;
-  const called = `${guard.namespace}/${guard.name}`;
-  log.info(
-    { ...described(request), guard: called, decision, reason, message },
-    'decided on a StatefulSet',
-  );
-  if (dryRun) return;
-  if (decision === 'deny') announce(announcementOf(request, verdict, clusters));
-  reviews.inc({ operation, decision, reason, ...labelsOf(guard) });
-}
-
-function tellFailure(request: ShrinkRequest, error: unknown, { reviews, log }: Telling): void {
-  log.error({ ...described(request), err: error }, 'could not judge a StatefulSet');
-  const { operation, dryRun } = request;
-  if (dryRun) return;
-  reviews.inc({ operation, decision: 'error', reason: 'InternalError', ...labelsOf(null) });
-}
-
-function described({ uid, operation, namespace, name, from, to, user, dryRun }: ShrinkRequest) {
-  return {
-    requestId: uid,
-    operation,
-    namespace,
-    statefulSet: name,
-    replicas: { from, to },
-    user: user.name,
-    ...(dryRun && { dryRun }),
-  };
 }
 
 /** What is to become of the request; asks etcd only where it matters. */
@@ -199,32 +158,14 @@ function running(
   });
 }
 
-function respond(
-  asked: ReviewId,
-  { kind, reason, message, warnings }: ShrinkingVerdict,
-  { clusters: [{ guard }] }: GuardedStatefulSet,
-): ReviewAnswer {
-  const audit = { decision: kind, reason, guard: `${guard.namespace}/${guard.name}` };
-  // 403 as for a DELETE: retrying is of no use until something is changed.
-  return kind === 'allow'
-    ? allowed(asked, { warnings, audit })
-    : denied(asked, { operation: 'delete', message, warnings, audit });
-}
-
-/** What there is to tell of a refusal, on the StatefulSet and its EtcdGuards. */
-function announcementOf(
-  { namespace, name, objectUid, operation, firstOrdinals, user }: ShrinkRequest,
-  { reason, message }: ShrinkingVerdict,
-  clusters: readonly GuardedCluster[],
-): Announcement {
+function described(request: ShrinkRequest): ObjectRequest {
+  const { operation, name, from, to, firstOrdinals, objectUid } = request;
   const change = firstOrdinals === undefined ? 'Scale-down' : 'Change of ordinals';
-  const what = operation === 'scale' ? change : 'Delete';
-  const set = { apiVersion: 'apps/v1', kind: 'StatefulSet', namespace, name, uid: objectUid };
   return {
-    about: [set, ...clusters.map(referenceTo)],
-    type: 'Warning',
-    reason,
-    action: 'Refused',
-    message: `${what} of StatefulSet ${name} by ${shownUser(user.name)} refused: ${message}`,
+    ...request,
+    verb: operation === 'scale' ? change : 'Delete',
+    object: { apiVersion: 'apps/v1', kind: 'StatefulSet', uid: objectUid },
+    logged: { operation, statefulSet: name, replicas: { from, to } },
+    counted: { operation },
   };
 }

@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { editDistance } from '../../text/edit-distance.ts';
 import { fieldOf } from '../../text/json.ts';
-import { guardDocument } from './schema.ts';
 
 /** What is wrong where: `spec.policy.quorum`, `spec.selector.matchExpressions[0].values`. */
 export interface Fault {
@@ -10,8 +9,15 @@ export interface Fault {
 }
 
 /** The schema's issues with this content in an operator's words, and what the schema passes over. */
-export function faultsIn(content: unknown, issues: readonly z.core.$ZodIssue[]): readonly Fault[] {
-  const faults = [...hiddenKeys(content), ...issues.flatMap((issue) => describe(issue, content))];
+export function faultsIn(
+  content: unknown,
+  issues: readonly z.core.$ZodIssue[],
+  schema?: z.ZodType,
+): readonly Fault[] {
+  const faults = [
+    ...hiddenKeys(content),
+    ...issues.flatMap((issue) => describe(issue, content, schema)),
+  ];
   return faults.length > 0 ? faults : misreadTexts(content);
 }
 
@@ -62,13 +68,13 @@ function isOpen(path: readonly PropertyKey[]): boolean {
   return ['spec.members.addresses', 'spec.selector.matchLabels'].includes(path.join('.'));
 }
 
-function describe(issue: z.core.$ZodIssue, content: unknown): readonly Fault[] {
+function describe(issue: z.core.$ZodIssue, content: unknown, schema: unknown): readonly Fault[] {
   const path = pathText(issue.path);
   switch (issue.code) {
     case 'unrecognized_keys':
       return issue.keys.map((key) => ({
         path: pathText([...issue.path, key]),
-        message: `unknown field${hintFor(path, key)}`,
+        message: `unknown field${hintFor(path, key, schema)}`,
       }));
     case 'invalid_value':
       return [
@@ -136,9 +142,9 @@ function lowerFirst(text: string): string {
 const MOST = 2;
 const SHORTEST = 4;
 
-/** What may have been meant by a field that an EtcdGuard does not have there; empty: no idea. */
-export function hintFor(place: string, field: string): string {
-  const known = fieldsAt(place);
+/** What may have been meant by a field that the schema does not have there; empty: no idea. */
+export function hintFor(place: string, field: string, schema: unknown): string {
+  const known = fieldsAt(place, schema);
   const files = known.filter((one) => one.endsWith('File'));
   if (field === 'secretName' && files.length > 0) return ` (in files: ${files.join(', ')})`;
   if (field.length < SHORTEST) return '';
@@ -146,9 +152,9 @@ export function hintFor(place: string, field: string): string {
   return near === undefined ? '' : ` (did you mean ${near}?)`;
 }
 
-function fieldsAt(place: string): readonly string[] {
+function fieldsAt(place: string, root: unknown): readonly string[] {
   const steps = place === '' ? [] : place.split('.');
-  const schema = steps.reduce<unknown>((outer, step) => shapeOf(outer)[step], guardDocument);
+  const schema = steps.reduce<unknown>((outer, step) => shapeOf(outer)[step], root);
   return Object.keys(shapeOf(schema));
 }
 

@@ -102,7 +102,7 @@ function readGuard(content: unknown, ignored: readonly string[]): DecodedGuard {
     const names = faultsIn(null, unknown).map(({ path }) => path);
     return readGuard(paths.reduce(without, content), [...ignored, ...names]);
   }
-  const problems = faultsIn(content, issues);
+  const problems = faultsIn(content, issues, resource);
   if (!read.success || problems.length > 0) {
     return { problems, fault: faultOf(content, problems), selector: selectorIn(content) };
   }

@@ -80,7 +80,7 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
   const files = [
     'status/cluster-status',
     'status/in-force',
-    'status/injects',
+    'status/cluster-snapshot',
     'status/losing',
     'status/weaknesses',
     'status/spec-acceptance',

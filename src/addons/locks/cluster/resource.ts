@@ -49,7 +49,7 @@ export function decodeLock(object: KubernetesObject): LockObject {
   const { namespace = '', name, uid, generation = 0, deletionTimestamp } = object.metadata;
   const spec = recordOf(object['spec']);
   const read = specOnly.safeParse({ spec });
-  const problems = faultsIn({ spec }, read.error?.issues ?? []);
+  const problems = faultsIn({ spec }, read.error?.issues ?? [], specOnly);
   const identity = { namespace, name, uid };
   return {
     ...identity,

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { hintFor } from '../../../src/cluster/guards/faults.ts';
+import { guardDocument } from '../../../src/addons/files/schema.ts';
 
 it.each([
   ['spec', 'selctor', ' (did you mean selector?)'],
@@ -9,5 +10,5 @@ it.each([
   ['spec.members', 'pot', ''],
   ['spec.elsewhere', 'selector', ''],
 ])('of %s, %s', (place, field, hint) => {
-  expect(hintFor(place, field)).toBe(hint);
+  expect(hintFor(place, field, guardDocument)).toBe(hint);
 });

@@ -1,0 +1,76 @@
+import type { Json } from '../../text/json.ts';
+import type { Verdict } from '../../decision/verdict.ts';
+import { labelsOf } from '../../telemetry/metrics.ts';
+import type { GuardedRequest } from './request.ts';
+import { type ObjectReference, type GuardedCluster, referenceTo } from './guard-source.ts';
+import { type RecordEvent, type Announcement, shownUser } from './announce.ts';
+import { type ReviewId, type ReviewAnswer, allowed, denied } from './response.ts';
+
+/** A request about something that belongs to an etcd, as logs, metrics and Events name it. */
+export interface ObjectRequest extends Pick<
+  GuardedRequest,
+  'uid' | 'namespace' | 'name' | 'user' | 'dryRun'
+> {
+  /** `Delete` */
+  readonly verb: string;
+  readonly object: Omit<ObjectReference, 'namespace' | 'name'>;
+  /** What its line of the log has besides. */
+  readonly logged: Json;
+  /** The same for its counter. */
+  readonly counted?: Readonly<Record<string, string>>;
+}
+
+/** Where reviews of one kind of objects are told. */
+export interface ObjectReporting {
+  readonly logVerdict: (fields: Json) => void;
+  readonly logFailure: (fields: Json) => void;
+  readonly announce: RecordEvent;
+  readonly counter: { inc(labels: Readonly<Record<string, string>>): void };
+}
+
+interface ObjectVerdict extends Pick<Verdict, 'kind' | 'message' | 'warnings'> {
+  readonly reason: string;
+  readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
+  /** The type of its Event, where what is allowed gets one too. */
+  readonly eventType?: Announcement['type'] | undefined;
+}
+
+/** Logs and counts a verdict, records its Event on the object and its EtcdGuards, and gives the answer. */
+export function reportVerdict(
+  asked: ReviewId,
+  request: ObjectRequest,
+  verdict: ObjectVerdict,
+  { logVerdict, announce, counter }: ObjectReporting,
+): ReviewAnswer {
+  const { kind: decision, reason, message, warnings, clusters, eventType } = verdict;
+  const { namespace, name, verb, object, user, dryRun } = request;
+  const [{ guard }] = clusters;
+  const audit = { decision, reason, guard: `${guard.namespace}/${guard.name}` };
+  logVerdict({ ...logFields(request), ...audit, message });
+  if (!dryRun) counter.inc({ ...request.counted, decision, reason, ...labelsOf(guard) });
+  if (!dryRun && (decision === 'deny' || eventType !== undefined)) {
+    const action = decision === 'deny' ? 'Refused' : 'Allowed';
+    announce({
+      about: [{ ...object, namespace, name }, ...clusters.map(referenceTo)],
+      type: eventType ?? 'Warning',
+      reason,
+      action,
+      message: `${verb} of ${object.kind} ${name} by ${shownUser(user.name)} ${action.toLowerCase()}: ${message}`,
+    });
+  }
+  // 403 as for a DELETE: retrying is of no use until something is changed.
+  return decision === 'allow'
+    ? allowed(asked, { warnings, audit })
+    : denied(asked, { operation: 'delete', message, warnings, audit });
+}
+
+/** Logs and counts a request that could not be judged. */
+export function reportFailure(request: ObjectRequest, error: unknown, to: ObjectReporting): void {
+  to.logFailure({ ...logFields(request), err: error });
+  const failure = { decision: 'error', reason: 'InternalError', ...labelsOf(null) };
+  if (!request.dryRun) to.counter.inc({ ...request.counted, ...failure });
+}
+
+function logFields({ uid, namespace, logged, user, dryRun }: ObjectRequest): Json {
+  return { requestId: uid, namespace, ...logged, user: user.name, ...(dryRun && { dryRun }) };
+}

@@ -1,0 +1,26 @@
+import type { Announcement } from '../../src/webhook/admission/announce.ts';
+import { eventObject } from '../../src/cluster/events/event-object.ts';
+
+/** What a user may write into a reason, or call a member, with what a terminal, a line or a page would obey. */
+export const WRITTEN = 'do not\u001B[2J\u009B31m \u202Etouch\u0085 this <b>';
+
+export const SHOWN = 'do not [2J 31m touch this <b>';
+
+export const OBEYED = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]/v;
+
+export function eventOf(announcement: Announcement | undefined): unknown {
+  if (announcement === undefined) throw new Error('nothing is announced');
+  const on = { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: null } as const;
+  const series = { name: 'etcd-0.1', on, announcement, firstMs: 0, lastMs: 0, count: 1 };
+  return eventObject(series, 'host');
+}
+
+/** Every string in it. */
+export function textsIn(output: unknown): readonly string[] {
+  const texts: string[] = [];
+  JSON.stringify(output, (_key, value: unknown) => {
+    if (typeof value === 'string') texts.push(value);
+    return value;
+  });
+  return texts;
+}
