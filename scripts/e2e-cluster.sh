@@ -65,6 +65,8 @@ finish() {
   local code=$?
   trap - EXIT
   set +e
+  # Of a command in a step it is a failure like any other.
+  if [ "$code" -eq 3 ] && [ "${#results[@]}" -gt 0 ]; then code=1; fi
   stop_running
   if [ -n "$keep" ]; then
     [ -z "$installed" ] || say "left as it is: ${kubectl[*]} …"
@@ -75,10 +77,10 @@ finish() {
       story_ask delete namespace etcd e2e-injection --ignore-not-found >/dev/null 2>&1 || code=1
       story_ask delete pod e2e-elsewhere -n default --ignore-not-found --wait=false >/dev/null 2>&1
     fi
-    if [ -n "$started" ]; then "$local/cluster" down >/dev/null 2>&1 || { say 'the local build was not stopped'; code=1; }; fi
+    if [ -n "$started" ]; then "$local/cluster" down >/dev/null 2>&1 || { say 'the local build was not stopped'; [ "$code" -eq 3 ] || code=1; }; fi
   fi
   rm -rf "$scratch" "$overlay" "$tls" "$injection"
-  summary "$code"
+  [ "$code" -eq 3 ] || summary "$code"
   exit "$code"
 }
 
@@ -128,7 +130,7 @@ etcd_image="gcr.io/etcd-development/etcd:$(sed -n 's/^ *newTag: //p' "$root/depl
 start_local() {
   local kubeconfig
   if ! "$local/cluster" status >/dev/null 2>&1; then started=1; fi
-  kubeconfig="$("$local/cluster" up 2>"$scratch/log")" || { cat "$scratch/log" >&2; die 'the local build could not be started'; }
+  kubeconfig="$("$local/cluster" up 2>"$scratch/log")" || { cat "$scratch/log" >&2; say 'no cluster: the local build could not be started'; exit 3; }
   kubectl=("$("$root/scripts/kubernetes.sh" --oldest)/kubectl" --kubeconfig "$kubeconfig")
 }
 

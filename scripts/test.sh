@@ -11,8 +11,9 @@
 #   oldest         what of it depends on the API server's version, on the oldest supported one
 #   chaos          half a minute of npm run chaos (test/chaos/README.md)
 #   demo           scripts/demo.sh, with Kubernetes and without
-#   cluster        scripts/e2e-cluster.sh on a local kubernetes build; only when asked for: it takes
-#                  root and seven minutes more
+#   cluster        scripts/e2e-cluster.sh on a local kubernetes build: it takes root and seven minutes
+#                  more. Only when asked for; with CI set also without arguments, if there is such a
+#                  build and the other parts have left ten minutes of half an hour
 #
 #   --help         this text
 #
@@ -50,6 +51,8 @@ if [ ! -t 1 ]; then
 fi
 
 logs="$(mktemp -d "${TMPDIR:-/tmp}/etcd-guard-test.XXXXXX")"
+# The program is started some hundred times, and compiled once.
+export NODE_COMPILE_CACHE="$logs/compiled"
 passed=0
 failed=0
 left_out=0
@@ -168,6 +171,15 @@ suite() {
   failed=$((failed + $2))
 }
 
+# together PROJECT...: those of them that are asked for, in one run, as each waits while another works.
+together() {
+  local project projects=()
+  for project; do
+    if runs "$project"; then projects+=("$project"); fi
+  done
+  if [ "${#projects[@]}" -gt 0 ]; then suite "${projects[@]}"; fi
+}
+
 # count REPORT CODE: "PASSED FAILED". A file that did not load, and an error outside of any test,
 # count as one failure each. So does a test that was not run, as none may be skipped.
 count() {
@@ -258,7 +270,14 @@ cluster_part() {
   scripts/e2e-cluster.sh </dev/null 2>&1 | tee "$logs/cluster.log" || code=$?
   case "$code" in
     0) passed=$((passed + 1)) ;;
-    3) lacking 'a local kubernetes build (scripts/e2e-cluster.sh --help)'; leave_out 'whole cluster' ;;
+    3)
+      if runs cluster; then
+        lacking 'a local kubernetes build (scripts/e2e-cluster.sh --help)'
+        leave_out 'whole cluster'
+      else
+        printf 'NOTE not tried on a whole cluster: none is at hand\n'
+      fi
+      ;;
     *) failed=$((failed + 1)) ;;
   esac
 }
@@ -298,20 +317,25 @@ fi
 
 if runs oldest; then wait "$fetching" || lacking 'the oldest Kubernetes (scripts/kubernetes.sh --oldest says why)'; fi
 
-# Unit tests wait, in the end, more than they work.
-if runs check; then beside check; fi
-if runs unit; then suite unit; fi
+# The checks have no time limits, so they can take what processor time the tests leave.
+if runs check; then
+  beside check
+  renice -n 19 -g "$beside" >/dev/null 2>&1 || true
+fi
+together unit model
+together integration e2e oldest
 if runs check; then join; fi
-if runs model; then suite model; fi
-# Together, as each waits while the other works.
-together=()
-for project in integration e2e oldest; do
-  if runs "$project"; then together+=("$project"); fi
-done
-if [ "${#together[@]}" -gt 0 ]; then suite "${together[@]}"; fi
 # Chaos waits more than it works.
 if runs chaos; then beside chaos; fi
 if runs demo; then demo_part; fi
 if runs chaos; then join; fi
-if runs cluster; then cluster_part; fi
+if runs cluster; then
+  cluster_part
+elif [ -n "${CI:-}" ] && [ $# -eq 0 ]; then
+  if [ "$SECONDS" -le 1200 ]; then
+    cluster_part
+  else
+    leave_out 'whole cluster: the rest took over 20 minutes (scripts/test.sh cluster runs it)'
+  fi
+fi
 printf '\n%s in %d s\n' "${parts# }" "$SECONDS"
