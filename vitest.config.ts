@@ -24,7 +24,10 @@ const SEEDED = { setupFiles: ['test/fakes/seeded-properties.ts'] };
 /** Of integration, e2e and oldest together, whose tests wait more than they work. */
 const PROCESSES = {
   globalSetup: ['test/harness/built-program.ts'],
-  maxWorkers: 4,
+  // Loading the harness anew takes seconds of processor time for each file.
+  isolate: false,
+  setupFiles: ['test/harness/between-files.ts'],
+  maxWorkers: 6,
   sequence: { groupOrder: 1 },
 };
 const KUBERNETES = { ...PROCESSES, testTimeout: 120_000, hookTimeout: 120_000 };

@@ -7,6 +7,7 @@ import {
   type CertificateFiles,
   type CertificateRequest,
 } from './certificates.ts';
+import { askGateway } from './etcd-gateway.ts';
 import { freePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { temporaryDirectory, type TemporaryDirectory } from './reaper.ts';
@@ -261,11 +262,13 @@ export class EtcdCluster {
   /** Waits until every running voter serves a linearizable read (learners never do). */
   async waitHealthy(timeoutMs = 30_000): Promise<void> {
     const names = this.#servingVoters().map(({ name }) => name);
-    await until(
-      'every member healthy',
-      async () => (await this.etcdctlAt(names, 'endpoint', 'health')).exitCode === 0,
-      { timeoutMs },
-    );
+    const areHealthy = async (): Promise<boolean> => {
+      if (!this.#isOpen())
+        return (await this.etcdctlAt(names, 'endpoint', 'health')).exitCode === 0;
+      const answers = await this.#ask(names, 'kv/range', { key: btoa('health') });
+      return answers.length > 0 && answers.length === names.length;
+    };
+    await until('every member healthy', areHealthy, { timeoutMs });
   }
 
   /** SIGTERM: a leader hands its leadership over first. */
@@ -504,8 +507,26 @@ export class EtcdCluster {
 
   /** Of those that answer: etcdctl fails if one does not, and prints what the others said. */
   async #statuses(names: readonly string[]): Promise<readonly EtcdStatus[]> {
+    if (this.#isOpen()) {
+      const answers = await this.#ask(names, 'maintenance/status', {});
+      return statusesSchema.parse(answers.map((Status) => ({ Status }))) ?? [];
+    }
     const { stdout } = await this.etcdctlAt(names, 'endpoint', 'status', '--write-out', 'json');
     return stdout === '' ? [] : (statusesSchema.parse(parseEtcdJson(stdout)) ?? []);
+  }
+
+  /** Without TLS and passwords, what is polled needs no etcdctl process each time. */
+  #isOpen(): boolean {
+    const isPlain = this.endpoints.every((url) => url.startsWith('http:'));
+    return isPlain && this.#options.auth === undefined;
+  }
+
+  #ask(names: readonly string[], method: string, body: object): Promise<readonly unknown[]> {
+    return askGateway(
+      names.map((name) => this.#find(name).clientUrl),
+      method,
+      body,
+    );
   }
 
   /** etcdctl asks by addresses, which not every certificate has. */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { longestFirst } from './longest-first.ts';
 
-it('begins with what has the most to do, whichever project it is of', () => {
+it('begins with what has the most to do, and keeps files of a like size together by project', () => {
   const files = [
     { project: 'e2e', bytes: 5_000 },
     { project: 'e2e', bytes: 40_000 },
@@ -11,7 +11,7 @@ it('begins with what has the most to do, whichever project it is of', () => {
   expect(longestFirst(files)).toStrictEqual([
     { project: 'e2e', bytes: 40_000 },
     { project: 'integration', bytes: 30_000 },
-    { project: 'integration', bytes: 8_000 },
     { project: 'e2e', bytes: 5_000 },
+    { project: 'integration', bytes: 8_000 },
   ]);
 });

@@ -13,10 +13,17 @@ export interface Sized {
 /**
  * What has the most to do first, whichever project it is of: what begins last is short then,
  * and no process waits long for the last one. Files say it well enough by their size, on every machine.
+ * Those of a like size go by project: a process is kept only for another file of the same.
  */
 export function longestFirst<T extends Sized>(files: readonly T[]): readonly T[] {
-  const weight = ({ project, bytes }: Sized): number => bytes * (WEIGHTS[project] ?? 1);
-  return files.toSorted((one, other) => weight(other) - weight(one));
+  const rank = ({ project, bytes }: Sized): number =>
+    Math.floor(Math.log2(bytes * (WEIGHTS[project] ?? 1)));
+  return files.toSorted(
+    (one, other) =>
+      rank(other) - rank(one) ||
+      one.project.localeCompare(other.project) ||
+      other.bytes - one.bytes,
+  );
 }
 
 /** Vitest's own runs one project after the other, so that the longest of the second begin late. */

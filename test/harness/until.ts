@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 export interface UntilOptions {
   readonly timeoutMs?: number;
+  /** Otherwise 50 ms, and more in a long wait with a probe that is costly. */
   readonly intervalMs?: number;
   /** Ends the wait early, with the signal's reason. */
   readonly signal?: AbortSignal;
@@ -17,7 +18,7 @@ type Probe<T> = () => Promise<T | undefined | false> | T | undefined | false;
 export async function until<T>(
   what: string,
   probe: Probe<T>,
-  { timeoutMs = 15_000, intervalMs = 50, signal }: UntilOptions = {},
+  { timeoutMs = 15_000, intervalMs, signal }: UntilOptions = {},
 ): Promise<T> {
   const done = new AbortController();
   const giveUp = AbortSignal.any([done.signal, ...(signal === undefined ? [] : [signal])]);
@@ -33,11 +34,20 @@ export async function until<T>(
     }
   };
   const polling = async (): Promise<T> => {
+    const begunMs = performance.now();
     for (;;) {
       giveUp.throwIfAborted();
+      const askedMs = performance.now();
       const result = await attempt();
       if (result !== undefined && result !== false) return result;
-      await delay(intervalMs, undefined, { signal: giveUp });
+      // A probe that starts a process would else keep a processor from what is waited for.
+      const restMs = Math.min(
+        4 * (performance.now() - askedMs),
+        (askedMs - begunMs) / 4,
+        timeoutMs / 30,
+        1_000,
+      );
+      await delay(intervalMs ?? Math.max(50, restMs), undefined, { signal: giveUp });
     }
   };
   const deadline = async (): Promise<never> => {
