@@ -14,6 +14,9 @@ metadata:
   {{- end }}
 spec:
   replicas: {{ .Values.replicaCount }}
+  {{- if or .Values.clientCertificate.enabled .Values.controlPlane.enabled (eq .Values.certificate.source "secret") .Values.hostNetwork.enabled .Values.metricsAuth.enabled (eq .Values.certificate.source "cert-manager") }}
+  progressDeadlineSeconds: 120
+  {{- end }}
   selector:
     matchLabels:
       app.kubernetes.io/name: etcd-guard
@@ -180,6 +183,15 @@ spec:
             nodeSelectorTerms:
               - matchExpressions:
                   - key: node-role.kubernetes.io/control-plane
+                    operator: Exists
+              - matchExpressions:
+                  - key: eks.amazonaws.com/nodegroup
+                    operator: Exists
+              - matchExpressions:
+                  - key: cloud.google.com/gke-boot-disk
+                    operator: Exists
+              - matchExpressions:
+                  - key: kubernetes.azure.com/agentpool
                     operator: Exists
         {{- end }}
         {{- with .Values.affinity }}

@@ -117,11 +117,18 @@ function podSpec({ nodeLabel }: EtcdOnNode): Json {
   };
 }
 
-function onNodesWith(label: string): Json {
-  const terms = [{ matchExpressions: [{ key: label, operator: 'Exists' }] }];
+function onNodesWith(...anyOf: readonly string[]): Json {
+  const terms = anyOf.map((key) => ({ matchExpressions: [{ key, operator: 'Exists' }] }));
   const required = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms } };
   return { nodeAffinity: required };
 }
+
+/** Labels of the workers of EKS, GKE and AKS, whose clusters have no control-plane nodes to wait for. */
+const MANAGED_WORKERS = [
+  'eks.amazonaws.com/nodegroup',
+  'cloud.google.com/gke-boot-disk',
+  'kubernetes.azure.com/agentpool',
+];
 
 /** Where the guard sees the node's files. */
 const MOUNTED = '/etc/etcd-guard/node';
@@ -143,7 +150,10 @@ export function guardOnControlPlane(
       apiVersion: 'apps/v1',
       kind: 'Deployment',
       metadata: named,
-      spec: { template: { spec: guardPod(settings, argumentsOf(live.deployment)) } },
+      spec: {
+        progressDeadlineSeconds: 120,
+        template: { spec: guardPod(settings, argumentsOf(live.deployment)) },
+      },
     }),
     {
       apiVersion: 'networking.k8s.io/v1',
@@ -178,7 +188,7 @@ function guardPod(settings: EtcdOnNode, args: readonly string[]): Json {
   const { nodeLabel, directory, ca, cert, key } = settings;
   const volume = 'node-etcd';
   return {
-    affinity: onNodesWith(nodeLabel),
+    affinity: onNodesWith(nodeLabel, ...MANAGED_WORKERS),
     tolerations: OF_ROLES,
     // The files are root's, and readable by it alone. It has no capabilities all the same.
     securityContext: {

@@ -5,3 +5,7 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --client-name=kube-apiserver-webhooks
+# Without the ConfigMap new pods can't start: the rollout fails instead of waiting.
+- op: add
+  path: /spec/progressDeadlineSeconds
+  value: 120

@@ -7,3 +7,7 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --control-plane-key=/etc/etcd-guard/node/healthcheck-client.key
+# Without a node for them new pods can't start: the rollout fails instead of waiting.
+- op: add
+  path: /spec/progressDeadlineSeconds
+  value: 120

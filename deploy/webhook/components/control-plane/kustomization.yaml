@@ -28,10 +28,21 @@ patches:
           spec:
             affinity:
               nodeAffinity:
+                # Not preferred: with over 100 nodes, or a full control plane, replicas would land on workers.
                 requiredDuringSchedulingIgnoredDuringExecution:
                   nodeSelectorTerms:
                     - matchExpressions:
                         - key: node-role.kubernetes.io/control-plane
+                          operator: Exists
+                    # Or workers of EKS, GKE and AKS, whose clusters have no control-plane nodes.
+                    - matchExpressions:
+                        - key: eks.amazonaws.com/nodegroup
+                          operator: Exists
+                    - matchExpressions:
+                        - key: cloud.google.com/gke-boot-disk
+                          operator: Exists
+                    - matchExpressions:
+                        - key: kubernetes.azure.com/agentpool
                           operator: Exists
             tolerations:
               - key: node-role.kubernetes.io/control-plane

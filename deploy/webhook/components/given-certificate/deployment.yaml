@@ -4,3 +4,7 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --tls-key=/etc/etcd-guard/tls/tls.key
+# Without the Secret new pods can't start: the rollout fails instead of waiting.
+- op: add
+  path: /spec/progressDeadlineSeconds
+  value: 120

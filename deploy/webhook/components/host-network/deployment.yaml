@@ -38,3 +38,7 @@
     - name: metrics
       containerPort: 10080
       protocol: TCP
+# Without a node with free ports new pods can't start: the rollout fails instead of waiting.
+- op: add
+  path: /spec/progressDeadlineSeconds
+  value: 120

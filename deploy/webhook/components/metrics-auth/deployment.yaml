@@ -14,3 +14,7 @@
 - op: add
   path: /spec/template/spec/containers/0/livenessProbe/httpGet/scheme
   value: HTTPS
+# Without the Secrets new pods can't start: the rollout fails instead of waiting.
+- op: add
+  path: /spec/progressDeadlineSeconds
+  value: 120
