@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Provides a real kube-apiserver, kube-controller-manager and kubectl, and prints
+# Provides a real kube-apiserver, kube-controller-manager, kube-scheduler and kubectl, and prints
 # the directory they are in: the only line on stdout, progress goes to stderr.
 #
 #   export KUBEBUILDER_ASSETS="$(scripts/kubernetes.sh)"
@@ -13,7 +13,7 @@
 #   1. the directory that KUBEBUILDER_ASSETS names
 #   2. the cache of earlier downloads
 #   3. the official release, its published checksums verified (macOS: envtest's, which has
-#      no kube-controller-manager)
+#      no kube-controller-manager and no kube-scheduler)
 #   4. conda-forge, by micromamba, mamba or conda
 #
 # Exit code: 2 if KUBEBUILDER_ASSETS names what can't be used, 3 if there is none.
@@ -71,6 +71,8 @@ if [ -n "${KUBEBUILDER_ASSETS:-}" ]; then
   cd "$KUBEBUILDER_ASSETS" && pwd -P
   exit
 fi
+# Only one file of tests needs it, so KUBEBUILDER_ASSETS may lack it.
+[ "$programs_system" = darwin ] || wanted="$wanted kube-scheduler"
 programs_get "kubernetes-$release" "$wanted" "kubernetes-server=$release kubernetes-client=$release" official || {
   setup_say "no Kubernetes $release: $why. KUBEBUILDER_ASSETS can name a directory that has it"
   exit 3

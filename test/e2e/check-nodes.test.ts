@@ -1,6 +1,7 @@
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
+import { becomeReady, etcdPod } from '../harness/etcd-pods.ts';
 import { GuardedCluster, nodeOf, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 
 interface Report {
@@ -10,6 +11,7 @@ interface Report {
     readonly pods: readonly {
       readonly pod: string;
       readonly reason: string;
+      readonly message: string;
       readonly successor: string | null;
     }[];
   }[];
@@ -92,5 +94,21 @@ describe('etcd-guard check node/NAME', { timeout: 120_000 }, () => {
     const nodes = [leader, first].map(({ name }) => `node/${nodeOf(name)}`);
     const { order } = await report(...nodes, '--via=webhook');
     expect(order).toEqual([[nodeOf(first.name)], [nodeOf(leader.name)]]);
+  });
+
+  it('counts no pod as gone that it refuses, where all members share a node', async () => {
+    const { leader, first, second } = await three.roles();
+    const nodeName = nodeOf(leader.name);
+    for (const member of [first, second]) {
+      await three.clearLedger();
+      expect(await three.remove(member.name)).toMatchObject({ exitCode: 0 });
+      await cluster.api.apply(etcdPod(member, { nodeName, labels: { app: 'three' } }));
+      await becomeReady(cluster.api, three.podPath(member.name));
+      await three.etcd.waitHealthy();
+    }
+    await three.clearLedger();
+    const { nodes } = await report(`node/${nodeName}`);
+    const message: unknown = expect.stringMatching(/2(\/| of )3 /);
+    expect(nodes[0]?.pods).toMatchObject([{ reason: 'Spared' }, { message }, { message }]);
   });
 });

@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { z } from 'zod';
 import { bindClaim, CLAIM_PROTECTION, CLAIMS, onClaims } from '../harness/claims.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import { runsMembersOf } from '../harness/etcd-pods.ts';
@@ -16,6 +17,9 @@ import { until } from '../harness/until.ts';
 const REFUSED = 'admission webhook "claims.etcd-guard.io" denied the request: ';
 /** How often somebody deletes all claims. */
 const SLIPS = 8;
+const CONFIGURATION =
+  '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
+const configurationSchema = z.object({ webhooks: z.array(z.looseObject({ name: z.string() })) });
 
 /**
  * A leader remembers what a member had: one that is empty under its old id ends at once, so it leaves the list and joins
@@ -146,6 +150,60 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     const { stdout } = await db.etcd.etcdctl('get', 'key-', '--prefix', '--keys-only');
     const kept = new Set(stdout.split('\n'));
     expect(written.filter((key) => !kept.has(key))).toEqual([]);
+  });
+
+  async function mayGo(pod: string): Promise<boolean> {
+    return (await api.kubectl('delete', 'pod', pod, '--dry-run=server')).exitCode === 0;
+  }
+
+  async function unjudged(...args: readonly string[]): Promise<void> {
+    await until(args.join(' '), async () => (await api.kubectl(...args)).exitCode === 0);
+  }
+
+  describe('that has lost its quorum', () => {
+    let down: StatefulEtcd;
+
+    beforeAll(async () => {
+      down = await StatefulEtcd.start(api, {
+        name: 'down',
+        firstHost: 225,
+        claims: true,
+        podManagementPolicy: 'Parallel',
+      });
+      await down.apply();
+      await down.etcd.killMember('down-1');
+      await down.etcd.killMember('down-2');
+      await until(
+        'dead members may be replaced',
+        async () => (await mayGo('down-1')) && mayGo('down-2'),
+      );
+      // While no guard runs, only the deletions of pods wait for it.
+      const { webhooks } = configurationSchema.parse(await api.admin.get(CONFIGURATION));
+      await api.admin.patch(CONFIGURATION, {
+        webhooks: webhooks.filter(({ name }) => !/^(claims|statefulsets)\./.test(name)),
+      });
+    });
+
+    afterAll(() => down?.stop());
+
+    it('keep a dead member whose claim goes with it when the StatefulSet is scaled down', async () => {
+      const since = new Date();
+      const spec = { replicas: 2, persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } };
+      await unjudged('patch', 'statefulset', 'down', '-p', JSON.stringify({ spec }));
+      expect(await cluster.decided('down-2', since)).toMatchObject({
+        user: 'system:serviceaccount:kube-system:statefulset-controller',
+        decision: 'deny',
+      });
+    });
+
+    it('keep a dead member whose claim is Terminating', async () => {
+      expect(await mayGo('down-1')).toBe(true);
+      await unjudged('delete', 'pvc', 'data-down-1', '--wait=false');
+      expect(await api.kubectl('delete', 'pod', 'down-1')).toMatchObject({
+        exitCode: 1,
+        stderr: expect.stringContaining('claim data-down-1'),
+      });
+    });
   });
 
   async function isWell(): Promise<boolean> {

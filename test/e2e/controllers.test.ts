@@ -84,6 +84,17 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
       await manager?.kill();
     });
 
+    it.each(['node', 'replicaset', 'daemon-set', 'job'])(
+      'would have leadership moved for the %s controller',
+      async (name) => {
+        const { leader } = await guarded.roles();
+        const as = `--as=system:serviceaccount:kube-system:${name}-controller`;
+        expect(await guarded.remove(leader.name, '--dry-run=server', as)).toMatchObject({
+          exitCode: 0,
+        });
+      },
+    );
+
     it('is left by the leader, which hands leadership over first', async () => {
       const { leader } = await guarded.roles();
       const since = new Date();

@@ -193,6 +193,19 @@ describe('what etcd-guard init prints', { timeout: 120_000 }, () => {
       /^ {2}policy:\n {4}quorum: Warn$/m,
     ],
     [
+      'a Unix socket is the first address of',
+      () => ({
+        container: {
+          command: [
+            'etcd',
+            '--listen-client-urls=unix://kv.sock:0,http://0.0.0.0:4001',
+            ADVERTISED.replace('2379', '4001'),
+          ],
+        },
+      }),
+      /port: 4001/,
+    ],
+    [
       'a script copies the config file of',
       () => ({
         container: {

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
+import { GuardedCluster, nodeOf, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { hasResize } from '../harness/server-abilities.ts';
+import { hasPodResize, hasResize } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const REQUESTS = { cpu: '100m', memory: '64Mi' };
@@ -139,5 +139,49 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     expect(await cluster.decided(leader.name, since)).toMatchObject({ handOff: 'moved' });
     expect(await resize(first.name, { memory: '65Mi' })).toMatchObject({ exitCode: 0 });
     expect((await resize(first.name, { cpu: '200m' })).stderr).toContain('denied the request');
+  });
+
+  it('is a resize of the pod’s own memory limit, too, where the container has none', async () => {
+    const whole = await cluster.addEtcd({
+      name: 'whole',
+      firstHost: 184,
+      guard: { policy: { handOff: [] } },
+      data: {
+        volumes: [{ name: 'data', hostPath: { path: '/var/lib/etcd' } }],
+        resources: { limits: { memory: '1Gi' } },
+        container: {
+          volumeMounts: [{ name: 'data', mountPath: '/var/lib/etcd' }],
+          resources: { requests: REQUESTS },
+          resizePolicy: [{ resourceName: 'memory', restartPolicy }],
+        },
+      },
+    });
+    for (const { name } of whole.etcd.members) {
+      await api.admin.patch(`/api/v1/nodes/${nodeOf(name)}/status`, {
+        status: { declaredFeatures: ['InPlacePodLevelResourcesVerticalScaling'] },
+      });
+    }
+    const resize = async (pod: string): Promise<string> => {
+      await offersResize(pod);
+      const spec = { resources: { limits: { memory: '2Gi' } } };
+      return api.admin
+        .patch(`${whole.podPath(pod)}/resize`, { spec })
+        .then(() => 'resized', String);
+    };
+    const { leader, first, second } = await whole.roles();
+    const answers = [
+      await resize(leader.name),
+      await resize(first.name),
+      await resize(second.name),
+    ];
+    // Before 1.36 the server refuses it by itself, so no member is restarted unjudged there either.
+    const expected = (await hasPodResize(api))
+      ? [
+          /denied the request: whole-\d leads/,
+          /^resized$/,
+          /denied the request: whole-\d is needed/,
+        ]
+      : answers.map(() => /pod-level resources|could not find the requested resource/);
+    expect(answers).toEqual(expected.map((text): unknown => expect.stringMatching(text)));
   });
 });

@@ -352,9 +352,26 @@ export function deadlineReview(pod: string): unknown {
   return updateReview(pod, { activeDeadlineSeconds: 1 });
 }
 
-function updateReview(pod: string, change: Readonly<Record<string, unknown>>): unknown {
+/** The review of a resize of the pod's own memory limit, as API servers from 1.36 on send it. */
+export function podResizeReview(pod: string, container: Fields): unknown {
+  const before = {
+    containers: [{ name: 'etcd', image: 'etcd:1', ...container }],
+    resources: { limits: { memory: '1Gi' } },
+  };
+  const change = { resources: { limits: { memory: '2Gi' } } };
+  return updateReview(pod, change, before, { subResource: 'resize', requestSubResource: 'resize' });
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+function updateReview(
+  pod: string,
+  change: Fields,
+  before: Fields = {},
+  request: Fields = {},
+): unknown {
   const metadata = { name: pod, namespace: 'default' };
-  const spec = { containers: [{ name: 'etcd', image: 'etcd:1' }] };
+  const spec = { containers: [{ name: 'etcd', image: 'etcd:1' }], ...before };
   const status = { startTime: '2026-01-02T03:04:05Z' };
   return reviewOf({
     operation: 'UPDATE',
@@ -365,6 +382,7 @@ function updateReview(pod: string, change: Readonly<Record<string, unknown>>): u
     oldObject: { metadata, spec, status },
     dryRun: false,
     options: { kind: 'UpdateOptions', apiVersion: 'meta.k8s.io/v1' },
+    ...request,
   });
 }
 

@@ -48,7 +48,7 @@ const configurationSchema = z.looseObject({
   ),
 });
 
-const additionSchema = z.tuple([z.object({ value: z.record(z.string(), z.unknown()) })]);
+const additionSchema = z.array(z.object({ value: z.record(z.string(), z.unknown()) }));
 const registered = z.looseObject({ clientConfig: z.unknown() });
 const registeredSchema = z.object({ webhooks: z.tuple([registered], registered) });
 
@@ -73,6 +73,8 @@ export interface GuardedClusterOptions {
 export interface PodData {
   readonly volumes: readonly unknown[];
   readonly container: Readonly<Record<string, unknown>>;
+  /** Those of the pod as a whole. */
+  readonly resources?: unknown;
 }
 
 /** What tests vary in the etcd that they add. */
@@ -150,14 +152,15 @@ export class GuardedCluster {
     await this.api.apply(await shippedWebhooks(file, this.#balancer.port, authorities));
   }
 
-  /** Adds the webhook of a component to the guard's own configuration, with the address of the first one. */
+  /** Adds the webhooks of a component to the guard's own configuration, with the address of the first one. */
   async extend(component: string): Promise<void> {
     const text = await readFile(`${MANIFESTS}components/${component}/webhook.yaml`, 'utf8');
-    const [{ value }] = additionSchema.parse(parse(text));
+    const additions = additionSchema.parse(parse(text));
     const path = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
     const { webhooks } = registeredSchema.parse(await this.api.admin.get(path));
     const [{ clientConfig }] = webhooks;
-    await this.api.admin.patch(path, { webhooks: [...webhooks, { ...value, clientConfig }] });
+    const added = additions.map(({ value }) => ({ ...value, clientConfig }));
+    await this.api.admin.patch(path, { webhooks: [...webhooks, ...added] });
   }
 
   /** Starts an etcd cluster, a node and a pod for each member, and its EtcdGuard. */
@@ -265,8 +268,11 @@ export class GuardedEtcd {
   async isWatched(): Promise<void> {
     const { name } = await this.etcd.leader();
     await until('the webhook is in force', async () => {
-      const { stderr } = await this.remove(name, '--dry-run=server');
-      return stderr.includes('denied the request');
+      const asked = this.#cluster.api.admin.delete(this.podPath(name), { dryRun: ['All'] });
+      return asked.then(
+        () => false,
+        (error: unknown) => String(error).includes('denied the request'),
+      );
     });
   }
 
@@ -385,6 +391,7 @@ export class GuardedEtcd {
       spec: {
         nodeName: nodeOf(member.name),
         volumes: data.volumes,
+        resources: data.resources,
         containers: [{ name: 'etcd', image: 'etcd:test', ports, ...data.container }],
       },
     };
@@ -430,9 +437,9 @@ async function startReplica(
 
 /** The CRD, for API servers with and without CEL, and the guard's rights. */
 export async function install(api: KubeApiserver, manifests: readonly string[]): Promise<void> {
+  const files = ['10-crd.yaml', '20-rbac.yaml', ...manifests];
   for (const args of [
-    ['apply', '--validate=false', '-f', `${MANIFESTS}10-crd.yaml`],
-    ...['20-rbac.yaml', ...manifests].map((file) => ['apply', '-f', `${MANIFESTS}${file}`]),
+    ['apply', '--validate=false', ...files.map((file) => `--filename=${MANIFESTS}${file}`)],
     ['wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io', '--timeout=20s'],
   ]) {
     const { exitCode, stderr } = await api.kubectl(...args);

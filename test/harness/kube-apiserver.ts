@@ -33,11 +33,15 @@ export interface Identity {
 
 const ADMIN: Identity = { user: 'kubernetes-admin', groups: ['system:masters'] };
 
+/** Looked for once: that starts each of the programs. */
+let found: Promise<string | undefined> | undefined;
+
 /** Starts an API server on loopback with an etcd of its own: empty, without any controller. */
 export async function startKubeApiserver(
   options: KubeApiserverOptions = {},
 ): Promise<KubeApiserver> {
-  const binaries = await kubernetesBinaries();
+  found ??= kubernetesBinaries();
+  const binaries = await found;
   if (binaries === undefined) throw new MissingBinary('kube-apiserver');
   for (let attempt = 1; ; attempt += 1) {
     try {
@@ -73,6 +77,7 @@ export class KubeApiserver {
   readonly #parts: Parts;
   #process: ManagedProcess;
   #controllerManager: ManagedProcess | undefined;
+  #scheduler: ManagedProcess | undefined;
 
   private constructor(parts: Parts, admin: KubeClient) {
     this.server = parts.server;
@@ -184,7 +189,6 @@ export class KubeApiserver {
     });
     await writeFile(own('ca.key'), await authority.exportKey(), { mode: 0o600 });
     const program = requireBinary('kube-controller-manager', this.binaries);
-    const { stdout: help } = await execa(program, ['--help']);
     this.#controllerManager = await ManagedProcess.start(
       program,
       [
@@ -194,8 +198,7 @@ export class KubeApiserver {
         `--controllers=${controllers.join(',')}`,
         '--bind-address=127.0.0.1',
         `--secure-port=${port}`,
-        // A second, plain port on every address, where there is one.
-        ...(/^ +--port /m.test(help) ? ['--port=0'] : []),
+        ...(await withoutPlainPort(program)),
         `--tls-cert-file=${serving.certFile}`,
         `--tls-private-key-file=${serving.keyFile}`,
         '--leader-elect=false',
@@ -214,10 +217,23 @@ export class KubeApiserver {
     return this.#controllerManager;
   }
 
+  /** Starts kube-scheduler, which ends with the API server. */
+  async startScheduler(): Promise<void> {
+    const kubeconfig = await this.kubeconfigFor({ user: 'system:kube-scheduler' });
+    const program = requireBinary('kube-scheduler', this.binaries);
+    this.#scheduler = await ManagedProcess.start(program, [
+      `--kubeconfig=${kubeconfig}`,
+      '--secure-port=0',
+      ...(await withoutPlainPort(program)),
+      '--leader-elect=false',
+    ]);
+  }
+
   async stop(): Promise<void> {
     this.admin.close();
     // What it holds is thrown away with it, so nothing is gained by waiting for it.
     await this.#controllerManager?.kill();
+    await this.#scheduler?.kill();
     await this.#process.kill();
     await this.#parts.etcd?.stop();
     await this.#parts.directory.remove();
@@ -247,9 +263,17 @@ const DEFAULT_CONTROLLERS: readonly string[] = [
   'serviceaccount',
 ];
 
+/** Older releases open a second, plain port on every address. */
+async function withoutPlainPort(program: string): Promise<readonly string[]> {
+  const { stdout: help } = await execa(program, ['--help']);
+  return /^ +--port /m.test(help) ? ['--port=0'] : [];
+}
+
 async function startStore(binaries: string): Promise<EtcdCluster> {
   const own = await storeEtcd(binaries);
-  return startEtcdCluster({ members: 1, ...(own === undefined ? {} : { binaries: own }) });
+  // Alone it can't lose an election, and would only wait for its first.
+  const alone = { members: 1, electionTimeoutMs: 250, heartbeatMs: 50 };
+  return startEtcdCluster({ ...alone, ...(own === undefined ? {} : { binaries: own }) });
 }
 
 function storeArguments(etcd: EtcdCluster | undefined): readonly string[] {

@@ -13,6 +13,7 @@ const FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8
 const SAYS: readonly (readonly [RegExp, string])[] = [
   [/requireBinary\('kube-apiserver'/, 'kubernetes'],
   [/\.startControllerManager\(/, 'kube-controller-manager'],
+  [/\.startScheduler\(/, 'kube-scheduler'],
   [/\bcurrentKubectl\(/, 'current kubectl'],
   [/\bhelmBinary\(/, 'helm'],
   [/\bnewerEtcd\(/, 'newer etcd'],
@@ -21,7 +22,13 @@ const SAYS: readonly (readonly [RegExp, string])[] = [
   [/requirePlatform\('linux'\)/, 'linux'],
 ];
 /** Of the names that requireBinary is given: bash is everywhere, the others come with kube-apiserver. */
-const NO_PARTS = new Set(['bash', 'kube-apiserver', 'kube-controller-manager', 'kubectl']);
+const NO_PARTS = new Set([
+  'bash',
+  'kube-apiserver',
+  'kube-controller-manager',
+  'kube-scheduler',
+  'kubectl',
+]);
 
 function textOf(file: string): string {
   return readFileSync(join(ROOT, file), 'utf8');

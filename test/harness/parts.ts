@@ -14,6 +14,7 @@ const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
   kubernetes: () => kubernetes('--quick'),
   'kube-controller-manager': async () =>
     requireBinary('kube-controller-manager', await kubernetes('--quick')),
+  'kube-scheduler': async () => requireBinary('kube-scheduler', await kubernetes('--quick')),
   'oldest kubernetes': () => kubernetes('--oldest'),
   'current kubectl': currentKubectl,
   helm: helmBinary,
@@ -66,6 +67,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/proxy.test.ts': [...KUBERNETES, 'linux'],
   'test/e2e/restarts.test.ts': KUBERNETES,
   'test/e2e/role-floor.test.ts': KUBERNETES,
+  'test/e2e/rollouts.test.ts': [...CONTROLLERS, 'kube-scheduler', 'current kubectl'],
   'test/e2e/shutdown.test.ts': CONTROLLERS,
   'test/e2e/skew.test.ts': KUBERNETES,
   'test/e2e/status-page.test.ts': KUBERNETES,
@@ -95,6 +97,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/member-addresses.test.ts': [...ETCD, 'linux'],
   'test/integration/node-releases.test.ts': [...ETCD, 'other Nodes'],
   'test/integration/release.test.ts': ['helm'],
+  'test/integration/resize.test.ts': ETCD,
   'test/integration/serve.test.ts': [...ETCD, 'promtool'],
   'test/integration/status-page.test.ts': [...ETCD, 'chromium'],
   'test/integration/terminal.test.ts': [...ETCD, 'tmux'],

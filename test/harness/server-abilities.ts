@@ -114,6 +114,13 @@ export async function hasResize({ admin }: Server): Promise<boolean> {
   return resources.some(({ name }) => name === 'pods/resize');
 }
 
+/** Whether the limits of a running pod as a whole can be resized. */
+export async function hasPodResize({ admin }: Server): Promise<boolean> {
+  const enabled =
+    /^kubernetes_feature_enabled\{name="InPlacePodLevelResourcesVerticalScaling".* 1$/m;
+  return enabled.test(await admin.text('GET', '/metrics'));
+}
+
 /** Whether requests can be given a priority level of their own by a FlowSchema of v1. */
 export async function hasFlowControl({ admin }: Server): Promise<boolean> {
   return admin.text('GET', '/apis/flowcontrol.apiserver.k8s.io/v1').then(

@@ -260,6 +260,17 @@ spec: {}
     ]);
   });
 
+  it.each([
+    ['a no-break space', 'kind: ', 'kind:\u00A0'],
+    ['a tab', '  name:', '\tname:'],
+  ])('pasted with %s are told so', async (character, typed, pasted) => {
+    const file = await written('pasted.yaml', guardFile(NOBODY).replace(typed, pasted));
+    expect(await etcdGuard('status', `--guards=${file}`)).toMatchObject({
+      exitCode: 2,
+      stderr: expect.stringContaining(character),
+    });
+  });
+
   it('a guard may not stand in two files', async () => {
     const first = await written('first.yaml', guardFile(NOBODY));
     const second = await written('second.yaml', guardFile(NOBODY));

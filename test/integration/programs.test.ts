@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ROOT } from '../deploy/manifests.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 
-const PROGRAMS = ['kube-apiserver', 'kube-controller-manager', 'kubectl'];
+const PROGRAMS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'];
 const RELEASE = /^release=([\d.]+)/m;
 
 let scratch: string;

@@ -1,0 +1,184 @@
+import { execa } from 'execa';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { z } from 'zod';
+import { DEPLOY, only, renderTogether } from '../deploy/manifests.ts';
+import { currentKubectl } from '../harness/current-kubectl.ts';
+import { install } from '../harness/guarded-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
+import type { KubeObject } from '../harness/kube-client.ts';
+import { startKubelet, type Kubelet, type RunningPod } from '../harness/kubelet.ts';
+import { until } from '../harness/until.ts';
+
+const kubectl = await currentKubectl();
+const NAMESPACE = '/api/v1/namespaces/etcd-guard';
+const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
+const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
+
+/** The components that a cluster of one bare worker can't run, each with what its pods then say. */
+const LACKING = {
+  'control-plane': "didn't match Pod's node affinity",
+  'client-certificate': '"etcd-guard-client-ca" not found',
+  'given-certificate': '"etcd-guard-serving" not found',
+  'metrics-auth': '"etcd-guard-metrics-tls" not found',
+  'host-network': "didn't have free ports",
+};
+
+const volumesSchema = z
+  .array(
+    z.object({
+      secret: z.object({ secretName: z.string() }).optional(),
+      configMap: z.object({ name: z.string() }).optional(),
+    }),
+  )
+  .default([]);
+
+describe('a rollout of the guard, by the real scheduler and controllers', () => {
+  let api: KubeApiserver;
+  const kubelets: Kubelet[] = [];
+
+  beforeAll(async () => {
+    api = await startKubeApiserver();
+    await Promise.all([
+      api.startControllerManager(['deployment', 'replicaset']),
+      api.startScheduler(),
+    ]);
+    await addNode('worker');
+  });
+
+  afterAll(async () => {
+    await Promise.all(kubelets.map((kubelet) => kubelet.stop()));
+    await api?.stop();
+  });
+
+  /** As a kubelet, which starts no pod without its volumes. */
+  async function run({ spec }: KubeObject): Promise<RunningPod> {
+    for (const { secret, configMap } of volumesSchema.parse(spec?.['volumes'])) {
+      if (secret) await api.admin.get(`${NAMESPACE}/secrets/${secret.secretName}`);
+      if (configMap) await api.admin.get(`${NAMESPACE}/configmaps/${configMap.name}`);
+    }
+    return { stop: () => Promise.resolve() };
+  }
+
+  async function addNode(nodeName: string, role?: string): Promise<void> {
+    kubelets.push(await startKubelet({ api, nodeName, run }));
+    await api.admin.patch(`/api/v1/nodes/${nodeName}`, {
+      metadata: { labels: { 'kubernetes.io/hostname': nodeName, ...(role && { [role]: '' }) } },
+      spec: { taints: role ? [{ key: role, effect: 'NoSchedule' }] : [] },
+    });
+  }
+
+  async function apply(...components: readonly string[]): Promise<void> {
+    const folders = components.map((name) => `webhook/components/${name}`);
+    const objects = await renderTogether(kubectl, ['webhook'], folders);
+    const items = ['Namespace', 'Deployment'].map((kind) => only(objects, kind, 'etcd-guard'));
+    const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
+    expect(await api.kubectlWith(list, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
+  }
+
+  async function outcome(): Promise<string> {
+    const args = ['rollout', 'status', 'deployment/etcd-guard', '-n=etcd-guard', '--timeout=60s'];
+    const { exitCode, stderr } = await api.kubectl(...args);
+    return exitCode === 0 ? 'finished' : stderr;
+  }
+
+  /** For a moment kubectl still tells of the rollout that failed before. */
+  async function reset(): Promise<void> {
+    await apply();
+    await until('the guard runs without components', async () => (await outcome()) === 'finished');
+  }
+
+  async function nodesOfReplicas(): Promise<readonly unknown[]> {
+    const pods = await api.admin.list(`${NAMESPACE}/pods`);
+    const staying = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+    return staying.map(({ spec }) => spec?.['nodeName']);
+  }
+
+  it('finishes with all components that need nothing of the cluster', async () => {
+    const all = join(DEPLOY, 'webhook/components');
+    const others = readdirSync(all)
+      .filter((name) => !Object.hasOwn(LACKING, name))
+      .filter((name) =>
+        readFileSync(join(all, name, 'kustomization.yaml')).includes('kind: Deployment'),
+      );
+    expect(others).toContain('openshift');
+    await apply(...others);
+    expect(await outcome()).toBe('finished');
+  });
+
+  it.each(Object.entries(LACKING))(
+    'fails by its deadline where %s lacks what it needs, says why, and leaves a guard',
+    async (component, why) => {
+      await reset();
+      await apply(component);
+      expect((await api.admin.get(DEPLOYMENT)).spec).toMatchObject({
+        progressDeadlineSeconds: 120,
+      });
+      await until(why, async () => {
+        const pods = await api.admin.text('GET', `${NAMESPACE}/pods`);
+        return pods.replaceAll('\\"', '"').includes(why);
+      });
+      // As if that time had passed.
+      await api.admin.patch(DEPLOYMENT, { spec: { progressDeadlineSeconds: 1 } });
+      expect(await outcome()).toContain('exceeded its progress deadline');
+      await expect
+        .poll(async () => (await api.admin.get(DEPLOYMENT)).status, { timeout: 15_000 })
+        .toMatchObject({ availableReplicas: component === 'host-network' ? 1 : 2 });
+    },
+  );
+
+  it.each([
+    ['EKS', 'eks.amazonaws.com/nodegroup'],
+    ['GKE', 'cloud.google.com/gke-boot-disk'],
+    ['AKS', 'kubernetes.azure.com/agentpool'],
+  ])('finishes with control-plane on workers of %s', async (_, label) => {
+    await reset();
+    await api.admin.patch('/api/v1/nodes/worker', { metadata: { labels: { [label]: 'any' } } });
+    await apply('control-plane');
+    expect(await outcome()).toBe('finished');
+    await api.admin.patch('/api/v1/nodes/worker', { metadata: { labels: { [label]: null } } });
+  });
+
+  it('puts no replica on a worker where there is a control plane, though that is full', async () => {
+    await reset();
+    await addNode('cp', CONTROL_PLANE);
+    await api.admin.create('/api/v1/namespaces/default/pods', {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: 'large' },
+      spec: {
+        nodeName: 'cp',
+        containers: [{ name: 'main', image: 'none', resources: { requests: { cpu: '8' } } }],
+      },
+    });
+    await apply('control-plane');
+    expect(await outcome()).toBe('finished');
+    expect(await nodesOfReplicas()).toEqual(['cp', 'cp']);
+  });
+
+  it('finishes by what init prints for RKE2 with profile cis and another data-dir', async () => {
+    await reset();
+    await install(api, []);
+    const args = JSON.stringify(['server', '--profile', 'cis', '--data-dir', '/data/rke2']);
+    for (const name of ['server-1', 'server-2', 'server-3']) {
+      await addNode(name, 'node-role.kubernetes.io/etcd');
+      await api.admin.patch(`/api/v1/nodes/${name}/status`, {
+        metadata: { annotations: { 'rke2.io/node-args': args } },
+        status: { nodeInfo: { kubeletVersion: 'v1.34.3+rke2r1' } },
+      });
+    }
+    const line = ['init', '--namespace=kube-system', `--kubeconfig=${api.kubeconfig}`];
+    const { stdout } = await execa(process.execPath, [inject('program'), ...line]);
+    expect(await api.kubectlWith(stdout, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
+    expect(await outcome()).toBe('finished');
+    expect((await nodesOfReplicas()).join()).toMatch(/^server-\d,server-\d$/);
+    const pods = await api.admin.text('GET', `${NAMESPACE}/pods`);
+    expect(pods).toContain('"path":"/data/rke2/server/tls/etcd"');
+    expect(pods).toContain('"type":"spc_t"');
+    // With that profile only the user etcd may read server-ca.crt.
+    expect(pods).toContain('--control-plane-ca=/etc/etcd-guard/node/client.crt');
+    const standIns = ['rollout', 'status', 'deployment/etcd-stand-in', '-n=etcd-control-plane'];
+    expect(await api.kubectl(...standIns, '--timeout=60s')).toMatchObject({ exitCode: 0 });
+  });
+});
