@@ -4,7 +4,7 @@ import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { Metrics } from '../telemetry/metrics.ts';
 import type { StatusSource } from '../status/observation.ts';
-import type { Traces } from './keep-traces.ts';
+import type { Traces } from './traces.ts';
 import type { CertificateCluster } from './serving-certificate.ts';
 
 /** What is told of all that happens. */

@@ -24,7 +24,7 @@ import type { Logger } from '../telemetry/logger.ts';
 import type { Surroundings } from '../cli/streams.ts';
 import { loadHooks } from '../cli/hooks.ts';
 import type { Backend, Observers } from './backend.ts';
-import { keepStatus, type KeptStatus } from './keep-status.ts';
+import { startControllers, type Controllers } from './controllers.ts';
 import type { AddOn } from './add-on.ts';
 
 interface ClusterContext extends Observers, Pick<Surroundings, 'environment'> {
@@ -54,7 +54,7 @@ export async function openCluster(
       viewed: (guard, view) => status?.reviewed(guard, view),
     });
   const reader = readerOf(api);
-  let status: KeptStatus | null = null;
+  let status: Controllers | null = null;
   const source = new KubernetesSource(reader, 'name');
   const known = (): readonly KnownGuard[] => status?.known() ?? [];
   const page = statusFromCluster(api, readerOf, known, webhookConfiguration);
@@ -78,7 +78,11 @@ export async function openCluster(
     },
     start() {
       const inPod = access?.kind === 'service-account' ? api.namespace : null;
-      status = keepStatus({ ...given, running, namespace: environment['POD_NAMESPACE'] || inPod });
+      status = startControllers({
+        ...given,
+        running,
+        namespace: environment['POD_NAMESPACE'] || inPod,
+      });
     },
     async close() {
       await Promise.all(running.map(async (addOn) => addOn.close?.()));

@@ -17,7 +17,7 @@ import { requireHook, loadHooks } from '../cli/hooks.ts';
 import type { Decided } from '../webhook/admission/announce.ts';
 import { accessOf, type Access } from './access.ts';
 import type { Backend, Observers } from './backend.ts';
-import { keepTraces } from './keep-traces.ts';
+import { openTraces } from './traces.ts';
 import { openLog } from './open-log.ts';
 import { RefusedRequests } from './refused-requests.ts';
 import { followCertificate } from './serving-certificate.ts';
@@ -38,7 +38,7 @@ export async function serve(
   const metrics = new Metrics(version);
   const { log, close } = openLog(config, stdout, streams.terminal, metrics);
   try {
-    const traces = await keepTraces(environment, { version, log });
+    const traces = await openTraces(environment, { version, log });
     const around = { streams, version, environment, addOns, metrics, log, traces };
     await run(config, await openBackend(config, around), around);
     return 0;

@@ -1,5 +1,5 @@
 import type { CertificatePlace } from './certificates/context.ts';
-import { CertificateKeeper } from './certificates/keeper.ts';
+import { CertificateRotator } from './certificates/rotator.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import type { KubernetesApi } from '../cluster/api/api.ts';
 import {
@@ -91,7 +91,7 @@ async function keptInCluster(
   { serve, metrics, log }: Serving,
 ): Promise<FollowedCertificate> {
   const { promise: served, resolve } = Promise.withResolvers<void>();
-  const keeper = new CertificateKeeper({
+  const rotator = new CertificateRotator({
     api,
     place,
     log,
@@ -105,7 +105,7 @@ async function keptInCluster(
   });
   const looks = new WorkQueue(
     () =>
-      keeper.look().catch((error: unknown) => {
+      rotator.look().catch((error: unknown) => {
         log.error({ err: error }, 'could not look after the certificate');
         return AFTER_FAULT_MS;
       }),

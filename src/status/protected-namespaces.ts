@@ -97,7 +97,7 @@ export class ProtectedNamespaces {
   /** Whether deletions there are judged, for certain, and it is there to stay. */
   isProtected(name: string): boolean {
     const namespace = this.#namespaces.get({ name });
-    if (this.#scope === null || namespace === null || namespace.isGoing) return false;
+    if (this.#scope === null || namespace === null || namespace.terminating) return false;
     return unprotectedIn(this.#scope, namespace) === null;
   }
 
@@ -136,10 +136,10 @@ export class ProtectedNamespaces {
 }
 
 interface KnownNamespace extends NamespaceLabels {
-  readonly isGoing: boolean;
+  readonly terminating: boolean;
 }
 
 function knownNamespace({ metadata }: KubernetesObject): KnownNamespace {
   const { name, labels = {}, deletionTimestamp } = metadata;
-  return { name, labels, isGoing: deletionTimestamp !== undefined };
+  return { name, labels, terminating: deletionTimestamp !== undefined };
 }

@@ -74,7 +74,7 @@ export class StatusReconciler {
   /** By key, of all guards while this replica keeps their status. */
   readonly #states = new Map<string, GuardState>();
   #sweep: NodeJS.Timeout | undefined;
-  #keeping = false;
+  #leading = false;
 
   constructor(context: ReconcilerContext) {
     const { api, onFailed, webhookConfiguration } = context;
@@ -90,7 +90,7 @@ export class StatusReconciler {
   }
 
   start(): void {
-    this.#keeping = true;
+    this.#leading = true;
     this.#namespaces.start();
     this.#pods.start();
     for (const namespace of this.#context.guards.namespaces) this.#followPods(namespace);
@@ -100,7 +100,7 @@ export class StatusReconciler {
   }
 
   stop(): void {
-    this.#keeping = false;
+    this.#leading = false;
     this.#queue.clear();
     this.#pods.stop();
     this.#namespaces.stop();
@@ -121,7 +121,7 @@ export class StatusReconciler {
 
   /** Told of all guards, kept or not. */
   guardChanged(guard: KnownGuard, before: KnownGuard | null): void {
-    if (!this.#keeping) return;
+    if (!this.#leading) return;
     const key = guardKey(guard);
     if (before?.generation !== guard.generation || before.uid !== guard.uid) {
       this.#followPods(guard.namespace);
@@ -139,7 +139,7 @@ export class StatusReconciler {
     this.#queue.forget(key);
     this.#states.delete(key);
     for (const follower of this.#context.followers) follower.forget(key);
-    if (!this.#keeping) return;
+    if (!this.#leading) return;
     this.#followPods(guard.namespace);
     this.#rivalsChanged([guard]);
     this.#sweepLater();
@@ -189,7 +189,7 @@ export class StatusReconciler {
 
   /** null: perhaps all of them. */
   #namespaceChanged(changed: string | null): void {
-    if (!this.#keeping) return;
+    if (!this.#leading) return;
     const { guards } = this.#context;
     for (const guard of changed === null ? guards.all : guards.in(changed)) {
       this.#queue.changed(guardKey(guard));
@@ -225,7 +225,7 @@ export class StatusReconciler {
     await this.#namespaces.settled();
     try {
       const object = await reader.reads.get(guardsIn(namespace), name, API_MS);
-      if (object !== null && this.#keeping) {
+      if (object !== null && this.#leading) {
         await this.#look(key, object, state);
         return isWatched(object) ? SOON_MS : nextLookMs(state, this.#states);
       }

@@ -3,7 +3,7 @@ import type { GuardName } from '../cluster/guards/guard-name.ts';
 import { isAutoMade } from '../cluster/guards/auto-made.ts';
 import type { LabelSelector } from '../cluster/guards/label-selector.ts';
 import type { KubernetesApi, KubernetesObject } from '../cluster/api/api.ts';
-import { Informer, type FollowedEvents } from '../cluster/api/informer.ts';
+import { Informer, type InformerEvents } from '../cluster/api/informer.ts';
 import {
   decodeGuard,
   guardsIn,
@@ -26,7 +26,7 @@ export interface KnownGuard extends GuardName {
 /** The guards of all namespaces, as a watch shows them: to know which there are, never to decide. */
 export type WatchedGuards = Informer<KnownGuard>;
 
-export function watchGuards(api: KubernetesApi, events: FollowedEvents<KnownGuard>): WatchedGuards {
+export function watchGuards(api: KubernetesApi, events: InformerEvents<KnownGuard>): WatchedGuards {
   return new Informer(
     api,
     {

@@ -6,7 +6,7 @@ import { parseConfig } from '../../src/cli/options.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { ClusterReader } from '../../src/cluster/guards/cluster-reader.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
-import { keepTraces } from '../../src/serve/keep-traces.ts';
+import { openTraces } from '../../src/serve/traces.ts';
 import { serveAdvice } from '../../src/webhook/admission/advice.ts';
 
 /** The warnings for who writes this object, with one add-on and these arguments of `serve`. */
@@ -30,7 +30,7 @@ export async function adviceOn(
       viewed: () => undefined,
     }),
     metrics: new Metrics('test', () => 0),
-    traces: await keepTraces({}, { version: 'test', log }),
+    traces: await openTraces({}, { version: 'test', log }),
     announce: () => undefined,
     webhookConfiguration: 'etcd-guard',
     mayWrite: () => false,

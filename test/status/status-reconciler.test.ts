@@ -31,7 +31,7 @@ const A_ROUND = 31_000;
 let etcd: FakeEtcd;
 let api: FakeKubernetes;
 let reader: ClusterReader;
-let keeper: StatusReconciler;
+let reconciler: StatusReconciler;
 let looked: ClusterFigures[];
 let failures: string[];
 let changes: ('news' | 'looked')[];
@@ -44,7 +44,7 @@ beforeEach(() => {
   holding = true;
 });
 afterEach(() => {
-  keeper.stop();
+  reconciler.stop();
   reader.close();
   vi.useRealTimers();
 });
@@ -70,13 +70,13 @@ async function start({
     viewed: () => undefined,
   });
   const guards = watchGuards(api, {
-    onChanged: (guard, before) => keeper.guardChanged(guard, before),
-    onGone: (guard) => keeper.guardGone(guard),
+    onChanged: (guard, before) => reconciler.guardChanged(guard, before),
+    onGone: (guard) => reconciler.guardGone(guard),
     onFailed: () => undefined,
   });
   const onFailed = (about: string, { code }: ApiError): void =>
     void failures.push(`${about} ${code}`);
-  keeper = new StatusReconciler({
+  reconciler = new StatusReconciler({
     api,
     reader,
     guards,
@@ -89,7 +89,7 @@ async function start({
     onFailed,
   });
   guards.start();
-  keeper.start();
+  reconciler.start();
   await advance(500);
 }
 
@@ -413,7 +413,7 @@ describe('the status of a guard', () => {
     etcd.lead('etcd-2');
     const guard = { namespace: 'default', name: 'etcd', policy: policy.parse({}) };
     const view = viewOf({ guard, pods: [], reservations: [] }, new Map());
-    keeper.reviewed(guard, view);
+    reconciler.reviewed(guard, view);
     await advance(1_000);
     expect(statusOf()).toMatchObject({ leader: 'etcd-2' });
   });
@@ -445,7 +445,7 @@ describe('the status of a guard', () => {
     holding = true;
     await advance(A_ROUND);
     expect(writes()).toBe(2);
-    keeper.stop();
+    reconciler.stop();
     etcd.lead('etcd-2');
     const calls = api.calls.length;
     await advance(300_000);
@@ -850,25 +850,25 @@ describe('pods that do not look like etcd', () => {
     expect(messages()).toContain(
       `kubectl label pod -n default etcd-0 etcd-1 etcd-2 ${SIGN}=etcd, and label the template of StatefulSet kv so`,
     );
-    expect([...keeper.unguardedPods]).toEqual([['default', 3]]);
+    expect([...reconciler.unguardedPods]).toEqual([['default', 3]]);
 
     api.put(podObject('etcd-0', { labels: { ...KV, [SIGN]: 'etcd' }, owner: 'kv', spec }));
     await advance(A_ROUND);
     expect(messages()).toContain('kubectl label pod -n default etcd-1 etcd-2 ');
-    expect([...keeper.unguardedPods]).toEqual([['default', 2]]);
+    expect([...reconciler.unguardedPods]).toEqual([['default', 2]]);
 
     for (const pod of PODS) {
       api.put(podObject(pod, { labels: { ...KV, [SIGN]: 'etcd' }, owner: 'kv', spec }));
     }
     await advance(A_ROUND);
     expect(conditionsOf()).toContain('Accepted=True/Accepted');
-    expect([...keeper.unguardedPods]).toEqual([]);
+    expect([...reconciler.unguardedPods]).toEqual([]);
   });
 
   test('are judged all the same where the API server does not look for signs', async () => {
     await start();
     expect(conditionsOf()).toContain('Accepted=True/Accepted');
-    expect([...keeper.unguardedPods]).toEqual([]);
+    expect([...reconciler.unguardedPods]).toEqual([]);
   });
 });
 
@@ -1092,8 +1092,8 @@ describe('many guards', () => {
     await start();
     await advance(500);
     // As after the Lease has changed hands: all begin at once, and there is nothing to write.
-    keeper.stop();
-    keeper.start();
+    reconciler.stop();
+    reconciler.start();
     await advance(1_000);
     const perSecond: number[] = [];
     const first = api.calls.length;
@@ -1270,7 +1270,7 @@ describe('a follower of looks that waits', () => {
     const before = looks();
     await advance(A_ROUND);
     expect(looks()).toBe(before);
-    keeper.stop();
+    reconciler.stop();
     expect(forgotten).toEqual(['default/etcd', 'all']);
   });
 });

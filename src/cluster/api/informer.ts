@@ -10,7 +10,7 @@ import type {
 type ObjectName = Pick<ObjectMeta, 'namespace' | 'name'>;
 
 /** What happens to objects, each change told of once, whether an event or a list shows it. */
-export interface FollowedEvents<T> {
+export interface InformerEvents<T> {
   /** `before` is null for a new one; one that is made anew under its old name has changed. */
   readonly onChanged: (now: T, before: T | null) => void;
   readonly onGone: (last: T) => void;
@@ -36,13 +36,13 @@ interface Kept<T> {
 export class Informer<T> {
   readonly #api: Pick<KubernetesApi, 'watch'>;
   readonly #followed: Followed<T>;
-  readonly #events: FollowedEvents<T>;
+  readonly #events: InformerEvents<T>;
   /** By namespace, then by name. */
   readonly #kept = new Map<string, Map<string, Kept<T>>>();
   #watch: { stop(): void } | null = null;
   #complete = false;
 
-  constructor(api: Pick<KubernetesApi, 'watch'>, followed: Followed<T>, events: FollowedEvents<T>) {
+  constructor(api: Pick<KubernetesApi, 'watch'>, followed: Followed<T>, events: InformerEvents<T>) {
     this.#api = api;
     this.#followed = followed;
     this.#events = events;

@@ -4,7 +4,7 @@ import { asRecord, listOf, recordOf, stringOf, type Json } from '../../text/json
 import {
   WITHIN_MS,
   type CertificatePlace,
-  type KeeperContext,
+  type RotatorContext,
   type Registration,
 } from './context.ts';
 import { certificatesIn, distinct, has, isOurs, nameOf, pemOf } from './pem.ts';
@@ -22,7 +22,7 @@ export class CallerTrust {
   #sinceMs: ReadonlyMap<string, number> = new Map();
   #trusted: readonly X509Certificate[] = [];
 
-  constructor(context: KeeperContext) {
+  constructor(context: RotatorContext) {
     const [main, ...others] = registrationsOf(context.place);
     this.#monotonicMs = context.monotonicMs;
     this.#configurations = [
@@ -108,12 +108,12 @@ class TrustingConfiguration {
   readonly #registration: Registration;
   /** What problems are told by. */
   readonly #subject: string;
-  readonly #context: KeeperContext;
+  readonly #context: RotatorContext;
   readonly #resource: Resource;
   readonly #backoff: WriteBackoff;
   #object: KubernetesObject | null = null;
 
-  constructor(registration: Registration, subject: string, context: KeeperContext) {
+  constructor(registration: Registration, subject: string, context: RotatorContext) {
     this.#registration = registration;
     this.#subject = subject;
     this.#context = context;

@@ -23,7 +23,7 @@ export interface CertificatePlace {
 }
 
 /** What keeping the certificate needs from outside. */
-export interface KeeperOptions {
+export interface RotatorOptions {
   readonly api: KubernetesApi;
   readonly place: CertificatePlace;
   readonly log: CertificateLog;
@@ -37,8 +37,8 @@ export interface KeeperOptions {
   readonly lifetimes?: Lifetimes;
 }
 
-/** The same for the parts of the keeper. */
-export interface KeeperContext extends KeeperOptions {
+/** The same for the parts of the rotator. */
+export interface RotatorContext extends RotatorOptions {
   readonly problems: ProblemLog;
 }
 

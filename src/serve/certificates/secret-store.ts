@@ -3,7 +3,7 @@ import { ApiError, type KubernetesObject, type Resource } from '../../cluster/ap
 import { checkCertificate, type ServingCertificate } from '../../webhook/server/certificate.ts';
 import { recordOf, stringOf } from '../../text/json.ts';
 import { messageOf } from '../../text/error.ts';
-import { WITHIN_MS, type KeeperContext } from './context.ts';
+import { WITHIN_MS, type RotatorContext } from './context.ts';
 import { certificatesIn, hasSigned, isSigningKey, pemOf } from './pem.ts';
 import { WriteBackoff } from './write-backoff.ts';
 
@@ -120,11 +120,11 @@ export interface SecretReading {
 export class SecretStore {
   /** `Secret etcd-guard/etcd-guard-tls` */
   readonly named: string;
-  readonly #context: KeeperContext;
+  readonly #context: RotatorContext;
   readonly #resource: Resource;
   readonly #backoff: WriteBackoff;
 
-  constructor(context: KeeperContext) {
+  constructor(context: RotatorContext) {
     const { namespace, secret } = context.place;
     this.named = `Secret ${namespace}/${secret}`;
     this.#context = context;

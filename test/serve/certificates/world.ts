@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import type { CertificatePlace } from '../../../src/serve/certificates/context.ts';
-import { CertificateKeeper } from '../../../src/serve/certificates/keeper.ts';
+import { CertificateRotator } from '../../../src/serve/certificates/rotator.ts';
 import type { Lifetimes } from '../../../src/serve/certificates/validity.ts';
 import type { KubernetesApi, KubernetesObject } from '../../../src/cluster/api/api.ts';
 import type { ServingCertificate } from '../../../src/webhook/server/certificate.ts';
@@ -127,7 +127,7 @@ export class Replica {
   unusable = 0;
   aheadMs: number;
   readonly #world: World;
-  readonly #keeper: CertificateKeeper;
+  readonly #rotator: CertificateRotator;
 
   constructor(world: World, { aheadMs = 0, lifetimes, place, api = world.api }: ReplicaOptions) {
     this.#world = world;
@@ -137,7 +137,7 @@ export class Replica {
       (fields: object, message: string): void => {
         this.log.push({ level, message, fields: { ...fields } });
       };
-    this.#keeper = new CertificateKeeper({
+    this.#rotator = new CertificateRotator({
       api,
       place: { ...PLACE, ...place },
       log: { info: line('info'), warn: line('warn'), error: line('error') },
@@ -155,7 +155,7 @@ export class Replica {
   }
 
   look(): Promise<number> {
-    return this.#keeper.look();
+    return this.#rotator.look();
   }
 
   /** Looks as often as it does by itself, over this time. */

@@ -1,7 +1,7 @@
 import { Informer } from '../../../cluster/api/informer.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
 import { decodeLock, keyOf, locksIn } from './resource.ts';
-import { LockStatusKeeper } from './status-keeper.ts';
+import { LockStatusReconciler } from './status-reconciler.ts';
 import type { LocksContext } from './webhook.ts';
 
 /**
@@ -17,10 +17,10 @@ export function keepUnansweredLocks(context: Omit<LocksContext, 'announce' | 'me
     {
       onChanged(now, before) {
         if (before?.uid !== now.uid || before.generation !== now.generation) {
-          keeper.changed(keyOf(now));
+          reconciler.changed(keyOf(now));
         }
       },
-      onGone: (lock) => keeper.gone(keyOf(lock)),
+      onGone: (lock) => reconciler.gone(keyOf(lock)),
       onFailed(error) {
         // Without their definition there are none, and rights of an earlier version know none.
         if (error.code === 'not-found' || error.code === 'forbidden') return;
@@ -28,7 +28,7 @@ export function keepUnansweredLocks(context: Omit<LocksContext, 'announce' | 'me
       },
     },
   );
-  const keeper = new LockStatusKeeper({
+  const reconciler = new LockStatusReconciler({
     ...context,
     known: {
       get keys() {
@@ -42,11 +42,11 @@ export function keepUnansweredLocks(context: Omit<LocksContext, 'announce' | 'me
   return {
     onStartedLeading() {
       locks.start();
-      keeper.start();
+      reconciler.start();
     },
     onStoppedLeading() {
       locks.stop();
-      keeper.stop();
+      reconciler.stop();
     },
   };
 }

@@ -14,7 +14,7 @@ import type { Lock, LockVerdict } from '../judge.ts';
 import { createLockHandler, type LockObserver } from './answer.ts';
 import { DenialLedger } from './denial-ledger.ts';
 import { LockReader } from './reader.ts';
-import { LockStatusKeeper, type LockStatusContext } from './status-keeper.ts';
+import { LockStatusReconciler, type LockStatusContext } from './status-reconciler.ts';
 
 /** The time that a replica has when it stops to write its denials to the status of locks. */
 const LAST_DENIALS_MS = 2_000;
@@ -35,11 +35,11 @@ export function serveLocks(context: LocksContext) {
   );
   const warnings = new Warnings(log);
   const source = new LockReader(api, {
-    onChanged: (key) => keeper.changed(key),
-    onGone: (key) => keeper.gone(key),
+    onChanged: (key) => reconciler.changed(key),
+    onGone: (key) => reconciler.gone(key),
     onFailed: (error) => warnings.warn('ExclusiveLocks', "can't follow the ExclusiveLocks", error),
   });
-  const keeper = new LockStatusKeeper({
+  const reconciler = new LockStatusReconciler({
     ...context,
     known: source,
     webhookConfiguration,
@@ -56,11 +56,11 @@ export function serveLocks(context: LocksContext) {
       name: webhookConfiguration,
       without: 'no change is held against ExclusiveLocks',
     },
-    onStartedLeading: () => keeper.start(),
-    onStoppedLeading: () => keeper.stop(),
+    onStartedLeading: () => reconciler.start(),
+    onStoppedLeading: () => reconciler.stop(),
     async close() {
       source.stop();
-      keeper.stop();
+      reconciler.stop();
       await denials.close(LAST_DENIALS_MS);
     },
   };

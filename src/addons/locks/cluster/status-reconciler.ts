@@ -47,14 +47,14 @@ const CONFLICT_MS = 1_000;
 const TIMING: QueueTiming = { settleMs: 100, spacingMs: 2_000, concurrency: 2 };
 
 /** Writes what is known of each lock to its status, while this replica holds the Lease. */
-export class LockStatusKeeper {
+export class LockStatusReconciler {
   readonly #context: LockStatusContext;
   readonly #counting: LockCounting;
   readonly #queue = new WorkQueue(
     (key) => (key === CONFIGURATION ? this.#readScope() : this.#refresh(key)),
     TIMING,
   );
-  /** When this keeper has written each, by its own clock. */
+  /** When this reconciler has written each, by its own clock. */
   readonly #written = new Map<string, number>();
   /** For their labels, which say where locks hold. */
   readonly #namespaces: Informer<NamespaceLabels>;
@@ -62,7 +62,7 @@ export class LockStatusKeeper {
   readonly #unasked = new Set<string>();
   /** null: not known yet, and no lock is looked at before. */
   #scope: Scope | null = null;
-  #keeping = false;
+  #leading = false;
 
   constructor(context: LockStatusContext) {
     const { api, known, onFailed } = context;
@@ -83,14 +83,14 @@ export class LockStatusKeeper {
   }
 
   start(): void {
-    this.#keeping = true;
+    this.#leading = true;
     this.#scope = null;
     if (this.#context.answers) this.#namespaces.start();
     for (const key of this.#context.known.keys) this.changed(key);
   }
 
   stop(): void {
-    this.#keeping = false;
+    this.#leading = false;
     this.#namespaces.stop();
     this.#queue.clear();
     this.#written.clear();
@@ -99,7 +99,7 @@ export class LockStatusKeeper {
 
   /** Told of all locks, kept or not. */
   changed(key: string): void {
-    if (this.#keeping) this.#queue.changed(this.#scope === null ? CONFIGURATION : key);
+    if (this.#leading) this.#queue.changed(this.#scope === null ? CONFIGURATION : key);
   }
 
   gone(key: string): void {
@@ -134,7 +134,7 @@ export class LockStatusKeeper {
     const { api, mayWrite } = this.#context;
     try {
       const object = await api.get(locksIn(namespace), name, API_MS);
-      if (object === null || !this.#keeping) return REFRESH_MS;
+      if (object === null || !this.#leading) return REFRESH_MS;
       const lock = decodeLock(object);
       const findings = await this.#findings(lock, this.#scope);
       const sinceWrittenMs = performance.now() - (this.#written.get(key) ?? -Infinity);

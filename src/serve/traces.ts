@@ -20,7 +20,7 @@ const OFF: Traces = {
 };
 
 /** Traces as the standard variables of OpenTelemetry ask for them, which is loaded only then. */
-export async function keepTraces(
+export async function openTraces(
   environment: Readonly<Record<string, string | undefined>>,
   { version, log }: { readonly version: string; readonly log: Logger },
 ): Promise<Traces> {

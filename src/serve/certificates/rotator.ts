@@ -1,6 +1,6 @@
 import { ApiError } from '../../cluster/api/api.ts';
 import { CallerTrust } from './caller-trust.ts';
-import { ProblemLog, type KeeperContext, type KeeperOptions } from './context.ts';
+import { ProblemLog, type RotatorContext, type RotatorOptions } from './context.ts';
 import { nextChange } from './plan.ts';
 import { isSame, nameOf } from './pem.ts';
 import { SecretStore, type SecretReading, type Serving, type Stored } from './secret-store.ts';
@@ -13,14 +13,14 @@ const IMPATIENT_MS = 500;
 const ROUNDS = 8;
 
 /** Keeps the certificate of one replica: made, shared, trusted, renewed, served. */
-export class CertificateKeeper {
-  readonly #context: KeeperContext;
+export class CertificateRotator {
+  readonly #context: RotatorContext;
   readonly #secret: SecretStore;
   readonly #trust: CallerTrust;
   #served: Serving | null = null;
   #remembered: Stored | null = null;
 
-  constructor(options: KeeperOptions) {
+  constructor(options: RotatorOptions) {
     this.#context = { ...options, problems: new ProblemLog(options.log) };
     this.#secret = new SecretStore(this.#context);
     this.#trust = new CallerTrust(this.#context);

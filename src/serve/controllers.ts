@@ -12,21 +12,21 @@ import { Warnings } from '../telemetry/warnings.ts';
 import type { Surroundings } from '../cli/streams.ts';
 import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
-interface KeepStatusContext extends AddOnContext, Pick<Surroundings, 'environment'> {
+interface ControllersContext extends AddOnContext, Pick<Surroundings, 'environment'> {
   /** That of the pod in which this runs, where the Lease is; null: it runs in none. */
   readonly namespace: string | null;
   readonly running: readonly RunningAddOn[];
 }
 
 /** A replica that knows the guards, and keeps their status while it holds the Lease. */
-export type KeptStatus = ReturnType<typeof keepStatus>;
+export type Controllers = ReturnType<typeof startControllers>;
 
 const LEASE_NAME = 'etcd-guard-status';
 /** The shipped namespace, for a replica that is run by hand. */
 const DEFAULT_NAMESPACE = 'etcd-guard';
 
 /** Begins at once. Nothing that goes wrong here keeps a review from being answered. */
-export function keepStatus(context: KeepStatusContext) {
+export function startControllers(context: ControllersContext) {
   const { api, reader, metrics, log, running, webhookConfiguration } = context;
   const { roleLabels, capabilities } = context.config;
   const warnings = new Warnings(log);
@@ -36,10 +36,10 @@ export function keepStatus(context: KeepStatusContext) {
   const guards = watchGuards(api, {
     onChanged(guard, before) {
       if (before === null) metrics.addGuard(guard);
-      keeper.guardChanged(guard, before);
+      reconciler.guardChanged(guard, before);
     },
     onGone(guard) {
-      keeper.guardGone(guard);
+      reconciler.guardGone(guard);
       looked.delete(guardKey(guard));
       metrics.removeGuard(guard);
       warnings.over(guardKey(guard));
@@ -49,7 +49,7 @@ export function keepStatus(context: KeepStatusContext) {
   const mayWrite = (): boolean => lease.held;
   const onFailed = (about: string, error: ApiError): void =>
     warnings.warn(about, "can't keep the status", error);
-  const keeper = new StatusReconciler({
+  const reconciler = new StatusReconciler({
     api,
     reader,
     guards,
@@ -67,19 +67,19 @@ export function keepStatus(context: KeepStatusContext) {
     },
     onFailed,
   });
-  metrics.unguardedAtScrape(() => keeper.unguardedPods);
+  metrics.unguardedAtScrape(() => reconciler.unguardedPods);
   const lease = new Lease(api, claimOf(context), {
     onStartedLeading() {
       warnings.over('Lease');
       log.info({ lease: LEASE_NAME }, 'keeping the status of EtcdGuards');
       metrics.keepsStatus(true);
-      keeper.start();
+      reconciler.start();
       for (const one of running) one.onStartedLeading?.();
     },
     onStoppedLeading() {
       log.info({ lease: LEASE_NAME }, 'no longer keeping the status of EtcdGuards');
       metrics.keepsStatus(false);
-      keeper.stop();
+      reconciler.stop();
       for (const one of running) one.onStoppedLeading?.();
       metrics.forgetClusters();
       looked.clear();
@@ -91,7 +91,7 @@ export function keepStatus(context: KeepStatusContext) {
   lease.start();
   return {
     /** Takes in what a review saw. */
-    reviewed: (guard: Guard, view: ClusterView) => keeper.reviewed(guard, view),
+    reviewed: (guard: Guard, view: ClusterView) => reconciler.reviewed(guard, view),
     mayWrite,
     /** All guards, kept by this replica or not. */
     known: () => guards.all,
@@ -103,7 +103,7 @@ export function keepStatus(context: KeepStatusContext) {
   };
 }
 
-function claimOf({ namespace, environment }: KeepStatusContext): LeaseClaim {
+function claimOf({ namespace, environment }: ControllersContext): LeaseClaim {
   return {
     namespace: namespace ?? DEFAULT_NAMESPACE,
     name: LEASE_NAME,

@@ -4,7 +4,7 @@ import type { ResourceDiscovery, ServedResource } from '../../../../src/cluster/
 import { LockCounting } from '../../../../src/addons/locks/cluster/counting.ts';
 import { LockReader } from '../../../../src/addons/locks/cluster/reader.ts';
 import { decodeLock } from '../../../../src/addons/locks/cluster/resource.ts';
-import { LockStatusKeeper } from '../../../../src/addons/locks/cluster/status-keeper.ts';
+import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';
 import { manifest } from '../../../harness/crd-fields.ts';
@@ -81,10 +81,10 @@ describe('counting', () => {
   });
 });
 
-describe('the keeper of their status', () => {
+describe('the reconciler of their status', () => {
   let api: FakeKubernetes;
   let known: LockReader;
-  let keeper: LockStatusKeeper;
+  let reconciler: LockStatusReconciler;
   let mayWrite: boolean;
   let failed: string[];
 
@@ -99,11 +99,11 @@ describe('the keeper of their status', () => {
       webhook(),
     );
     known = new LockReader(api, {
-      onChanged: (key) => keeper.changed(key),
-      onGone: (key) => keeper.gone(key),
+      onChanged: (key) => reconciler.changed(key),
+      onGone: (key) => reconciler.gone(key),
       onFailed: ({ message }) => failed.push(message),
     });
-    keeper = new LockStatusKeeper({
+    reconciler = new LockStatusReconciler({
       api,
       known,
       discovery,
@@ -116,7 +116,7 @@ describe('the keeper of their status', () => {
   });
   afterEach(() => {
     known.stop();
-    keeper.stop();
+    reconciler.stop();
     vi.useRealTimers();
   });
 
@@ -133,7 +133,7 @@ describe('the keeper of their status', () => {
   }
 
   test('writes what it finds, once', async () => {
-    keeper.start();
+    reconciler.start();
     await until('a status is there', () => status().matched === 1);
     expect(status().conditions?.map(({ type, reason }) => [type, reason])).toEqual([
       ['Accepted', 'Accepted'],
@@ -144,20 +144,20 @@ describe('the keeper of their status', () => {
   });
 
   test('writes anew when it was last looked at, once that is a while ago', async () => {
-    keeper.start();
+    reconciler.start();
     await until('a status is there', () => status().lastCheckTime === '2026-05-01T12:00:00.000Z');
     for (const [lastCheckTime, written] of [
       ['2026-05-01T11:59:30.000Z', 1],
       ['2026-05-01T11:50:00.000Z', 2],
     ] as const) {
-      keeper.stop();
+      reconciler.stop();
       api.change('ExclusiveLock', 'lockred', (object) => ({
         ...object,
         status: { ...Object(object['status']), lastCheckTime },
       }));
       const reads = (): number => api.calls.filter(({ verb }) => verb === 'get').length;
       const before = reads();
-      keeper.start();
+      reconciler.start();
       await until('it has been looked at', () => reads() > before + 1);
       await until('it is written or not', () => writes() === written);
     }
@@ -165,7 +165,7 @@ describe('the keeper of their status', () => {
   });
 
   test('follows new locks and changed ones, and keeps what others have written', async () => {
-    keeper.start();
+    reconciler.start();
     await until('a status is there', () => status().matched === 1);
     const [was] = [api.at('ExclusiveLock', 'lockred')];
     api.put({ ...was, status: { ...Object(was['status']), denials: 7, novelty: true } });
@@ -187,7 +187,7 @@ describe('the keeper of their status', () => {
   test('finds within seconds that the webhook has been registered, not only once its turn comes', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     api.remove('ValidatingWebhookConfiguration', 'etcd-guard-locks');
-    keeper.start();
+    reconciler.start();
     await vi.advanceTimersByTimeAsync(5_000);
     expect(inForce()).toBe('WebhookNotRegistered');
     api.put(webhook());
@@ -206,7 +206,7 @@ describe('the keeper of their status', () => {
       ...object,
       spec: { ...Object(object['spec']), resources: ['pods', 'services', 'leases'] },
     }));
-    keeper.start();
+    reconciler.start();
     await vi.advanceTimersByTimeAsync(5_000);
     expect(inForce()).toBe('ResourceNotAsked');
     const rules = [{ apiGroups: ['*'], operations: ['*'], resources: ['*'] }];
@@ -220,7 +220,7 @@ describe('the keeper of their status', () => {
 
   test('follows the labels of their namespace', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
-    keeper.start();
+    reconciler.start();
     await vi.advanceTimersByTimeAsync(5_000);
     for (const [value, reason] of [
       ['off', 'NamespaceNotLabelled'],
@@ -237,12 +237,12 @@ describe('the keeper of their status', () => {
 
   test('writes nothing without the Lease', async () => {
     mayWrite = false;
-    keeper.start();
+    reconciler.start();
     await until('it has looked', () => api.calls.some(({ plural }) => plural === 'configmaps'));
     await until('it has asked for the namespace', () =>
       api.calls.some(({ plural }) => plural === 'namespaces'),
     );
-    keeper.stop();
+    reconciler.stop();
     expect(writes()).toBe(0);
   });
 
@@ -253,7 +253,7 @@ describe('the keeper of their status', () => {
       times += 1;
       return times === 1 ? new ApiError('conflict', 'somebody was faster') : null;
     };
-    keeper.start();
+    reconciler.start();
     await until('a status is there', () => status().matched === 1);
     expect(failed).toEqual([]);
     api.fault = ({ plural }) =>
