@@ -2,13 +2,26 @@ import type { AddOnContext, RunningAddOn } from '../../serve/add-on.ts';
 import type { Json } from '../../text/json.ts';
 import { toInstall } from '../../webhook/admission/components.ts';
 import { serveLocks } from './cluster/webhook.ts';
-import { keepUnansweredLocks } from './cluster/unanswered.ts';
+import { LockStatusReconciler } from './cluster/status-reconciler.ts';
 
-/** Enforces ExclusiveLocks where the component is installed; elsewhere tells their owners that they hold nothing. */
+/**
+ * Enforces ExclusiveLocks where the component is installed. Their status is kept without it too: they can be made
+ * wherever their definition is, and must not look as if they held anything.
+ */
 export function serveCluster(context: AddOnContext): RunningAddOn {
-  const locks = { ...context, discovery: context.api };
-  if (context.config.capabilities.includes('exclusive-locks')) return serveLocks(locks);
-  return { ...keepUnansweredLocks(locks), advise: adviseOnLock };
+  const answers = context.config.capabilities.includes('exclusive-locks');
+  const webhookConfiguration = `${context.webhookConfiguration}-locks`;
+  const status = new LockStatusReconciler({
+    ...context,
+    discovery: context.api,
+    webhookConfiguration,
+    answers,
+  });
+  return {
+    ...(answers ? serveLocks(context, webhookConfiguration) : { advise: adviseOnLock }),
+    onStartedLeading: () => status.start(),
+    onStoppedLeading: () => status.stop(),
+  };
 }
 
 function adviseOnLock({ kind }: Json): string | null {

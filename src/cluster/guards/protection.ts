@@ -88,26 +88,22 @@ const PROTECTED = {
 /** By which the API server itself looks for signs of etcd: deploy/webhook/components/etcd-only. */
 export const LOOKS_LIKE_ETCD = 'looks-like-etcd';
 
-/** What is taken for a configuration that can't be read or understood. */
-const ASSUMED = {
-  reviews: webhook.parse({
-    rules: [EVERYTHING],
-    namespaceSelector: PROTECTED,
-    matchConditions: [{ name: LOOKS_LIKE_ETCD }],
-  }),
-  locks: webhook.parse({ rules: [EVERYTHING] }),
-};
+/** Gives what is taken for a configuration that can't be read or understood. */
+function assumed(wanted: keyof typeof PATHS): Webhook {
+  const ofPods = { namespaceSelector: PROTECTED, matchConditions: [{ name: LOOKS_LIKE_ETCD }] };
+  return webhook.parse({ rules: [EVERYTHING], ...(wanted === 'reviews' && ofPods) });
+}
 
 /** null is a configuration that is not there. */
 export function scopeOf(
   object: KubernetesObject | null,
   configuration: string,
-  wanted: keyof typeof ASSUMED = 'reviews',
+  wanted: keyof typeof PATHS = 'reviews',
 ): Scope {
   if (object === null) return { configuration, webhooks: [] };
   const { webhooks } = webhookConfiguration.safeParse(object).data ?? {};
   const ours = webhooks?.filter((one) => isAskedFor(wanted, one.clientConfig));
-  return { configuration, webhooks: ours ?? [ASSUMED[wanted]] };
+  return { configuration, webhooks: ours ?? [assumed(wanted)] };
 }
 
 /**
@@ -117,8 +113,8 @@ export function scopeOf(
 export async function readScope(
   api: Pick<KubernetesApi, 'get'>,
   configuration: string,
-  wanted: keyof typeof ASSUMED = 'reviews',
-  unread: Scope['webhooks'] = [ASSUMED[wanted]],
+  wanted: keyof typeof PATHS = 'reviews',
+  unread: Scope['webhooks'] = [assumed(wanted)],
 ): Promise<Scope> {
   return api
     .get(WEBHOOK_CONFIGURATIONS, configuration, READ_MS)
@@ -130,7 +126,7 @@ export async function readScope(
 export async function findScope(api: Pick<KubernetesApi, 'list'>): Promise<Scope> {
   const configuration = 'etcd-guard';
   const all = await api.list(WEBHOOK_CONFIGURATIONS, {}, READ_MS).catch(onApiError(null));
-  if (all === null) return { configuration, webhooks: [ASSUMED.reviews] };
+  if (all === null) return { configuration, webhooks: [assumed('reviews')] };
   const webhooks = all.flatMap((one) => {
     const found = scopeOf(one, configuration).webhooks;
     const isOurs = found.some(({ name }) => name.endsWith('.etcd-guard.io'));

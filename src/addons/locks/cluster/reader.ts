@@ -1,10 +1,9 @@
 import type { Json } from '../../../text/json.ts';
-import type { ApiError, KubernetesApi, Resource } from '../../../cluster/api/api.ts';
-import { Informer } from '../../../cluster/api/informer.ts';
+import type { KubernetesApi, Resource } from '../../../cluster/api/api.ts';
 import { orRefuse } from '../../../cluster/guards/kubernetes-source.ts';
 import type { ObjectPlace } from '../change.ts';
 import type { Lock } from '../judge.ts';
-import { decodeLock, keyOf, locksIn, type LockObject } from './resource.ts';
+import { decodeLock, locksIn, type LockObject } from './resource.ts';
 
 /**
  * The longest that one request to the API server may take, milliseconds: a review waits for three at
@@ -12,52 +11,12 @@ import { decodeLock, keyOf, locksIn, type LockObject } from './resource.ts';
  */
 const API_MS = 2_500;
 
-/** What happens to locks, by their keys; a change of a status alone is none. */
-interface LockEvents {
-  readonly onChanged: (key: string) => void;
-  readonly onGone: (key: string) => void;
-  readonly onFailed: (error: ApiError) => void;
-}
-
-/** Reads locks for reviews, and follows all of them for their status. */
+/** Reads locks for reviews. */
 export class LockReader {
   readonly #api: Pick<KubernetesApi, 'get' | 'list'>;
-  readonly #watched: Informer<LockObject>;
 
-  constructor(
-    api: Pick<KubernetesApi, 'get' | 'list' | 'watch'>,
-    { onChanged, onGone, onFailed }: LockEvents,
-  ) {
-    const resource = locksIn(null);
+  constructor(api: Pick<KubernetesApi, 'get' | 'list'>) {
     this.#api = api;
-    this.#watched = new Informer(
-      api,
-      { resource, read: decodeLock },
-      {
-        onChanged(now, before) {
-          const isSame =
-            before?.uid === now.uid &&
-            before.generation === now.generation &&
-            before.terminating === now.terminating;
-          if (!isSame) onChanged(keyOf(now));
-        },
-        onGone: (lock) => onGone(keyOf(lock)),
-        onFailed,
-      },
-    );
-  }
-
-  start(): void {
-    this.#watched.start();
-  }
-
-  stop(): void {
-    this.#watched.stop();
-  }
-
-  /** Of all locks, those that are being deleted too. */
-  get keys(): readonly string[] {
-    return this.#watched.all.map(keyOf);
   }
 
   /** The locks of a namespace as the API server's cache has them. */

@@ -16,27 +16,23 @@ import {
 } from '../../../cluster/guards/protection.ts';
 import { WorkQueue, type QueueTiming } from '../../../sharing/work-queue.ts';
 import { isOld, renewAfterMs } from '../../../status/intervals.ts';
+import type { AddOnContext } from '../../../serve/add-on.ts';
+import { Warnings } from '../../../telemetry/warnings.ts';
+import { API_MS } from '../../../cluster/guards/cluster-reader.ts';
 import { LockCounting } from './counting.ts';
-import type { LockReader } from './reader.ts';
 import { decodeLock, keyOf, locksIn, type LockObject, type LockStatus } from './resource.ts';
 import { isCovered, lockStatusOf, whyNotHeld, type LockFindings } from './status.ts';
 
 /** What keeping the status of locks needs from outside. */
-export interface LockStatusContext {
+interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {
   readonly api: KubernetesApi;
-  readonly known: Pick<LockReader, 'keys'>;
   readonly discovery: ResourceDiscovery;
   /** Name of the ValidatingWebhookConfiguration that has the API server ask about changes. */
   readonly webhookConfiguration: string;
   /** Whether this program answers it. If not, and if it may not be read either, there is none. */
   readonly answers: boolean;
-  /** Asked right before each write: whether this replica holds the Lease at this moment. */
-  readonly mayWrite: () => boolean;
-  /** `about` is the lock, or what else could not be read or written. */
-  readonly onFailed: (about: string, error: ApiError) => void;
 }
 
-const API_MS = 3_000;
 const REFRESH_MS = 30_000;
 /** How often the webhook's configuration is read while it is missing or lacks something: that may be being added. */
 const MISSING_MS = 2_000;
@@ -49,6 +45,8 @@ const TIMING: QueueTiming = { settleMs: 100, spacingMs: 2_000, concurrency: 2 };
 /** Writes what is known of each lock to its status, while this replica holds the Lease. */
 export class LockStatusReconciler {
   readonly #context: LockStatusContext;
+  readonly #warnings: Warnings;
+  readonly #locks: Informer<LockObject>;
   readonly #counting: LockCounting;
   readonly #queue = new WorkQueue(
     (key) => (key === CONFIGURATION ? this.#readScope() : this.#refresh(key)),
@@ -65,8 +63,25 @@ export class LockStatusReconciler {
   #leading = false;
 
   constructor(context: LockStatusContext) {
-    const { api, known, onFailed } = context;
+    const { api, log, answers } = context;
     this.#context = context;
+    this.#warnings = new Warnings(log);
+    this.#locks = new Informer(
+      api,
+      { resource: locksIn(null), read: decodeLock },
+      {
+        onChanged: (now, before) => {
+          const isSame = before?.uid === now.uid && before.generation === now.generation;
+          if (!isSame || before.terminating !== now.terminating) this.#changed([now]);
+        },
+        onGone: (lock) => this.#gone(keyOf(lock)),
+        onFailed: (error) => {
+          // Without their definition there are none, and rights of an earlier version know none.
+          if (!answers && (error.code === 'not-found' || error.code === 'forbidden')) return;
+          this.#warnings.warn('ExclusiveLocks', "can't follow the ExclusiveLocks", error);
+        },
+      },
+    );
     this.#counting = new LockCounting(context);
     this.#namespaces = new Informer(
       api,
@@ -74,10 +89,10 @@ export class LockStatusReconciler {
       {
         onChanged: (now, before) => {
           if (before === null || isDeepStrictEqual(now, before)) return;
-          for (const key of known.keys) if (key.startsWith(`${now.name}/`)) this.changed(key);
+          this.#changed(this.#locks.in(now.name));
         },
         onGone: () => undefined,
-        onFailed: (error) => onFailed('namespaces', error),
+        onFailed: (error) => this.#warn('namespaces', error),
       },
     );
   }
@@ -86,23 +101,30 @@ export class LockStatusReconciler {
     this.#leading = true;
     this.#scope = null;
     if (this.#context.answers) this.#namespaces.start();
-    for (const key of this.#context.known.keys) this.changed(key);
+    this.#locks.start();
+    this.#changed(this.#locks.all);
   }
 
   stop(): void {
     this.#leading = false;
+    this.#locks.stop();
     this.#namespaces.stop();
     this.#queue.clear();
     this.#written.clear();
     this.#unasked.clear();
   }
 
-  /** Told of all locks, kept or not. */
-  changed(key: string): void {
-    if (this.#leading) this.#queue.changed(this.#scope === null ? CONFIGURATION : key);
+  #changed(locks: readonly LockObject[]): void {
+    if (!this.#leading) return;
+    for (const lock of locks)
+      this.#queue.changed(this.#scope === null ? CONFIGURATION : keyOf(lock));
   }
 
-  gone(key: string): void {
+  #warn(about: string, error: ApiError): void {
+    this.#warnings.warn(about, "can't keep the status of locks", error);
+  }
+
+  #gone(key: string): void {
     this.#written.delete(key);
     this.#unasked.delete(key);
     this.#queue.forget(key);
@@ -110,15 +132,15 @@ export class LockStatusReconciler {
 
   /** All locks are looked at anew when it has changed; gives the milliseconds until it is read again. */
   async #readScope(): Promise<number> {
-    const { api, webhookConfiguration, answers, known, onFailed } = this.#context;
+    const { api, webhookConfiguration, answers } = this.#context;
     try {
       const scope = await readScope(api, webhookConfiguration, 'locks', answers ? undefined : []);
       if (!isDeepStrictEqual(scope, this.#scope)) {
         this.#scope = scope;
-        for (const key of known.keys) this.changed(key);
+        this.#changed(this.#locks.all);
       }
     } catch (error) {
-      onFailed(
+      this.#warn(
         webhookConfiguration,
         reportable(error, 'the webhook configuration could not be read'),
       );
@@ -138,8 +160,8 @@ export class LockStatusReconciler {
       const lock = decodeLock(object);
       const findings = await this.#findings(lock, this.#scope);
       const sinceWrittenMs = performance.now() - (this.#written.get(key) ?? -Infinity);
-      const mayAgeMs = renewAfterMs(this.#context.known.keys.length, sinceWrittenMs);
-      const next = withStatus(object, lockStatusOf(findings), mayAgeMs);
+      const mayAgeMs = renewAfterMs(this.#locks.count, sinceWrittenMs);
+      const next = withStatus(object, lock, lockStatusOf(findings), mayAgeMs);
       if (next !== null && mayWrite()) {
         await api.replace(locksIn(namespace), next, { subresource: 'status', withinMs: API_MS });
         this.#written.set(key, performance.now());
@@ -161,7 +183,7 @@ export class LockStatusReconciler {
   #failed(key: string, failure: ApiError): number {
     // Another replica counted a denial meanwhile.
     if (failure.code === 'conflict') return CONFLICT_MS;
-    if (failure.code !== 'not-found') this.#context.onFailed(key, failure);
+    if (failure.code !== 'not-found') this.#warn(key, failure);
     return REFRESH_MS;
   }
 
@@ -189,10 +211,11 @@ function labelsOf({ metadata: { name, labels = {} } }: KubernetesObject): Namesp
 /** null: it would say nothing new. What another version shows besides stays. */
 function withStatus(
   object: KubernetesObject,
+  lock: LockObject,
   status: LockStatus,
   mayAgeMs: number,
 ): KubernetesObject | null {
-  const { lastCheckTime: checked, ...before } = decodeLock(object).status;
+  const { lastCheckTime: checked, ...before } = lock.status;
   if (isDeepStrictEqual(before, status) && !isOld(checked, Date.now(), mayAgeMs)) return null;
   const { reason: _reason, ...rest } = recordOf(object['status']);
   const lastCheckTime = new Date().toISOString();

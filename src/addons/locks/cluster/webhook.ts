@@ -1,68 +1,34 @@
-import {
-  shownUser,
-  type RecordEvent,
-  type Announcement,
-} from '../../../webhook/admission/announce.ts';
+import { shownUser, type Announcement } from '../../../webhook/admission/announce.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
+import type { AddOnContext, RunningAddOn } from '../../../serve/add-on.ts';
 import { countDenials } from './metrics.ts';
 import { PATHS } from '../../../webhook/admission/review-handler.ts';
-import type { Logger } from '../../../telemetry/logger.ts';
-import type { Metrics } from '../../../telemetry/metrics.ts';
-import { Warnings } from '../../../telemetry/warnings.ts';
 import { resourceName, targetName, type Change } from '../change.ts';
 import type { Lock, LockVerdict } from '../judge.ts';
 import { createLockHandler, type LockObserver } from './answer.ts';
 import { DenialLedger } from './denial-ledger.ts';
 import { LockReader } from './reader.ts';
-import { LockStatusReconciler, type LockStatusContext } from './status-reconciler.ts';
 
 /** The time that a replica has when it stops to write its denials to the status of locks. */
 const LAST_DENIALS_MS = 2_000;
 
-/** What serving ExclusiveLocks needs from outside; their webhook configuration is named after the guard's own. */
-export interface LocksContext extends Omit<LockStatusContext, 'known' | 'answers' | 'onFailed'> {
-  readonly announce: RecordEvent;
-  readonly metrics: Pick<Metrics, 'add' | 'atScrape'>;
-  readonly log: Logger;
-}
+type LocksContext = Pick<AddOnContext, 'api' | 'announce' | 'metrics' | 'log'>;
 
-/** ExclusiveLocks, from the objects of a cluster. */
-export function serveLocks(context: LocksContext) {
+/** Judges changes by the ExclusiveLocks of a cluster. */
+export function serveLocks(context: LocksContext, webhookConfiguration: string): RunningAddOn {
   const { api, log } = context;
-  const webhookConfiguration = `${context.webhookConfiguration}-locks`;
   const denials = new DenialLedger(api, (error, count) =>
     log.warn({ err: error, denials: count }, 'the status of a lock lacks some denials'),
   );
-  const warnings = new Warnings(log);
-  const source = new LockReader(api, {
-    onChanged: (key) => reconciler.changed(key),
-    onGone: (key) => reconciler.gone(key),
-    onFailed: (error) => warnings.warn('ExclusiveLocks', "can't follow the ExclusiveLocks", error),
-  });
-  const reconciler = new LockStatusReconciler({
-    ...context,
-    known: source,
-    webhookConfiguration,
-    answers: true,
-    onFailed: (about, error) => log.warn({ about, err: error }, "can't keep the status of locks"),
-  });
-  source.start();
-  const handle = createLockHandler(source, observer(context, denials));
   return {
     path: PATHS.locks,
-    handle,
+    handle: createLockHandler(new LockReader(api), observer(context, denials)),
     registration: {
-      kind: 'ValidatingWebhookConfiguration' as const,
+      kind: 'ValidatingWebhookConfiguration',
       name: webhookConfiguration,
       without: 'no change is held against ExclusiveLocks',
     },
-    onStartedLeading: () => reconciler.start(),
-    onStoppedLeading: () => reconciler.stop(),
-    async close() {
-      source.stop();
-      reconciler.stop();
-      await denials.close(LAST_DENIALS_MS);
-    },
+    close: () => denials.close(LAST_DENIALS_MS),
   };
 }
 

@@ -4,7 +4,6 @@ import { LockReader } from '../../../../src/addons/locks/cluster/reader.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { lockObject } from './lock-objects.ts';
 
-const SILENT = { onChanged: () => undefined, onGone: () => undefined, onFailed: () => undefined };
 const POD = { group: '', version: 'v1', resource: 'pods', namespace: 'default', name: 'my-pod' };
 
 describe('the locks of a namespace', () => {
@@ -16,7 +15,7 @@ describe('the locks of a namespace', () => {
       lockObject({ enforcement: 'Audit' }, { name: 'odd' }),
       lockObject({}, { name: 'foreign', namespace: 'shop' }),
     );
-    const reader = new LockReader(api, SILENT);
+    const reader = new LockReader(api);
     const names = async (): Promise<readonly string[]> =>
       (await reader.locksIn('default')).map(({ name }) => name);
     expect(await names()).toEqual(['lockred', 'odd']);
@@ -33,7 +32,7 @@ describe('the locks of a namespace', () => {
   ] as const)('that can’t be read are a reason to refuse, in words: %s', async (code, helps) => {
     const api = new FakeKubernetes();
     api.fault = () => new ApiError(code, 'it went wrong');
-    await expect(new LockReader(api, SILENT).locksIn('default')).rejects.toMatchObject({
+    await expect(new LockReader(api).locksIn('default')).rejects.toMatchObject({
       name: 'GuardSourceError',
       message: expect.stringContaining(
         `Refused, since etcd-guard can't find out which ExclusiveLocks there are in default: it went wrong. ${helps}`,
@@ -47,7 +46,7 @@ test('an object is read where it is, and null where there is none', async () => 
     kind: 'Pod',
     metadata: { name: 'my-pod', namespace: 'default', labels: { aura: 'red' } },
   });
-  const reader = new LockReader(api, SILENT);
+  const reader = new LockReader(api);
   expect(await reader.read(POD, 1_000)).toMatchObject({ metadata: { labels: { aura: 'red' } } });
   expect(await reader.read({ ...POD, name: 'other' }, 1_000)).toBeNull();
   expect(await reader.read({ ...POD, group: 'apps', resource: 'pods' }, 1_000)).toBeNull();

@@ -2,13 +2,13 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
 import type { ResourceDiscovery, ServedResource } from '../../../../src/cluster/api/discovery.ts';
 import { LockCounting } from '../../../../src/addons/locks/cluster/counting.ts';
-import { LockReader } from '../../../../src/addons/locks/cluster/reader.ts';
 import { decodeLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';
 import { manifest } from '../../../harness/crd-fields.ts';
 import { until } from '../../../harness/until.ts';
+import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { lockObject } from './lock-objects.ts';
 
 const SERVED: Readonly<Record<string, readonly string[]>> = {
@@ -83,7 +83,6 @@ describe('counting', () => {
 
 describe('the reconciler of their status', () => {
   let api: FakeKubernetes;
-  let known: LockReader;
   let reconciler: LockStatusReconciler;
   let mayWrite: boolean;
   let failed: string[];
@@ -98,24 +97,21 @@ describe('the reconciler of their status', () => {
       namespaceObject('default', { 'etcd-guard.io/lock': 'enabled' }),
       webhook(),
     );
-    known = new LockReader(api, {
-      onChanged: (key) => reconciler.changed(key),
-      onGone: (key) => reconciler.gone(key),
-      onFailed: ({ message }) => failed.push(message),
-    });
     reconciler = new LockStatusReconciler({
       api,
-      known,
       discovery,
       webhookConfiguration: 'etcd-guard-locks',
       answers: true,
       mayWrite: () => mayWrite,
-      onFailed: (about, { message }) => failed.push(`${about}: ${message}`),
+      log: createLogger('warn', {
+        write(line) {
+          const { about, err } = JSON.parse(line);
+          failed.push(`${about}: ${err.message}`);
+        },
+      }),
     });
-    known.start();
   });
   afterEach(() => {
-    known.stop();
     reconciler.stop();
     vi.useRealTimers();
   });

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
 import { decodeLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { DEFAULT_RESOURCES } from '../../../../src/addons/locks/cluster/schema.ts';
-import { keepUnansweredLocks } from '../../../../src/addons/locks/cluster/unanswered.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { until } from '../../../harness/until.ts';
+import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
 import { lockObject } from './lock-objects.ts';
 
 const SERVED = new Map(
@@ -20,17 +20,18 @@ test.each([
   const api = new FakeKubernetes({ ...lockObject(), status: HELD });
   api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? fault : null);
   const said: string[] = [];
-  const keeping = keepUnansweredLocks({
+  const reconciler = new LockStatusReconciler({
+    answers: false,
     api,
     discovery: { served: async () => SERVED },
-    webhookConfiguration: 'etcd-guard',
+    webhookConfiguration: 'etcd-guard-locks',
     mayWrite: () => true,
     log: createLogger('info', { write: (line) => void said.push(line) }),
   });
-  keeping.onStartedLeading();
+  reconciler.start();
   const status = () => decodeLock(api.at('ExclusiveLock', 'lockred')).status;
   await until('it says so', () => status().reason === 'WebhookNotRegistered');
   expect(status()).toMatchObject({ matched: 0 });
-  keeping.onStoppedLeading();
+  reconciler.stop();
   expect(said).toEqual([]);
 });
