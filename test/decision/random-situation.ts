@@ -171,9 +171,6 @@ function scenesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<Scene> {
 
 export const scenes = scenesOf(weighted([1, 1], [2, 2], [8, 3], [2, 4], [4, 5], [1, 7]));
 
-/** Of clusters that can do without some of their members. */
-export const largeScenes = scenesOf(fc.constantFrom(3, 5, 5, 7));
-
 /** What the record above generates. */
 interface SceneSketch {
   readonly voters: number;
