@@ -42,7 +42,7 @@ async function theLeaderIsRefused(scene: Scene): Promise<void> {
   chapter('Deleting the leader is refused');
   const leader = await etcd.leader();
   const attempt = await stage.deletePod(leader.name);
-  refused(attempt, ` ${leader.name} leads etcd cluster default/etcd `);
+  refused(attempt, ` ${leader.name} leads etcd cluster default/etcd`);
   await stays(scene, leader.name);
   check((await etcd.leader()).id === leader.id, `${leader.name} leads no more`);
   remark(`${attempt.outcome}; ${leader.name} is still there and still leads`);
@@ -124,7 +124,7 @@ async function protectionFollowsTheLeader(scene: Scene): Promise<void> {
   );
 
   const attempt = await stage.deletePod(leader);
-  refused(attempt, ` ${leader} leads etcd cluster default/etcd `);
+  refused(attempt, ` ${leader} leads etcd cluster default/etcd`);
   await stays(scene, leader);
   remark(`${attempt.outcome}; ${leader} is still there`);
 
@@ -162,7 +162,7 @@ async function comesBack({ stage }: Scene, pod: string): Promise<void> {
 }
 
 function neededBy(pod: string): string {
-  return ` ${pod} is needed by etcd cluster default/etcd `;
+  return `Without ${pod}, etcd cluster default/etcd `;
 }
 
 /** With one of these sentences. */

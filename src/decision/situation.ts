@@ -17,6 +17,8 @@ export interface RequestFacts {
   readonly preconditionUid: string | null;
   /** The pod stays, and only its containers go. */
   readonly restart?: true;
+  /** When a new `activeDeadlineSeconds` would end the pod. */
+  readonly endsAtMs?: number;
 }
 
 /** `spec.policy` of an EtcdGuard, defaults filled in. */
@@ -61,6 +63,8 @@ export interface TargetFacts {
   readonly uid: string | null;
   readonly terminating: boolean;
   readonly mirror: boolean;
+  /** For messages alone. */
+  readonly node?: string;
   /** The pod is known to have no node. */
   readonly unscheduled: boolean;
   /** Phase Succeeded or Failed. */

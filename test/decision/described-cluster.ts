@@ -172,6 +172,7 @@ function targetOf(words: Words, name: string): Situation['target'] {
     uid: words.has('noUid') ? null : 'own',
     terminating: words.has('going'),
     mirror: words.has('mirror'),
+    node: 'cp-3',
     unscheduled: words.has('unscheduled'),
     finished: words.has('finished'),
     breakGlass: reason === null && until === null ? null : { reason, until },

@@ -109,7 +109,13 @@ function without(...silent: readonly [string, Answer][]): Partial<Situation> {
 describe('the sentences for the main cases', () => {
   test('the leader', () => {
     expect(verdictOf(situation('etcd-2')).message).toBe(
-      'etcd-2 leads etcd cluster default/etcd (member 2943212f5e2cf73, term 7; 3/3 voters healthy, quorum 2). Evict it instead, and leadership is moved first: echo \'{"metadata":{"name":"etcd-2"}}\' | kubectl create --raw /api/v1/namespaces/default/pods/etcd-2/eviction -f - (kubectl drain evicts, too). Or move it yourself: kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard handoff etcd-2 -n default --yes, or delete a follower: etcd-0, etcd-1.',
+      [
+        'etcd-2 leads etcd cluster default/etcd.',
+        'Next: evict it, which moves leadership first (kubectl drain does the same):',
+        '  echo \'{"metadata":{"name":"etcd-2"}}\' | kubectl create --raw /api/v1/namespaces/default/pods/etcd-2/eviction -f -',
+        'Or delete a follower: etcd-0, etcd-1.',
+        '[member 2943212f5e2cf73, term 7; 3/3 voters healthy, quorum 2]',
+      ].join('\n'),
     );
   });
 
@@ -121,7 +127,7 @@ describe('the sentences for the main cases', () => {
       message:
         'etcd-0 follows in etcd cluster default/etcd, and 2 healthy voters would be left without it (member 8211f1d0f64f3269, term 7; 3/3 voters healthy, quorum 2).',
       warnings: [
-        'etcd cluster default/etcd can lose no further member after etcd-0: 2 healthy voters would be left, which is its quorum.',
+        "Don't delete another member of etcd cluster default/etcd until etcd-0 is healthy again: it is down to 2 healthy voters, the minimum.",
       ],
       reserve: 'required',
     });
@@ -130,7 +136,14 @@ describe('the sentences for the main cases', () => {
   test('the last spare member', () => {
     const silent = without(['etcd-1', { kind: 'silent', cause: 'connection refused' }]);
     expect(verdictOf(situation('etcd-0', silent)).message).toBe(
-      'etcd-0 is needed by etcd cluster default/etcd (member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2): without it 1 healthy voter would be left. Not healthy: etcd-1 (10.244.0.5:2379: connection refused). Wait until etcd-1 is healthy, then try again (kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard check etcd-1 -n default says whether its pod may be deleted instead).',
+      [
+        "etcd-0 can't be deleted: etcd-1 doesn't answer (10.244.0.5:2379: connection refused).",
+        'Without etcd-0, etcd cluster default/etcd would keep 1 healthy voter and needs 2.',
+        'Next: bring etcd-1 back, then retry.',
+        'To see whether etcd-1 may be deleted instead:',
+        '  kubectl delete pod etcd-1 -n default --dry-run=server',
+        '[member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2]',
+      ].join('\n'),
     );
   });
 
@@ -140,7 +153,14 @@ describe('the sentences for the main cases', () => {
     const silent = new Map(situation('etcd-0').answers ?? []);
     silent.delete('etcd-1');
     expect(verdictOf(situation('etcd-0', { ...gone, answers: silent })).message).toBe(
-      "etcd-0 is needed by etcd cluster default/etcd (member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2): without it 1 healthy voter would be left. etcd-1 has no pod that EtcdGuard default/etcd selects: wait until its pod is back (a StatefulSet that was scaled down has to be scaled up again), or check the guard's selector and the pods' labels. Only a member that is gone for good has to be removed from etcd: kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard explain QuorumAtRisk.",
+      [
+        "etcd-0 can't be deleted: etcd-1 has no pod that EtcdGuard default/etcd selects.",
+        'Without etcd-0, etcd cluster default/etcd would keep 1 healthy voter and needs 2.',
+        "Next: wait for the pod of etcd-1 (after a scale-down, scale up again), or check the EtcdGuard's selector and the pods' labels.",
+        'Only if it is gone for good, remove it from etcd. The steps:',
+        '  kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard explain QuorumAtRisk',
+        '[member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2]',
+      ].join('\n'),
     );
   });
 
@@ -150,7 +170,12 @@ describe('the sentences for the main cases', () => {
     const answers = new Map(situation('etcd-0').answers ?? []);
     answers.delete('etcd-2');
     expect(verdictOf(situation('etcd-0', { ...unlabelled, answers })).message).toBe(
-      "etcd-0 is needed by etcd cluster default/etcd (member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2): without it 1 healthy voter would be left. The leader etcd-2 runs in no pod that EtcdGuard default/etcd selects: check its selector and the pods' labels.",
+      [
+        "etcd-0 can't be deleted: the leader etcd-2 has no pod that EtcdGuard default/etcd selects.",
+        'Without etcd-0, etcd cluster default/etcd would keep 1 healthy voter and needs 2.',
+        "Next: check the EtcdGuard's selector and the pods' labels.",
+        '[member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2]',
+      ].join('\n'),
     );
   });
 
@@ -158,14 +183,24 @@ describe('the sentences for the main cases', () => {
     const silent: Answer = { kind: 'silent', cause: 'connection refused' };
     const answers = new Map(IDS.map((_, i) => [`etcd-${i}`, silent]));
     expect(verdictOf(situation('etcd-0', { answers })).message).toBe(
-      'Can\'t tell whether etcd cluster default/etcd can spare etcd-0: no quorum of voters agrees on a member list (etcd-0 at 10.244.0.4:2379: connection refused, etcd-1 at 10.244.0.5:2379: connection refused, etcd-2 at 10.244.0.6:2379: connection refused). Try again once they answer; if etcd runs, look at port and addresses in spec.members of EtcdGuard default/etcd. To delete it anyway: kubectl annotate pod etcd-0 -n default etcd-guard.io/break-glass="REASON"',
+      [
+        "etcd-guard can't reach etcd cluster default/etcd (connection refused), so etcd-0 stays.",
+        "Next: check etcd's pods. If they run, check port, addresses and TLS in spec.members of EtcdGuard default/etcd.",
+        'Override (unchecked, etcd may stop): annotate the pod, then delete it again:',
+        '  kubectl annotate pod etcd-0 -n default etcd-guard.io/break-glass="REASON"',
+        '[etcd-0 at 10.244.0.4:2379, etcd-1 at 10.244.0.5:2379, etcd-2 at 10.244.0.6:2379]',
+      ].join('\n'),
     );
   });
 
   test('a silent leader, which no etcdctl can be sent to', () => {
     const silent = without(['etcd-2', { kind: 'silent', cause: 'deadline of 3000 ms' }]);
     expect(verdictOf(situation('etcd-2', silent)).message).toBe(
-      'etcd-2 leads etcd cluster default/etcd (member 2943212f5e2cf73, term 7; 2/3 voters healthy, quorum 2). It does not answer etcd-guard (deadline of 3000 ms), but others still name it: if it is down, they elect another within seconds; try again then.',
+      [
+        "etcd-2 leads etcd cluster default/etcd, say the others, but doesn't answer (deadline of 3000 ms).",
+        'Next: retry in a few seconds: if it is down, they elect another.',
+        '[member 2943212f5e2cf73, term 7; 2/3 voters healthy, quorum 2]',
+      ].join('\n'),
     );
   });
 });
@@ -181,7 +216,16 @@ describe('break-glass that is not in force', () => {
 
   test('is told of after the refusal, with the command that puts it in force', () => {
     expect(refusal({ reason: 'disk is gone', until: '2026-01-15T11:48:00Z' })).toBe(
-      'etcd-2 leads etcd cluster default/etcd (member 2943212f5e2cf73, term 7; 3/3 voters healthy, quorum 2). Evict it instead, and leadership is moved first: echo \'{"metadata":{"name":"etcd-2"}}\' | kubectl create --raw /api/v1/namespaces/default/pods/etcd-2/eviction -f - (kubectl drain evicts, too). Or move it yourself: kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard handoff etcd-2 -n default --yes, or delete a follower: etcd-0, etcd-1. Its break-glass is not in force: it ended at 2026-01-15T11:48:00Z (12 min ago). To delete it anyway: kubectl annotate --overwrite pod etcd-2 -n default etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until-',
+      [
+        'etcd-2 leads etcd cluster default/etcd.',
+        'Its break-glass is not in force: it ended at 2026-01-15T11:48:00Z (12 min ago).',
+        'Next: evict it, which moves leadership first (kubectl drain does the same):',
+        '  echo \'{"metadata":{"name":"etcd-2"}}\' | kubectl create --raw /api/v1/namespaces/default/pods/etcd-2/eviction -f -',
+        'Or delete a follower: etcd-0, etcd-1.',
+        'Override (unchecked, etcd may stop): annotate the pod, then delete it again:',
+        '  kubectl annotate --overwrite pod etcd-2 -n default etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until-',
+        '[member 2943212f5e2cf73, term 7; 3/3 voters healthy, quorum 2]',
+      ].join('\n'),
     );
   });
 
@@ -206,12 +250,13 @@ describe('break-glass that is not in force', () => {
 
 describe('texts from outside', () => {
   const NASTY = 'one\ntwo\r\n\u001B[31mred\u0007\u2028three\u202Efour\u0085 five';
+  const BROKEN = /one\n|two\s*\n|(?!\n)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
 
   test('do not break the line, nor reach a terminal as control codes', () => {
     const silent = without(['etcd-1', { kind: 'silent', cause: NASTY }]);
     const { message } = verdictOf(situation('etcd-0', silent));
-    expect(message).toContain('etcd-1 (10.244.0.5:2379: one two [31mred three four five)');
-    expect(message).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u);
+    expect(message).toContain('(10.244.0.5:2379: one two [31mred three four five)');
+    expect(message).not.toMatch(BROKEN);
   });
 
   test.each([
@@ -233,7 +278,7 @@ describe('texts from outside', () => {
         ...facts,
         target: { ...facts.target, name: target },
       });
-      expect([message, ...warnings].join(' ')).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u);
+      expect([message, ...warnings].join(' ')).not.toMatch(BROKEN);
     }
   });
 

@@ -68,11 +68,11 @@ describe('every decision', () => {
     });
   });
 
-  test('speaks in one line, and in warnings of at most 256 characters', () => {
+  test('allows in one line, refuses with a next step, and warns in at most 256 characters', () => {
     always((scene) => {
-      const { message, warnings } = verdictOf(scene);
-      expect(message.trim()).not.toBe('');
-      for (const text of [message, ...warnings])
+      const { kind, message, warnings } = verdictOf(scene);
+      expect(message).toMatch(kind === 'allow' ? /^.+$/ : /^(.+\w\)*\.\n)+Next: \w/);
+      for (const text of [...message.split(/\n(?: {2})?/), ...warnings])
         expect(text).not.toMatch(/[\r\n\p{Cc}]| {2}|undefined|null|\?/u);
       for (const warning of warnings) expect(warning.length).toBeLessThanOrEqual(256);
     });

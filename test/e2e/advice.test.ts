@@ -110,7 +110,7 @@ describe('advice', { timeout: 180_000 }, () => {
     const refused = await asked('db-1');
     expect(refused).toMatchObject({ exitCode: 1 });
     expect(refused.stderr).toContain(
-      'db-2 has no pod that EtcdGuard default/db selects: wait until its pod is back (a StatefulSet that was scaled down has to be scaled up again)',
+      'Next: wait for the pod of db-2 (after a scale-down, scale up again)',
     );
     expect(await scaledTo(3)).toMatchObject({ exitCode: 0 });
     await db.rolledOut();

@@ -79,7 +79,7 @@ describe('etcd-guard check node/NAME', { timeout: 120_000 }, () => {
     const { exitCode, stdout } = await check(`node/${nodeOf(second.name)}`);
     expect(exitCode).toBe(1);
     expect(stdout).toContain(`no (QuorumAtRisk)`);
-    expect(stdout).toContain(`${second.name} is needed by etcd cluster default/three`);
+    expect(stdout).toContain(`Without ${second.name}, etcd cluster default/three`);
     await three.isDown(first.name);
     expect(await three.remove(first.name)).toMatchObject({ exitCode: 0 });
     await three.makeWhole();

@@ -94,7 +94,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     const { name = '', id = '' } = follower ?? {};
     await db.etcd.put('before', 'kept');
     const refusal = await remove(`data-${name}`);
-    const [, commands = ''] = /To replace this member: (.+) \(its new pod/.exec(refusal) ?? [];
+    const [, commands = ''] = /Next: to replace the member, .+:\n(.+)/.exec(refusal) ?? [];
     expect(commands).toContain(`member remove ${id} && `);
     const shell = await RunbookShell.open(api, db.etcd, inject('program'));
     // For its first five seconds etcd takes a cluster for too unhealthy to lose a member.
@@ -145,7 +145,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
       over.abort();
       await Promise.all(beside);
     }
-    expect(said.join('\n')).toContain('it would be lost with the next end of the pod');
+    expect(said.join('\n')).toContain('it would be lost as soon as the pod ends');
     expect(written.length).toBeGreaterThan(20);
     const { stdout } = await db.etcd.etcdctl('get', 'key-', '--prefix', '--keys-only');
     const kept = new Set(stdout.split('\n'));

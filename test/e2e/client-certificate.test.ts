@@ -115,7 +115,7 @@ describe('an API server that presents a certificate', () => {
   test('is let in: what it asks is judged', async () => {
     expect(await refusalOf('web-0')).toBe('deleted');
     expect(await refusalOf('etcd-0')).toMatch(
-      /admission webhook "pods\.etcd-guard\.io" denied the request: Can't tell whether/,
+      /admission webhook "pods\.etcd-guard\.io" denied the request: etcd-guard can't reach/,
     );
   });
 

@@ -168,13 +168,12 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       const refusal = await etcd.remove(leader.name);
       expect(refusal).toMatchObject({ exitCode: 1, stdout: '' });
       expect(refusal.stderr).toContain(
-        `Error from server (Forbidden): ${REFUSED}${leader.name} leads etcd cluster default/etcd ` +
-          `(member ${leader.id}, term `,
+        `Error from server (Forbidden): ${REFUSED}${leader.name} leads etcd cluster default/etcd.\nNext: evict it, `,
       );
-      expect(refusal.stderr).toContain(
-        '; 3/3 voters healthy, quorum 2). Evict it instead, and leadership is moved first: ',
+      expect(refusal.stderr).toMatch(
+        new RegExp(`\\[member ${leader.id}, term \\d+; 3/3 voters healthy, quorum 2]$`),
       );
-      expect(refusal.stderr).toContain(` or delete a follower: ${first.name}, ${second.name}.`);
+      expect(refusal.stderr).toContain(`Or delete a follower: ${first.name}, ${second.name}.`);
       expect(await entries()).toStrictEqual([]);
       await stays(leader);
     });
@@ -185,7 +184,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       const startedMs = Date.now();
       expect(await etcd.remove(first.name, '--timeout=30s')).toMatchObject({
         exitCode: 0,
-        stderr: `Warning: etcd cluster default/etcd can lose no further member after ${first.name}: 2 healthy voters would be left, which is its quorum.`,
+        stderr: `Warning: Don't delete another member of etcd cluster default/etcd until ${first.name} is healthy again: it is down to 2 healthy voters, the minimum.`,
       });
       const entry = await until('its reservation', () => written.get(metadata.uid ?? ''));
       expect(entry).toMatchObject({ pod: first.name, by: 'kubernetes-admin', reason: 'Spared' });
@@ -193,8 +192,9 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
 
       const refused = await etcd.remove(second.name);
       expect(refused).toMatchObject({ exitCode: 1, stdout: '' });
+      expect(refused.stderr).toContain(`Error from server (Forbidden): ${REFUSED}${second.name} `);
       expect(refused.stderr).toContain(
-        `Error from server (Forbidden): ${REFUSED}${second.name} is needed by etcd cluster default/etcd `,
+        `Without ${second.name}, etcd cluster default/etcd would keep 1 `,
       );
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
       await stays(second);
@@ -551,12 +551,12 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       await writeSecret({ ...right, 'tls.crt': 'no certificate' });
       await bothSay(follower, 'tls.crt');
       await writeSecret({ ...right, 'ca.crt': stranger.cert });
-      await bothSay(follower, `Can't tell whether etcd cluster default/secure can spare`);
+      await bothSay(follower, `etcd-guard can't reach etcd cluster default/secure`);
       await writeSecret(right);
       await bothSay(leader, `${leader.name} leads etcd cluster default/secure`);
       expect(await ask(0, await reviewOf(follower, DRY))).toMatchObject({ allowed: true });
       await writeSecret({ ...right, 'tls.crt': strange.cert, 'tls.key': strange.key });
-      await bothSay(follower, `Can't tell whether etcd cluster default/secure can spare`);
+      await bothSay(follower, `etcd-guard can't reach etcd cluster default/secure`);
       await writeSecret(right);
       expect(await etcd.remove(leader.name)).toMatchObject({ exitCode: 1 });
       expect(await etcd.remove(follower.name, '--timeout=30s')).toMatchObject({ exitCode: 0 });
@@ -629,7 +629,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       await until('db-2 is gone and db-1 refused', async () => {
         const { stdout } = await api.kubectl('get', 'events', '-o', 'yaml');
         const gone = (await etcd.pod('db-2')) === undefined;
-        return gone && stdout.includes('db-1 is needed by etcd cluster default/db');
+        return gone && stdout.includes('Without db-1, etcd cluster default/db');
       });
       expect(await etcd.pod('db-1')).toMatchObject({ metadata: { name: 'db-1' } });
       await api.kubectl('scale', 'statefulset/db', '--replicas=3');

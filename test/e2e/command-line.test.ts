@@ -768,21 +768,21 @@ describe('the command line against a cluster', () => {
       const refused = await etcdGuard(['check', leader.name, '-o', 'json']);
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toMatch(
-        /^etcd-guard: it can't be judged from here: Can't tell whether etcd cluster shop\/etcd can spare etcd-\d: .*\netcd-guard: so the API server was asked, which says:\n$/,
+        /^etcd-guard: it can't be judged from here: etcd-guard can't reach etcd cluster shop\/etcd \(.+\), so etcd-\d stays\.\netcd-guard: so the API server was asked, which says:\n$/,
       );
       expect(report(refused)).toMatchObject({
         guard: 'etcd',
         decision: 'deny',
         reason: 'LeaderProtected',
         message: expect.stringContaining(
-          `${leader.name} leads etcd cluster shop/etcd (member ${leader.id}`,
+          `${leader.name} leads etcd cluster shop/etcd.\nNext: evict it`,
         ),
         via: 'webhook',
       });
       const allowed = await etcdGuard(['check', follower.name]);
       expect(allowed.exitCode).toBe(0);
       expect(allowed.stdout).toMatch(
-        /^allow \(Spared\): The API server .*\nWarning: etcd cluster shop\/etcd can lose no further member/,
+        /^allow \(Spared\): The API server .*\nWarning: Don't delete another member of etcd cluster shop\/etcd/,
       );
       const direct = await etcdGuard(['check', leader.name, '--via=direct']);
       expect(direct).toMatchObject({ exitCode: 3, stderr: '' });

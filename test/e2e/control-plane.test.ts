@@ -133,7 +133,8 @@ describe(
       const { api } = plane.cluster;
       const { exitCode, stderr } = await api.kubectl('drain', other.name, '--timeout=7s');
       expect(exitCode).not.toBe(0);
-      expect(stderr).toContain('without it 1 healthy voter would be left');
+      expect(stderr).toContain(`Node ${other.name} can't be drained yet: `);
+      expect(stderr).toContain('would keep 1 healthy voter and needs 2');
       await plane.etcd.restartMember(down.name);
       await maintain(other.name);
       await plane.isWhole();

@@ -2,7 +2,6 @@ import { readFile, rm } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
-import { guardCommand } from '../../src/decision/words/guard-command.ts';
 import { REFUSED } from '../harness/admission-webhook.ts';
 import type { EtcdMember } from '../harness/etcd-cluster.ts';
 import { claim, runsMembersOf } from '../harness/etcd-pods.ts';
@@ -21,7 +20,7 @@ import { until } from '../harness/until.ts';
 const FORBIDDEN = `Error from server (Forbidden): ${REFUSED}`;
 const DRY = { dryRun: true };
 /** What differs from run to run. */
-const FACTS = '\\(member [0-9a-f]+, term \\d+; \\d/3 voters healthy, quorum 2\\)';
+const FACTS = '\\[member [0-9a-f]+, term \\d+; \\d/3 voters healthy, quorum 2]';
 
 describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
   let cluster: GuardedCluster;
@@ -55,17 +54,11 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       const refused = await etcd.remove(second.name);
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toMatch(
-        new RegExp(
-          `^${escaped(FORBIDDEN)}${second.name} is needed by etcd cluster default/etcd ${FACTS}: ` +
-            `without it 1 healthy voter would be left\\. ${waitFor(first.name)}$`,
-        ),
+        new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`),
       );
       const leading = await etcd.remove(leader.name);
       expect(leading.stderr).toMatch(
-        new RegExp(
-          `${leader.name} leads etcd cluster default/etcd ${FACTS}\\. Without it 1 healthy voter would ` +
-            `be left\\. ${waitFor(first.name)}$`,
-        ),
+        new RegExp(`${leader.name} leads etcd cluster default/etcd and ${waitsFor(first.name)}$`),
       );
 
       // As often as it takes, without waiting for an entry to end.
@@ -121,7 +114,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
         /(Can't tell whether etcd cluster default\/etcd can spare|has no leader: )/,
       );
       expect(refused.stderr).toContain(
-        `To delete it anyway: kubectl annotate pod ${first.name} -n default etcd-guard.io/break-glass="REASON"`,
+        `then delete it again:\n  kubectl annotate pod ${first.name} -n default etcd-guard.io/break-glass="REASON"`,
       );
       await setNodeReady(cluster, first.name, 'True');
       expect(await etcd.remove(first.name, second.name)).toMatchObject({ exitCode: 0 });
@@ -140,7 +133,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       const bothAdviseToEvict = async (): Promise<void> => {
         for (const replica of cluster.replicas) {
           const { message } = await refusal(replica, review);
-          expect(message).toMatch(/3\/3 voters healthy, quorum 2\)\. Evict it instead, and/);
+          expect(message).toMatch(/\nNext: evict it, .+ 3\/3 voters healthy, quorum 2]$/s);
         }
       };
       const replaced = async (): Promise<void> => {
@@ -167,10 +160,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await etcd.replace(first);
       const refused = await etcd.remove(second.name);
       expect(refused.stderr).toMatch(
-        new RegExp(
-          `^${escaped(FORBIDDEN)}${second.name} is needed by etcd cluster default/etcd ${FACTS}: ` +
-            `without it 1 healthy voter would be left\\. ${waitFor(first.name)}$`,
-        ),
+        new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`),
       );
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
       const since = new Date();
@@ -269,7 +259,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
         ({ name }) => name !== leader.name && name !== candidate.name,
       );
       const needed = await refusal(other, await reviewOf(etcd, third?.name ?? ''));
-      expect(needed.message).toContain(`${third?.name} is needed by etcd cluster default/moving`);
+      expect(needed.message).toContain(`Without ${third?.name}, etcd cluster default/moving`);
       await etcd.evict(leader.name);
       await etcd.isGone(leader.name);
     });
@@ -297,8 +287,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       const waiting = await refusal(cluster.replicas[0], await reviewOf(etcd, first.name));
       expect(waiting.message).toMatch(
         new RegExp(
-          `^Leadership of etcd cluster default/moving is being handed to ${first.name} ${FACTS}\\. ` +
-            'Try again in a few seconds\\.$',
+          `^Leadership of etcd cluster default/moving is being handed to ${first.name}\\.\nNext: retry in a few seconds\\.\n${FACTS}$`,
         ),
       );
       const startedMs = performance.now();
@@ -355,14 +344,14 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
           reason: 'TooManyRequests',
           message: expect.stringMatching(
             new RegExp(
-              `^${escaped(REFUSED)}${first.name} of etcd cluster default/slots was allowed 7\\d s ago, but ` +
-                'something behind the webhook refused it; look at its PodDisruptionBudget, and try again in 4\\d s\\.$',
+              `^${escaped(REFUSED)}The deletion of ${first.name} was allowed 7\\d s ago, but ` +
+                'a PodDisruptionBudget or another webhook refused it\\.\nNext: look at the budgets, and retry in 4\\d s:\n  kubectl get pdb -n default\n',
             ),
           ),
         });
         await expect(etcd.evict(second.name)).rejects.toMatchObject({
           message: expect.stringMatching(
-            /is needed by .* \(its deletion was allowed 7\d s ago; if it stays, it counts as healthy again in 4\d s\)/,
+            /has to wait: the deletion of \S+ was allowed 7\d s ago\..+ or in 4\d s if it was never deleted/s,
           ),
         });
 
@@ -399,13 +388,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       const ledger = await etcd.ledger();
       const held = await refusal(cluster.replicas[0], await reviewOf(etcd, second.name));
       expect(held).toMatchObject({ code: 403, reason: 'Forbidden' });
-      expect(held.message).toMatch(
-        new RegExp(
-          `^${second.name} is needed by etcd cluster default/slots \\(member ${second.id}, term \\d+; ` +
-            `2/3 voters healthy, quorum 2\\): without it 1 healthy voter would be left\\. ` +
-            `${waitFor(first.name)}$`,
-        ),
-      );
+      expect(held.message).toMatch(new RegExp(`^${second.name} ${waitsFor(first.name)}$`));
       for (const replica of cluster.replicas) {
         expect(await replica.review(await reviewOf(etcd, first.name))).toMatchObject({
           allowed: true,
@@ -438,8 +421,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       for (const { allowed, status } of answers) {
         expect(allowed ? 'allowed' : status?.message).toMatch(
           new RegExp(
-            `^allowed$|^Can't tell whether etcd cluster default/slots can spare ${first.name}: .+\\. To ` +
-              `delete it anyway: kubectl annotate pod ${first.name} -n default etcd-guard\\.io/break-glass="REASON"$`,
+            `^allowed$|^Can't tell whether etcd cluster default/slots can spare ${first.name}: .+\nNext: .+\n${override(first.name)}`,
           ),
         );
       }
@@ -461,7 +443,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
           expect(performance.now() - startedMs).toBeLessThan(10_000);
           expect({ code, reason }).toStrictEqual({ code: 500, reason: 'InternalError' });
           expect(message).toMatch(
-            /^Refused, since etcd-guard can't find out what is guarded: .*the API server.*\. Try again once the API server answers\.$/,
+            /^Refused, since etcd-guard can't find out what is guarded: .*the API server.*\. Next: retry once the API server answers\.$/,
           );
         }
         await standsStill;
@@ -519,7 +501,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       const gone = await etcd.remove(first.name);
       expect(gone).toMatchObject({ exitCode: 0 });
       expect(gone.stderr.split('\n')).toStrictEqual([
-        `Warning: etcd cluster default/scratch can lose no further member after ${first.name}: 2 healthy voters would be left, which is its quorum.`,
+        `Warning: Don't delete another member of etcd cluster default/scratch until ${first.name} is healthy again: it is down to 2 healthy voters, the minimum.`,
         `Warning: ${first.name} keeps its data on an emptyDir: it goes with the pod.`,
       ]);
       // It comes back without the data that made it this member, and etcd refuses to start so.
@@ -528,10 +510,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await etcd.isDown(first.name);
       const held = await etcd.remove(second.name);
       expect(held.stderr).toMatch(
-        new RegExp(
-          `^${escaped(FORBIDDEN)}${second.name} is needed by etcd cluster default/scratch ${FACTS}: ` +
-            `without it 1 healthy voter would be left\\. ${waitFor(first.name)}$`,
-        ),
+        new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`),
       );
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
 
@@ -561,11 +540,9 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toMatch(
         new RegExp(
-          `^${escaped(FORBIDDEN)}Can't tell whether etcd cluster default/scratch can spare ${names[0]}: no ` +
-            `quorum of voters agrees on a member list \\(${names.map((name) => `${name} at \\S+:\\d+: .+`).join(', ')}\\)\\. ` +
-            'It is down, but its data would go with it \\(on an emptyDir\\)\\. ' +
-            `Try again once they answer(; if etcd runs, look at port and addresses in spec\\.members of EtcdGuard default/scratch)?\\. To delete it anyway: kubectl annotate pod ${names[0]} -n default ` +
-            'etcd-guard\\.io/break-glass="REASON"$',
+          `^${escaped(FORBIDDEN)}etcd-guard can't reach etcd cluster default/scratch \\(.+\\), so ${names[0]} stays\\.\n` +
+            'It is down, but its data would go with it \\(on an emptyDir\\)\\.\n' +
+            `Next: check etcd's pods\\. .+\n${override(names[0] ?? '')}\n\\[${names.map((name) => `${name} at \\S+:\\d+.*`).join(', ')}]$`,
         ),
       );
       const glass = 'etcd-guard.io/break-glass=all data is lost';
@@ -638,7 +615,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       });
       const { leader, first } = await secure.roles();
       const title = 'Secret default/etcd-client-tls \\(spec\\.members\\.tls\\)';
-      const mend = 'Fix that and try again';
+      const mend = 'fix that, then retry';
       await bothSay(
         cluster.replicas,
         secure,
@@ -690,27 +667,17 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
         'tls.key': old.key,
       });
       const refuses = 'TLS: it refuses our side \\((bad certificate|certificate expired)\\)';
-      const each = secure.etcd.members
-        .map(({ name }) => `${name} at \\S+:\\d+: ${refuses}`)
-        .join(', ');
-      await bothSay(
-        cluster.replicas,
-        secure,
-        first.name,
-        cantTell(
-          secure,
-          first.name,
-          `no quorum of voters agrees on a member list \\(${each}\\)`,
-          'Try again once they answer',
-        ),
+      const unreached = new RegExp(
+        `^etcd-guard can't reach etcd cluster default/secure \\(${refuses}\\), so ${first.name} stays`,
       );
+      await bothSay(cluster.replicas, secure, first.name, unreached);
 
       await writeSecret(cluster, 'etcd-client-tls', right);
       await bothSay(
         cluster.replicas,
         secure,
         leader.name,
-        new RegExp(`^${leader.name} leads etcd cluster default/secure `),
+        new RegExp(`^${leader.name} leads etcd cluster default/secure\\b`),
       );
       expect(await secure.remove(first.name)).toMatchObject({ exitCode: 0 });
     });
@@ -725,7 +692,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       });
       const { leader, first } = await locked.roles();
       const title = 'Secret default/etcd-auth \\(spec\\.members\\.auth\\)';
-      const mend = 'Fix that and try again';
+      const mend = 'fix that, then retry';
       await bothSay(
         cluster.replicas,
         locked,
@@ -749,7 +716,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
         cluster.replicas,
         locked,
         leader.name,
-        new RegExp(`^${leader.name} leads etcd cluster default/locked `),
+        new RegExp(`^${leader.name} leads etcd cluster default/locked\\b`),
       );
       await locked.evict(leader.name);
       await locked.isGone(leader.name);
@@ -784,18 +751,17 @@ async function crashing({ host }: EtcdMember) {
 }
 
 /** What the others are told while that member alone is not healthy. */
-function waitFor(name: string): string {
-  const wait = `Wait until ${name} is healthy, then try again`;
-  const check = guardCommand(`check ${name} -n default`);
-  const instead = `${check} says whether its pod may be deleted instead`;
-  const refuses = `\\S+:\\d+: connection refused`;
-  const ended = `its container has ended with exit code \\d+`;
-  const look = `See why: kubectl logs ${name} -c etcd -n default`;
-  return (
-    `Not healthy: ${name} ` +
-    `(\\((${refuses}\\)|${ended}\\)\\. ${look})\\. ${wait} \\(${instead}\\)|` +
-    `\\((?!${refuses}|${ended}).+\\)\\. ${wait})\\.`
-  );
+function waitsFor(name: string): string {
+  return [
+    `(can't be deleted|has to wait): (the deletion of )?${name} [^;\n]+`,
+    'Without .+ would keep 1 healthy voter and needs 2\\.',
+    `Next: (bring ${name} back|see why ${name} has ended|retry once ${name} is healthy)[^]+`,
+    FACTS,
+  ].join('\n');
+}
+
+function override(pod: string): string {
+  return `Override .+:\n  kubectl annotate pod ${pod} -n default etcd-guard\\.io/break-glass="REASON"`;
 }
 
 function escaped(text: string): string {
@@ -839,8 +805,7 @@ async function bothSay(
 function cantTell({ guardPath }: GuardedEtcd, pod: string, why: string, then: string): RegExp {
   const name = guardPath.split('/').at(-1) ?? '';
   return new RegExp(
-    `^Can't tell whether etcd cluster default/${name} can spare ${pod}: ${why}\\. ${then}\\. To ` +
-      `delete it anyway: kubectl annotate pod ${pod} -n default etcd-guard\\.io/break-glass="REASON"$`,
+    `^Can't tell whether etcd cluster default/${name} can spare ${pod}: ${why}\\.\nNext: ${then}\\.\n${override(pod)}$`,
   );
 }
 

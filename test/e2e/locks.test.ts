@@ -275,7 +275,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect(await room.kubectl('delete', 'pod', '--all')).toMatchObject(deleted);
     const force = ['--force', '--grace-period=0'];
     expect(await room.kubectl('delete', 'pod', 'my-pod', ...force)).toMatchObject(deleted);
-    const said = `403 ${REFUSED}ways/red (aura=red): only ServiceAccount ways/jonny-op may DELETE pods here`;
+    const said = `403 ${REFUSED}ways/red (aura=red): only ServiceAccount ways/jonny-op may DELETE pods here${advice('ways')}`;
     expect(await rejection(admin.delete(`${pods}?labelSelector=aura%3Dred`))).toBe(said);
     const eviction = {
       apiVersion: 'policy/v1beta1',
@@ -678,7 +678,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       const path = '/api/v1/namespaces/nodes/pods';
       const status = { status: { phase: 'Running', message: 'said' } };
       await kubelet.patch(`${path}/other/status`, status);
-      const refused = `403 ${REFUSED.replace(LOCK_WEBHOOK, `status.${LOCK_WEBHOOK}`)}nodes/red (aura=red): nobody may UPDATE pods here`;
+      const refused = `403 ${REFUSED.replace(LOCK_WEBHOOK, `status.${LOCK_WEBHOOK}`)}nodes/red (aura=red): nobody may UPDATE pods here${advice('nodes')}`;
       const { admin } = cluster.api;
       expect(await rejection(admin.patch(`${path}/other/status`, status))).toBe(refused);
       await kubelet.delete(`${path}/my-pod`, { gracePeriodSeconds: 0 });
@@ -856,3 +856,7 @@ describe('ExclusiveLocks where their component is not installed', { timeout: 120
     expect(await may('etcd-guard-edit', 'create', 'etcdguards')).toBe(true);
   });
 });
+
+function advice(namespace: string): string {
+  return `\nNext: ask whoever set the lock.\nOverride (ends the lock for everybody):\n  kubectl delete exclusivelock red -n ${namespace}`;
+}

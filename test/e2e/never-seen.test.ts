@@ -92,8 +92,10 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
 
     await etcd.applyGuard(WRONG);
     const { leader, second } = await etcd.roles();
-    expect((await etcd.remove(leader.name)).stderr).toContain("Can't tell whether etcd cluster");
-    await expect(etcd.evict(second.name)).rejects.toThrow(/Can't tell whether etcd cluster/);
+    expect((await etcd.remove(leader.name)).stderr).toContain(
+      "etcd-guard can't reach etcd cluster",
+    );
+    await expect(etcd.evict(second.name)).rejects.toThrow(/etcd-guard can't reach etcd cluster/);
     await shows(/ NoAgreedMemberList /);
     await etcd.applyGuard();
   });

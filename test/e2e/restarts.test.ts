@@ -74,7 +74,9 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     });
     const next = await setImage(first.name);
     expect(next.exitCode).toBe(1);
-    expect(next.stderr).toMatch(/denied the request: db-\d (is needed by|leads) etcd cluster/);
+    expect(next.stderr).toMatch(
+      /denied the request: db-\d .+\nWithout .+ would keep 1 healthy voter/,
+    );
   });
 
   it('is no other update: labels are changed without a question', async () => {

@@ -56,13 +56,13 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     return (await api.admin.get(STATEFUL_SET)).spec?.['replicas'];
   }
 
-  it('is not scaled to zero by slip: that is refused at once, in one sentence', async () => {
+  it('is not scaled to zero by slip: that is refused at once', async () => {
     const { exitCode, stderr } = await scale(0);
     expect(exitCode).toBe(1);
     expect(stderr).toContain(
-      `${REFUSED}Scaling StatefulSet db from 3 to 0 is refused: etcd cluster default/db would be left with 0 of its 3 voters healthy, and needs 2; `,
+      `${REFUSED}Scaling StatefulSet db from 3 to 0 would stop etcd cluster default/db.\nNext: if you mean to stop etcd, `,
     );
-    expect(stderr.trim().split('\n')).toHaveLength(1);
+    expect(stderr.trim().split('\n')).toHaveLength(4);
     expect(await replicas()).toBe(3);
     expect(await db.pods()).toHaveLength(3);
     const fields = 'involvedObject.kind=StatefulSet,reason=QuorumAtRisk';
@@ -95,7 +95,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     const refused = await from(3);
     expect(refused.exitCode).toBe(1);
     expect(refused.stderr).toContain(
-      `${REFUSED}Changing the ordinals of StatefulSet db from 0-2 to 3-5 is refused: `,
+      `${REFUSED}Changing the ordinals of StatefulSet db from 0-2 to 3-5 would stop `,
     );
     const allowed = await from(1, '--dry-run=server');
     expect(allowed).toMatchObject({ exitCode: 0 });
@@ -116,9 +116,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect(scaled).toMatchObject({ exitCode: 0 });
     expect(scaled.stderr).toContain('Warning: etcd cluster default/db still counts db-2');
     await until('two pods are left', async () => (await db.pods()).length === 2);
-    expect((await scale(1)).stderr).toContain(
-      'would be left with 1 of its 3 voters healthy, and needs 2',
-    );
+    expect((await scale(1)).stderr).toContain('[1 of 3 voters would stay healthy; it needs 2]');
     await scale(3);
     await db.rolledOut();
   });

@@ -157,7 +157,7 @@ describe('an earlier version beside this one', () => {
     const { leader, first, second } = await etcd.roles();
     expect(refusal(await guard.review(await reviewOf(leader)))).toContain(`${leader.name} leads`);
     expect(await guard.review(await reviewOf(first))).toMatchObject({ allowed: true });
-    expect(refusal(await guard.review(await reviewOf(second)))).toContain('is needed by');
+    expect(refusal(await guard.review(await reviewOf(second)))).toMatch(needs(second));
     await until('its status', async () => (await status()).health === '2/3', {
       timeoutMs: 40_000,
     });
@@ -225,9 +225,7 @@ describe('an earlier version beside this one', () => {
         auditAnnotations: { reason: 'Spared' },
       });
       const entry = await entryOf(first.name);
-      expect(refusal(await guards[reader].review(await reviewOf(second)))).toContain(
-        `${second.name} is needed by etcd cluster default/etcd`,
-      );
+      expect(refusal(await guards[reader].review(await reviewOf(second)))).toMatch(needs(second));
       // The API server may ask twice, and the second time somebody else: it is the same deletion.
       expect(await guards[reader].review(await reviewOf(first))).toMatchObject({
         allowed: true,
@@ -261,7 +259,7 @@ describe('an earlier version beside this one', () => {
       const ask = async (member: EtcdMember): Promise<ReviewResponse> =>
         guards[reader].review(await reviewOf(member));
       expect(refusal(await ask(next))).toContain(`${next.name} leads etcd cluster default/etcd`);
-      expect(refusal(await ask(third))).toContain(`${third.name} is needed by etcd cluster`);
+      expect(refusal(await ask(third))).toMatch(needs(third));
       expect(await guards[reader].review(evictionReview(leader.name))).toMatchObject({
         allowed: true,
       });
@@ -490,7 +488,7 @@ describe('an earlier version beside this one', () => {
           `${leader.name} leads etcd cluster default/etcd`,
         );
         expect(await guard.review(await reviewOf(first))).toMatchObject({ allowed: true });
-        expect(refusal(await guard.review(await reviewOf(second)))).toContain('is needed by');
+        expect(refusal(await guard.review(await reviewOf(second)))).toMatch(needs(second));
         expect((await guardObject()).spec).toMatchObject({
           policy: { drain: 'Slowly' },
           backups: { before: ['Delete'] },
@@ -536,3 +534,8 @@ describe('an earlier version beside this one', () => {
     });
   });
 });
+
+/** In the words of either version. */
+function needs({ name }: EtcdMember): RegExp {
+  return new RegExp(`(${name} is needed by|Without ${name},) etcd cluster default/etcd`);
+}

@@ -100,7 +100,7 @@ describe('members whose material is kept as charts and operators keep it', () =>
     await keep('Secret', 'etcd-client', {
       stringData: { 'cert.pem': expired.cert, 'key.pem': expired.key },
     });
-    const unjudged = "Can't tell whether etcd cluster default/named can spare";
+    const unjudged = "etcd-guard can't reach etcd cluster default/named";
     expect(await refusal(etcd, first, unjudged)).toContain('TLS');
     await keep('Secret', 'etcd-client', { stringData: right });
     await guards(etcd);
@@ -118,7 +118,7 @@ describe('members whose material is kept as charts and operators keep it', () =>
     });
     const { first } = await etcd.roles();
     await keep('Secret', 'etcd-root', { stringData: { 'etcd-root-password': PASSWORD } });
-    await refusal(etcd, first, "Can't tell whether etcd cluster default/self can spare");
+    await refusal(etcd, first, "etcd-guard can't reach etcd cluster default/self");
     await etcd.applyGuard({ members: { tls: { insecureSkipVerify: true }, auth: { password } } });
     const { stdout } = await until('the status says so', async () => {
       const shown = await cluster.api.kubectl('get', 'etcdguard', 'self', '--output=yaml');
@@ -138,7 +138,7 @@ describe('members whose material is kept as charts and operators keep it', () =>
     const { cert } = await CertificateAuthority.create('stranger');
     await keep('ConfigMap', 'etcd-ca', { data: { 'bundle.crt': cert } });
     const { first } = await etcd.roles();
-    const unjudged = "Can't tell whether etcd cluster default/strange can spare";
+    const unjudged = "etcd-guard can't reach etcd cluster default/strange";
     expect(await refusal(etcd, first, unjudged)).toContain('TLS');
   });
 });

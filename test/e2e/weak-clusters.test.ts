@@ -102,9 +102,10 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
     const { first, second } = await etcd.roles();
     await etcd.etcd.killMember(first.name);
     await etcd.isDown(first.name);
-    const ended = `Not healthy: ${first.name} (its container has ended with exit code 137). See why: kubectl logs ${first.name} -c etcd -n default. Wait until `;
+    const ended = `${first.name} is down (its container has ended with exit code 137).`;
     const early = await etcd.remove(second.name);
     expect(early.stderr).toContain(ended);
+    expect(early.stderr).toContain(`\n  kubectl logs ${first.name} -c etcd -n default\n`);
     expect(early.stderr).not.toContain('member remove');
     // Other words alone are written half a minute after the last ones.
     await until(
@@ -127,7 +128,7 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
     const late = await etcd.remove(second.name);
     expect(late.stderr).toContain('has ended with exit code 137, after 7 restarts');
     const [, commands = ''] =
-      / can't rejoin, replace the member: (kubectl .+) ; then start it with an empty data directory and --initial-cluster-state=existing /.exec(
+      / can't rejoin, replace the member, then start it with an empty data directory and --initial-cluster-state=existing:\n(.+)/.exec(
         late.stderr,
       ) ?? [];
     const shell = await RunbookShell.open(cluster.api, etcd.etcd, inject('program'));
@@ -166,7 +167,7 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
       'jsonpath={.status.members[?(@.role=="Follower")].pod}',
     );
     const refused = await five.remove(left);
-    expect(refused.stderr).toContain('To delete it anyway (etcd stops until it is back): ');
+    expect(refused.stderr).toContain('Override (etcd stops until it is back): ');
   });
 
   it('is a single member whose image puts its data on no volume: it is lost with the pod', async () => {
@@ -201,8 +202,8 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
     });
     await expect(etcd.evict(second.name)).rejects.toMatchObject({
       code: 429,
-      message: expect.stringContaining(
-        `Not healthy: ${first.name} (its pod has no node: one that could take it is cordoned). Waiting does not help: uncordon that node (kubectl uncordon NODE). To drain it all the same, `,
+      message: expect.stringMatching(
+        `${first.name} is down \\(its pod has no node: one that could take it is cordoned\\).\n.+\nNext: uncordon that node; waiting does not help:\n.+\nOverride `,
       ),
     });
   });

@@ -4,7 +4,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
 import {
-  evictInstead,
+  leaderRefusal,
   PROTECTED,
   REFUSED,
   WEBHOOK,
@@ -245,11 +245,7 @@ describe('behind a real API server', () => {
       const { term } = (await etcd.status(leader.name)) ?? {};
       const before = (await audited(leader.name)).length;
       const refusal = await remove(leader.name);
-      const sentence =
-        `Error from server (Forbidden): ${REFUSED}${leader.name} leads etcd cluster default/etcd ` +
-        `(member ${leader.id}, term ${term}; 3/3 voters healthy, quorum 2). ` +
-        `${evictInstead(leader.name)} Or move it yourself: etcd-guard handoff ${leader.name} -n default --guards FILE, ` +
-        `or delete a follower: ${first.name}, ${second.name}.`;
+      const sentence = `Error from server (Forbidden): ${REFUSED}${leaderRefusal(leader, term, [first, second])}`;
       expect(refusal).toMatchObject({ exitCode: 1, stdout: '', stderr: sentence });
       await stays(leader);
 
@@ -273,7 +269,7 @@ describe('behind a real API server', () => {
       const KUBECONFIG = await api.kubeconfigFor({ user });
       const { leader } = await roles();
       const refusal = await remove(leader.name);
-      const [command = ''] = /echo .+ -f - /.exec(refusal.stderr) ?? [];
+      const [command = ''] = /^ {2}echo .+$/m.exec(refusal.stderr) ?? [];
       await stays(leader);
 
       const PATH = `${api.binaries}:${process.env['PATH'] ?? ''}`;
@@ -305,7 +301,7 @@ describe('behind a real API server', () => {
       const allowed = await remove(first.name, '--timeout=30s');
       expect(allowed).toMatchObject({
         exitCode: 0,
-        stderr: `Warning: etcd cluster default/etcd can lose no further member after ${first.name}: 2 healthy voters would be left, which is its quorum.`,
+        stderr: `Warning: Don't delete another member of etcd cluster default/etcd until ${first.name} is healthy again: it is down to 2 healthy voters, the minimum.`,
       });
       expect(allowed.stdout).toMatch(new RegExp(`^pod "${first.name}" deleted`));
       // kubectl waited for the kubelet's own DELETE, which the guard lets pass.
@@ -323,11 +319,10 @@ describe('behind a real API server', () => {
 
       const refused = await remove(second.name);
       expect(refused).toMatchObject({ exitCode: 1, stdout: '' });
-      expect(refused.stderr).toContain(
-        `Error from server (Forbidden): ${REFUSED}${second.name} is needed by etcd cluster default/etcd ` +
-          `(member ${second.id}, `,
-      );
-      expect(refused.stderr).toContain('2/3 voters healthy, quorum 2)');
+      expect(refused.stderr).toContain(`Error from server (Forbidden): ${REFUSED}${second.name} `);
+      expect(refused.stderr).toContain(`would keep 1 healthy voter and needs 2.`);
+      expect(refused.stderr).toContain(`[member ${second.id}, `);
+      expect(refused.stderr).toContain('2/3 voters healthy, quorum 2]');
       await stays(second);
       expect((await remove(leader.name)).stderr).toContain(`${leader.name} leads`);
       await stays(leader);
@@ -578,7 +573,7 @@ describe('behind a real API server', () => {
       expect(refusal).toMatchObject({ exitCode: 1 });
       expect(refusal.stderr).toContain(`${REFUSED}${leader.name} leads etcd cluster default/etcd`);
       const [, command = ''] =
-        / Its break-glass is not in force: it ended at 2026-01-01T00:00:00Z \(\d+ days ago\)\. To delete it anyway: kubectl (.+)$/.exec(
+        /^Its break-glass is not in force: it ended at 2026-01-01T00:00:00Z \(\d+ days ago\)\.$[^]+^Override .+:\n {2}kubectl (.+)$/m.exec(
           refusal.stderr,
         ) ?? [];
       await stays(leader);
@@ -597,9 +592,10 @@ describe('behind a real API server', () => {
     const refusal = await remove(next.name);
     expect(refusal).toMatchObject({ exitCode: 1 });
     expect(refusal.stderr).toContain(
-      `${REFUSED}${next.name} leads etcd cluster default/etcd (member ${next.id}, `,
+      `${REFUSED}${next.name} leads etcd cluster default/etcd and can't be deleted: ${leader.name} `,
     );
-    expect(refusal.stderr).toContain('2/3 voters healthy, quorum 2)');
+    expect(refusal.stderr).toContain(`[member ${next.id}, `);
+    expect(refusal.stderr).toContain('2/3 voters healthy, quorum 2]');
     await stays(next);
     // The one that is dead has nothing to lose.
     expect(await remove(leader.name, '--timeout=30s')).toMatchObject({ exitCode: 0 });

@@ -9,6 +9,7 @@ import { loadedGuard, sourceOf } from '../fakes/guards.ts';
 import { deletion, eviction } from '../fakes/requests.ts';
 import { LyingEtcd, type MadeMember } from './lying-etcd.ts';
 import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
+import { hasOwnLinesOnly } from './own-lines.ts';
 
 const CORPUS = join(import.meta.dirname, 'corpus/etcd');
 const CASES = cases(40_000);
@@ -65,10 +66,7 @@ async function judged(seed: number): Promise<Made> {
  * cluster without them; then only what they can't deny is checked.
  */
 function check({ etcd, target, result: { verdict } }: Made): string {
-  must(
-    /^[^\p{Cc}]+$/u.test(verdict.message),
-    `a message with control characters: ${verdict.message}`,
-  );
+  must(hasOwnLinesOnly(verdict.message), `a message with control characters: ${verdict.message}`);
   must(verdict.message.length < 2_000, 'a message of more than 2,000 characters');
   const { voters } = etcd;
   const quorum = quorumOf(voters.length);

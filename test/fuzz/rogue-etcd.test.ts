@@ -9,6 +9,7 @@ import { deletion } from '../fakes/requests.ts';
 import { until } from '../harness/until.ts';
 import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
 import { RogueMember } from './rogue-member.ts';
+import { hasOwnLinesOnly } from './own-lines.ts';
 
 const CASES = cases(480);
 const AT_ONCE = 12;
@@ -68,7 +69,7 @@ async function play({ rogues, source }: Place, seed: number): Promise<string> {
     deadlineFor(TIMEOUT_MS, begunMs, nowMs),
   );
   must(nowMs() - begunMs < TIMEOUT_MS + LATE_MS, `answered after ${nowMs() - begunMs} ms`);
-  must(/^[^\p{Cc}]+$/u.test(verdict.message), `a message with control characters`);
+  must(hasOwnLinesOnly(verdict.message), `a message with control characters`);
   if (verdict.kind === 'allow') {
     must(target !== 0, 'the leader would go');
     // Liars that happen to tell the truth, two of three and to every question, are right as well.

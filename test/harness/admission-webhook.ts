@@ -4,12 +4,19 @@ export const WEBHOOK = 'pods.etcd-guard.io';
 /** How a refusal begins where the API server passes it on. */
 export const REFUSED = `admission webhook "${WEBHOOK}" denied the request: `;
 
-/** What the refusal of a leader says first where an eviction would move leadership. */
-export function evictInstead(pod: string, namespace = 'default'): string {
-  return (
-    `Evict it instead, and leadership is moved first: echo '{"metadata":{"name":"${pod}"}}' | ` +
-    `kubectl create --raw /api/v1/namespaces/${namespace}/pods/${pod}/eviction -f - (kubectl drain evicts, too).`
-  );
+/** The refusal of the leader of three healthy members, where an eviction would move leadership. */
+export function leaderRefusal(
+  { name, id }: { readonly name: string; readonly id: string },
+  term: string | number | undefined,
+  followers: readonly { readonly name: string }[],
+): string {
+  return [
+    `${name} leads etcd cluster default/etcd.`,
+    'Next: evict it, which moves leadership first (kubectl drain does the same):',
+    `  echo '{"metadata":{"name":"${name}"}}' | kubectl create --raw /api/v1/namespaces/default/pods/${name}/eviction -f -`,
+    `Or delete a follower: ${followers.map((one) => one.name).join(', ')}.`,
+    `[member ${id}, term ${term}; 3/3 voters healthy, quorum 2]`,
+  ].join('\n');
 }
 
 /** Labels of a namespace whose pods are looked at. */

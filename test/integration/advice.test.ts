@@ -16,7 +16,10 @@ beforeAll(async () => {
     temporaryDirectory('advice'),
   ]);
   guards = join(directory.path, 'guards.yaml');
-  await writeFile(guards, guardFile(guardFor(etcd, { tls: { ...etcd.certificates } })));
+  await writeFile(
+    guards,
+    guardFile(guardFor(etcd, { tls: { ...etcd.certificates }, policy: { handOff: [] } })),
+  );
 });
 
 afterAll(async () => {
@@ -31,7 +34,8 @@ function etcdGuard(...args: readonly string[]) {
 it('moves the leader of an etcd with TLS as its refusal says', async () => {
   const leader = await etcd.leader();
   const { stdout } = await etcdGuard('check', leader.name, '--guards', guards);
-  const [, command = ''] = /move it yourself: etcd-guard ([^,]+),/.exec(stdout) ?? [];
+  const [, command = ''] =
+    /Next: move leadership, then retry:\n {2}etcd-guard (.+)/.exec(stdout) ?? [];
   const args = command.split(' ').map((word) => (word === 'FILE' ? guards : word));
   // Nobody is there to be asked.
   expect(await etcdGuard(...args, '--yes')).toMatchObject({ exitCode: 0 });

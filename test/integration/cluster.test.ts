@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, inject, it } from 'vitest';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { evictInstead } from '../harness/admission-webhook.ts';
+import { leaderRefusal } from '../harness/admission-webhook.ts';
 import {
   startEtcdCluster,
   type EtcdCluster,
@@ -50,10 +50,7 @@ describe('the built program and a real etcd', () => {
     const guard = await serve(cluster);
     const { leader, first, second } = await rolesIn(cluster);
     const { term } = (await cluster.status(leader.name)) ?? {};
-    const refused =
-      `${leader.name} leads etcd cluster default/etcd (member ${leader.id}, term ${term}; 3/3 voters healthy, quorum 2). ` +
-      `${evictInstead(leader.name)} Or move it yourself: etcd-guard handoff ${leader.name} -n default --guards FILE, ` +
-      `or delete a follower: ${first.name}, ${second.name}.`;
+    const refused = leaderRefusal(leader, term, [first, second]);
     const { body, status } = await guard.post(deleteReview(leader.name));
     expect(status).toBe(200);
     expect(body).toStrictEqual({
@@ -84,7 +81,7 @@ describe('the built program and a real etcd', () => {
         uid: expect.any(String),
         allowed: true,
         warnings: [
-          `etcd cluster default/etcd can lose no further member after ${first.name}: 2 healthy voters would be left, which is its quorum.`,
+          `Don't delete another member of etcd cluster default/etcd until ${first.name} is healthy again: it is down to 2 healthy voters, the minimum.`,
           `${first.name} keeps its data in its container, on no volume: it goes with the pod.`,
         ],
         auditAnnotations: {
@@ -95,7 +92,7 @@ describe('the built program and a real etcd', () => {
         },
       },
     });
-    const needed = `${second.name} is needed by etcd cluster default/etcd`;
+    const needed = `Without ${second.name}, etcd cluster default/etcd`;
     const { response } = evictionBody(await guard.post(evictionReview(second.name)));
     expect(response).toStrictEqual({
       uid: expect.any(String),

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
-import { evictInstead } from '../harness/admission-webhook.ts';
+import { leaderRefusal } from '../harness/admission-webhook.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { startEtcdCluster, type CommandResult, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { guardFile, guardFor } from '../harness/guard-process.ts';
@@ -419,10 +419,7 @@ describe('of a real cluster', () => {
         operation: 'delete',
         decision: 'deny',
         reason: 'LeaderProtected',
-        message:
-          `${leader.name} leads etcd cluster default/etcd (member ${leader.id}, term ${term}; 3/3 voters healthy, quorum 2). ` +
-          `${evictInstead(leader.name)} Or move it yourself: etcd-guard handoff ${leader.name} -n default --guards FILE, ` +
-          `or delete a follower: ${followers.map(({ name }) => name).join(', ')}.`,
+        message: leaderRefusal(leader, term, followers),
         warnings: [],
         leader: leader.id,
         term,
@@ -446,7 +443,7 @@ describe('of a real cluster', () => {
           reason: 'Spared',
           message: `${name} follows in etcd cluster default/etcd, and 2 healthy voters would be left without it (member ${id}, term ${term}; 3/3 voters healthy, quorum 2).`,
           warnings: [
-            `etcd cluster default/etcd can lose no further member after ${name}: 2 healthy voters would be left, which is its quorum.`,
+            `Don't delete another member of etcd cluster default/etcd until ${name} is healthy again: it is down to 2 healthy voters, the minimum.`,
           ],
           leader: leader.id,
           term,
@@ -485,7 +482,8 @@ describe('of a real cluster', () => {
       const { stdout } = await etcdGuard('check', leader.name, `--guards=${guards}`);
       const [sentence, ...lines] = stdout.split('\n');
       expect(sentence).toMatch(/^deny \(LeaderProtected\): /);
-      expect(lines).toStrictEqual([
+      expect(lines[0]).toMatch(/^Next: evict it/);
+      expect(lines.slice(4)).toStrictEqual([
         `  leader: ${leader.name}, named by a quorum`,
         '  voters: 3, so the quorum is 2',
         `  healthy now: 3 (etcd-0, etcd-1, etcd-2)`,

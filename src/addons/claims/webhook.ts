@@ -1,3 +1,4 @@
+import { oneLine } from '../../text/plain.ts';
 import { ANNOUNCED, type RecordEvent } from '../../webhook/admission/announce.ts';
 import { deadlineFor, inTime, type Deadline } from '../../webhook/admission/deadline.ts';
 import { faultOf, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
@@ -58,7 +59,7 @@ export function serveCluster(context: ClaimsContext) {
       const why = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${message ?? OUR_FAILURE}`;
       // Databases beside etcd have claims as well, and are not to wait for the guard.
       return isLabelledAsEtcd(request.labels)
-        ? denied(asked, { operation: 'delete', message: why })
+        ? denied(asked, { operation: 'delete', message: oneLine(why) })
         : allowed(asked, { warnings: [why] });
     },
     unreadable: (error) => reporting.logFailure({ err: new Error(error) }),

@@ -1,8 +1,16 @@
-import { memberName, type MemberView } from '../../decision/cluster-view.ts';
+import { leads, memberName } from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import { guardCommand } from '../../decision/words/guard-command.ts';
-import { healthyVoters, names, whyNoList } from '../../decision/words/wording.ts';
+import {
+  fitsShell,
+  healthyVoters,
+  names,
+  ONE_GUARD_ONLY,
+  SAVE_FIRST,
+  whyNoList,
+} from '../../decision/words/wording.ts';
 import { oneLine } from '../../text/plain.ts';
+import { refusalText, type Advice, type Refusal } from '../../text/refusal.ts';
 import type { ClaimOutcome, ClaimReason, JudgedClaim } from './table.ts';
 
 /** What the caller is told. */
@@ -14,7 +22,8 @@ export interface Told {
 /** A refusal says what would be lost and what to do; an allow of a claim that has data says what is lost. */
 export function toldOf({ kind, reason }: ClaimOutcome, c: JudgedClaim): Told {
   const isNotInForce = kind === 'allow' && reason === 'Unverifiable';
-  const message = oneLine(isNotInForce ? unchecked(c, NOT_IN_FORCE) : MESSAGES[reason](c));
+  const said = isNotInForce ? unchecked(c, NOT_IN_FORCE) : MESSAGES[reason](c);
+  const message = typeof said === 'string' ? oneLine(said) : refusalText(said);
   const isLoss = kind === 'allow' && LOSSES.has(reason);
   return { message, warnings: isLoss ? [message] : [] };
 }
@@ -29,7 +38,7 @@ const LOSSES: ReadonlySet<ClaimReason> = new Set([
   'NothingToLose',
 ]);
 
-const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string>> = {
+const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string | Refusal>> = {
   NotGuarded: (c) => `${claimOf(c)} holds no data of a guarded etcd.`,
   AlreadyGoing: (c) => `${holds(c)}, which goes already.`,
   NotRunningHere: (c) => `${claimOf(c)} has no volume.`,
@@ -39,21 +48,29 @@ const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string>> = {
   BreakGlass: (c) => unchecked(c, `${BREAK_GLASS_ANNOTATION} is set`),
   ExemptCaller: (c) => unchecked(c, 'policy.exempt names the caller'),
   NothingToLose: (c) =>
-    `${names(c.situation.claim.pods)} loses its data with ${claimOf(c)} and comes back empty; the others have all of it. Remove its member from etcd and add it again: ${guardCommand('explain DataInUse')}.`,
+    `${names(c.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again. The steps: ${guardCommand('explain DataInUse')}`,
   AmbiguousGuard: (c) => {
     const all = names(c.situation.guards.map((one) => `${one.namespace}/${one.name}`));
-    return `${holds(c)}, and ${c.situation.guards.length} EtcdGuards select its pod (${all}). Only one may: change the selectors of the others, or delete them.`;
+    const why = `${holds(c)}, and ${c.situation.guards.length} EtcdGuards select its pod (${all}).`;
+    return { why: [why], next: [ONE_GUARD_ONLY] };
   },
-  Unverifiable: (c) =>
-    `${holds(c)}, and it can't be told whether the others have all of that (${whyUnclear(c)}). Try again once etcd is well. ${override(c)}`,
-  QuorumLost: (c) =>
-    `${holds(c)}, which has no leader: this may be the last copy. First bring back the silent members, and save what there is: etcdctl snapshot save FILE. ${override(c)}`,
-  QuorumAtRisk: (c) => {
-    const { view, remainingHealthyVoters } = c;
-    return `${holds(c)}, which needs it: ${healthyVoters(remainingHealthyVoters.length)} would keep their data, and its quorum is ${view?.quorum ?? '?'}. ${missing(c)}${override(c)}`;
-  },
-  DataInUse: (c) =>
-    `${holds(c)}: it would be lost with the next end of the pod. ${replace(c)} ${override(c)}`,
+  Unverifiable: (c) => ({
+    why: [`${holds(c)}, and the others may not have all of it (${whyUnclear(c)}).`],
+    next: [['retry once etcd is healthy'], override(c)],
+  }),
+  QuorumLost: (c) => ({
+    why: [`${holds(c)}, which has no leader: this may be the last copy.`],
+    next: [["bring back the members that don't answer"], SAVE_FIRST, override(c)],
+  }),
+  QuorumAtRisk: (c) => ({
+    why: [`${holds(c)}, which needs it.`],
+    next: [bringBack(c), override(c)],
+    numbers: `${healthyVoters(c.remainingHealthyVoters.length)} would keep the data, quorum ${c.view?.quorum ?? '?'}`,
+  }),
+  DataInUse: (c) => ({
+    why: [`${holds(c)}: it would be lost as soon as the pod ends.`],
+    next: [replace(c), override(c)],
+  }),
 };
 
 function claimOf({ situation: { claim } }: JudgedClaim): string {
@@ -79,40 +96,41 @@ function whyUnclear({ situation: { obstacle }, view, unproven }: JudgedClaim): s
 }
 
 /** Who else is not to be relied on. */
-function missing({ view, members }: JudgedClaim): string {
+function bringBack({ view, members }: JudgedClaim): Advice {
   const others = (view?.members ?? []).filter((one) => !one.learner && !members.includes(one));
   const found = others.flatMap((one) => {
-    const why = one.health === 'Healthy' ? one.losing : one.why;
+    const why = one.health === 'Healthy' ? one.losing && `its data is ${one.losing}` : one.why;
     return why === null ? [] : `${memberName(one)} (${why})`;
   });
-  if (found.length === 0) return 'Add members first. ';
-  return `Not to be relied on: ${names(found)}. Bring them back first. `;
+  return [found.length === 0 ? 'add members first' : `first repair ${names(found)}`];
 }
 
 /** The commands that replace a healthy member without losing a write. */
-function replace(c: JudgedClaim): string {
+function replace(c: JudgedClaim): Advice {
   const { namespace, name } = c.situation.claim;
   const [member] = c.members;
   const [pod] = member?.pods ?? [];
   const [well] = c.remainingHealthyVoters.flatMap(({ pods }) => pods);
-  if (member === undefined || pod === undefined || well === undefined || !isPlain(member)) {
-    return `To replace a member, remove it from etcd first: ${guardCommand('explain DataInUse')}.`;
+  if (member === undefined || pod === undefined || well === undefined || !fitsShell(member)) {
+    return ['remove the member from etcd first. The steps', guardCommand('explain DataInUse')];
   }
-  const leads = c.view?.leader.kind === 'confirmed' && c.view.leader.id === member.id;
-  const first = leads ? `${guardCommand(`handoff ${pod} -n ${namespace} --yes`)} && ` : '';
+  const first = leads(c.view, member.id)
+    ? `${guardCommand(`handoff ${pod} -n ${namespace} --yes`)} && `
+    : '';
   const etcdctl = `kubectl -n ${namespace} exec ${well} -- etcdctl`;
   const remove = `${etcdctl} member remove ${member.id}`;
   const empty = `kubectl -n ${namespace} delete pvc/${name} pod/${pod}`;
   const add = `${etcdctl} member add ${member.name} --peer-urls=${member.peerUrls.join(',')}`;
-  return `To replace this member: ${first}${remove} && ${empty} && ${add} (its new pod needs --initial-cluster-state=existing).`;
+  return [
+    'to replace the member, run this (its new pod needs --initial-cluster-state=existing)',
+    `${first}${remove} && ${empty} && ${add}`,
+  ];
 }
 
-/** Its name and URLs go into a shell. */
-function isPlain({ name, peerUrls }: MemberView): boolean {
-  return /^[\w.-]{1,253}$/.test(name) && peerUrls.length > 0;
-}
-
-function override({ situation: { claim } }: JudgedClaim): string {
+function override({ situation: { claim } }: JudgedClaim): Advice {
   const overwrite = claim.breakGlass === null ? '' : ' --overwrite';
-  return `To delete it anyway, and lose its data: kubectl annotate${overwrite} pvc ${claim.name} -n ${claim.namespace} ${BREAK_GLASS_ANNOTATION}="REASON"`;
+  return [
+    'override (its data is lost): annotate the claim, then delete it again',
+    `kubectl annotate${overwrite} pvc ${claim.name} -n ${claim.namespace} ${BREAK_GLASS_ANNOTATION}="REASON"`,
+  ];
 }

@@ -4,6 +4,7 @@ import {
   type LabelSelector,
 } from '../../cluster/guards/label-selector.ts';
 import { oneLine } from '../../text/plain.ts';
+import { refusalText, type Advice } from '../../text/refusal.ts';
 import { resourceName, type Change, type ObjectFacts } from './change.ts';
 import { isEssential, type KnownChange } from './essential.ts';
 
@@ -71,7 +72,7 @@ export function judgeChange(
     .map((lock) => `would be ${sentence(lock, change)}`);
   const denying = against.find(({ enforcement }) => enforcement === 'Deny');
   if (denying === undefined) return { ...allow('Warned', holding), warnings };
-  const message = sentence(denying, change);
+  const message = refusalText({ why: [sentence(denying, change)], next: advice(denying) });
   return { ...allow('Locked', holding), kind: 'deny', message, warnings, lock: denying };
 }
 
@@ -117,6 +118,12 @@ function sentence(lock: Lock, { operation, place }: Change): string {
     `denied by ExclusiveLock ${namespace}/${name} (${selectorText(selector)}): ${who}`,
     ...notes,
   ].join('; ');
+}
+
+function advice({ name, namespace, untilMs }: Lock): readonly Advice[] {
+  const wait = untilMs === null ? '' : `, or wait until ${new Date(untilMs).toISOString()}`;
+  const end = `kubectl delete exclusivelock ${name} -n ${namespace}`;
+  return [[`ask whoever set the lock${wait}`], ['override (ends the lock for everybody)', end]];
 }
 
 function whoMay({ exclusive }: Lock): string {

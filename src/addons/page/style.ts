@@ -113,7 +113,7 @@ th[scope=row]{font-weight:600}
 .verdict.stays{color:var(--stays);background:var(--stays-bg)}
 .verdict.asks{color:var(--asks);background:var(--asks-bg)}
 .pods details{font-size:.85rem;color:var(--dim)}
-.message{white-space:pre-line}
+.message{white-space:pre-wrap}
 .card footer{display:flex;flex-wrap:wrap;gap:.25rem 1.25rem;margin-top:.75rem;padding-top:.6rem;border-top:1px solid var(--line);font-size:.8rem;color:var(--dim)}
 .nothing{padding:1.25rem 0;color:var(--dim)}
 .pages{display:flex;flex-wrap:wrap;gap:.5rem 1rem;align-items:center;justify-content:center;margin-top:1.25rem}

@@ -1,4 +1,5 @@
 import { oneLine } from '../../text/plain.ts';
+import { refusalText, type Advice, type Refusal } from '../../text/refusal.ts';
 import { isExempt } from '../../decision/callers.ts';
 import {
   memberName,
@@ -8,7 +9,7 @@ import {
 } from '../../decision/cluster-view.ts';
 import type { Caller, Guard, Reason } from '../../decision/situation.ts';
 import type { Verdict } from '../../decision/verdict.ts';
-import { names, suspendCommand, whyNoList } from '../../decision/words/wording.ts';
+import { names, ONE_GUARD_ONLY, suspendCommand, whyNoList } from '../../decision/words/wording.ts';
 
 /** A request that takes pods of a StatefulSet away for good. */
 export interface Shrinking {
@@ -53,11 +54,8 @@ export function judgeEarly(s: Shrinking): ShrinkingVerdict | null {
   }
   if (s.guards.length === 1) return null;
   const all = names(s.guards.map(nameOf));
-  return verdict(
-    'deny',
-    'AmbiguousGuard',
-    `${asked(s)} is refused: ${s.guards.length} EtcdGuards select its pods (${all}). Only one may: change the selectors of the others, or delete them.`,
-  );
+  const why = `${asked(s)} is refused: ${s.guards.length} EtcdGuards select its pods (${all}).`;
+  return refused('AmbiguousGuard', { why: [why], next: [ONE_GUARD_ONLY] });
 }
 
 /**
@@ -68,19 +66,15 @@ export function judgeByCluster(
   s: Shrinking,
   { going, view, fault }: SeenCluster,
 ): ShrinkingVerdict {
-  const [{ policy }] = s.guards;
   const cluster = `etcd cluster ${nameOf(s.guards[0])}`;
   if (fault === null && going.length === 0) {
-    return verdict('allow', 'NotRunningHere', `${asked(s)} takes no pod.`);
+    return allowed('NotRunningHere', `${asked(s)} takes no pod.`);
   }
   const unknown = fault ?? whyNoList(view.list) ?? whyNoLeader(view);
-  if (unknown !== null) {
-    const why = `${cluster} can't be judged (${unknown})`;
-    return byPolicy(s, mayGoUnjudged(s), 'Unverifiable', why);
-  }
+  if (unknown !== null) return unjudged(s, `${cluster} can't be judged (${unknown})`);
   const taken = votersIn(going, view);
   if (taken.length === 0) {
-    return verdict('allow', 'NotAMember', `${asked(s)} takes no voter of ${cluster}.`);
+    return allowed('NotAMember', `${asked(s)} takes no voter of ${cluster}.`);
   }
   const staying = view.members.filter((member) => isLeft(member, taken));
   // As in the reviews of the pods, who may lose its data at any moment is not one to rely on.
@@ -90,16 +84,28 @@ export function judgeByCluster(
   if (left < needed) {
     const besides =
       losing.length === 0 ? '' : ` besides ${names(losing)}, whose data is about to go`;
-    const why = `${cluster} would be left with ${left} of its ${view.voters} voters healthy${besides}, and needs ${needed}`;
-    return byPolicy(s, policy.quorum === 'Warn' && !s.takesClaims, 'QuorumAtRisk', why);
+    const numbers = `${left} of ${view.voters} voters would stay healthy${besides}; it needs ${needed}`;
+    return tooFew(
+      s,
+      left < view.quorum ? `would stop ${cluster}` : `would leave ${cluster} too few voters`,
+      numbers,
+    );
   }
   const still = names(taken.map((member) => `${memberName(member)} (${member.id})`));
   return {
-    ...verdict('allow', 'Spared', `${asked(s)} leaves ${cluster} its quorum.`),
+    ...allowed('Spared', `${asked(s)} leaves ${cluster} its quorum.`),
     warnings: [
-      `${cluster} still counts ${still} among its voters, and can spare fewer until that is removed: etcdctl member remove ID.`,
+      `${cluster} still counts ${still} among its voters, so it can spare fewer. Next: etcdctl member remove ID`,
     ],
   };
+}
+
+function unjudged(s: Shrinking, why: string): ShrinkingVerdict {
+  if (mayGoUnjudged(s)) return warned(s, 'Unverifiable', `by policy, although ${why}`);
+  return refused('Unverifiable', {
+    why: [`${asked(s)} is refused: ${why}.`, claimsAtStake(s)],
+    next: [['retry once etcd can be judged'], ...advice(s)],
+  });
 }
 
 function mayGoUnjudged({ guards: [{ policy, neverSeen }], takesClaims }: Shrinking): boolean {
@@ -124,34 +130,47 @@ function whyNoLeader({ leader }: ClusterView): string | null {
 }
 
 /** Refused, unless the policy is to warn: that accepts downtime, and no loss of data. */
-function byPolicy(s: Shrinking, warns: boolean, reason: Reason, why: string): ShrinkingVerdict {
-  if (warns) return warned(s, reason, `by policy, although ${why}`);
-  const lost = s.takesClaims
-    ? '; the claims of its pods would go with them (persistentVolumeClaimRetentionPolicy)'
+function tooFew(s: Shrinking, effect: string, numbers: string): ShrinkingVerdict {
+  if (s.guards[0].policy.quorum === 'Warn' && !s.takesClaims) {
+    return warned(s, 'QuorumAtRisk', `by policy, although it ${effect} (${numbers})`);
+  }
+  const why = [`${asked(s)} ${effect}.`, claimsAtStake(s)];
+  return refused('QuorumAtRisk', { why, next: advice(s), numbers });
+}
+
+function claimsAtStake({ takesClaims }: Shrinking): string {
+  return takesClaims
+    ? 'The claims of its pods would go with them (persistentVolumeClaimRetentionPolicy).'
     : '';
-  return verdict('deny', reason, `${asked(s)} is refused: ${why}${lost}; ${advice(s)}`);
 }
 
 /** What leads to fewer members, and to none. */
-function advice(s: Shrinking): string {
-  const { operation, to, firstOrdinals } = s;
-  const shutDown = `to shut etcd down, suspend its guard first: ${suspendCommand(s.guards[0])}`;
-  if (operation === 'delete') return `to keep the pods, add --cascade=orphan; ${shutDown}`;
-  if (to === 0) return shutDown;
-  if (firstOrdinals !== undefined) {
-    return `take one pod at a time, and remove its member from etcd first (etcdctl member remove ID); ${shutDown}`;
-  }
-  return `for fewer members, remove them from etcd first (etcdctl member remove ID); ${shutDown}`;
+function advice({ operation, to, firstOrdinals, guards }: Shrinking): readonly Advice[] {
+  const stop = [
+    'if you mean to stop etcd, suspend its guard, then retry',
+    suspendCommand(guards[0]),
+  ] as const;
+  if (operation === 'delete') return [['to keep the pods, add --cascade=orphan'], stop];
+  if (to === 0) return [stop];
+  const fewer =
+    firstOrdinals === undefined
+      ? 'for fewer members, remove them'
+      : 'take one pod at a time, and remove its member';
+  return [[`${fewer} from etcd first`, 'etcdctl member remove ID'], stop];
 }
 
 /** Allowed, and the caller reads why. */
 function warned(s: Shrinking, reason: Reason, why: string): ShrinkingVerdict {
-  const allowed = verdict('allow', reason, `${asked(s)} is allowed ${why}.`);
-  return { ...allowed, warnings: [allowed.message] };
+  const verdict = allowed(reason, `${asked(s)} is allowed ${why}.`);
+  return { ...verdict, warnings: [verdict.message] };
 }
 
-function verdict(kind: Verdict['kind'], reason: Reason, message: string): ShrinkingVerdict {
-  return { kind, reason, message: oneLine(message), warnings: [] };
+function allowed(reason: Reason, message: string): ShrinkingVerdict {
+  return { kind: 'allow', reason, message: oneLine(message), warnings: [] };
+}
+
+function refused(reason: Reason, refusal: Refusal): ShrinkingVerdict {
+  return { kind: 'deny', reason, message: refusalText(refusal), warnings: [] };
 }
 
 function asked({ operation, name, from, to, firstOrdinals }: Shrinking): string {

@@ -2,7 +2,7 @@ import type { ConfigOf } from '../options.ts';
 import { assumingGone, drainRounds, outlastsDrain } from '../../status/drain.ts';
 import { type DryRun, judgePod } from '../../status/dry-run.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
-import { oneLine } from '../../text/plain.ts';
+import { oneLine, onlyLines } from '../../text/plain.ts';
 import { command } from '../command.ts';
 import { openCluster } from '../guards/from-cluster.ts';
 import { printedDocument } from '../printed-document.ts';
@@ -72,7 +72,9 @@ function rowOf(node: string, pod: CheckedPod): readonly string[] {
 function linesOn(pod: CheckedPod): readonly string[] {
   const { message, warnings } = pod.finding;
   return [
-    ...(outcomeOf(pod.finding) === 'allow' ? [] : [`${titleOf(pod)}: ${oneLine(message)}\n`]),
+    ...(outcomeOf(pod.finding) === 'allow'
+      ? []
+      : [`${titleOf(pod)}: ${onlyLines(message).replaceAll('\n', '\n  ')}\n`]),
     ...warnings.map((warning) => `Warning: ${oneLine(warning)}\n`),
   ];
 }

@@ -116,9 +116,9 @@ function askedInstead(direct: DryRun | Error, finding: DryRun | null): string {
   return `etcd-guard: it can't be judged from here: ${why}\netcd-guard: so the API server was asked, which says:\n`;
 }
 
-/** A verdict that needed no member's answer would read as if it were the trouble. */
+/** A verdict that needed no member's answer would read as if it were the trouble; advice is left to the answer. */
 function whyUnsure({ reason, message }: DryRun): string {
-  return reason === 'Unverifiable' ? message : 'no member answers.';
+  return reason === 'Unverifiable' ? message.replace(/\n.*/s, '') : 'no member answers.';
 }
 
 /** Allowed only because no member answers from here: that is no answer. */

@@ -5,6 +5,7 @@ import { heardNobody } from '../../status/dry-run.ts';
 import { answerWords, askMembers, type GuardSnapshot } from '../../status/observation.ts';
 import { unlessAborted } from '../../sharing/abort.ts';
 import { oneLine } from '../../text/plain.ts';
+import { unfolded } from '../../text/refusal.ts';
 import { askAboutNamed, outcomeOf, verdictWords } from '../check/dry-run.ts';
 import { command, explained } from '../command.ts';
 import { isGuarding, openGuards, type Guards } from '../guards/guards.ts';
@@ -64,7 +65,7 @@ async function deletable(guards: Guards, { pod, via }: ConfigOf<'wait'>): Promis
   const where = `in namespace ${guards.namespace}`;
   if (finding === null) return waiting(`there is no pod ${pod} ${where} now`);
   const words = `${verdictWords(finding)}: ${finding.message}`;
-  return { reached: outcomeOf(finding) === 'allow', words: oneLine(words) };
+  return { reached: outcomeOf(finding) === 'allow', words: unfolded(words) };
 }
 
 /** How the pod's member is by what etcd answers from here, in whichever cluster has the pod. */

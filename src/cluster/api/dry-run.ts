@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { noticedReason } from '../../webhook/admission/response.ts';
 import { REASONS, type Operation, type Reason } from '../../decision/situation.ts';
-import { oneLine } from '../../text/plain.ts';
+import { oneLine, onlyLines } from '../../text/plain.ts';
 import { parseJson } from '../../text/json.ts';
 import { refusal, saysNoSuchObject, statusOf, type Answer, type Subject } from './api-failure.ts';
 import type { Resource } from './api.ts';
@@ -96,7 +96,7 @@ function read(answer: Answer, { name }: DryRunRequest, subject: Subject): DryRun
     };
   }
   const { message = '', details } = statusOf(parseJson(answer.text));
-  const said = oneLine(message);
+  const said = onlyLines(message);
   const isAnother = answer.status === 409 && ANOTHER_POD.test(said);
   if (isAnother || saysNoSuchObject(answer, name)) return { kind: 'gone' };
   const causes = new Set(details?.causes.map(({ reason }) => reason));
@@ -114,11 +114,13 @@ function refusedBy(
   const message = said.replace(BY_WEBHOOK, '');
   const byWebhook = message !== said;
   if (NO_WEBHOOK.test(said) || (byWebhook && answer.status >= 500)) {
-    return { kind: 'unanswered', message };
+    return { kind: 'unanswered', message: oneLine(message) };
   }
   if (!byWebhook && !causes.has('DisruptionBudget') && !isPolicy(answer, said)) return null;
   const reason = REASONS.find((one) => byWebhook && causes.has(one)) ?? null;
-  return { kind: 'refused', reason, message, warnings: warningsIn(answer) };
+  // Only the guard's lines are known to be its own.
+  const shown = reason === null ? oneLine(message) : message;
+  return { kind: 'refused', reason, message: shown, warnings: warningsIn(answer) };
 }
 
 /** Admission built into the API server: a quota, a ValidatingAdmissionPolicy. */

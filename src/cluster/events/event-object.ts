@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Announcement } from '../../webhook/admission/announce.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { Json } from '../../text/json.ts';
-import { oneLine } from '../../text/plain.ts';
+import { unfolded } from '../../text/refusal.ts';
 import type { Resource } from '../api/api.ts';
 import { podsIn } from '../guards/cluster-reader.ts';
 import { guardsIn } from '../guards/guard-resource.ts';
@@ -74,7 +74,7 @@ export function eventObject(series: Series, instance: string): unknown {
 export function eventPatch({ announcement, lastMs, count }: Series): Json {
   return {
     action: announcement.action,
-    message: cutToBytes(oneLine(announcement.message), LONGEST_MESSAGE),
+    message: cutToBytes(unfolded(announcement.message), LONGEST_MESSAGE),
     lastTimestamp: timestamp(lastMs),
     count,
   };

@@ -186,9 +186,9 @@ function hasSameSpec({ metadata: now }: KubernetesObject, { metadata: before }: 
 type Help = Partial<Readonly<Record<ApiError['code'], string>>>;
 
 const HELP: Help = {
-  forbidden: 'Give etcd-guard that permission and try again.',
+  forbidden: 'give etcd-guard that permission and retry.',
   'not-found':
-    'Install the CustomResourceDefinition, or delete the webhook configuration if etcd-guard is to go.',
+    'install the CustomResourceDefinition, or delete the webhook configuration if etcd-guard is to go.',
 };
 
 /** What was read, or a GuardSourceError that tells the caller what could not be found out, and what helps. */
@@ -201,8 +201,8 @@ export async function orRefuse<T>(
     return await read;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    const helps = help[error.code] ?? 'Try again once the API server answers.';
-    const message = `Refused, since etcd-guard can't find out ${what}: ${error.message}. ${helps}`;
+    const helps = help[error.code] ?? 'retry once the API server answers.';
+    const message = `Refused, since etcd-guard can't find out ${what}: ${error.message}. Next: ${helps}`;
     throw new GuardSourceError(message, { cause: error });
   }
 }

@@ -35,6 +35,7 @@ export function factsOfPod(pod: PodSnapshot, memberPort: number | null): TargetF
     uid: pod.uid,
     terminating: pod.terminating,
     mirror: pod.mirror,
+    ...(pod.nodeName !== null && { node: pod.nodeName }),
     unscheduled: pod.neverScheduled,
     finished: pod.phase === 'Succeeded' || pod.phase === 'Failed',
     breakGlass: breakGlassIn(pod.annotations),

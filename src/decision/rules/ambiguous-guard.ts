@@ -1,4 +1,5 @@
-import { names, pod } from '../words/wording.ts';
+import { refusal } from '../words/advice.ts';
+import { names, ONE_GUARD_ONLY, pod } from '../words/wording.ts';
 import { deny, type Rule, type Words } from './rule.ts';
 
 export const rule: Rule = {
@@ -10,6 +11,9 @@ export const rule: Rule = {
 };
 
 export const words: Words = {
-  message: (c) =>
-    `${pod(c)} is selected by ${c.situation.guards.length} EtcdGuards: ${names(c.situation.guards.map((g) => `${g.namespace}/${g.name}`))}. Only one may select it: change the selectors of the others, or delete them.`,
+  message: (c) => {
+    const all = c.situation.guards.map(({ namespace, name }) => `${namespace}/${name}`);
+    const why = `${pod(c)} is selected by ${all.length} EtcdGuards: ${names(all)}. Only one may select it.`;
+    return refusal(c, { why: [why], next: [ONE_GUARD_ONLY] });
+  },
 };

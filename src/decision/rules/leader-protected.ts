@@ -1,3 +1,4 @@
+import type { Advice } from '../../text/refusal.ts';
 import {
   acceptsDowntime,
   isConfirmedLeader,
@@ -9,9 +10,9 @@ import { getsHandOff } from '../callers.ts';
 import { lagDecides, proofOf, proveAll, quorumCanProve } from '../proof.ts';
 import type { Reason, Situation } from '../situation.ts';
 import type { Candidate, HandOff, Prove } from '../verdict.ts';
-import { breakGlassAdvice, cannotSpare, whatIsMissing, whyVolumeStays } from '../words/advice.ts';
+import { dataAtStake, refusal, shortage, wouldKeep, type PodRefusal } from '../words/advice.ts';
 import { guardCommand } from '../words/guard-command.ts';
-import { facts, left, whyNotHealthy, cluster, names, pod } from '../words/wording.ts';
+import { asked, thenRetry, whyNotHealthy, cluster, names, pod } from '../words/wording.ts';
 import { allow, deny, type Outcome, type Rule, type Words } from './rule.ts';
 import { unverifiable } from './unverifiable.ts';
 
@@ -115,58 +116,61 @@ function reasonAsFollower(c: Case): Reason {
 }
 
 export const words: Words = {
-  message: (c) =>
-    isConfirmedLeader(c)
-      ? `${pod(c)} ${c.readings.length > 1 ? 'may lead' : 'leads'} ${cluster(c)} ${facts(c)}. ${advice(c)}`
-      : notConfirmed(c),
+  message: (c) => refusal(c, isConfirmedLeader(c) ? leading(c) : notConfirmed(c)),
 };
 
-function notConfirmed(c: Case): string {
-  if (c.member?.namesItselfLeader === true) {
-    return `${pod(c)} claims to lead ${cluster(c)} ${facts(c)}, and the others have not proven another leader. Try again in a few seconds.`;
-  }
-  return `Leadership of ${cluster(c)} is being handed to ${pod(c)} ${facts(c)}. Try again in a few seconds.`;
+function notConfirmed(c: Case): PodRefusal {
+  const why =
+    c.member?.namesItselfLeader === true
+      ? `${pod(c)} claims to lead ${cluster(c)}, and the others have not proven another leader.`
+      : `Leadership of ${cluster(c)} is being handed to ${pod(c)}.`;
+  return { why: [why], next: [['retry in a few seconds']] };
 }
 
-function advice(c: Case): string {
+function leading(c: Case): PodRefusal {
   const { handOff } = c.situation;
-  const failed = handOff.kind === 'failed' ? `Moving leadership failed (${handOff.cause}). ` : '';
+  const { what, done } = asked(c);
+  const leads = `${what} ${c.readings.length > 1 ? 'may lead' : 'leads'} ${cluster(c)}`;
+  const failed = handOff.kind === 'failed' ? `Moving leadership failed (${handOff.cause}).` : '';
   const goesOnceItFollows = acceptsDowntime(c) && c.remainingHealthyVoters.length > 0;
-  const needed = goesOnceItFollows ? null : whyNeeded(c);
-  return failed + (needed ?? (c.answer?.kind === 'status' ? moveFirst(c) : awaitElection(c)));
+  if (hasTooFewVoters(c) && !goesOnceItFollows) {
+    const { cause, ...advice } = shortage(c);
+    const without = `Without it, etcd ${wouldKeep(c)}. ${dataAtStake(c)}`;
+    return { ...advice, why: [`${leads} and can't be ${done}: ${cause}.`, failed, without] };
+  }
+  if (c.answer?.kind !== 'status') {
+    // Only the leader itself can hand over.
+    return {
+      why: [`${leads}, say the others, but doesn't answer (${whyNotHealthy(c)}).`, failed],
+      next: [['retry in a few seconds: if it is down, they elect another']],
+    };
+  }
+  const followers = c.remainingHealthyVoters.flatMap((member) => member.pods.slice(0, 1)).sort();
+  return {
+    why: [`${leads}.`, failed],
+    next: [evictInstead(c) ?? moveFirst(c), [`or delete a follower: ${names(followers)}`]],
+  };
 }
 
-/** null: it could be spared if it did not lead. */
-function whyNeeded(c: Case): string | null {
-  const voters = c.view?.voters ?? 0;
-  const why = whyVolumeStays(c);
-  if (voters <= 2) return `${why}${cannotSpare(voters)} ${breakGlassAdvice(c)}`;
-  return hasTooFewVoters(c) ? `Without it ${left(c)}${whatIsMissing(c, why)}` : null;
-}
-
-/** Only the leader itself can hand over. */
-function awaitElection(c: Case): string {
-  return `It does not answer etcd-guard (${whyNotHealthy(c)}), but others still name it: if it is down, they elect another within seconds; try again then.`;
-}
-
-function moveFirst(c: Case): string {
+/** Not by etcdctl: it would have to be told certificates, keys and a user, which the guard names. */
+function moveFirst(c: Case): Advice {
   const { namespace, name } = c.situation.target;
-  // Not etcdctl: it would have to be told certificates, keys and a user, which the guard names.
   // In the guard's pod there is no terminal to confirm it.
   const how = c.guard?.podsFrom === 'addresses' ? '--guards FILE' : '--yes';
-  const followers = c.remainingHealthyVoters.flatMap((member) => member.pods.slice(0, 1)).sort();
-  const evict = evictInstead(c);
-  const move = evict === '' ? 'Move leadership first' : `${evict} Or move it yourself`;
-  return `${move}: ${guardCommand(`handoff ${name} -n ${namespace} ${how}`, c.guard)}, or delete a follower: ${names(followers)}.`;
+  const command = guardCommand(`handoff ${name} -n ${namespace} ${how}`, c.guard);
+  return [`move leadership${thenRetry(c)}`, command];
 }
 
-/** It takes no access to etcd, only to pods; empty where an eviction would be refused as well. */
-function evictInstead({ guard, own, situation: { request, target } }: Case): string {
-  if (guard === null || own !== null) return '';
+/** It takes no access to etcd, only to pods; null where an eviction would be refused as well. */
+function evictInstead({ guard, own, situation: { request, target } }: Case): Advice | null {
+  if (guard === null || own !== null) return null;
   const moves = getsHandOff(guard.policy, 'eviction', request.user);
   // What failed for this request would fail for an eviction.
-  if (!moves || getsHandOff(guard.policy, request.operation, request.user)) return '';
+  if (!moves || getsHandOff(guard.policy, request.operation, request.user)) return null;
   const { namespace, name } = target;
   // kubectl has no word for it but drain, which takes the whole node.
-  return `Evict it instead, and leadership is moved first: echo '{"metadata":{"name":"${name}"}}' | kubectl create --raw /api/v1/namespaces/${namespace}/pods/${name}/eviction -f - (kubectl drain evicts, too).`;
+  return [
+    'evict it, which moves leadership first (kubectl drain does the same)',
+    `echo '{"metadata":{"name":"${name}"}}' | kubectl create --raw /api/v1/namespaces/${namespace}/pods/${name}/eviction -f -`,
+  ];
 }

@@ -1,4 +1,4 @@
-import { facts, cluster, pod } from '../words/wording.ts';
+import { numbers, cluster, pod } from '../words/wording.ts';
 import { allow, type Rule, type Words } from './rule.ts';
 
 export const rule: Rule = {
@@ -10,5 +10,5 @@ export const rule: Rule = {
 };
 
 export const words: Words = {
-  message: (c) => `${pod(c)} is a learner of ${cluster(c)} ${facts(c)}: it has no vote.`,
+  message: (c) => `${pod(c)} is a learner of ${cluster(c)} (${numbers(c)}): it has no vote.`,
 };

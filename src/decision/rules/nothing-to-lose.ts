@@ -1,5 +1,5 @@
 import { hasTooFewVoters } from '../case.ts';
-import { facts, left, whyNotHealthy, cluster, pod } from '../words/wording.ts';
+import { numbers, left, whyNotHealthy, cluster, pod } from '../words/wording.ts';
 import { allow, type Rule, type Words } from './rule.ts';
 
 export const rule: Rule = {
@@ -12,5 +12,5 @@ export const rule: Rule = {
 
 export const words: Words = {
   message: (c) =>
-    `${pod(c)} of ${cluster(c)} is not healthy (${whyNotHealthy(c)}), and ${left(c)} without it ${facts(c)}.`,
+    `${pod(c)} of ${cluster(c)} is not healthy (${whyNotHealthy(c)}), and ${left(c)} without it (${numbers(c)}).`,
 };

@@ -8,8 +8,17 @@ import {
 } from '../case.ts';
 import { lagDecides, proveAll } from '../proof.ts';
 import type { DataPlace, Reservation } from '../situation.ts';
-import { breakGlassAdvice, cannotSpare, whatIsMissing, whyDeadStays } from '../words/advice.ts';
-import { facts, left, quorumNeeded, cluster, pod } from '../words/wording.ts';
+import { dataAtStake, refusal, shortage, wouldKeep, type PodRefusal } from '../words/advice.ts';
+import {
+  ago,
+  asked,
+  forExpected,
+  left,
+  numbers,
+  onceEnded,
+  cluster,
+  pod,
+} from '../words/wording.ts';
 import { allow, deny, type Rule, type Words } from './rule.ts';
 
 export const onlyVoterWarned: Rule = {
@@ -53,39 +62,37 @@ export const tooFewLeftWarned: Rule = {
 };
 
 export const words: Words = {
-  message: (c) => (c.own !== null && !hasTooFewVoters(c) ? hasNotGone(c, c.own) : isNeeded(c)),
+  message: (c) =>
+    refusal(c, c.own !== null && !hasTooFewVoters(c) ? hasNotGone(c, c.own) : isNeeded(c)),
   byPolicy: (c) =>
-    `${pod(c)} is allowed by policy (quorum: Warn), although ${cluster(c)} ${facts(c)} needs it: without it ${left(c)}.`,
+    `${pod(c)} is allowed by policy (quorum: Warn), although ${cluster(c)} needs it: without it ${left(c)} (${numbers(c)}).`,
   warnings: (c) => [`${loss(c)} (policy quorum: Warn).`],
 };
 
-function isNeeded(c: Case): string {
-  const voters = c.view?.voters ?? 0;
-  const risk = `${pod(c)} is needed by ${cluster(c)} ${facts(c)}: without it ${left(c)}`;
-  const dead = whyDeadStays(c);
-  if (voters <= 2) return `${risk}. ${dead}${cannotSpare(voters)} ${breakGlassAdvice(c)}`;
-  return risk + whatIsMissing(c, dead);
+function isNeeded(c: Case): PodRefusal {
+  const { what, done } = asked(c);
+  const { cause, passes = false, ...advice } = shortage(c);
+  const refused = `${what} ${passes ? 'has to wait' : `can't be ${done}`}: ${cause}.`;
+  const without = `Without ${what.replace('Node ', '')}, ${cluster(c)} ${wouldKeep(c)}. ${dataAtStake(c)}`;
+  return { ...advice, why: [refused, without] };
 }
 
-function hasNotGone(c: Case, own: Reservation): string {
-  const ago = Math.round(own.ageMs / 1000);
-  if (c.situation.request.restart === true) {
-    return `${pod(c)} of ${cluster(c)} was allowed to restart or go ${ago} s ago; try again ${againIn(own)}.`;
+function hasNotGone(c: Case, own: Reservation): PodRefusal {
+  const { request, target } = c.situation;
+  const retry = `retry ${onceEnded(own)}`;
+  if (request.restart === true) {
+    const why = `${pod(c)} has to wait: it was allowed to restart or go ${ago(own)}.`;
+    return { why: [why], next: [[retry]] };
   }
-  return `${pod(c)} of ${cluster(c)} ${unused(own, ago)}; look at its PodDisruptionBudget, and try again ${againIn(own)}.`;
-}
-
-/** Says when it can be allowed anew. */
-function againIn({ endsInMs }: Reservation): string {
-  return endsInMs === undefined ? 'later' : `in ${Math.ceil(endsInMs / 1000)} s`;
-}
-
-/** An entry with a candidate may stand for a hand-off that was cut short: nothing was allowed then. */
-function unused({ handOffTo }: Reservation, ago: number): string {
-  const refused = 'something behind the webhook refused it';
-  return handOffTo === null
-    ? `was allowed ${ago} s ago, but ${refused}`
-    : `was to hand over leadership and go ${ago} s ago, but that was cut short, or ${refused}`;
+  // An entry with a candidate may stand for a hand-off that was cut short: nothing was allowed then.
+  const before =
+    own.handOffTo === null
+      ? `The deletion of ${pod(c)} was allowed ${ago(own)}, but`
+      : `${pod(c)} was to hand over leadership and go ${ago(own)}, but that was cut short, or`;
+  return {
+    why: [`${before} a PodDisruptionBudget or another webhook refused it.`],
+    next: [[`look at the budgets, and ${retry}`, `kubectl get pdb -n ${target.namespace}`]],
+  };
 }
 
 function loss(c: Case): string {
@@ -93,7 +100,7 @@ function loss(c: Case): string {
     return `${pod(c)} is the only voter of ${cluster(c)}: ${stop(c.situation.target.data)}`;
   }
   return isBelowExpectedQuorum(c)
-    ? `${cluster(c)} has lost voters already, and loses ${pod(c)}: ${left(c)}, fewer than ${quorumNeeded(c)}`
+    ? `${cluster(c)} has lost voters already, and loses ${pod(c)}: ${left(c)}, fewer than the quorum${forExpected(c)}`
     : `${cluster(c)} loses its quorum without ${pod(c)}: ${left(c)}, quorum is ${c.view?.quorum ?? '?'}`;
 }
 

@@ -1,8 +1,6 @@
-import { upperFirst } from '../../text/sentence.ts';
 import type { Case } from '../case.ts';
-import { breakGlassAdvice, whyDeadStays } from '../words/advice.ts';
-import { guardCommand } from '../words/guard-command.ts';
-import { silentOnes, cluster, names, pod } from '../words/wording.ts';
+import { dataAtStake, refusal } from '../words/advice.ts';
+import { silentOnes, cluster, names, numbers, pod, SAVE_FIRST } from '../words/wording.ts';
 import { deny, type Rule, type Words } from './rule.ts';
 
 export const rule: Rule = {
@@ -15,30 +13,35 @@ export const rule: Rule = {
 
 export const words: Words = {
   message: (c) => {
-    const answering = podsThatAnswer(c);
-    const name = answering.length === 1 ? 'answers and names' : 'answer and name';
-    return `${upperFirst(cluster(c))} has no leader: ${names(answering)} ${name} none${silentOnes(c)}. ${pod(c)} may hold the last copy of its data. ${whyDeadStays(c)}${howLeaderComes(c)}. ${breakGlassAdvice(c)}`;
+    const { answering, missing } = survivors(c);
+    const answer = `${names(answering)} ${answering.length === 1 ? 'answers' : 'answer'}`;
+    const look = `kubectl get pods -n ${c.situation.target.namespace}`;
+    return refusal(c, {
+      why: [
+        `${cluster(c)} has no leader${missing.length === 0 ? ', although' : ': only'} ${answer}.`,
+        `The last copy of the data may be in ${pod(c)}. ${dataAtStake(c)}`,
+      ],
+      next: [
+        missing.length === 0
+          ? ['retry once the election has ended']
+          : [`bring back ${names(missing)}`, look],
+        SAVE_FIRST,
+      ],
+      offersOverride: true,
+      numbers: silentOnes(c) || numbers(c),
+    });
   },
 };
 
-function howLeaderComes(c: Case): string {
-  const missing = silentOnes(c) === '' ? missingOnes(c) : 'First bring back the silent members';
-  if (missing === null) return 'Wait for the election to end and try again';
-  const { namespace } = c.situation.target;
-  const status = guardCommand(`status -n ${namespace}`, c.guard);
-  return `${missing} (see kubectl get pods -n ${namespace}, ${status})`;
-}
-
 /** No election ends while most members have no pod; the survivors' own lists tell how many there were. */
-function missingOnes(c: Case): string | null {
-  const answers = [...(c.situation.answers?.values() ?? [])];
-  const voting = answers.flatMap((answer) =>
+function survivors({ situation: { answers, pods } }: Case) {
+  const all = pods.map(({ name }) => name);
+  const answering = all.filter((name) => answers?.get(name)?.kind === 'status');
+  const missing = all.filter((name) => !answering.includes(name));
+  const voting = [...(answers?.values() ?? [])].flatMap((answer) =>
     answer.kind === 'status' ? (answer.list ?? []).filter(({ learner }) => !learner) : [],
   );
   const voters = new Set(voting.map(({ id }) => id)).size;
-  return voters > podsThatAnswer(c).length ? 'First bring back the members without a pod' : null;
-}
-
-function podsThatAnswer({ situation: { answers } }: Case): readonly string[] {
-  return [...(answers ?? [])].flatMap(([name, { kind }]) => (kind === 'status' ? [name] : []));
+  if (voters > all.length) missing.push('the members without a pod');
+  return { answering, missing };
 }

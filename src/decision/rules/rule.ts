@@ -17,7 +17,7 @@ export interface Rule {
 export type Outcome = AllowOutcome | Pick<Deny, 'kind' | 'reason'>;
 export type AllowOutcome = Pick<Allow, 'kind' | 'reason' | 'reserve' | 'successor'>;
 
-/** What the caller is told: what, why, and what to do next, in one line for a person at 3 a.m. */
+/** What the caller is told. An allow is one sentence; a refusal is made by `refusal`. */
 export interface Words {
   readonly message: (c: Case) => string;
   /** Instead of it, where policy alone allows what it would refuse. */

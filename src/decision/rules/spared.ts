@@ -1,5 +1,5 @@
 import { isConfirmedLeader, neededWithout, type Case } from '../case.ts';
-import { facts, healthyVoters, left, quorumNeeded, cluster, pod } from '../words/wording.ts';
+import { numbers, healthyVoters, left, forExpected, cluster, pod } from '../words/wording.ts';
 import { allow, type Rule, type Words } from './rule.ts';
 
 export const rule: Rule = {
@@ -11,11 +11,11 @@ export const rule: Rule = {
 };
 
 export const words: Words = {
-  message: (c) => `${pod(c)} ${standing(c)}, and ${left(c)} without it ${facts(c)}.`,
+  message: (c) => `${pod(c)} ${standing(c)}, and ${left(c)} without it (${numbers(c)}).`,
   warnings: (c) =>
     c.remainingHealthyVoters.length === neededWithout(c)
       ? [
-          `${cluster(c)} can lose no further member after ${pod(c)}: ${healthyVoters(c.remainingHealthyVoters.length)} would be left, which is ${quorumNeeded(c)}.`,
+          `Don't delete another member of ${cluster(c)} until ${pod(c)} is healthy again: it is down to ${healthyVoters(c.remainingHealthyVoters.length)}, the minimum${forExpected(c)}.`,
         ]
       : [],
 };

@@ -1,8 +1,8 @@
 import { answersForAnotherCluster, isNeverSeen, losesVolume, type Case } from '../case.ts';
 import { proofOf, proveAll } from '../proof.ts';
-import { CONNECTION_REFUSED, type Obstacle } from '../situation.ts';
-import { breakGlassAdvice, whyDeadStays } from '../words/advice.ts';
-import { silentOnes, cluster, guardName, pod, whyNoList } from '../words/wording.ts';
+import type { Obstacle } from '../situation.ts';
+import { dataAtStake, refusal, type PodRefusal } from '../words/advice.ts';
+import { silentOnes, cluster, guardName, names, pod, whyNoList } from '../words/wording.ts';
 import { askedFirst, allow, deny, type Outcome, type Rule, type Words } from './rule.ts';
 
 export const notAsked: Rule = {
@@ -71,8 +71,7 @@ export function unverifiable(c: Case): Outcome {
 }
 
 export const words: Words = {
-  message: (c) =>
-    `Can't tell whether ${cluster(c)} can spare ${pod(c)}: ${why(c)}. ${whyDeadStays(c)}${whatHelps(c)}. ${breakGlassAdvice(c)}`,
+  message: (c) => refusal(c, { ...(outOfReach(c) ?? unclear(c)), offersOverride: true }),
   byPolicy: (c) =>
     `${pod(c)} is allowed by policy (unknown: ${c.guard?.policy.unknown}), although ${cluster(c)} could not be judged: ${why(c)}.${whatIsMissing(c)}`,
   warnings: (c) => [
@@ -81,6 +80,30 @@ export const words: Words = {
       : `EtcdGuard ${guardName(c)} is not in force yet: it has never reached a quorum of its etcd, so ${pod(c)} goes unjudged. kubectl describe etcdguard -n ${c.guard?.namespace} ${c.guard?.name} says why.`,
   ],
 };
+
+/** Not one member answers, as if etcd were not there, or somewhere else; else null. */
+function outOfReach(c: Case): PodRefusal | null {
+  const { obstacle: met, answers, pods } = c.situation;
+  const all = [...(answers?.values() ?? [])];
+  const causes = all.flatMap((answer) => (answer.kind === 'silent' ? answer.cause : []));
+  if (met !== null || causes.length === 0 || causes.length < all.length) return null;
+  const isSame = new Set(causes).size === 1;
+  const asked = pods.map(({ name, address }) =>
+    address === null ? name : `${name} at ${address}`,
+  );
+  const cause = isSame ? causes[0] : 'no member answers';
+  const check = `check etcd's pods. If they run, check port, addresses and TLS in spec.members of EtcdGuard ${guardName(c)}`;
+  return {
+    why: [`etcd-guard can't reach ${cluster(c)} (${cause}), so ${pod(c)} stays.`, dataAtStake(c)],
+    next: [[check]],
+    numbers: isSame ? names(asked) : silentOnes(c),
+  };
+}
+
+function unclear(c: Case): PodRefusal {
+  const said = `Can't tell whether ${cluster(c)} can spare ${pod(c)}: ${why(c)}.`;
+  return { why: [said, dataAtStake(c)], next: [[whatHelps(c)]] };
+}
 
 function whatIsMissing(c: Case): string {
   if (c.guard?.policy.unknown === 'Allow') return '';
@@ -96,25 +119,25 @@ function whyNothingIsKnown(c: Case): string | null {
   if (met?.kind === 'OutOfTime') {
     return answers === null
       ? 'time ran out before etcd could be asked'
-      : `time ran out${silentOnes(c)}`;
+      : `time ran out${whoIsSilent(c)}`;
   }
   if (met?.kind === 'LedgerUnavailable') return `no reservation can be made: ${met.cause}`;
   return met?.cause ?? null;
 }
 
 function whyClusterIsUnclear(c: Case): string | null {
-  const noAgreedList = c.view === null ? null : whyNoList(c.view.list, silentOnes(c));
+  const noAgreedList = c.view === null ? null : whyNoList(c.view.list, whoIsSilent(c));
   if (noAgreedList !== null) return noAgreedList;
   if (answersForAnotherCluster(c)) return 'the pod answers for another cluster';
   if (c.view?.leader.kind === 'confirmed') return null;
-  return `no quorum of voters agrees on a leader${silentOnes(c)}`;
+  return `no quorum of voters agrees on a leader${whoIsSilent(c)}`;
 }
 
 const AFTER_OBSTACLE: Readonly<Record<Obstacle['kind'], string>> = {
-  OutOfTime: 'Try again',
-  LedgerUnavailable: 'Try again once that works',
-  Unread: 'Try again',
-  Misconfigured: 'Fix that and try again',
+  OutOfTime: 'retry',
+  LedgerUnavailable: 'retry once that works',
+  Unread: 'retry',
+  Misconfigured: 'fix that, then retry',
 };
 
 /** What to do about it, as far as that depends on the cause. */
@@ -122,24 +145,12 @@ function whatHelps(c: Case): string {
   const { obstacle: met } = c.situation;
   if (met !== null) return AFTER_OBSTACLE[met.kind];
   if (c.view?.list === 'several')
-    return "Make the EtcdGuard's selector match the pods of one cluster";
-  if (answersForAnotherCluster(c)) return 'Check what it runs, and which cluster it has joined';
-  const unclear = c.view?.leader.kind !== 'confirmed';
-  if (unclear && silentOnes(c) !== '') return onceTheyAnswer(c);
-  return 'Try again in a few seconds; if that does not help, read the logs of etcd';
+    return "make the EtcdGuard's selector match the pods of one cluster";
+  if (answersForAnotherCluster(c)) return 'check what it runs, and which cluster it has joined';
+  if (c.view?.leader.kind !== 'confirmed' && silentOnes(c) !== '') return 'retry once they answer';
+  return 'retry in a few seconds; if that does not help, read the logs of etcd';
 }
 
-function onceTheyAnswer(c: Case): string {
-  const again = 'Try again once they answer';
-  if (!allRefuseConnections(c)) return again;
-  return `${again}; if etcd runs, look at port and addresses in spec.members of EtcdGuard ${guardName(c)}`;
-}
-
-/** Every address refuses connections, as if etcd were not there, or somewhere else. */
-function allRefuseConnections({ situation: { pods, answers } }: Case): boolean {
-  const causes = pods.map(({ name }) => {
-    const answer = answers?.get(name);
-    return answer?.kind === 'silent' ? answer.cause : null;
-  });
-  return causes.length > 0 && causes.every((cause) => cause === CONNECTION_REFUSED);
+function whoIsSilent(c: Case): string {
+  return silentOnes(c) && ` (${silentOnes(c)})`;
 }

@@ -1,14 +1,51 @@
 import type { Case } from '../case.ts';
-import type { ListView } from '../cluster-view.ts';
-import type { Guard, PodFacts } from '../situation.ts';
+import type { ListView, MemberView } from '../cluster-view.ts';
+import type { Guard, PodFacts, Reservation } from '../situation.ts';
 
 /** How many pods a message names before it says "and N more". */
-const NAMES_SHOWN = 5;
+export const NAMES_SHOWN = 5;
 
 /** The pod that would go. */
 export function pod({ situation: { target } }: Case): string {
   return target.name;
 }
+
+/** What the caller wants to be rid of, and how: who evicts a stand-in thinks of its node. */
+export function asked({ guard, situation: { request, target } }: Case) {
+  const what = target.name;
+  if (request.operation === 'delete') return { what, done: 'deleted' };
+  if (request.restart === true) return { what, done: 'restarted' };
+  if (request.endsAtMs !== undefined) return { what, done: 'ended' };
+  return guard?.membersRunOnNodes === true && target.node !== undefined
+    ? { what: `Node ${target.node}`, done: 'drained yet', isRetried: true }
+    : { what, done: 'evicted yet', isRetried: true };
+}
+
+export function thenRetry(c: Case): string {
+  return asked(c).isRetried === true ? '; a drain retries by itself' : ', then retry';
+}
+
+export function ago({ ageMs }: Reservation): string {
+  return `${Math.round(ageMs / 1000)} s ago`;
+}
+
+export function onceEnded({ endsInMs }: Reservation): string {
+  return endsInMs === undefined ? 'later' : `in ${Math.ceil(endsInMs / 1000)} s`;
+}
+
+/** Its name and URLs can stand in a command. */
+export function fitsShell({ name, peerUrls }: Pick<MemberView, 'name' | 'peerUrls'>): boolean {
+  return /^[\w.-]{1,253}$/.test(name) && peerUrls.length > 0;
+}
+
+export const SAVE_FIRST = [
+  'before any override, save the data of a member that answers',
+  'etcdctl snapshot save FILE',
+] as const;
+
+export const ONE_GUARD_ONLY = [
+  'change their selectors so that only one matches, or delete the others',
+] as const;
 
 /** `etcd cluster default/etcd` */
 export function cluster(c: Case): string {
@@ -37,12 +74,12 @@ export function whyNoList(list: ListView, silent = ''): string | null {
   return list === 'none' ? `no quorum of voters agrees on a member list${silent}` : null;
 }
 
-/** `(member 950d1acfbb4914e5, term 2; 3/3 voters healthy, quorum 2)`; empty without an agreed member list. */
-export function facts({ memberId, readings, view }: Case): string {
+/** `member 950d1acfbb4914e5, term 2; 3/3 voters healthy, quorum 2`; empty without an agreed member list. */
+export function numbers({ memberId, readings, view }: Case): string {
   if (view === null || view.list !== 'agreed') return '';
   const perhaps = readings.length > 1 ? 'perhaps ' : '';
   const id = memberId === null ? '' : `${perhaps}member ${memberId}, `;
-  return `(${id}term ${view.term ?? '?'}; ${view.healthyVoters}/${view.voters} voters healthy, quorum ${view.quorum})`;
+  return `${id}term ${view.term ?? '?'}; ${view.healthyVoters}/${view.voters} voters healthy, quorum ${view.quorum}`;
 }
 
 export function left({ remainingHealthyVoters }: Case): string {
@@ -53,11 +90,10 @@ export function healthyVoters(count: number): string {
   return `${count} healthy ${count === 1 ? 'voter' : 'voters'}`;
 }
 
-/** The quorum of the voters that it has, or of more that are expected. */
-export function quorumNeeded({ view }: Case): string {
-  return view === null || view.expectedVoters === view.voters
-    ? 'its quorum'
-    : `the quorum of ${view.expectedVoters} expected voters`;
+/** Empty where the quorum is that of the voters that etcd has. */
+export function forExpected({ view }: Case): string {
+  const isMore = view !== null && view.expectedVoters > view.voters;
+  return isMore ? ` for ${view.expectedVoters} expected voters` : '';
 }
 
 /** The pod's own silence first: another pod may answer as its member. */
@@ -66,7 +102,7 @@ export function whyNotHealthy({ answer, member }: Case): string {
   return member?.why ?? 'no answer';
 }
 
-/** Who does not answer, and why, in brackets; empty if all do. */
+/** Who does not answer, and why; empty if all do. */
 export function silentOnes(c: Case): string {
   const silent = c.situation.pods.flatMap(({ name }) => {
     const answer = c.situation.answers?.get(name);
@@ -74,7 +110,7 @@ export function silentOnes(c: Case): string {
     const address = addressOf(c, name);
     return [`${name}${address === null ? '' : ` at ${address}`}: ${answer?.cause ?? 'not asked'}`];
   });
-  return silent.length === 0 ? '' : ` (${names(silent)})`;
+  return names(silent);
 }
 
 /** The address at which a pod's member is asked; null if it has none. */

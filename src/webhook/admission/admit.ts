@@ -1,3 +1,4 @@
+import { unfolded } from '../../text/refusal.ts';
 import { getsHandOff } from '../../decision/callers.ts';
 import type { Reason } from '../../decision/situation.ts';
 import type { Logger } from '../../telemetry/logger.ts';
@@ -33,7 +34,7 @@ export interface AdmitContext extends ReviewerContext {
 }
 
 const OUR_FAILURE =
-  'etcd-guard failed to judge this request, so it is refused. Its log has the cause; try again.';
+  'etcd-guard failed to judge this request, so it is refused. Next: retry; its log has the cause.';
 
 /** Reasons of pods that go though etcd did not say that it can spare them. */
 const UNCHECKED: ReadonlySet<Reason> = new Set([
@@ -135,7 +136,7 @@ function report(
     decision,
     reason,
     ...(outcome !== null && { handOff: outcome }),
-    ...(needsWords(verdict) && { member: verdict.member, message: verdict.message }),
+    ...(needsWords(verdict) && { member: verdict.member, message: unfolded(message) }),
     durationMs: Math.round(durationMs * 1000) / 1000,
   };
   if (guard === null) {

@@ -14,7 +14,7 @@ export interface Announcement {
   readonly reason: string;
   /** What was done about the request. */
   readonly action: 'Refused' | 'Allowed' | 'MovedLeadership';
-  /** One line of any length. */
+  /** Of any length; an Event has it in one line. */
   readonly message: string;
 }
 

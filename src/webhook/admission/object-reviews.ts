@@ -1,3 +1,4 @@
+import { unfolded } from '../../text/refusal.ts';
 import type { Json } from '../../text/json.ts';
 import type { Verdict } from '../../decision/verdict.ts';
 import { labelsOf } from '../../telemetry/metrics.ts';
@@ -46,7 +47,7 @@ export function reportVerdict(
   const { namespace, name, verb, object, user, dryRun } = request;
   const [{ guard }] = clusters;
   const audit = { decision, reason, guard: `${guard.namespace}/${guard.name}` };
-  logVerdict({ ...logFields(request), ...audit, message });
+  logVerdict({ ...logFields(request), ...audit, message: unfolded(message) });
   if (!dryRun) counter.inc({ ...request.counted, decision, reason, ...labelsOf(guard) });
   if (!dryRun && (decision === 'deny' || eventType !== undefined)) {
     const action = decision === 'deny' ? 'Refused' : 'Allowed';

@@ -63,8 +63,6 @@ export interface Subject {
 export interface GuardedRequest extends RequestFacts, Subject {
   readonly uid: string;
   readonly gracePeriodSeconds: number | null;
-  /** When a new `activeDeadlineSeconds` ends it, in milliseconds since the epoch; absent: none does. */
-  readonly endsAtMs?: number;
 }
 
 /**

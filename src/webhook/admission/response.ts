@@ -21,6 +21,7 @@ export interface Notes {
 /** A refusal; `operation` decides which HTTP code makes its caller behave (fail, or retry later). */
 export interface Refusal extends Notes {
   readonly operation: 'delete' | 'eviction';
+  /** Made by `refusalText`: its lines are kept. */
   readonly message: string;
 }
 
@@ -55,7 +56,7 @@ export function patched(asked: ReviewId, operations: readonly unknown[], notes: 
  */
 export function denied(asked: ReviewId, refusal: Refusal): ReviewAnswer {
   const { operation, audit } = refusal;
-  const message = oneLine(refusal.message);
+  const message = refusal.message.replaceAll(/[^\n ][^\n]*/g, oneLine);
   // For programs: a client sees no audit annotations.
   const why = audit?.reason === undefined ? [] : [{ reason: audit.reason }];
   if (operation === 'delete')
@@ -67,12 +68,12 @@ export function denied(asked: ReviewId, refusal: Refusal): ReviewAnswer {
 
 /** Refuses a review that has a uid but nothing that could be judged. */
 export function unusable(asked: ReviewId, message: string): ReviewAnswer {
-  return answer(asked, failure(message, 'BadRequest', 400));
+  return answer(asked, failure(oneLine(message), 'BadRequest', 400));
 }
 
 /** Refuses because of our own failure; `message` is a plain sentence, never an error's own text. */
 export function errored(asked: ReviewId, message: string): ReviewAnswer {
-  return answer(asked, failure(message, 'InternalError', 500));
+  return answer(asked, failure(oneLine(message), 'InternalError', 500));
 }
 
 /** What a body without a uid to echo gets. */
@@ -88,7 +89,7 @@ function failure(
   causes: readonly { readonly reason: string; readonly message?: string }[] = [],
 ) {
   const details = causes.length > 0 && { details: { causes } };
-  return { status: 'Failure', message: oneLine(message), reason, code, ...details };
+  return { status: 'Failure', message, reason, code, ...details };
 }
 
 function answer(

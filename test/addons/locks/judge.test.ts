@@ -6,6 +6,8 @@ import { BLUE, change, facts, lock, RED } from './world.ts';
 const NOW = Date.parse('2026-05-01T12:00:00Z');
 const MESSAGE =
   'denied by ExclusiveLock default/lockred (aura=red): only ServiceAccount default/jonny-op may UPDATE pods here; restoring from snapshot';
+const ADVICE =
+  '\nNext: ask whoever set the lock.\nOverride (ends the lock for everybody):\n  kubectl delete exclusivelock lockred -n default';
 
 type Changed = Parameters<typeof change>[0];
 
@@ -15,7 +17,7 @@ function judged(changed: Changed, locks: readonly Lock[] = [lock()]) {
 
 describe('a lock', () => {
   test('denies everybody else, and says who may and why', () => {
-    expect(judged({})).toMatchObject({ kind: 'deny', message: MESSAGE });
+    expect(judged({})).toMatchObject({ kind: 'deny', message: MESSAGE + ADVICE });
   });
 
   test('lets its actor pass', () => {
@@ -43,7 +45,7 @@ describe('a lock', () => {
     ['out of it, without labels', RED, facts({})],
     ['into it', BLUE, RED],
   ])('lets nothing slip %s', (_, before, after) => {
-    expect(judged({ before, after })).toMatchObject({ kind: 'deny', message: MESSAGE });
+    expect(judged({ before, after })).toMatchObject({ kind: 'deny', message: MESSAGE + ADVICE });
   });
 
   test('of selectors that want a label absent holds what has it taken off', () => {
@@ -88,9 +90,11 @@ describe('a lock', () => {
 
   test('without a reason ends its sentence earlier; one of several lines stays in one', () => {
     const bare = judged({}, [lock({ reason: '' })]);
-    expect(bare).toMatchObject({ message: MESSAGE.replace('; restoring from snapshot', '') });
+    expect(bare).toMatchObject({
+      message: MESSAGE.replace('; restoring from snapshot', '') + ADVICE,
+    });
     const long = judged({}, [lock({ reason: 'first\n second\t' })]);
-    expect(long).toMatchObject({ message: expect.stringMatching(/; first second$/) });
+    expect(long).toMatchObject({ message: expect.stringMatching(/; first second\nNext: /) });
   });
 
   test.each([

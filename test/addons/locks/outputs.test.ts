@@ -22,7 +22,7 @@ describe('what users write stays text in', () => {
   const locked = judgeChange(change(), [lock({ reason: WRITTEN })], 0);
   const message = locked.kind === 'deny' ? locked.message : null;
   it.each<readonly [string, unknown]>([
-    ['a refusal by a lock', { message }],
+    ['a refusal by a lock', { lines: message?.split(/\n(?=Next: |Override | {2}kubectl )/) }],
     ['an Event of it', eventOf(announcementsOf(change(), locked)[0])],
     ['an Event of whoever asks', eventOf(announcementsOf(change({ by: WRITTEN }), locked)[0])],
     ['the status of a lock', lockStatus({}, WRITTEN)],

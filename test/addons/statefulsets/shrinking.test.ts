@@ -82,24 +82,29 @@ describe('fewer replicas', () => {
 
   it('is refused in one sentence that says what to do', () => {
     expect(scaled('delete target=a voters=(a*,b,c)', 0).message).toBe(
-      `Scaling StatefulSet etcd from 3 to 0 is refused: etcd cluster default/etcd would be left with 0 of its 3 voters healthy, and needs 2; to shut etcd down, suspend its guard first: kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
+      [
+        'Scaling StatefulSet etcd from 3 to 0 would stop etcd cluster default/etcd.',
+        'Next: if you mean to stop etcd, suspend its guard, then retry:',
+        '  kubectl patch etcdguard etcd -n default --type=merge -p \'{"spec":{"suspend":true}}\'',
+        '[0 of 3 voters would stay healthy; it needs 2]',
+      ].join('\n'),
     );
     expect(scaled('delete target=a voters=(a*,b,c)', 1).message).toMatch(
-      / healthy, and needs 2; for fewer members, remove them from etcd first \(etcdctl member remove ID\); to shut/,
+      /\nNext: for fewer members, remove them from etcd first:\n {2}etcdctl member remove ID\nIf you mean/,
     );
     expect(scaled('delete target=a voters=(a*,b,c) losing=(a)', 2).message).toContain(
-      ' with 1 of its 3 voters healthy besides a, whose data is about to go, and needs 2; ',
+      '[1 of 3 voters would stay healthy besides a, whose data is about to go; it needs 2]',
     );
     const deleted = scaled('delete target=a voters=(a*,b,c)', 0, { operation: 'delete' });
     expect(deleted.message).toMatch(
-      /^Deleting StatefulSet etcd with its pods is refused: .*; to keep the pods, add --cascade=orphan; to shut/,
+      /^Deleting StatefulSet etcd with its pods would stop .*\nNext: to keep the pods, add --cascade=orphan\.\nIf you mean to stop/,
     );
   });
 
   it('is told of other ordinals in their words', () => {
     const moved = scaled('delete target=a voters=(a*,b,c)', 3, { firstOrdinals: [0, 3] });
     expect(moved.message).toMatch(
-      /^Changing the ordinals of StatefulSet etcd from 0-2 to 3-5 is refused: .* 0 of its 3 voters healthy, and needs 2; take one pod at a time, and remove its member from etcd first /,
+      /^Changing the ordinals of StatefulSet etcd from 0-2 to 3-5 would stop .*\nNext: take one pod at a time, and remove its member from etcd first:.+\[0 of 3 /s,
     );
   });
 
@@ -108,7 +113,7 @@ describe('fewer replicas', () => {
     expect(scaled(`delete target=a ${cluster}`, 0).kind).toBe('allow');
     const { kind, message } = scaled(`delete target=a ${cluster}`, 0, { takesClaims: true });
     expect(kind).toBe('deny');
-    expect(message).toMatch(/; the claims of its pods would go with them \(persistentVolume/);
+    expect(message).toMatch(/\nThe claims of its pods would go with them \(persistentVolume/);
     expect(play(parse(`delete target=a ${cluster} claimGoes`))).toMatch(/^deny /);
     const unseen = 'voters=(a*,b,c) silent=(a,b,c) unknown=Allow';
     expect(scaled(`delete target=a ${unseen}`, 0, { takesClaims: true }).kind).toBe('deny');
@@ -116,7 +121,7 @@ describe('fewer replicas', () => {
 
   it('warns of voters that etcd goes on counting', () => {
     expect(scaled('delete target=a voters=(a*,b,c)', 2).warnings).toEqual([
-      'etcd cluster default/etcd still counts c (c0) among its voters, and can spare fewer until that is removed: etcdctl member remove ID.',
+      'etcd cluster default/etcd still counts c (c0) among its voters, so it can spare fewer. Next: etcdctl member remove ID',
     ]);
   });
 

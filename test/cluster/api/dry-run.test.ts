@@ -174,3 +174,12 @@ describe('a dry run through the API server', () => {
     });
   });
 });
+
+it("keeps the lines of the guard's refusal, and of no other webhook's", async () => {
+  const refusal = { operation: 'delete', message: 'No.\nNext:\n  wait' } as const;
+  const ours = denied(ASKED, { ...refusal, audit: { reason: 'QuorumLost' } });
+  expect(await said(refusedBy(ours))).toMatchObject({ message: refusal.message });
+  expect(await said(refusedBy(denied(ASKED, refusal)))).toMatchObject({
+    message: 'No. Next: wait',
+  });
+});

@@ -19,6 +19,13 @@ const SERIES: Series = {
 };
 
 describe('an Event', () => {
+  it('has a refusal in one line', () => {
+    const announcement = { ...SERIES.announcement, message: 'No.\nNext:\n  wait' };
+    expect(eventObject({ ...SERIES, announcement }, 'host_1')).toMatchObject({
+      message: 'No. Next: `wait`.',
+    });
+  });
+
   it('of a pod', () => {
     expect(eventObject(SERIES, 'host_1')).toStrictEqual({
       apiVersion: 'v1',

@@ -549,7 +549,7 @@ describe('an etcd that has had five voters, and has three', () => {
   test('keeps them while its StatefulSet has five replicas', async () => {
     putFormerFive(5);
     expect(await refusalOf(deleting('etcd-1'))).toContain(
-      'without it 2 healthy voters would be left, fewer than the quorum of 5 expected voters.',
+      'would keep 2 healthy voters and needs 3 for 5 expected voters.',
     );
     etcd.stop('etcd-2');
     expect(await verdictOn(deleting('etcd-2'))).toBe('allow NothingToLose');
@@ -705,14 +705,14 @@ describe('when the API server fails', () => {
     expect(error).toBeInstanceOf(GuardSourceError);
     expect(error).toMatchObject({
       message:
-        'Refused, since etcd-guard can\'t find out what is guarded: missing permission "get" on them. Give etcd-guard that permission and try again.',
+        'Refused, since etcd-guard can\'t find out what is guarded: missing permission "get" on them. Next: give etcd-guard that permission and retry.',
     });
   });
 
   test('without the CustomResourceDefinition everything is refused', async () => {
     failing('etcdguards', 'list', new ApiError('not-found', 'it is not served'));
     await expect(read(deleting('etcd-1'))).rejects.toThrow(
-      'it is not served. Install the CustomResourceDefinition, or delete the webhook configuration if etcd-guard is to go.',
+      'it is not served. Next: install the CustomResourceDefinition, or delete the webhook configuration if etcd-guard is to go.',
     );
   });
 
@@ -736,10 +736,10 @@ describe('when the API server fails', () => {
     expect(message).toContain("its pods can't be read: it did not answer");
     api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, spec: { selector } }));
     expect(await refusalOf(deleting('etcd-2'))).toContain(
-      "its pods can't be read: it did not answer. Try again. To",
+      "its pods can't be read: it did not answer.\nNext: retry.\nOverride",
     );
     failing('pods', 'list', forbidden);
-    expect(await refusalOf(deleting('etcd-2'))).toContain('Fix that and try again. To');
+    expect(await refusalOf(deleting('etcd-2'))).toContain('Next: fix that, then retry.\nOverride');
   });
 
   test('a Secret that can’t be read: Unverifiable, so that a drain goes on trying', async () => {

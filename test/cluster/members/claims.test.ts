@@ -136,7 +136,7 @@ test('nobody relies on a member whose claim is being deleted: it has to be repla
   const { kind, message } = await judge('etcd-2');
   expect(kind).toBe('deny');
   expect(message).toContain(
-    'etcd-1 (on claim data-etcd-1, which is being deleted). Replace them first',
+    'etcd-1 would lose its data with its pod (on claim data-etcd-1, which is being deleted).',
   );
   expect(await verdictOn('etcd-1')).toBe('allow Spared');
 });

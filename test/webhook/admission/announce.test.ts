@@ -82,7 +82,7 @@ describe('of a review is announced', () => {
         reason: 'LeaderProtected',
         action: 'Refused',
         message: expect.stringMatching(
-          /^Delete of etcd-0 by alice refused: etcd-0 leads etcd cluster default\/etcd .*or delete a follower: etcd-1, etcd-2\.$/,
+          /^Delete of etcd-0 by alice refused: etcd-0 leads etcd cluster default\/etcd\..*Or delete a follower: etcd-1, etcd-2\./s,
         ),
       },
     ]);

@@ -186,7 +186,7 @@ describe('the order of a review', () => {
     const { verdict } = await judge(failing, deletion('etcd-1'), 10_000);
     expect(verdict).toMatchObject({ kind: 'deny', reason: 'Unverifiable' });
     expect(verdict.message).toMatch(
-      /no reservation can be made: no answer\. Try again once that works/,
+      /no reservation can be made: no answer\.\nNext: retry once that works/,
     );
   });
 
@@ -776,7 +776,7 @@ describe('a running pod that gets a deadline', () => {
     const result = await settled(judge(source, ending('etcd-1', 60_000)));
     expect(outcome(result)).toBe('deny Unverifiable');
     expect(result.verdict.message).toContain(
-      ': this activeDeadlineSeconds ends it later, when nobody asks whether etcd needs it (evict it then instead). ',
+      ': this activeDeadlineSeconds ends it later, when nobody asks whether etcd needs it (evict it then instead).\n',
     );
   });
 });

@@ -24,7 +24,7 @@ export interface LockObserver {
 }
 
 const OUR_FAILURE =
-  'etcd-guard failed to judge this request by the ExclusiveLocks here, so it is refused. Its log has the cause; try again.';
+  'etcd-guard failed to judge this request by the ExclusiveLocks here, so it is refused. Next: retry; its log has the cause.';
 
 /** Answers AdmissionReviews by the locks of their namespace. */
 export function createLockHandler(source: LockSource, observer: LockObserver): ReviewHandler {

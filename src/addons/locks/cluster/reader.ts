@@ -71,7 +71,7 @@ export function resourceOf({
 
 const HELP = {
   forbidden:
-    'Give etcd-guard that permission and try again, or delete the webhook configuration etcd-guard-locks to be rid of all locks.',
+    'give etcd-guard that permission and retry, or delete the webhook configuration etcd-guard-locks to be rid of all locks.',
   'not-found':
-    'Install the CustomResourceDefinition of ExclusiveLock, or delete the webhook configuration etcd-guard-locks if locks are to go.',
+    'install the CustomResourceDefinition of ExclusiveLock, or delete the webhook configuration etcd-guard-locks if locks are to go.',
 };

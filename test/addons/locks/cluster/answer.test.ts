@@ -63,7 +63,7 @@ describe('a review of what is locked', () => {
           status: {
             status: 'Failure',
             message:
-              'denied by ExclusiveLock default/lockred (aura=red): only ServiceAccount default/jonny-op may UPDATE pods here; restoring from snapshot',
+              'denied by ExclusiveLock default/lockred (aura=red): only ServiceAccount default/jonny-op may UPDATE pods here; restoring from snapshot\nNext: ask whoever set the lock.\nOverride (ends the lock for everybody):\n  kubectl delete exclusivelock lockred -n default',
             reason: 'Forbidden',
             code: 403,
             details: { causes: [{ reason: 'Locked' }] },

@@ -26,9 +26,9 @@ describe('the locks of a namespace', () => {
   });
 
   test.each([
-    ['timeout', 'Try again once the API server answers.'],
-    ['forbidden', 'Give etcd-guard that permission and try again'],
-    ['not-found', 'Install the CustomResourceDefinition of ExclusiveLock'],
+    ['timeout', 'Next: retry once the API server answers.'],
+    ['forbidden', 'Next: give etcd-guard that permission and retry'],
+    ['not-found', 'Next: install the CustomResourceDefinition of ExclusiveLock'],
   ] as const)('that can’t be read are a reason to refuse, in words: %s', async (code, helps) => {
     const api = new FakeKubernetes();
     api.fault = () => new ApiError(code, 'it went wrong');
