@@ -87,8 +87,7 @@ describe('a plain cluster', () => {
   it('shares rounds among calls that wait together', async () => {
     const endpoints = endpointsOf(cluster.members);
     await Promise.all(Array.from({ length: 50 }, () => etcd.ask(endpoints, 5000)));
-    // The first call's round, and the one that all others share.
-    expect(observed.requests).toHaveLength(2 * 6);
+    expect(observed.requests).toHaveLength(6);
   });
 
   it('uses one connection to a member, and keeps it', async () => {
