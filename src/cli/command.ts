@@ -66,7 +66,7 @@ export function explained(error: unknown): string {
   return messageOf(error);
 }
 
-/** Those errors that say something about the cluster rather than about this program. */
+/** Tells whether an error says something about the cluster rather than about this program. */
 export function isFromCluster(error: unknown): error is ApiError | GuardSourceError {
   return error instanceof ApiError || error instanceof GuardSourceError;
 }

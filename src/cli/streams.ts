@@ -20,7 +20,7 @@ export interface Terminal {
   readonly color: boolean;
   /** Writes as it is, with what moves the cursor. */
   readonly draw: (text: string) => void;
-  /** As it is now: users change it. */
+  /** Gives the size as it is now: users change it. */
   size(): { readonly columns: number; readonly rows: number };
   /** Runs whenever the size has changed, until what it returns is called. */
   onResized(run: () => void): () => void;

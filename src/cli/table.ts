@@ -5,7 +5,7 @@ export interface Column {
   readonly wraps?: boolean;
 }
 
-type Row = readonly string[];
+type Cells = readonly string[];
 
 const GAP = '  ';
 /** Names that are wrapped into less can't be read any more. */
@@ -15,7 +15,11 @@ const LEAST_WRAPPED = 16;
  * Columns padded to their widest cell, two spaces apart, as kubectl prints them; ends with a newline.
  * What is wider than `width` gets shorter titles, then wrapped cells, and at last one line a cell.
  */
-export function table(columns: readonly Column[], rows: readonly Row[], width = Infinity): string {
+export function table(
+  columns: readonly Column[],
+  rows: readonly Cells[],
+  width = Infinity,
+): string {
   const titles = columns.map(({ title }) => title);
   const short = columns.map((column) => column.short ?? column.title);
   const all = [total(widthsOf([titles, ...rows])) <= width ? titles : short, ...rows];
@@ -24,7 +28,7 @@ export function table(columns: readonly Column[], rows: readonly Row[], width = 
   return all.flatMap((row) => linesOf(row, widths)).join('');
 }
 
-function widthsOf(rows: readonly Row[]): readonly number[] {
+function widthsOf(rows: readonly Cells[]): readonly number[] {
   const [titles = []] = rows;
   return titles.map((_, at) => rows.reduce((most, row) => Math.max(most, row[at]?.length ?? 0), 0));
 }
@@ -49,7 +53,7 @@ function narrowed(
   return widths;
 }
 
-function linesOf(row: Row, widths: readonly number[]): readonly string[] {
+function linesOf(row: Cells, widths: readonly number[]): readonly string[] {
   const cells = widths.map((width, at) => wrap(row[at] ?? '', width));
   const height = Math.max(...cells.map(({ length }) => length));
   return Array.from({ length: height }, (_, line) => {
@@ -59,10 +63,10 @@ function linesOf(row: Row, widths: readonly number[]): readonly string[] {
 }
 
 /** Each row as a list of titles and values, with an empty line between rows. */
-function blocks(titles: Row, rows: readonly Row[], width: number): string {
+function blocks(titles: Cells, rows: readonly Cells[], width: number): string {
   const wide = Math.max(...titles.map(({ length }) => length));
   const widths = [wide, Math.max(1, width - wide - GAP.length)];
-  const block = (row: Row): string =>
+  const block = (row: Cells): string =>
     titles.flatMap((title, at) => linesOf([title, row[at] ?? ''], widths)).join('');
   return rows.map(block).join('\n');
 }

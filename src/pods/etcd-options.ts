@@ -33,16 +33,16 @@ export function etcdOptionsOf(container: Json, pod: Json, program: Program = 'ET
 }
 
 /** An option by its flag's name, and by its variable's. */
-interface Option {
+interface EtcdOption {
   readonly name: string;
   readonly variable: string;
 }
 
-/** As a flag it needs no value, and never takes the next word for it. */
+/** Reads a switch; as a flag it needs no value, and never takes the next word for it. */
 function isSwitchedOn(
   words: string,
-  { name, variable }: Option,
-  environment: Environment,
+  { name, variable }: EtcdOption,
+  environment: ContainerVariables,
 ): boolean {
   const flag = `(?<![\\w-])--?${name}(?![\\w-])(?:=["']?(?<value>\\w*))?`;
   const found = [...words.matchAll(new RegExp(flag, 'g'))].at(-1);
@@ -71,8 +71,8 @@ function flagIn(words: readonly string[], name: string): string | null {
 /** A shell's script is one word, with the flag or the variable somewhere in it. */
 function inScript(
   words: readonly string[],
-  { name, variable }: Option,
-  environment: Environment,
+  { name, variable }: EtcdOption,
+  environment: ContainerVariables,
 ): string | null {
   const script = words.filter((word) => word.includes(name) || word.includes(variable)).join('\n');
   if (!/\s/.test(script)) return null;
@@ -88,15 +88,15 @@ function inScript(
 export const UNKNOWN_VALUE = '\0';
 
 /** The variables of a container. */
-interface Environment {
+interface ContainerVariables {
   value(name: string): string | undefined;
-  /** With `$(NAME)` replaced, as the kubelet does it in commands and variables. */
+  /** Replaces `$(NAME)`, as the kubelet does in commands and variables. */
   expand(text: string): string;
-  /** With `$NAME` and `${NAME}` replaced, as a shell does it. */
+  /** Replaces `$NAME` and `${NAME}`, as a shell does. */
   inShell(text: string): string;
 }
 
-function environmentOf(container: Json, pod: Json): Environment {
+function environmentOf(container: Json, pod: Json): ContainerVariables {
   const values = new Map<string, string>();
   // Whatever comes from there may define any variable.
   const elsewhere = listOf(container['envFrom']).length > 0 ? UNKNOWN_VALUE : undefined;

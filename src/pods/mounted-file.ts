@@ -18,7 +18,7 @@ export function sourceOfFile(
   return found.find(hasKey) ?? found[0] ?? null;
 }
 
-/** Of a projected volume any source that picks no items may hold the file. */
+/** Gives all that a file may come from; of a projected volume any source that picks no items may hold the file. */
 export function sourcesOfFile(path: string, mounts: readonly Mount[]): readonly KeySource[] {
   const mount = mountAbove(path, mounts);
   if (mount === undefined) return [];

@@ -27,7 +27,7 @@ export function restartsEtcd(before: unknown, after: unknown): boolean {
   });
 }
 
-/** Those of which a change restarts the container. */
+/** Gives the resources of which a change restarts the container. */
 function restartingResources(container: Json): readonly string[] {
   return listOf(container['resizePolicy'])
     .map(recordOf)

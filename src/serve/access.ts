@@ -6,7 +6,7 @@ import type { ServerSetup } from '../webhook/server/lifecycle.ts';
 import type { Repeating } from '../sharing/repeat.ts';
 import type { Observers } from './backend.ts';
 
-type Telling = Pick<Observers, 'metrics' | 'log'>;
+type AccessObservers = Pick<Observers, 'metrics' | 'log'>;
 
 /** Who may ask for reviews, and who may read what on the metrics port, by the files that the configuration names. */
 export type Access = Awaited<ReturnType<typeof accessOf>>;
@@ -14,7 +14,7 @@ export type Access = Awaited<ReturnType<typeof accessOf>>;
 /** Throws a ServerError if one of the files can't be used. */
 export async function accessOf(
   { clients, metricsTls, metricsTokenFile }: ServeConfig,
-  telling: Telling,
+  telling: AccessObservers,
 ) {
   const authority = clients && (await openClientAuthority(clients.caFile));
   const certificate = metricsTls && (await openCertificate(metricsTls));
@@ -53,7 +53,7 @@ export async function accessOf(
 }
 
 /** Says what became of a new version of a file, and has it used. */
-function told<T>(what: string, { metrics, log }: Telling, use: (value: T) => void) {
+function told<T>(what: string, { metrics, log }: AccessObservers, use: (value: T) => void) {
   return {
     onReloaded(value: T) {
       use(value);

@@ -94,7 +94,7 @@ export async function openCluster(
   };
 }
 
-/** Nothing that goes wrong here keeps a review from being answered. */
+/** Makes the recorder of Events; nothing that goes wrong in it keeps a review from being answered. */
 function eventsOf(api: KubernetesApi, log: Logger): Events {
   return new Events(api, {
     onFailing: (error) =>

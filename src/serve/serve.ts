@@ -51,7 +51,7 @@ export async function serve(
   }
 }
 
-async function openBackend(config: ServeConfig, around: Running): Promise<Backend> {
+async function openBackend(config: ServeConfig, around: ServeContext): Promise<Backend> {
   const { guards } = config;
   if (guards.kind === 'files') {
     return (await requireHook(around.addOns, 'serveFiles', '--guards'))(guards.files, around);
@@ -61,9 +61,9 @@ async function openBackend(config: ServeConfig, around: Running): Promise<Backen
   return openCluster(guards.kubeconfig, { ...around, config });
 }
 
-type Running = Observers & Omit<ServeSurroundings, 'stdout'>;
+type ServeContext = Observers & Omit<ServeSurroundings, 'stdout'>;
 
-async function run(config: ServeConfig, backend: Backend, around: Running): Promise<void> {
+async function run(config: ServeConfig, backend: Backend, around: ServeContext): Promise<void> {
   const { streams, version, environment, metrics, log } = around;
   const access = await accessOf(config, around);
   const [servePage] = config.statusPage ? await loadHooks(around.addOns, 'servePage') : [];
@@ -115,7 +115,7 @@ async function run(config: ServeConfig, backend: Backend, around: Running): Prom
 async function listenForService(
   servers: RunningServers,
   { listen }: ServeConfig,
-  { environment, log }: Running,
+  { environment, log }: ServeContext,
 ): Promise<void> {
   const address = parseListenAddress(environment['SERVICE_LISTEN'] ?? '');
   if (address === null || address.port === listen.port) return;
@@ -130,7 +130,7 @@ function webhookServer(
   { source, announce, others }: Backend,
   keepDecision: (decided: Decided) => void,
   refused: RefusedRequests,
-  { metrics, log, traces, clients }: Running & Pick<Access, 'clients'>,
+  { metrics, log, traces, clients }: ServeContext & Pick<Access, 'clients'>,
 ): WebhookServer {
   const handle = createReviewHandler({
     guards: source,

@@ -23,7 +23,7 @@ interface FollowedCertificate {
   stop(): void;
 }
 
-interface Serving extends Pick<Observers, 'metrics' | 'log'> {
+interface CertificateSink extends Pick<Observers, 'metrics' | 'log'> {
   readonly serve: (certificate: ServingCertificate) => void;
 }
 
@@ -40,7 +40,7 @@ const SPACING_MS = 500;
 export function followCertificate(
   { tls, certificate }: ServeConfig,
   cluster: CertificateCluster | null,
-  { webhook, metrics, log }: Omit<Serving, 'serve'> & { readonly webhook: WebhookServer },
+  { webhook, metrics, log }: Omit<CertificateSink, 'serve'> & { readonly webhook: WebhookServer },
 ): Promise<FollowedCertificate> {
   const serve = (next: ServingCertificate): void => {
     webhook.useCertificate(next);
@@ -57,7 +57,7 @@ export function followCertificate(
 
 async function fromFiles(
   files: CertificateFiles,
-  { serve, metrics, log }: Serving,
+  { serve, metrics, log }: CertificateSink,
 ): Promise<FollowedCertificate> {
   const opened = await openCertificate(files);
   serve(opened.value);
@@ -74,7 +74,7 @@ async function fromFiles(
   return { served: Promise.resolve(), stop: () => watch.stop() };
 }
 
-async function madeHere({ serve, log }: Serving): Promise<FollowedCertificate> {
+async function madeHere({ serve, log }: CertificateSink): Promise<FollowedCertificate> {
   const first = await selfSignedCertificate(new Date());
   const caBundle = Buffer.from(first.cert).toString('base64');
   log.info(
@@ -88,7 +88,7 @@ async function madeHere({ serve, log }: Serving): Promise<FollowedCertificate> {
 async function keptInCluster(
   api: KubernetesApi,
   place: CertificatePlace,
-  { serve, metrics, log }: Serving,
+  { serve, metrics, log }: CertificateSink,
 ): Promise<FollowedCertificate> {
   const { promise: served, resolve } = Promise.withResolvers<void>();
   const rotator = new CertificateRotator({

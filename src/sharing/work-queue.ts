@@ -10,7 +10,7 @@ export interface QueueTiming {
   readonly concurrency: number;
 }
 
-interface Entry {
+interface WorkItem {
   readonly key: string;
   timer?: NodeJS.Timeout;
   /** When it is to run next, also while it runs. */
@@ -26,7 +26,7 @@ interface Entry {
 export class WorkQueue {
   readonly #work: (key: string) => Promise<number>;
   readonly #timing: QueueTiming;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, WorkItem>();
   readonly #slots: Semaphore;
   /** Those that are queued or run. */
   #busy = 0;
@@ -79,14 +79,14 @@ export class WorkQueue {
     clearTimeout(timer);
   }
 
-  #added(key: string): Entry {
-    const entry: Entry = { key, dueAt: Infinity, startedAt: -Infinity, state: 'waiting' };
+  #added(key: string): WorkItem {
+    const entry: WorkItem = { key, dueAt: Infinity, startedAt: -Infinity, state: 'waiting' };
     this.#entries.set(key, entry);
     return entry;
   }
 
   /** Never later than it is due already. */
-  #schedule(entry: Entry, at: number): void {
+  #schedule(entry: WorkItem, at: number): void {
     if (entry.state === 'queued' || at >= entry.dueAt) return;
     entry.dueAt = at;
     if (entry.state === 'running') return;
@@ -96,7 +96,7 @@ export class WorkQueue {
     entry.timer = setTimeout(() => this.#enqueue(entry), ms).unref();
   }
 
-  #enqueue(entry: Entry): void {
+  #enqueue(entry: WorkItem): void {
     clearTimeout(entry.timer);
     entry.state = 'queued';
     this.#busy += 1;
@@ -108,7 +108,7 @@ export class WorkQueue {
       });
   }
 
-  async #run(entry: Entry): Promise<void> {
+  async #run(entry: WorkItem): Promise<void> {
     const isForgotten = (): boolean => this.#entries.get(entry.key) !== entry;
     if (isForgotten()) return;
     entry.state = 'running';

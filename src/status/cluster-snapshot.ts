@@ -11,7 +11,7 @@ import {
   withTimes,
   UNSEEN,
   type ClusterStatus,
-  type MemberStatus,
+  type ObservedMember,
 } from './cluster-status.ts';
 import { inForce } from './in-force.ts';
 import type { GuardSnapshot } from './observation.ts';
@@ -82,7 +82,7 @@ function isSameCluster({ object, recorded, reading }: ReadEtcdGuard): boolean {
   return members.some(({ pod }) => reading.live.some(({ name }) => name === pod));
 }
 
-function silent({ pod, name, id }: NonNullable<GuardStatus['members']>[number]): MemberStatus {
+function silent({ pod, name, id }: NonNullable<GuardStatus['members']>[number]): ObservedMember {
   return { ...UNSEEN, pod: pod ?? null, name: name ?? null, id: id ?? null };
 }
 

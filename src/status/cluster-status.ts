@@ -10,22 +10,22 @@ import type { PodFacts } from '../decision/situation.ts';
 import { whyNoList } from '../decision/words/wording.ts';
 import type { Answered } from './observation.ts';
 import { isFalse, isTrue, type ConditionState } from '../cluster/api/metav1.ts';
-import type { EtcdGuard, MemberStatus as StoredMember } from '../cluster/guards/guard-resource.ts';
+import type { EtcdGuard, MemberStatus } from '../cluster/guards/guard-resource.ts';
 import { STATUS_COLUMNS } from '../cluster/guards/guard-resource-schema.ts';
 import { dataKept } from './losing.ts';
 import { nothingSelected, type Acceptance } from './spec-acceptance.ts';
 import { weaknessesOf } from './weaknesses.ts';
 
 /** What the CRD has for it; null stands for what is not known. */
-type Known<T> = {
+type NullWhereUnknown<T> = {
   readonly [F in keyof T]-?: undefined extends T[F] ? Exclude<T[F], undefined> | null : T[F];
 };
 
 /** One row of `status.members` of an EtcdGuard: a member, or a pod that is no known member. */
-export type MemberStatus = Known<StoredMember>;
+export type ObservedMember = NullWhereUnknown<MemberStatus>;
 
 /** metav1.Condition. */
-interface Condition extends ConditionState {
+interface ObservedCondition extends ConditionState {
   readonly type:
     'Reachable' | 'Healthy' | 'Accepted' | 'Resilient' | 'InForce' | 'Injects' | 'DataKept';
   readonly lastTransitionTime: string;
@@ -34,14 +34,14 @@ interface Condition extends ConditionState {
 /** What every look finds. */
 interface AlwaysKnown {
   readonly disruptionsAllowed: number;
-  readonly members: readonly MemberStatus[];
-  readonly conditions: readonly Condition[];
+  readonly members: readonly ObservedMember[];
+  readonly conditions: readonly ObservedCondition[];
   readonly lastCheckTime: string;
 }
 
 /** `status` of an EtcdGuard, as far as one look at the cluster can fill it in. */
 export type ClusterStatus = AlwaysKnown &
-  Known<Omit<EtcdGuard['status'], 'observedGeneration' | keyof AlwaysKnown>>;
+  NullWhereUnknown<Omit<EtcdGuard['status'], 'observedGeneration' | keyof AlwaysKnown>>;
 
 /** A status of this moment, or as it was recorded. */
 export type ShownStatus = Partial<ClusterStatus> | EtcdGuard['status'];
@@ -115,7 +115,7 @@ export function clusterStatus(
 }
 
 /** Programs may count on the first three where they have always stood. */
-const ORDER: readonly Condition['type'][] = [
+const ORDER: readonly ObservedCondition['type'][] = [
   'Reachable',
   'Healthy',
   'Accepted',
@@ -129,9 +129,9 @@ function conditionsOf(
   seen: AskedCluster | UnaskedCluster,
   { Accepted, ...besides }: Omit<Besides, 'isSeen'> & { readonly Accepted: Acceptance },
   now: string,
-): readonly Condition[] {
+): readonly ObservedCondition[] {
   const { status, reason, message } = Accepted;
-  const found: Readonly<Record<Condition['type'], ConditionState | null>> = {
+  const found: Readonly<Record<ObservedCondition['type'], ConditionState | null>> = {
     DataKept: dataKept(seen.pods ?? []),
     ...besides,
     Accepted: { status, reason, message },
@@ -167,7 +167,7 @@ export function withTimes(status: ClusterStatus, before: readonly Since[]): Clus
  * Data that is about to be lost is worse than anything. What is not accepted may not be protected at all, nor what is
  * not in force; who does not answer can't be judged.
  */
-const GRAVEST_FIRST: readonly Condition['type'][] = [
+const GRAVEST_FIRST: readonly ObservedCondition['type'][] = [
   'DataKept',
   'Accepted',
   'InForce',
@@ -179,7 +179,7 @@ const GRAVEST_FIRST: readonly Condition['type'][] = [
 /** The same of a guard whose etcd was never seen: it may be there only to inject. */
 const GRAVEST_OF_UNSEEN = GRAVEST_FIRST.toSpliced(3, 0, 'Injects');
 
-function gravest(all: readonly Condition[], isSeen: boolean): string | null {
+function gravest(all: readonly ObservedCondition[], isSeen: boolean): string | null {
   const wrong = all.filter(({ status }) => status !== 'True');
   const order = isSeen ? GRAVEST_FIRST : GRAVEST_OF_UNSEEN;
   const [first] = order.flatMap((type) => wrong.filter((one) => one.type === type));
@@ -206,7 +206,7 @@ function counts({ voters, expectedVoters, healthyVoters, quorum }: ClusterView) 
   return { voters, expectedVoters: expected, healthyVoters, health, quorum };
 }
 
-function memberStatus(member: MemberView, isLeader: boolean): MemberStatus {
+function memberStatus(member: MemberView, isLeader: boolean): ObservedMember {
   const follows = member.learner ? 'Learner' : 'Follower';
   return {
     pod: member.pods[0] ?? null,
@@ -220,7 +220,7 @@ function memberStatus(member: MemberView, isLeader: boolean): MemberStatus {
 }
 
 /** A row of which nothing is known but, perhaps, names. */
-export const UNSEEN: MemberStatus = {
+export const UNSEEN: ObservedMember = {
   pod: null,
   name: null,
   id: null,
@@ -229,13 +229,13 @@ export const UNSEEN: MemberStatus = {
   lag: null,
 };
 
-function noMembers({ view: { members }, pods }: AskedCluster): readonly MemberStatus[] {
+function noMembers({ view: { members }, pods }: AskedCluster): readonly ObservedMember[] {
   const known = new Set(members.flatMap((member) => member.pods));
   return pods.filter(({ name }) => !known.has(name)).map(({ name }) => ({ ...UNSEEN, pod: name }));
 }
 
-function byPodName(a: MemberStatus, b: MemberStatus): number {
-  const nameOf = ({ pod, name }: MemberStatus): string => pod ?? name ?? '';
+function byPodName(a: ObservedMember, b: ObservedMember): number {
+  const nameOf = ({ pod, name }: ObservedMember): string => pod ?? name ?? '';
   return byName(nameOf(a), nameOf(b));
 }
 
@@ -293,7 +293,7 @@ function healthy(view: ClusterView): ConditionState {
   return isFalse(wrong?.reason ?? 'NotAllVotersHealthy', message);
 }
 
-/** It stops writes, not the quorum: shown, never counted. */
+/** Names members with a NOSPACE alarm, which stops writes, not the quorum: shown, never counted. */
 function outOfSpace({ members, noSpace }: ClusterView): readonly string[] {
   return members
     .filter(({ id }) => noSpace.includes(id))

@@ -7,7 +7,7 @@ export function outlastsDrain({ mirror, owner }: PodSnapshot): boolean {
   return mirror || owner?.kind === 'DaemonSet';
 }
 
-/** The same guards, as if these pods had been allowed to go a moment ago. */
+/** Gives the same guards, as if these pods had been allowed to go a moment ago. */
 export function assumingGone(
   source: GuardSource,
   gone: readonly Pick<PodSnapshot, 'namespace' | 'name'>[],

@@ -68,12 +68,12 @@ function withAdvice(message: string): string {
   return `${said} What to look at: ${look.join('; ')}.`;
 }
 
-/** False: it rests on no member having answered, which may be so only from here. */
+/** Tells whether a dry run counts: that no member has answered may be so only from here. */
 export function isConclusive({ reason, view }: DryRun): boolean {
   return reason !== 'Unverifiable' && !(view !== null && heardNobody(view));
 }
 
-/** Not one voter answered. */
+/** Tells whether not one voter answered. */
 export function heardNobody(view: ClusterView): boolean {
   return view.term === null;
 }

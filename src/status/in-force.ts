@@ -10,7 +10,8 @@ const CAUSES: readonly (readonly [RegExp, reason: string])[] = [
 ];
 
 /** An etcd that was asked, or why it was not. */
-type Asked = { readonly answers: ReadonlyMap<string, Answer> } | { readonly fault: string };
+type AnswersOrFault =
+  { readonly answers: ReadonlyMap<string, Answer> } | { readonly fault: string };
 
 /**
  * Whether a guard refuses what it can't judge, which one with `unknown: AllowUntilSeen` does only once it has seen a
@@ -19,7 +20,7 @@ type Asked = { readonly answers: ReadonlyMap<string, Answer> } | { readonly faul
 export function inForce(
   { unknown }: Pick<Policy, 'unknown'>,
   isSeen: boolean,
-  asked: Asked,
+  asked: AnswersOrFault,
 ): ConditionState | null {
   if (unknown !== 'AllowUntilSeen') return null;
   if (isSeen) return isTrue('QuorumSeen', 'a quorum of its etcd has been seen');

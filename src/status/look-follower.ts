@@ -4,7 +4,7 @@ import type { Look } from '../cluster/guards/cluster-reader.ts';
 
 /** What an add-on writes by what was found at a look at a guard, on the one replica that keeps the status. */
 export interface LookFollower {
-  /** True: something waits, and the guard should be looked at again soon. */
+  /** Takes in a look; true: something waits, and the guard should be looked at again soon. */
   follow(guard: string, look: Look, answers: ReadonlyMap<string, Answer>): Promise<boolean>;
   /** The guard is gone. */
   forget(guard: string): void;

@@ -67,7 +67,7 @@ function unknownIn({ status }: KubernetesObject): Json {
 
 const LONGEST_MESSAGE = 1_024;
 
-/** Without what is not known. */
+/** Gives the status as it is stored, without what is not known. */
 function shownStatus({ object, status }: StatusUpdate): GuardStatus {
   const { generation: observedGeneration = 0 } = object.metadata;
   const conditions = status.conditions.map((condition) => ({

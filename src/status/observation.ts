@@ -140,7 +140,7 @@ export function answerWords(answer: Answer | undefined): string {
   return answer.leader === null ? 'names no leader' : `names ${answer.leader} leader`;
 }
 
-/** That nobody has answered from here, with what the first members said instead. */
+/** Says that nobody has answered from here, with what the first members said instead. */
 export function unheardWords(answers: ReadonlyMap<string, Answer>): string {
   const causes = [...answers].slice(0, 3).map(([pod, answer]) => `${pod}: ${answerWords(answer)}`);
   return `no member answers from here (${causes.join(', ')})`;
@@ -155,7 +155,7 @@ export interface ListedGuard extends GuardName {
 export interface StatusSource {
   /** Looks that may begin within any second, for all clients together. */
   readonly looksPerSecond: number;
-  /** In no order; costs nothing but memory. */
+  /** Lists the guards from memory, in no order. */
   known(): readonly ListedGuard[];
   /** Asks etcd and judges each pod as a dry run; null: there is no such guard. Rejects with a sentence. */
   look(guard: GuardName): Promise<Observation | null>;

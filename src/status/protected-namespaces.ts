@@ -87,7 +87,7 @@ export class ProtectedNamespaces {
     if (this.#isMissing) await this.#look();
   }
 
-  /** null: deletions of these pods there are judged, as far as is known. */
+  /** Tells why deletions of these pods are not judged; null: they are, as far as is known. */
   unprotected(name: string, pods: readonly PodSnapshot[]): Unprotected | null {
     if (this.#scope === null || !this.#namespaces.complete) return null;
     const namespace = this.#namespaces.get({ name }) ?? { name, labels: {} };

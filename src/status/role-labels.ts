@@ -75,7 +75,7 @@ function isGone(error: unknown, { onFailed }: FollowerContext): boolean {
   return false;
 }
 
-/** null: it is no member's, or it can't be told whose. */
+/** Gives the role of a pod's member; null: it is no member's, or it can't be told whose. */
 function roleOf({ name }: LivePod, view: ClusterView): Role | null {
   const member = view.members.find(({ pods }) => pods[0] === name);
   if (member === undefined) return null;

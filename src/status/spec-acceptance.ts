@@ -58,7 +58,7 @@ function overlap({ object, reading, others }: ReadEtcdGuard): Acceptance | null 
   return overlapping(rivals.map(({ name }) => name));
 }
 
-/** Nothing is refused because of two: those that people made count. */
+/** Gives the condition of a guard that yields to those that people made; nothing is refused because of two. */
 function yielding(others: readonly string[]): Acceptance {
   const message = `it was made by itself, and EtcdGuard ${others.join(', ')} counts instead for the pods that both select`;
   return isFalse('OverlapsAnotherGuard', message);
@@ -86,14 +86,14 @@ export function overlapping(rivals: readonly string[]): Acceptance | null {
   return { ...isFalse('OverlapsAnotherGuard', message), refusesAll: true };
 }
 
-/** The same of one whose etcd is being shut down. */
+/** Gives the condition of a guard whose etcd is being shut down. */
 export function suspended(): Acceptance {
   const message =
     'spec.suspend is true: this etcd is being shut down, so each of its pods may be deleted';
   return isFalse('Suspended', message);
 }
 
-/** The same of one that nothing is wrong with. */
+/** Gives the condition of a guard that nothing is wrong with. */
 export function accepted(pods: number): Acceptance {
   return isTrue('Accepted', `guards ${pods} pods`);
 }

@@ -187,7 +187,7 @@ export class StatusReconciler {
     this.#pods.follow(namespace, selectors);
   }
 
-  /** null: perhaps all of them. */
+  /** Queues the guards of a namespace; null: of all. */
   #namespaceChanged(changed: string | null): void {
     if (!this.#leading) return;
     const { guards } = this.#context;
@@ -205,7 +205,7 @@ export class StatusReconciler {
     }
   }
 
-  /** Not at once: guards that are applied anew are gone for a moment. */
+  /** Removes stray role labels, but not at once: guards that are applied anew are gone for a moment. */
   #sweepLater(): void {
     if (!this.#context.roleLabels) return;
     clearTimeout(this.#sweep);

@@ -49,7 +49,7 @@ function notInSync(learner: MemberView): Weakness {
  */
 export type Standing = 'trouble' | 'unknown' | 'fine';
 
-/** By what etcd says; null: it could not be asked. */
+/** Tells how a cluster stands by what etcd says; null: it could not be asked. */
 export function standingOf(view: ClusterView | null): Standing {
   if (view === null || view.leader.kind !== 'confirmed') return 'trouble';
   const isWell = view.healthyVoters === view.voters && weaknessesOf(view, []).length === 0;

@@ -13,7 +13,7 @@ export function expositionFor(accept: string, text: string): Exposition {
     : { contentType: TEXT, body: text };
 }
 
-/** Only who names it gets it: `*` is what browsers and curl send. */
+/** Tells whether the header names OpenMetrics itself: `*` is what browsers and curl send. */
 function prefersOpenMetrics(accept: string): boolean {
   const ranges = accept.toLowerCase().replaceAll(/[\s"]/g, '').split(',').map(rangeOf);
   const qualityOf = (wanted: (range: ReturnType<typeof rangeOf>) => boolean): number =>

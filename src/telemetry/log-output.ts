@@ -1,6 +1,6 @@
 /** The destination of a log: stdout, as far as it is needed here. */
 export interface LogStream {
-  /** False: it is full, until it says 'drain' or 'error'. */
+  /** Writes to it; false: it is full, until it says 'drain' or 'error'. */
   write(text: string | Uint8Array, written: (error?: Error | null) => void): boolean;
   on(event: 'drain' | 'error', listener: () => void): unknown;
 }

@@ -55,7 +55,7 @@ function prettyLine(line: string, color: boolean): string {
   return [time.slice(11, 23), shown, oneLine(msg), ...more].join(' ').trimEnd();
 }
 
-/** Without quotes where that is unambiguous. */
+/** Prints a value, without quotes where that is unambiguous. */
 function valueText(value: unknown): string {
   if (typeof value === 'string' && /^[^\s"=\p{Cc}\p{Cf}]+$/u.test(value)) return value;
   return printableJson(JSON.stringify(value) ?? '');

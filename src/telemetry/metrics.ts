@@ -50,7 +50,7 @@ export interface GuardRow extends Named {
 }
 
 /** What was last seen of a cluster. */
-interface Seen extends Pick<ClusterView, 'members'> {
+interface ClusterGauges extends Pick<ClusterView, 'members'> {
   readonly labels: typeof NO_GUARD;
   /** Voters of the last member list that was agreed on, while none is. */
   readonly former: number;
@@ -74,7 +74,7 @@ export class Metrics implements EtcdRequestObserver {
   readonly #beforeScrape: (() => void | Promise<void>)[] = [];
   readonly #monotonicMs: () => number;
   /** By guard. */
-  readonly #seen = new Map<string, Seen>();
+  readonly #seen = new Map<string, ClusterGauges>();
   /** Guards that are gone, and since when; their counters are still there. */
   readonly #removed = new Map<string, number>();
 
@@ -96,8 +96,8 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Registers them; the labels that each takes are those that it is described with. */
-  add<const D extends Described>(described: D): MetricsOf<D>;
-  add(described: Described): MetricsOf<Described> {
+  add<const D extends MetricDescriptions>(described: D): MetricsOf<D>;
+  add(described: MetricDescriptions): MetricsOf<MetricDescriptions> {
     const all = Object.entries(described).map(([key, description]) => {
       const { name, type, labels } = description;
       const help = helpOf(description);
@@ -295,7 +295,7 @@ export class Metrics implements EtcdRequestObserver {
   }
 }
 
-type Described = Readonly<Record<string, MetricDescription>>;
+type MetricDescriptions = Readonly<Record<string, MetricDescription>>;
 
 interface Kinds<Label extends string> {
   readonly counter: Counter<Label>;
@@ -304,7 +304,7 @@ interface Kinds<Label extends string> {
 }
 
 /** Each as its kind, with its own labels. */
-export type MetricsOf<D extends Described> = {
+export type MetricsOf<D extends MetricDescriptions> = {
   readonly [Name in keyof D]: Kinds<keyof D[Name]['labels'] & string>[D[Name]['type']];
 };
 
@@ -326,7 +326,7 @@ function keyOf({ namespace, name }: Named): string {
   return `${namespace}/${name}`;
 }
 
-/** Of the leader, as far as it was known both times. */
+/** Counts the changes of the leader, as far as it was known both times. */
 function changes(before: string | null, now: string | null): 0 | 1 {
   return before !== null && now !== null && now !== before ? 1 : 0;
 }

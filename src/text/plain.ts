@@ -16,7 +16,7 @@ export function oneLine(text: string): string {
   return whole.replaceAll(CONTROLS, ' ').replaceAll(/ {2,}/g, ' ').trim();
 }
 
-/** The same for a text of our own lines, in which texts from outside may stand; blanks stay as they are. */
+/** Cleans a text of our own lines, in which texts from outside may stand; blanks stay as they are. */
 export function onlyLines(text: string): string {
   return text.toWellFormed().replaceAll(CONTROLS_WITHIN_LINES, ' ');
 }
@@ -31,7 +31,7 @@ export function shortLine(text: string, most: number): string {
   return `${cut.isWellFormed() ? cut : cut.slice(0, -1)}…`;
 }
 
-/** The same in HTML: neither a tag, nor the end of an attribute in quotes, nor what no document may hold. */
+/** Escapes a text for HTML: it is no tag, no end of an attribute in quotes, and nothing that no document may hold. */
 export function htmlText(text: string): string {
   return onlyLines(text).replaceAll(/[&<>"'`]/g, (character) => `&#${character.charCodeAt(0)};`);
 }
@@ -50,7 +50,7 @@ export function printableJson(json: string): string {
   );
 }
 
-/** The same of YAML in which control characters stand only between double quotes. */
+/** Escapes the control characters of YAML in which they stand only between double quotes. */
 export function printableYaml(yaml: string): string {
   return yaml.replaceAll(CONTROLS_WITHIN_LINES, (controls) =>
     // YAML knows no surrogates.

@@ -1,5 +1,5 @@
 import type { DataPlace } from '../../decision/situation.ts';
-import type { KubernetesApi, KubernetesObject } from '../../cluster/api/api.ts';
+import type { KubernetesObject, ApiGetter } from '../../cluster/api/api.ts';
 import { claimNamesOf } from '../../cluster/members/claims.ts';
 import { dataPlaceNow } from '../../cluster/members/data-fate.ts';
 import { statefulSetsIn } from '../../cluster/members/former-voters.ts';
@@ -7,13 +7,11 @@ import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
 import { livePod, memberPort, type LivePod } from '../../cluster/members/live-pod.ts';
 import { listOf, recordOf, stringOf } from '../../text/json.ts';
 
-type Reads = Pick<KubernetesApi, 'get'>;
-
 /** Whether a pod keeps its etcd's data on that claim, or may. */
 export async function keepsDataOn(
   claim: string,
   { pod, spec }: { readonly pod: LivePod; readonly spec: GuardSpec },
-  reads: Reads,
+  reads: ApiGetter,
   left: () => number,
 ): Promise<boolean> {
   const port = memberPort(spec, pod);
@@ -31,7 +29,7 @@ export async function keepsDataOn(
 export async function podToCome(
   namespace: string,
   claim: string,
-  reads: Reads,
+  reads: ApiGetter,
   left: () => number,
 ): Promise<LivePod | null> {
   // `data-my-etcd-2`: the template may be called `data` or `data-my`.
@@ -43,12 +41,12 @@ export async function podToCome(
   return null;
 }
 
-interface Place {
+interface ClaimSlot {
   readonly template: string;
   readonly ordinal: number;
 }
 
-function readingsOf(claim: string): readonly (Place & { readonly set: string })[] {
+function readingsOf(claim: string): readonly (ClaimSlot & { readonly set: string })[] {
   const parts = claim.split('-');
   const last = parts.pop() ?? '';
   if (!/^\d{1,9}$/.test(last)) return [];
@@ -61,7 +59,7 @@ function readingsOf(claim: string): readonly (Place & { readonly set: string })[
 
 function podOf(
   { metadata, spec: given }: KubernetesObject,
-  { template, ordinal, claim }: Place & { readonly claim: string },
+  { template, ordinal, claim }: ClaimSlot & { readonly claim: string },
 ): LivePod | null {
   const spec = recordOf(given);
   const { replicas = 1 } = spec;

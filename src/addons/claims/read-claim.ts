@@ -11,7 +11,7 @@ import type { KubernetesObject } from '../../cluster/api/api.ts';
 import { keepsDataOn, podToCome } from './claim-users.ts';
 import type { ClaimRequest } from './claim-request.ts';
 
-type Reader = Pick<ClusterReader, 'reads' | 'look' | 'cluster'>;
+type ClaimReader = Pick<ClusterReader, 'reads' | 'look' | 'cluster'>;
 
 /** A claim that holds an etcd's data, as it was just read: ledger first, then pods and claims. */
 export interface GuardedClaim {
@@ -32,7 +32,7 @@ interface Users {
 /** null: no pod that an EtcdGuard selects keeps data on it. Rejects with an ApiError or a GuardSourceError. */
 export async function readClaim(
   request: ClaimRequest,
-  reader: Reader,
+  reader: ClaimReader,
   withinMs: number,
 ): Promise<GuardedClaim | null> {
   const { namespace } = request;
@@ -63,7 +63,7 @@ function unread({ object, guard }: Pick<Users, 'object' | 'guard'>): GuardedClus
 async function usersBy(
   object: KubernetesObject,
   request: ClaimRequest,
-  reader: Reader,
+  reader: ClaimReader,
   left: () => number,
 ): Promise<Users | null> {
   if (object.metadata.deletionTimestamp !== undefined) return null;
@@ -96,7 +96,7 @@ function targetOf({ claimUid, name: claim }: ClaimRequest, name: string) {
 async function readToCome(
   request: ClaimRequest,
   objects: readonly KubernetesObject[],
-  reader: Reader,
+  reader: ClaimReader,
   left: () => number,
 ): Promise<GuardedClaim | null> {
   const { namespace, name } = request;

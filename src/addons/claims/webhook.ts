@@ -31,7 +31,7 @@ export interface ClaimsContext {
   readonly log: Logger;
 }
 
-interface Verdict extends ClaimOutcome, Told {
+interface ClaimVerdict extends ClaimOutcome, Told {
   readonly clusters: GuardedClaim['clusters'];
 }
 
@@ -72,7 +72,7 @@ async function judge(
   request: ClaimRequest,
   reader: ClaimsContext['reader'],
   deadline: Deadline,
-): Promise<Verdict | null> {
+): Promise<ClaimVerdict | null> {
   const rounds = new ReviewRounds(deadline);
   for (;;) {
     const reading = orRefuse(readClaim(request, reader, deadline.remainingMs()));

@@ -5,11 +5,11 @@ import { utf8 } from '../../text/decode.ts';
 import { errorCode } from '../../text/error.ts';
 import type { GuardDocument, Problem } from './document.ts';
 
-type Members = GuardDocument['spec']['members'];
+type FileMembers = GuardDocument['spec']['members'];
 
 /** Certificates and credentials that a guard names, read and checked, or what is wrong with them. */
 export async function readConnection(
-  { tls, auth }: Members,
+  { tls, auth }: FileMembers,
   at: { readonly file: string; readonly document: number },
 ): Promise<{ settings: ConnectionSettings } | { problems: readonly Problem[] }> {
   const problems: Problem[] = [];

@@ -89,7 +89,7 @@ function syntaxErrors(
     .map(({ pos: [at], message }) => ({ at, what: firstLine(message) }));
 }
 
-/** null: the document is empty. */
+/** Checks one document; null: the document is empty. */
 function checkDocument(
   one: Pick<Document.Parsed, 'toJS'>,
 ): { readonly guard: GuardDocument } | { readonly faults: readonly Fault[] } | null {

@@ -35,7 +35,7 @@ export function fileAcceptance(one: FileGuard, all: readonly FileGuard[]): Accep
   return overlapping(rivals.map(({ guard }) => guard.name)) ?? accepted(pods.length);
 }
 
-/** Those that name a pod which another one names too. */
+/** Finds the guards that name a pod which another one names too. */
 export function rivalsAmong(all: readonly FileGuard[]): ReadonlySet<FileGuard> {
   const named = all.flatMap((one) =>
     podsOf(one).map((pod) => ({ one, key: `${one.guard.namespace}/${pod}` })),

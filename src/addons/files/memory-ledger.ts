@@ -8,7 +8,7 @@ const RESERVATION_MS = 120_000;
 /** The grace period of an eviction that names none, as Kubernetes defaults it. */
 const DEFAULT_GRACE_SECONDS = 30;
 
-interface Entry {
+interface MemoryReservation {
   readonly pod: string;
   readonly reason: Reason;
   readonly handOffTo: MemberId | null;
@@ -34,7 +34,7 @@ interface LedgerSnapshot {
  * and a write counts only against the version it was decided on.
  */
 export class MemoryLedger {
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, MemoryReservation>();
   #version = 0;
   #moment = 0;
 
@@ -102,7 +102,10 @@ export class MemoryLedger {
     return this.#version !== version;
   }
 
-  #entryFor(pod: string, { reason, handOffTo, gracePeriodSeconds }: NewReservation): Entry {
+  #entryFor(
+    pod: string,
+    { reason, handOffTo, gracePeriodSeconds }: NewReservation,
+  ): MemoryReservation {
     const madeAtMs = performance.now();
     // The API server takes a negative grace period for one second.
     const graceMs = Math.max(0, gracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000;

@@ -25,7 +25,7 @@ const INJECTED_LABEL = 'etcd-guard.io/injected';
 export const IN_SYNC = 'etcd-guard.io/InSync';
 
 /** One operation of a JSON Patch (RFC 6902); `add` replaces a member that is there. */
-interface Operation {
+interface PatchOperation {
   readonly op: 'add';
   readonly path: string;
   readonly value: unknown;
@@ -33,24 +33,24 @@ interface Operation {
 
 /** What is to be changed in a pod; the warnings say what was left as it was. */
 export interface Injected {
-  readonly operations: readonly Operation[];
+  readonly operations: readonly PatchOperation[];
   readonly warnings: readonly string[];
 }
 
 /** What one part of an injection comes to in a pod. */
-interface Part extends Injected {
+interface InjectedPart extends Injected {
   /** The pod then has something of what was asked for. */
   readonly holds: boolean;
 }
 
 /** Nothing was asked for. */
-const NO_PART: Part = { operations: [], warnings: [], holds: false };
+const NO_PART: InjectedPart = { operations: [], warnings: [], holds: false };
 
 /**
  * Appends to a list, which may be absent. Nothing where something else stands in its place: no API
  * server sends that, and it is not ours to repair.
  */
-function append(parent: Json, path: string, added: readonly unknown[]): Operation[] {
+function append(parent: Json, path: string, added: readonly unknown[]): PatchOperation[] {
   if (added.length === 0) return [];
   const list = parent[path.slice(path.lastIndexOf('/') + 1)] ?? null;
   if (list === null) return [{ op: 'add', path, value: added }];
@@ -83,7 +83,7 @@ export function inject(pod: Json, injection: Injection): Injected {
 }
 
 /** `before`: it may be ours, since the pod was given something already. */
-function gatePart(spec: Json, wanted: boolean, before: boolean): Part {
+function gatePart(spec: Json, wanted: boolean, before: boolean): InjectedPart {
   if (!wanted) return NO_PART;
   const gates = listOf(spec['readinessGates']).map(recordOf);
   if (gates.some((gate) => gate['conditionType'] === IN_SYNC)) {
@@ -94,16 +94,20 @@ function gatePart(spec: Json, wanted: boolean, before: boolean): Part {
   return { operations, warnings: [], holds: operations.length > 0 };
 }
 
-function gracePart(spec: Json, floor: number | undefined): Part {
+function gracePart(spec: Json, floor: number | undefined): InjectedPart {
   if (floor === undefined) return NO_PART;
   const given = spec['terminationGracePeriodSeconds'] ?? DEFAULT_GRACE_SECONDS;
   if (typeof given !== 'number') return NO_PART;
-  const raise: Operation = { op: 'add', path: '/spec/terminationGracePeriodSeconds', value: floor };
+  const raise: PatchOperation = {
+    op: 'add',
+    path: '/spec/terminationGracePeriodSeconds',
+    value: floor,
+  };
   return { operations: given < floor ? [raise] : [], warnings: [], holds: true };
 }
 
-/** Nothing where something else stands in the place of labels. */
-function labelled({ labels = null }: Json): readonly Operation[] {
+/** Marks the pod as injected; nothing where something else stands in the place of labels. */
+function labelled({ labels = null }: Json): readonly PatchOperation[] {
   const path = '/metadata/labels';
   if (labels === null) return [{ op: 'add', path, value: { [INJECTED_LABEL]: 'true' } }];
   const key = INJECTED_LABEL.replace('/', '~1');
@@ -120,7 +124,7 @@ interface Container {
 }
 
 /** What files are planned into. */
-interface Plan {
+interface MountPlan {
   readonly containers: readonly Container[];
   /** By name of a volume: the ConfigMap that it shows, empty for anything else. */
   readonly shown: Map<string, string>;
@@ -128,10 +132,10 @@ interface Plan {
 }
 
 /** Volumes and mounts for these files; `spec` is the pod's. */
-function filesPart(spec: Json, files: readonly InjectedFile[]): Part {
+function filesPart(spec: Json, files: readonly InjectedFile[]): InjectedPart {
   if (!isList(spec['volumes'])) return NO_PART;
   const shown = new Map(listOf(spec['volumes']).map(recordOf).map(shownBy));
-  const plan: Plan = { containers: containersOf(spec), shown, addedVolumes: [] };
+  const plan: MountPlan = { containers: containersOf(spec), shown, addedVolumes: [] };
   const parts = files.map((file) => placed(file, plan));
   return {
     operations: [
@@ -152,7 +156,7 @@ function shownBy(volume: Json): [name: string, configMap: string] {
   return [stringOf(volume['name']), whole ? stringOf(configMap['name']) : ''];
 }
 
-function placed(file: InjectedFile, plan: Plan): Omit<Part, 'operations'> {
+function placed(file: InjectedFile, plan: MountPlan): Omit<InjectedPart, 'operations'> {
   const { configMap, mountPath, inInitContainers } = file;
   const name = volumeName(configMap);
   const there = plan.shown.get(name);

@@ -43,7 +43,7 @@ function cut(text: string, longest: number): string {
   return text.length <= longest ? text : `${text.slice(0, longest - 1)}…`;
 }
 
-/** Those that the query asks for, in their order. */
+/** Picks those that the query asks for, in their order. */
 export function chosenDecisions(
   decisions: readonly LoggedDecision[],
   query: PageQuery,

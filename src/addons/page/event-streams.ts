@@ -68,7 +68,7 @@ export class EventStreams {
   }
 }
 
-/** Also if nothing has changed, so that the browser knows that it still hears. */
+/** Sends what is new, also if nothing has changed, so that the browser knows that it still hears. */
 function send(stream: Stream, parts: Parts): void {
   // Who reads slowly gets a later picture.
   if (stream.response.writableNeedDrain) return;

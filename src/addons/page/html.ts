@@ -14,10 +14,11 @@ export class Html {
 }
 
 /** What may stand in a template; null, undefined and false stand for nothing. */
-type Part = Html | string | number | bigint | null | undefined | false | readonly Part[];
+type Interpolated =
+  Html | string | number | bigint | null | undefined | false | readonly Interpolated[];
 
 /** A template in which every value is text, unless it is markup itself; attributes need their quotes. */
-export function html(strings: TemplateStringsArray, ...parts: readonly Part[]): Html {
+export function html(strings: TemplateStringsArray, ...parts: readonly Interpolated[]): Html {
   const pieces = unindented(strings).map(
     (text, index) => text + (index < parts.length ? markupOf(parts[index]) : ''),
   );
@@ -40,7 +41,7 @@ export function trusted(markupOfOurs: string): Html {
   return new Html(markupOfOurs);
 }
 
-function markupOf(part: Part): string {
+function markupOf(part: Interpolated): string {
   if (part === null || part === undefined || part === false) return '';
   if (part instanceof Html) return part.toString();
   if (typeof part === 'object') return part.map(markupOf).join('');

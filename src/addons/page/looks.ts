@@ -17,7 +17,7 @@ const SECOND_MS = 1_000;
 /** The least recently used goes first. */
 const REMEMBERED = 200;
 
-interface Entry {
+interface CachedLook {
   last: LastLook | null;
   /** Of the last look that was one. */
   conditions: readonly Since[];
@@ -31,7 +31,7 @@ interface Entry {
  */
 export class Looks {
   readonly #source: StatusSource;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, CachedLook>();
   readonly #slots = new Semaphore(AT_ONCE);
   /** When the last looks began or will, oldest first: as many as may begin within a second. */
   #starts: readonly number[] = [];
@@ -66,7 +66,7 @@ export class Looks {
   }
 
   /** The map is in the order in which guards were last asked for. */
-  #touched(key: string): Entry {
+  #touched(key: string): CachedLook {
     const entry = this.#entries.get(key) ?? {
       last: null,
       conditions: [],
@@ -83,7 +83,7 @@ export class Looks {
     return entry;
   }
 
-  async #look(guard: GuardName, entry: Entry): Promise<void> {
+  async #look(guard: GuardName, entry: CachedLook): Promise<void> {
     await this.#slots.run(async () => {
       await this.#turn();
       if (this.#stopped) return;

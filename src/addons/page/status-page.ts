@@ -105,7 +105,7 @@ export class StatusPage {
     return { status: 200, body: await this.#status(query) };
   }
 
-  /** The same as the page, for programs. */
+  /** Gives what the page shows, for programs. */
   async #status(query: PageQuery): Promise<object> {
     const { version, replica, decisions } = this.#options;
     await this.#look(query);
@@ -122,7 +122,7 @@ export class StatusPage {
     };
   }
 
-  /** By what was last seen of these guards. */
+  /** Gives the nodes by what was last seen of these guards. */
   #nodesOf(guards: readonly ListedGuard[]): readonly DrainedNode[] {
     return nodesOf(guards.flatMap((guard) => this.#looks.get(guard)?.look ?? []));
   }
@@ -182,7 +182,7 @@ function statusItem({ namespace, name }: ListedGuard, looked: LastLook | null) {
   };
 }
 
-/** Nothing that tells where credentials are. */
+/** Picks what of a spec may be shown: nothing that tells where credentials are. */
 export function openPart(spec: unknown): unknown {
   const { selector, suspend, members, policy } = recordOf(spec);
   const { port, addresses, voters, runOn } = recordOf(members);

@@ -27,7 +27,7 @@ export const IN_SHORT: Readonly<Record<Reason, string>> = {
   Spared: 'It follows, and enough healthy voters would be left.',
 };
 
-/** The same for a pod as it is now. */
+/** Says in one short sentence why a pod may go now, or not. */
 export function shortReason(
   { decision, reason, terminating, reserved }: PodVerdict,
   { unprotected }: Pick<Observation, 'unprotected'>,
@@ -101,7 +101,7 @@ function mayGo({ guard, unprotected }: Observation, rows: readonly PodRow[]): st
   return `One of these may be deleted now: ${namesOf(free)}. Then look again.${gone}`;
 }
 
-/** It is, or was allowed to be deleted a moment ago. */
+/** Tells whether a pod is being deleted, or was allowed to be a moment ago. */
 function isGoing({ verdict }: PodRow): boolean {
   return verdict !== null && (verdict.terminating || verdict.reserved);
 }

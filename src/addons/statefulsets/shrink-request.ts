@@ -55,9 +55,9 @@ export function shrinkIn(uid: string, request: Json): ShrinkRequest | null {
   };
 }
 
-type Change = Pick<ShrinkRequest, 'operation' | 'from' | 'to' | 'firstOrdinals'>;
+type ReplicaChange = Pick<ShrinkRequest, 'operation' | 'from' | 'to' | 'firstOrdinals'>;
 
-function changeIn(request: Json, before: Json): Change | null {
+function changeIn(request: Json, before: Json): ReplicaChange | null {
   const subresource = stringOf(request['subResource']);
   if (request['operation'] === 'DELETE') {
     const isGoing = nonEmpty(recordOf(before['metadata'])['deletionTimestamp']) !== null;
@@ -69,7 +69,7 @@ function changeIn(request: Json, before: Json): Change | null {
   return scalingBetween(before, recordOf(request['object']), subresource === 'scale' ? 0 : 1);
 }
 
-function scalingBetween(before: Json, after: Json, absent: number): Change | null {
+function scalingBetween(before: Json, after: Json, absent: number): ReplicaChange | null {
   const [from, to] = [replicasOf(before, absent), replicasOf(after, absent)];
   const [first, next] = [firstOrdinalOf(before), firstOrdinalOf(after)];
   if (next <= first && next + to >= first + from) return null;

@@ -7,8 +7,14 @@ import { command } from '../command.ts';
 import { openCluster } from '../guards/from-cluster.ts';
 import { printedDocument } from '../printed-document.ts';
 import { table } from '../table.ts';
-import { askAbout, EXIT_CODES, outcomeOf, type Outcome, type Question } from './dry-run.ts';
-import { findingEtcd, titleOf, type EtcdOnNode, type EtcdPod } from './etcd-on-nodes.ts';
+import {
+  askAbout,
+  EXIT_CODES,
+  outcomeOf,
+  type CheckResult,
+  type DryRunQuestion,
+} from './dry-run.ts';
+import { findingEtcd, titleOf, type NodeContents, type EtcdPod } from './etcd-on-nodes.ts';
 
 /** `etcd-guard check node/NAME…` */
 export const checkNodes = command(
@@ -88,7 +94,7 @@ function orderWords(nodes: readonly CheckedNode[], order: Order): string {
   return `Order: ${rounds.join(', then ')}${wait}.\n${rest}`;
 }
 
-/** For programs. */
+/** Makes the document for programs. */
 function nodesReport(nodes: readonly CheckedNode[], order: Order): object {
   return {
     nodes: nodes.map(({ node, decision, hasHiddenMember, pods }) => ({
@@ -117,17 +123,17 @@ export interface CheckedNode {
   /** It runs a member that no drain asks for. */
   readonly hasHiddenMember: boolean;
   /** The gravest of all pods. */
-  readonly decision: Outcome;
+  readonly decision: CheckResult;
   /** One of its pods leads. */
   readonly leads: boolean;
 }
 
-type DrainContext = Pick<Question, 'guards' | 'via' | 'note'>;
+type DrainContext = Pick<DryRunQuestion, 'guards' | 'via' | 'note'>;
 
 /** Judges the eviction of each of its pods; of two members of one cluster the second as if the first had gone, if that may go. */
 export async function checkNode(
   node: string,
-  { pods: found, hasHiddenMember }: EtcdOnNode,
+  { pods: found, hasHiddenMember }: NodeContents,
   context: DrainContext,
 ): Promise<CheckedNode> {
   const alone = await Promise.all(
@@ -206,7 +212,7 @@ function isLeader({ finding, recordedLeader }: CheckedPod): boolean {
   return finding.successor !== undefined || finding.reason === 'LeaderProtected';
 }
 
-function gravest(pods: readonly CheckedPod[]): Outcome {
+function gravest(pods: readonly CheckedPod[]): CheckResult {
   const outcomes = new Set(pods.map(({ finding }) => outcomeOf(finding)));
   return (['unknown', 'deny'] as const).find((one) => outcomes.has(one)) ?? 'allow';
 }

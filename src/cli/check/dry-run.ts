@@ -21,45 +21,45 @@ const READ_MS = 10_000;
 /** The API server itself waits up to 30 s for each webhook. */
 const DRY_RUN_MS = 30_000;
 
-interface Asked {
+interface PodOperation {
   readonly pod: PodSnapshot;
   readonly operation: Operation;
 }
 
-export interface Question extends Asked {
+export interface DryRunQuestion extends PodOperation {
   readonly guards: Guards;
   readonly via: Via;
   /** Where something may be said besides the answer. */
   readonly note: (text: string) => void;
 }
 
-type Verdict = Pick<DryRun, 'decision' | 'reason'>;
+type Ruling = Pick<DryRun, 'decision' | 'reason'>;
 
-export type Outcome = DryRun['decision'] | 'unknown';
+export type CheckResult = DryRun['decision'] | 'unknown';
 
 /** What a script may rest on: "can't tell" is no yes, whatever the policy makes of it. */
-export function outcomeOf({ decision, reason }: Verdict): Outcome {
+export function outcomeOf({ decision, reason }: Ruling): CheckResult {
   return reason === 'Unverifiable' ? 'unknown' : decision;
 }
 
-export const EXIT_CODES: Readonly<Record<Outcome, number>> = { allow: 0, deny: 1, unknown: 3 };
+export const EXIT_CODES: Readonly<Record<CheckResult, number>> = { allow: 0, deny: 1, unknown: 3 };
 
 /** `allow (Spared)` */
-export function verdictWords({ decision, reason }: Verdict): string {
+export function verdictWords({ decision, reason }: Ruling): string {
   return reason === null ? decision : `${decision} (${reason})`;
 }
 
-/** The same for a pod of the guards' namespace by its name; null: there is none. */
+/** Asks about a pod of the guards' namespace by its name; null: there is none. */
 export async function askAboutNamed(
   name: string,
-  question: Omit<Question, 'pod'>,
+  question: Omit<DryRunQuestion, 'pod'>,
 ): Promise<DryRun | null> {
   const pod = await question.guards.pod(name);
   return pod === null ? null : askAbout({ ...question, pod });
 }
 
 /** What this pod would get; null: it has gone meanwhile. Rejects with an error from the cluster. */
-export async function askAbout(question: Question): Promise<DryRun | null> {
+export async function askAbout(question: DryRunQuestion): Promise<DryRun | null> {
   const { guards, pod } = question;
   const { api } = guards;
   if (api === null) {
@@ -75,7 +75,7 @@ export async function askAbout(question: Question): Promise<DryRun | null> {
   return finding === null ? null : unlessUnprotected(finding, pod.name, unprotected);
 }
 
-function askInCluster(question: Question, api: CommandApi): Promise<DryRun | null> {
+function askInCluster(question: DryRunQuestion, api: CommandApi): Promise<DryRun | null> {
   switch (question.via) {
     case 'direct':
       return judgePod(question.pod, question.operation, question.guards);
@@ -87,7 +87,10 @@ function askInCluster(question: Question, api: CommandApi): Promise<DryRun | nul
 }
 
 /** What can't be judged from here, the guard itself may be able to judge. */
-async function directlyIfPossible(question: Question, api: CommandApi): Promise<DryRun | null> {
+async function directlyIfPossible(
+  question: DryRunQuestion,
+  api: CommandApi,
+): Promise<DryRun | null> {
   const { pod, operation, guards, note } = question;
   const direct = await judgePod(pod, operation, guards).catch((error: unknown) => {
     if (isFromCluster(error)) return error;
@@ -134,7 +137,7 @@ function unsure(direct: DryRun): DryRun {
  */
 export async function askApiServer(
   api: Pick<CommandApi, 'dryRun'>,
-  { pod, operation }: Asked,
+  { pod, operation }: PodOperation,
   guard: Guard | null | undefined,
 ): Promise<DryRun | null> {
   const { namespace, name, uid, terminating } = pod;
@@ -145,7 +148,7 @@ export async function askApiServer(
   return answered(answer, name, { guard: guard ?? null, mustBeJudged });
 }
 
-async function guardOf({ guards, pod }: Question): Promise<Guard | null | undefined> {
+async function guardOf({ guards, pod }: DryRunQuestion): Promise<Guard | null | undefined> {
   try {
     const { namespace, name } = pod;
     const { clusters } = await guards.source.read({ namespace, name, pod }, READ_MS);

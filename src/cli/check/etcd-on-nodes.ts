@@ -27,7 +27,7 @@ export interface EtcdPod {
 }
 
 /** What of etcd is on a node. */
-export interface EtcdOnNode {
+export interface NodeContents {
   /** By their names; without static pods that another one of them stands for. */
   readonly pods: readonly EtcdPod[];
   /** A member of the control plane runs in no pod, and none stands for it. */
@@ -41,7 +41,7 @@ export interface EtcdOnNode {
 export async function findingEtcd(
   api: Pick<KubernetesApi, 'get' | 'list'>,
   namespace: string | null,
-): Promise<(node: string) => Promise<EtcdOnNode>> {
+): Promise<(node: string) => Promise<NodeContents>> {
   const objects = await api.list(guardsIn(namespace), {}, READ_MS);
   const guards = objects.filter((object) => isGuarding({ object })).map(selecting);
   return async (name) => {
@@ -65,7 +65,7 @@ function selecting(object: KubernetesObject) {
   return { namespace, name, selector, standIns, leader: shownIn(object).leader };
 }
 
-/** Nothing for a pod that has nothing to do with etcd. */
+/** Finds a pod's guard; nothing for a pod that has nothing to do with etcd. */
 function etcdPodOf(
   object: KubernetesObject,
   guards: readonly ReturnType<typeof selecting>[],
@@ -92,7 +92,7 @@ export function titleOf({ pod }: EtcdPod): string {
   return `${pod.namespace}/${pod.name}`;
 }
 
-/** None where nodes can't be read: who names it is believed. */
+/** Reads the labels of a node; none where nodes can't be read: who names it is believed. */
 async function labelsOfNode(name: string, api: Pick<KubernetesApi, 'get'>): Promise<object> {
   const node = await api.get(NODES, name, READ_MS).catch(onApiError(undefined, 'forbidden'));
   if (node === null) throw new CommandError([`there is no node ${name}`], 4);

@@ -29,14 +29,14 @@ export interface Guards {
   close(): void;
 }
 
-interface Asked {
+interface GuardsQuery {
   readonly guards: GuardsConfig;
   readonly namespace: string | null;
 }
 
 /** Throws a CommandError if files or configuration can't be used. */
 export async function openGuards(
-  { guards, namespace }: Asked,
+  { guards, namespace }: GuardsQuery,
   around: Omit<Surroundings, 'streams'>,
 ): Promise<Guards> {
   if (guards.kind === 'files') {
@@ -47,7 +47,7 @@ export async function openGuards(
   return openCluster({ cluster: guards, namespace }, around, OR_FILES);
 }
 
-/** false: it is being deleted, and protects nothing. */
+/** Tells whether a guard counts: one that is being deleted protects nothing. */
 export function isGuarding({ object }: Pick<GuardSnapshot, 'object'>): boolean {
   return object.metadata.deletionTimestamp === undefined;
 }

@@ -10,10 +10,10 @@ import { move } from './move.ts';
 import {
   planFor,
   recordedWay,
-  type FoundCluster,
+  type ChosenCluster,
   type Move,
   type Plan,
-  type Wanted,
+  type WantedMove,
 } from './plan.ts';
 
 const ASK_MS = 2_000;
@@ -65,7 +65,7 @@ export async function moveLeadership(
 }
 
 /** The guard that is named, or whose pod is, or the only one. */
-async function choose({ pod, guard }: ConfigOf<'handoff'>, guards: Guards): Promise<FoundCluster> {
+async function choose({ pod, guard }: ConfigOf<'handoff'>, guards: Guards): Promise<ChosenCluster> {
   const { namespace } = guards;
   const all = (await guards.find(namespace)).filter(isGuarding);
   const named = all.filter(({ cluster }) => guard === null || cluster.guard.name === guard);
@@ -88,7 +88,7 @@ async function choose({ pod, guard }: ConfigOf<'handoff'>, guards: Guards): Prom
 }
 
 /** Asks etcd, and plans by its answers; rejects with a CommandError if leadership can't be moved. */
-async function planOf(wanted: Wanted, found: FoundCluster): Promise<Plan> {
+async function planOf(wanted: WantedMove, found: ChosenCluster): Promise<Plan> {
   const { cluster } = found;
   if (cluster.fault === undefined) {
     return planFor(wanted, found, await cluster.etcd.ask(cluster.endpoints, ASK_MS));
@@ -106,7 +106,7 @@ async function planOf(wanted: Wanted, found: FoundCluster): Promise<Plan> {
 async function planAnew(
   from: Move['from'],
   to: string | null,
-  found: FoundCluster,
+  found: ChosenCluster,
   { source }: Guards,
 ) {
   const { namespace, name } = found.cluster.guard;
@@ -140,7 +140,7 @@ async function confirm(
 function announcementOf(
   from: Omit<ObjectReference, 'kind'>,
   to: string,
-  { cluster }: FoundCluster,
+  { cluster }: ChosenCluster,
 ): Announcement {
   return {
     about: [{ kind: 'Pod', ...from }, referenceTo(cluster)],

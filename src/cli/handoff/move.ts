@@ -70,7 +70,7 @@ async function moveNow(
   }
 }
 
-/** null: not confirmed. */
+/** Asks who leads; null: not confirmed. */
 async function whoLeads(cluster: GuardedCluster) {
   const answers = await cluster.etcd.ask(cluster.endpoints, ASK_MS);
   const view = viewOf(cluster, answers);

@@ -27,18 +27,18 @@ export interface Move {
 export type Plan = Move | { readonly kind: 'done'; readonly leader: string };
 
 /** null: the current leader, and the successor that the guard would choose. */
-export interface Wanted {
+export interface WantedMove {
   readonly pod: string | null;
   readonly to: string | null;
 }
 
 /** A guard's cluster, and what the guard has written down of it. */
-export type FoundCluster = Pick<GuardSnapshot, 'cluster' | 'object'>;
+export type ChosenCluster = Pick<GuardSnapshot, 'cluster' | 'object'>;
 
 /** What to do about this cluster by these answers; throws a CommandError if leadership can't be moved. */
 export function planFor(
-  { pod, to }: Wanted,
-  found: FoundCluster,
+  { pod, to }: WantedMove,
+  found: ChosenCluster,
   answers: ReadonlyMap<string, Answer>,
 ): Plan {
   const { cluster } = found;
@@ -61,7 +61,7 @@ function staying({ guard }: GuardedCluster, why: string): CommandError {
 /** The confirmed leader and its pod; throws a CommandError where one of them is not known. */
 function leaderIn(
   view: ClusterView,
-  found: FoundCluster,
+  found: ChosenCluster,
   answers: ReadonlyMap<string, Answer>,
 ): MemberView & Candidate {
   const unclear = whyUnclear(view, answers);
@@ -147,7 +147,7 @@ function unfitness(member: MemberView): string {
 }
 
 /** What to do where no member answers from here, as far as the guard has written down who is who. */
-export function byHand(found: FoundCluster): string {
+export function byHand(found: ChosenCluster): string {
   const { cluster, object } = found;
   const { members: recorded = [] } = shownIn(object);
   const way = recordedWay(found);
@@ -160,7 +160,7 @@ export function byHand(found: FoundCluster): string {
 }
 
 /** What can be run in the leader's pod, by what the guard has written down; empty where it has not. */
-export function recordedWay({ cluster: { guard }, object }: FoundCluster): string {
+export function recordedWay({ cluster: { guard }, object }: ChosenCluster): string {
   const { members: recorded = [] } = shownIn(object);
   const leader = recorded.find(({ role }) => role === 'Leader')?.pod;
   const next = recorded.find(

@@ -22,7 +22,7 @@ export interface Option extends Completable {
 }
 
 /** By flags as in `-o, --output FORMAT`, what --help says of an option, and what else there is to it. */
-export type Described = Readonly<
+export type OptionDescriptions = Readonly<
   Record<
     string,
     string | readonly [about: string, more: Completable & Pick<Option, 'repeatable' | 'default'>]
@@ -30,7 +30,7 @@ export type Described = Readonly<
 >;
 
 /** Files are completed for a FILE. */
-export function optionsOf(described: Described): readonly Option[] {
+export function optionsOf(described: OptionDescriptions): readonly Option[] {
   return Object.entries(described).map(([flags, one]) => {
     const [about, more] = typeof one === 'string' ? [one] : one;
     const [listed = '', value] = flags.split(/ (?!-)/);
@@ -90,7 +90,7 @@ export class Arguments {
     this.#checkWords(word);
   }
 
-  /** By `--name` or `-n`. */
+  /** Finds an option by `--name` or `-n`. */
   find(flag: string): Option | undefined {
     return this.options.find(({ names }) => names.includes(flag));
   }

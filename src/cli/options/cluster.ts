@@ -1,4 +1,4 @@
-import type { Arguments, Described } from './arguments.ts';
+import type { Arguments, OptionDescriptions } from './arguments.ts';
 
 /** A null kubeconfig is looked for. */
 export interface ClusterConfig {
@@ -27,7 +27,7 @@ export const CLUSTER_OPTIONS = {
 export const GUARDS_OPTIONS = {
   '--guards FILE': ['no cluster, but the EtcdGuard documents in FILE', { repeatable: true }],
   ...CLUSTER_OPTIONS,
-} satisfies Described;
+} satisfies OptionDescriptions;
 
 export const ALL_NAMESPACES = { '-A, --all-namespaces': 'all namespaces' };
 
@@ -66,7 +66,7 @@ export function clusterConfig(args: Arguments): ClusterConfig {
 /** What Kubernetes takes for the name of a pod. */
 export const OBJECT_NAME = /^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$/;
 
-/** null: the kubeconfig's, or else `default`. */
+/** Reads `--namespace`; null: the kubeconfig's, or else `default`. */
 export function namespaceName(args: Arguments): string | null {
   const namespace = args.value('namespace');
   if (namespace !== null && !OBJECT_NAME.test(namespace)) {

@@ -51,7 +51,7 @@ function factsOfOther({ facts }: ShownObject): Facts {
 
 const POINTED_OUT_MS = 10_000;
 
-interface Followed {
+interface LeaderHistory {
   /** The last that was known. */
   readonly leader: string | null;
   readonly from: string | null;
@@ -61,7 +61,7 @@ interface Followed {
 
 /** Remembers who led each guard's cluster, to point out for some seconds that it has changed. */
 export class Leaders {
-  #followed: ReadonlyMap<string, Followed> = new Map();
+  #followed: ReadonlyMap<string, LeaderHistory> = new Map();
 
   /** Takes in a look, made at that time of a clock that never goes back. */
   observe(shown: readonly Shown[], nowMs: number): void {
@@ -86,7 +86,11 @@ export class Leaders {
   }
 }
 
-function next(before: Followed | undefined, leader: string | null, nowMs: number): Followed {
+function next(
+  before: LeaderHistory | undefined,
+  leader: string | null,
+  nowMs: number,
+): LeaderHistory {
   const known = leader !== null;
   const isOther = known && leader !== before?.leader;
   if (before !== undefined && !isOther) return { ...before, known };

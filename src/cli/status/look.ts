@@ -23,7 +23,7 @@ import {
   shownObservation,
   documentOf,
   type AllShown,
-  type PodStatus,
+  type ShownPod,
   type Shown,
 } from './shown.ts';
 import { lastKnownNote, lastWritten, recordedNote, unseenNote } from './recorded-status.ts';
@@ -32,7 +32,7 @@ import { lastKnownNote, lastWritten, recordedNote, unseenNote } from './recorded
 const AT_ONCE = 8;
 
 /** What is asked for; namespace null: all of them. */
-export type Wanted = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
+export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
 
 /**
  * Guards as they are now, and the objects of add-ons, but none where one guard is asked for. etcd is given the time that a review
@@ -40,7 +40,7 @@ export type Wanted = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
  */
 export async function lookAtAll(
   guards: Guards,
-  { name, namespace, via }: Wanted,
+  { name, namespace, via }: StatusQuery,
   timeoutMs?: number,
 ): Promise<AllShown> {
   const asking = { guards, via, slots: new Semaphore(AT_ONCE), timeoutMs };
@@ -51,7 +51,7 @@ export async function lookAtAll(
   return { guards: shown, others };
 }
 
-interface Asking extends Pick<Wanted, 'via'> {
+interface Asking extends Pick<StatusQuery, 'via'> {
   readonly guards: Guards;
   readonly slots: Semaphore;
   readonly timeoutMs: number | undefined;
@@ -111,7 +111,7 @@ async function throughWebhook(
 function recorded(
   found: GuardSnapshot,
   why: string,
-  pods: readonly PodStatus[],
+  pods: readonly ShownPod[],
   hint: readonly string[],
 ): Shown {
   const { object } = found;
@@ -145,7 +145,7 @@ async function judgeByWebhook(
   pod: PodSnapshot,
   { cluster: { guard }, unprotected }: GuardSnapshot,
   api: CommandApi,
-): Promise<PodStatus> {
+): Promise<ShownPod> {
   const { name } = pod;
   const untold = { pod: name, decision: null, reason: null };
   try {

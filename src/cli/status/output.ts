@@ -5,7 +5,7 @@ import { verdictWords } from '../check/dry-run.ts';
 import { printedDocument } from '../printed-document.ts';
 import type { Terminal } from '../streams.ts';
 import { table, wrap, type Column } from '../table.ts';
-import type { AllShown, PodStatus, Shown, ShownObject } from './shown.ts';
+import type { AllShown, ShownPod, Shown, ShownObject } from './shown.ts';
 
 const POD: Column = { title: 'POD', wraps: true };
 const DELETE_NOW: Column = { title: 'DELETE NOW' };
@@ -69,7 +69,7 @@ function podTable({ item: { pods, status }, said }: Shown, width: number): strin
 }
 
 /** `deny (LeaderProtected)`, or `?` where that can't be told. */
-export function deleteNow({ decision, reason }: PodStatus): string {
+export function deleteNow({ decision, reason }: ShownPod): string {
   return decision === null ? '?' : verdictWords({ decision, reason });
 }
 

@@ -38,7 +38,7 @@ export function recordedNote(object: StoredObject, why: string, nowMs: number): 
 /** Longer than guards leave it, but for thousands of them. */
 const UNSEEN_MS = 600_000;
 
-/** That no guard looks any more; none if one does, or is too old to say so. */
+/** Says that no guard looks any more; none if one does, or is too old to say so. */
 export function unseenNote(object: StoredObject, nowMs: number): readonly string[] {
   const { lastCheckTime } = shownIn(object);
   const ageMs = lastCheckTime === undefined ? 0 : nowMs - Date.parse(lastCheckTime);

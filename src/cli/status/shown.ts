@@ -10,7 +10,7 @@ import type { Column } from '../table.ts';
 import { lastKnownNote, ledgerIn } from './recorded-status.ts';
 
 /** What a delete of one pod would get now; null: that can't be told from here. */
-export interface PodStatus {
+export interface ShownPod {
   readonly pod: string;
   readonly decision: 'allow' | 'deny' | null;
   readonly reason: Reason | null;
@@ -24,18 +24,18 @@ export function documentOf(kind: string, object: StoredObject) {
 }
 
 /** One guard in the output of `etcd-guard status -o json`. */
-interface GuardStatus extends ReturnType<typeof documentOf> {
+interface GuardItem extends ReturnType<typeof documentOf> {
   readonly status: ShownStatus;
   /** `status` is what the guard itself wrote down, and why; absent: it is of this moment. */
   readonly recorded?: { readonly lastWritten: string | null; readonly why: string };
-  readonly pods: readonly PodStatus[];
+  readonly pods: readonly ShownPod[];
 }
 
 /** A guard, and what only people are told about it. */
 export interface Shown {
   /** `default/etcd` */
   readonly title: string;
-  readonly item: GuardStatus;
+  readonly item: GuardItem;
   /** What each pod's member said, where that makes no cluster; null: it does. */
   readonly said: ReadonlyMap<string, string> | null;
   /** Members answer, and none names a leader. */
@@ -88,11 +88,11 @@ export function shownObservation(seen: Observation): Shown {
 }
 
 /** A row of `pods`. */
-export function podStatus({ pod, decision, reason, message }: PodStatus): PodStatus {
+export function podStatus({ pod, decision, reason, message }: ShownPod): ShownPod {
   return { pod, decision, reason, message };
 }
 
-export function isJudged({ decision, reason }: PodStatus): boolean {
+export function isJudged({ decision, reason }: ShownPod): boolean {
   return decision !== null && reason !== 'Unverifiable';
 }
 
@@ -146,7 +146,7 @@ export function notesOnSpec({ accepted }: Pick<Observation, 'accepted'>): readon
 const REASONS_SHOWN = 3;
 
 /** Why the API server's answers leave pods unjudged, a note for each reason; none where all were judged. */
-export function whyNotJudged(pods: readonly PodStatus[]): readonly string[] {
+export function whyNotJudged(pods: readonly ShownPod[]): readonly string[] {
   const unjudged = pods.filter((pod) => !isJudged(pod));
   const byMessage = Map.groupBy(unjudged, ({ message }) => message);
   const notes = Array.from(

@@ -3,7 +3,7 @@ import { NAMESPACES } from '../../cluster/guards/protection.ts';
 import { command } from '../command.ts';
 import { openGuards, type Guards } from '../guards/guards.ts';
 import { printed } from './output.ts';
-import { lookAtAll, type Wanted } from './look.ts';
+import { lookAtAll, type StatusQuery } from './look.ts';
 import type { AllShown } from './shown.ts';
 import { watch } from './watch.ts';
 
@@ -27,7 +27,7 @@ export const status = command(openGuards, async (config: ConfigOf<'status'>, gua
   return first.guards.every(({ sure }) => sure) ? 0 : 3;
 });
 
-async function nothingFound({ name, namespace }: Wanted, guards: Guards): Promise<string> {
+async function nothingFound({ name, namespace }: StatusQuery, guards: Guards): Promise<string> {
   if (await isMissing(namespace, guards)) return `there is no namespace ${namespace} (-A for all)`;
   const where = namespace === null ? 'in any namespace' : `in namespace ${namespace} (-A for all)`;
   return name === null ? `no EtcdGuard ${where}` : `no EtcdGuard '${name}' ${where}`;

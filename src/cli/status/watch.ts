@@ -132,7 +132,7 @@ function timeFor(output: ConfigOf<'status'>['output']): string {
   return output === 'table' ? `${new Date().toISOString()} ` : '';
 }
 
-/** Empty: there is none. */
+/** Prints what has changed; empty: nothing has. */
 function newsIn(
   before: AllShown,
   now: AllShown,

@@ -5,14 +5,14 @@ import { parseJson } from '../../text/json.ts';
 import { ApiError, type Resource } from './api.ts';
 
 /** What is asked of the API server, in the words of its RBAC. */
-export interface Subject {
+export interface ApiAction {
   readonly verb: 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'delete';
   readonly resource: Resource;
   readonly name?: string;
   readonly subresource?: 'status' | 'eviction' | undefined;
 }
 
-export interface Answer {
+export interface ApiReply {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
@@ -38,7 +38,7 @@ export function statusOf(value: unknown): Partial<z.infer<typeof statusSchema>> 
 }
 
 /** `get pods/etcd-0 in namespace default` */
-export function describeSubject({ verb, resource, name, subresource }: Subject): string {
+export function describeSubject({ verb, resource, name, subresource }: ApiAction): string {
   const what = `${resource.plural}${groupOf(resource, '.')}`;
   const which = name === undefined ? '' : ` ${name}`;
   const part = subresource === undefined ? '' : ` (${subresource})`;
@@ -55,13 +55,13 @@ function groupOf({ prefix }: Resource, before: string): string {
 }
 
 /** Whether a 404 speaks of this very object, and not of a missing kind or namespace. */
-export function saysNoSuchObject(answer: Answer, name: string): boolean {
+export function saysNoSuchObject(answer: ApiReply, name: string): boolean {
   if (answer.status !== 404) return false;
   return statusOf(parseJson(answer.text)).details?.name === name;
 }
 
 /** The error for an answer of 300 or above. */
-export function refusal(subject: Subject, answer: Answer): ApiError {
+export function refusal(subject: ApiAction, answer: ApiReply): ApiError {
   const { reason, message, details } = statusOf(parseJson(answer.text));
   const said = withoutSecrets(message ?? answer.text) || `HTTP ${answer.status}`;
   const asked = describeSubject(subject);
@@ -87,7 +87,7 @@ export function refusal(subject: Subject, answer: Answer): ApiError {
 }
 
 /** RBAC's refusals name the permission to grant; an admission webhook or a quota says 403 too. */
-function forbidden(subject: Subject, said: string): string {
+function forbidden(subject: ApiAction, said: string): string {
   if (!/ cannot \w+ /.test(said)) return `may not ${describeSubject(subject)}: ${said}`;
   const { verb, resource, subresource } = subject;
   const part = subresource === undefined ? '' : `/${subresource}`;
@@ -97,12 +97,12 @@ function forbidden(subject: Subject, said: string): string {
   return `missing permission ${what}${group}${place}: ${said}`;
 }
 
-function notServed(subject: Subject, said: string): string {
+function notServed(subject: ApiAction, said: string): string {
   const { prefix, plural } = subject.resource;
   return `can't ${describeSubject(subject)}: the API server does not serve ${plural} at ${prefix}; is their CustomResourceDefinition installed? (${said})`;
 }
 
-export function unreachable(subject: Subject, server: string, error: unknown): ApiError {
+export function unreachable(subject: ApiAction, server: string, error: unknown): ApiError {
   const where = `the API server at ${server} (${describeSubject(subject)})`;
   return new ApiError('unreachable', `can't reach ${where}: ${reasonOf(error)}`, error);
 }
@@ -116,12 +116,12 @@ function reasonOf(error: unknown): string {
   return code === '' || message.includes(code) ? message : `${message} (${code})`;
 }
 
-export function noAnswer(subject: Subject, withinMs: number): ApiError {
+export function noAnswer(subject: ApiAction, withinMs: number): ApiError {
   const why = `no answer from the API server within ${withinMs} ms (${describeSubject(subject)})`;
   return new ApiError('timeout', why);
 }
 
-export function nonsense(subject: Subject, what: string): ApiError {
+export function nonsense(subject: ApiAction, what: string): ApiError {
   const why = `the API server's answer to ${describeSubject(subject)} is ${what}`;
   return new ApiError('refused', why);
 }

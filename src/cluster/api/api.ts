@@ -57,7 +57,7 @@ export interface WriteAs {
  * what a replica does beside them: Events, its Lease, and keeping status fresh.
  */
 export interface KubernetesApi {
-  /** null: there is no such object. */
+  /** Reads one object; null: there is no such object. */
   get(resource: Resource, name: string, withinMs: number): Promise<KubernetesObject | null>;
   list(
     resource: Resource,
@@ -94,6 +94,10 @@ export interface KubernetesApi {
   close(): void;
 }
 
+/** The part of it that reads one object, and the part that reads any. */
+export type ApiGetter = Pick<KubernetesApi, 'get'>;
+export type ApiReader = Pick<KubernetesApi, 'get' | 'list'>;
+
 /** What a watch tells. After `onListed` all objects that are not in it are gone. */
 export interface WatchEvents {
   readonly onListed: (objects: readonly KubernetesObject[]) => void;
@@ -103,7 +107,7 @@ export interface WatchEvents {
   readonly onFailed: (error: ApiError) => void;
 }
 
-/** Nothing has to be changed for the same request to succeed another time. */
+/** Tells whether the same request may succeed another time, with nothing changed. */
 export function mayPass({ code }: ApiError): boolean {
   return code === 'timeout' || code === 'unreachable';
 }

@@ -1,5 +1,5 @@
 import { parseJson } from '../../text/json.ts';
-import { refusal, saysNoSuchObject, type Answer } from './api-failure.ts';
+import { refusal, saysNoSuchObject, type ApiReply } from './api-failure.ts';
 import type { KubernetesApi, KubernetesObject, WriteAs } from './api.ts';
 import { CredentialSource } from './credentials.ts';
 import { discover, type ResourceDiscovery } from './discovery.ts';
@@ -35,7 +35,7 @@ export async function connectKubernetes(
 ): Promise<KubernetesConnection> {
   const credentials = await CredentialSource.open(access);
   const transport = new Transport(credentials);
-  const exchange = (call: Call, withinMs: number): Promise<Answer> =>
+  const exchange = (call: Call, withinMs: number): Promise<ApiReply> =>
     transport.within(call, withinMs, (deadline) => transport.exchange(call, deadline));
   const write = async (call: Call, withinMs: number): Promise<KubernetesObject> =>
     objectIn(call, await exchange(call, withinMs));

@@ -9,7 +9,7 @@ import { ApiError } from './api.ts';
 import { readClusterAccess, type ClusterAccess, type ResolvedConfig } from './kube-config.ts';
 
 /** What a request needs to be let in; the same object until something of it changes. */
-export interface Credentials {
+export interface ApiCredentials {
   /** Holds the open connections. */
   readonly agent: Agent;
   readonly headers: OutgoingHttpHeaders;
@@ -23,7 +23,7 @@ interface Loaded {
   readonly config: KubeConfig;
 }
 
-interface Derived extends Credentials {
+interface Derived extends ApiCredentials {
   /** What it was derived from, as texts to compare: all of it, and what only connections depend on. */
   readonly from: string;
   readonly agentFrom: string;
@@ -64,7 +64,7 @@ export class CredentialSource {
   }
 
   /** May run a credential plugin, so it may take long; rejects with an ApiError. */
-  async current(): Promise<Credentials> {
+  async current(): Promise<ApiCredentials> {
     const now = performance.now();
     if (this.#derived !== null && now - this.#derivedAt < FRESH_MS) return this.#derived;
     if (this.#deriving === null || now - this.#deriving.since > PLUGIN_MS) {
@@ -80,7 +80,7 @@ export class CredentialSource {
   }
 
   /** After a 401: other credentials than those, if there are any. */
-  async insteadOf(refused: Credentials): Promise<Credentials | null> {
+  async insteadOf(refused: ApiCredentials): Promise<ApiCredentials | null> {
     if (this.#derived === refused) {
       const now = performance.now();
       this.#derivedAt = -Infinity;
@@ -148,7 +148,7 @@ async function derive({ resolved, config }: Loaded, before: Derived | null): Pro
   return { agent, headers, auth, from, agentFrom };
 }
 
-/** Those by which the API server and we know each other; texts of files, in whatever encoding. */
+/** Picks the options by which the API server and we know each other; files may be in any encoding. */
 function tlsOptions({ ca, cert, key, rejectUnauthorized, servername }: RequestOptions) {
   return {
     ca: text(ca),

@@ -2,7 +2,7 @@ import { z } from 'zod';
 
 /** What an API server serves, which any authenticated client may ask. */
 export interface ResourceDiscovery {
-  /** Of a group ('' is the core's), namespaced resources by plural name; null: there is no such group. */
+  /** Gives the namespaced resources of a group ('' is the core's) by plural name; null: there is no such group. */
   served(group: string, withinMs: number): Promise<ReadonlyMap<string, ServedResource> | null>;
 }
 

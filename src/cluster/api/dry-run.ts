@@ -3,7 +3,13 @@ import { noticedReason } from '../../webhook/admission/response.ts';
 import { REASONS, type Operation, type Reason } from '../../decision/situation.ts';
 import { oneLine, onlyLines } from '../../text/plain.ts';
 import { parseJson } from '../../text/json.ts';
-import { refusal, saysNoSuchObject, statusOf, type Answer, type Subject } from './api-failure.ts';
+import {
+  refusal,
+  saysNoSuchObject,
+  statusOf,
+  type ApiReply,
+  type ApiAction,
+} from './api-failure.ts';
 import type { Resource } from './api.ts';
 import type { Call } from './transport.ts';
 
@@ -35,10 +41,10 @@ export type DryRunAnswer =
   /** There is no such pod any more. */
   | { readonly kind: 'gone' };
 
-type Send = (call: Call) => Promise<Answer>;
+type Send = (call: Call) => Promise<ApiReply>;
 
 /** What is asked, in the words of RBAC. */
-export function dryRunSubject({ namespace, name, operation }: DryRunRequest): Subject {
+export function dryRunSubject({ namespace, name, operation }: DryRunRequest): ApiAction {
   const resource: Resource = { prefix: '/api/v1', plural: 'pods', namespace };
   return operation === 'delete'
     ? { verb: 'delete', resource, name }
@@ -71,7 +77,7 @@ const resourcesSchema = z.object({
 });
 
 /** policy/v1 from Kubernetes 1.22 on, policy/v1beta1 before. */
-async function evictionVersion(subject: Subject, send: Send): Promise<string> {
+async function evictionVersion(subject: ApiAction, send: Send): Promise<string> {
   const answer = await send({ ...subject, path: '/api/v1' });
   const list = resourcesSchema.safeParse(parseJson(answer.text)).data;
   const found = list?.resources.find(({ name }) => name === 'pods/eviction');
@@ -85,7 +91,7 @@ const ANOTHER_POD = /UID in (the )?precondition/i;
 /** RBAC's way to say it; admission says 403 too. */
 const NO_RIGHT = / cannot \w+ resource /;
 
-function read(answer: Answer, { name }: DryRunRequest, subject: Subject): DryRunAnswer {
+function read(answer: ApiReply, { name }: DryRunRequest, subject: ApiAction): DryRunAnswer {
   if (answer.status < 300) {
     const warnings = warningsIn(answer);
     const reasons = warnings.map(noticedReason);
@@ -105,9 +111,9 @@ function read(answer: Answer, { name }: DryRunRequest, subject: Subject): DryRun
   return refused;
 }
 
-/** null: it was not admission who refused. */
+/** Reads a refusal; null: it was not admission who refused. */
 function refusedBy(
-  answer: Answer,
+  answer: ApiReply,
   said: string,
   causes: ReadonlySet<string | undefined>,
 ): DryRunAnswer | null {
@@ -124,12 +130,12 @@ function refusedBy(
 }
 
 /** Admission built into the API server: a quota, a ValidatingAdmissionPolicy. */
-function isPolicy({ status }: Answer, said: string): boolean {
+function isPolicy({ status }: ApiReply, said: string): boolean {
   return status === 422 || (status === 403 && !NO_RIGHT.test(said));
 }
 
 /** `299 - "text"`, as often as there are warnings; Node joins headers of one name by commas. */
-function warningsIn({ headers }: Answer): readonly string[] {
+function warningsIn({ headers }: ApiReply): readonly string[] {
   const { warning: header = '' } = headers;
   const found = header.matchAll(/\d{3} \S+ "((?:[^"\\]|\\.)*)"/g);
   return [...found].map(([, text = '']) => oneLine(text.replaceAll(/\\(.)/g, '$1')));

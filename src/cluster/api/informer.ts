@@ -20,13 +20,13 @@ export interface InformerEvents<T> {
 }
 
 /** Which objects are followed, and what is kept of each; null: it is as if it were not there. */
-interface Followed<T> {
+interface InformerSource<T> {
   readonly resource: Resource;
   readonly options?: ListOptions;
   readonly read: (object: KubernetesObject) => T | null;
 }
 
-interface Kept<T> {
+interface Cached<T> {
   readonly uid: string;
   readonly version: string;
   readonly value: T;
@@ -35,14 +35,18 @@ interface Kept<T> {
 /** Objects as a watch shows them, of which no more is kept than is needed: there may be thousands, of 10 KB each. */
 export class Informer<T> {
   readonly #api: Pick<KubernetesApi, 'watch'>;
-  readonly #followed: Followed<T>;
+  readonly #followed: InformerSource<T>;
   readonly #events: InformerEvents<T>;
   /** By namespace, then by name. */
-  readonly #kept = new Map<string, Map<string, Kept<T>>>();
+  readonly #kept = new Map<string, Map<string, Cached<T>>>();
   #watch: { stop(): void } | null = null;
   #complete = false;
 
-  constructor(api: Pick<KubernetesApi, 'watch'>, followed: Followed<T>, events: InformerEvents<T>) {
+  constructor(
+    api: Pick<KubernetesApi, 'watch'>,
+    followed: InformerSource<T>,
+    events: InformerEvents<T>,
+  ) {
     this.#api = api;
     this.#followed = followed;
     this.#events = events;
@@ -104,7 +108,7 @@ export class Informer<T> {
 
   #changed(object: KubernetesObject): void {
     const { namespace = '', name, uid, resourceVersion: version } = object.metadata;
-    const neighbours = this.#kept.get(namespace) ?? new Map<string, Kept<T>>();
+    const neighbours = this.#kept.get(namespace) ?? new Map<string, Cached<T>>();
     const before = neighbours.get(name);
     if (before?.uid === uid && before.version === version) return;
     const value = this.#followed.read(object);

@@ -139,7 +139,7 @@ async function readKubeconfig({
   return resolved({ cluster, user: user ?? {}, namespace: context.namespace ?? null, environment });
 }
 
-/** Of two entries of one name the first counts, within a file and of several. */
+/** Finds an entry; of two entries of one name the first counts, within a file and of several. */
 function namedBy<E extends { readonly name: string }>(
   kind: string,
   name: string,
@@ -225,7 +225,7 @@ function resolved(parts: {
 
 const ANOTHER = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
 
-/** null: there is no such file, and there may be others. */
+/** Reads one kubeconfig; null: there is no such file, and there may be others. */
 async function readFile(file: string, mayBeMissing: boolean): Promise<Kubeconfig | null> {
   const text = await readText(file).catch((error: unknown) => {
     const code = errorCode(error);

@@ -131,7 +131,7 @@ export class Lease {
     this.#renewed(startedAt);
   }
 
-  /** It has no holder, or one that has not renewed it in time. */
+  /** Tells whether it has no holder, or one that has not renewed it in time. */
   #isFree({ metadata }: KubernetesObject, spec: LeaseSpec): boolean {
     if (!spec.holderIdentity) return true;
     const now = performance.now();
@@ -178,7 +178,7 @@ export class Lease {
   }
 }
 
-/** As this holder has it from now on. */
+/** Gives the spec as this holder has it from now on. */
 function renewed({ holderIdentity, acquireTime, leaseTransitions }: LeaseSpec, identity: string) {
   const now = microTime();
   const isOwn = holderIdentity === identity;

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { parseJson } from '../../text/json.ts';
-import { nonsense, refusal, type Answer } from './api-failure.ts';
+import { nonsense, refusal, type ApiReply } from './api-failure.ts';
 import type { KubernetesObject, ListOptions } from './api.ts';
-import type { Call, Deadline, Query, Transport } from './transport.ts';
+import type { Call, CallDeadline, Query, Transport } from './transport.ts';
 
 const PAGE = '500';
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
@@ -26,7 +26,7 @@ export function isObject(content: unknown): content is KubernetesObject {
 }
 
 /** The object that was asked for; throws an ApiError. */
-export function objectIn(call: Call, answer: Answer): KubernetesObject {
+export function objectIn(call: Call, answer: ApiReply): KubernetesObject {
   return checked(call, contentOf(call, answer));
 }
 
@@ -35,7 +35,7 @@ function checked(call: Call, content: unknown): KubernetesObject {
   throw nonsense(call, 'no object with name, uid and resourceVersion');
 }
 
-function contentOf(call: Call, answer: Answer): unknown {
+function contentOf(call: Call, answer: ApiReply): unknown {
   if (answer.status >= 300) throw refusal(call, answer);
   const content = parseJson(answer.text);
   if (content === undefined) throw nonsense(call, 'not JSON');
@@ -53,7 +53,7 @@ export async function listAll(
   transport: Transport,
   call: Call,
   options: ListOptions,
-  deadline: Deadline,
+  deadline: CallDeadline,
 ): Promise<Listed> {
   const objects: KubernetesObject[] = [];
   const selected = selecting(options);
@@ -85,7 +85,7 @@ export function selecting({ labelSelector, fieldSelector }: ListOptions): Query 
 }
 
 /** `next` is empty on the last page. */
-function pageIn(call: Call, answer: Answer): Listed & { readonly next: string } {
+function pageIn(call: Call, answer: ApiReply): Listed & { readonly next: string } {
   const list = listSchema.safeParse(contentOf(call, answer)).data;
   if (list === undefined) throw nonsense(call, 'no list');
   const { apiVersion, kind, items, metadata } = list;

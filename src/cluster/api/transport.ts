@@ -4,15 +4,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { onAbort, unlessAborted } from '../../sharing/abort.ts';
 import { Semaphore } from '../../sharing/semaphore.ts';
 import { errorCode } from '../../text/error.ts';
-import { noAnswer, unreachable, type Answer, type Subject } from './api-failure.ts';
+import { noAnswer, unreachable, type ApiReply, type ApiAction } from './api-failure.ts';
 import { ApiError } from './api.ts';
-import type { Credentials, CredentialSource } from './credentials.ts';
+import type { ApiCredentials, CredentialSource } from './credentials.ts';
 
 /** The parameters of a URL; those that are undefined are left out. */
 export type Query = Readonly<Record<string, string | undefined>>;
 
 /** One request: its subject has its method and its path. */
-export interface Call extends Subject {
+export interface Call extends ApiAction {
   /** To GET this, for the subject's sake. */
   readonly path?: string;
   readonly query?: Query;
@@ -31,10 +31,10 @@ const METHODS = {
   update: 'PUT',
   patch: 'PATCH',
   delete: 'DELETE',
-} as const satisfies Record<Subject['verb'], string>;
+} as const satisfies Record<ApiAction['verb'], string>;
 
 /** The time that a method was given, over all that it does. */
-export interface Deadline {
+export interface CallDeadline {
   /** Aborts with an ApiError. */
   readonly signal: AbortSignal;
   /** By `performance.now()`. */
@@ -76,9 +76,9 @@ export class Transport {
 
   /** Ends the work with an ApiError when time runs out, on `close`, and when `stop` aborts. */
   async within<T>(
-    subject: Subject,
+    subject: ApiAction,
     withinMs: number,
-    work: (deadline: Deadline) => Promise<T>,
+    work: (deadline: CallDeadline) => Promise<T>,
     stop: AbortSignal = this.closing,
   ): Promise<T> {
     const ms = Math.max(0, Math.round(withinMs));
@@ -99,7 +99,7 @@ export class Transport {
    * The answer, read to its end. Tried once more where that is harmless and may help: a busy server
    * says when to come back, a GET met a passing fault, or the credentials were out of date.
    */
-  async exchange(call: Call, deadline: Deadline): Promise<Answer> {
+  async exchange(call: Call, deadline: CallDeadline): Promise<ApiReply> {
     const first = await this.#attempt(call, deadline).catch((error: unknown) => {
       if (!brokeHarmlessly(call, error)) throw error;
       this.#credentials.dropIdle();
@@ -130,7 +130,7 @@ export class Transport {
   }
 
   /** What has gone wrong on the way; names the server, and the proxy in between: either may be what is not reached. */
-  failure(subject: Subject, error: unknown): ApiError {
+  failure(subject: ApiAction, error: unknown): ApiError {
     if (error instanceof ApiError) return error;
     const { proxy } = this.#credentials.config;
     const { protocol, host } = new URL(proxy ?? this.#server);
@@ -147,7 +147,7 @@ export class Transport {
     const credentials = await unlessAborted(this.#credentials.current(), signal);
     const response = await this.#send(call, credentials, signal);
     if (response.statusCode !== 401) return response;
-    let others: Credentials | null = credentials;
+    let others: ApiCredentials | null = credentials;
     try {
       others = await unlessAborted(this.#credentials.insteadOf(credentials), signal);
     } finally {
@@ -156,7 +156,7 @@ export class Transport {
     return others === null ? response : this.#send(call, others, signal);
   }
 
-  async #attempt(call: Call, deadline: Deadline): Promise<Answer> {
+  async #attempt(call: Call, deadline: CallDeadline): Promise<ApiReply> {
     await this.#slots.acquire(deadline.signal);
     try {
       return await this.open(call, deadline.signal, readAnswer);
@@ -168,7 +168,7 @@ export class Transport {
     }
   }
 
-  #send(call: Call, credentials: Credentials, signal: AbortSignal): Promise<IncomingMessage> {
+  #send(call: Call, credentials: ApiCredentials, signal: AbortSignal): Promise<IncomingMessage> {
     const { agent, auth, headers } = credentials;
     const { accept = 'application/json' } = call;
     const method = methodOf(call);
@@ -224,7 +224,7 @@ export function pathOf(call: Call): string {
   return given.length === 0 ? path : `${path}?${new URLSearchParams(given).toString()}`;
 }
 
-function pathTo({ resource, name, subresource }: Subject): string {
+function pathTo({ resource, name, subresource }: ApiAction): string {
   const { prefix, plural, namespace } = resource;
   const place = namespace === null ? [] : ['namespaces', encodeURIComponent(namespace)];
   const which = name === undefined ? [] : [encodeURIComponent(name)];
@@ -238,14 +238,14 @@ function brokeHarmlessly(call: Call, error: unknown): boolean {
   );
 }
 
-export async function readAnswer(response: IncomingMessage): Promise<Answer> {
+export async function readAnswer(response: IncomingMessage): Promise<ApiReply> {
   let text = '';
   for await (const chunk of response.setEncoding('utf8')) text += String(chunk);
   return { status: response.statusCode ?? 0, headers: response.headers, text };
 }
 
-/** null: the answer stands. */
-function retryAfterMs(call: Call, { status, headers }: Answer): number | null {
+/** Gives the wait before a second try; null: the answer stands. */
+function retryAfterMs(call: Call, { status, headers }: ApiReply): number | null {
   const seconds = Number(headers['retry-after'] ?? Number.NaN);
   // A 429 comes before anything was done, whatever the method.
   if (status === 429) return seconds >= 0 ? seconds * 1_000 : null;

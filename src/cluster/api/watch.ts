@@ -68,7 +68,7 @@ export class Watch {
     this.#stopping.abort();
   }
 
-  /** Never rejects. */
+  /** Lists and follows until it is stopped; never rejects. */
   async run(): Promise<void> {
     while (!this.#stopped.aborted) {
       this.#attempts += 1;
@@ -148,7 +148,7 @@ export class Watch {
     }
   }
 
-  /** null: that version is too old. */
+  /** Opens the stream of events; null: that version is too old. */
   async #open(call: Call): Promise<IncomingMessage | null> {
     const head = await this.#transport.within(
       call,
@@ -192,12 +192,12 @@ export class Watch {
     }
   }
 
-  /** Never back: a bookmark may come from a cache that lags. */
+  /** Moves on to a version, never back: a bookmark may come from a cache that lags. */
   #reached(version: string): void {
     if (this.#from === null || !isOlder(version, this.#from)) this.#from = version;
   }
 
-  /** It can't be followed any further; null: that is nothing to worry about, only time passed. */
+  /** Ends the watch, so that the next begins with a list; null: only time has passed. */
   #listAnew(failure: ApiError | null): void {
     this.#from = null;
     if (failure !== null) this.#failed(failure);

@@ -15,9 +15,9 @@ export interface Source {
 
 /** What a guard names, read; each object once. */
 export interface Sources {
-  /** null: the object has no such key, or an empty one. Throws an Unusable if the object can't be read. */
+  /** Gives the content; null: no such key, or an empty one. Throws an Unusable if the object can't be read. */
   find(source: Source): Buffer | null;
-  /** As find; without the key it is an Unusable too. */
+  /** Gives the content; throws an Unusable without the key, too. */
   require(source: Source): Buffer;
 }
 
@@ -40,7 +40,7 @@ export interface SourceReaders {
   readonly nodeFiles: ReadNodeFiles;
 }
 
-/** Never rejects because of an object that is missing or can't be read: that is told where it is used. */
+/** Reads each object once. One that is missing or can't be read is told of where it is used. */
 export async function readSources(
   { api, nodeFiles }: SourceReaders,
   namespace: string,
@@ -136,7 +136,7 @@ export function nodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadN
   };
 }
 
-/** For commands, which run anywhere. */
+/** Rejects: it reads the node's files for commands, which run anywhere. */
 export function noNodeFiles(): Promise<never> {
   const message =
     'only a guard that runs on the control plane has them (serve --control-plane-cert); --via=webhook asks it';

@@ -15,11 +15,11 @@ import {
 import type { EtcdGuard, GuardSpec } from '../guards/guard-resource.ts';
 
 /** How to reach a guard's cluster now, or the words that say why that can't be told. */
-type Connection =
+type EtcdConnection =
   | { readonly etcd: EtcdCluster; readonly fault?: never }
   | { readonly fault: string; readonly passes: boolean; readonly etcd?: never };
 
-interface Kept {
+interface PooledConnection {
   readonly settings: ConnectionSettings;
   readonly etcd: EtcdCluster;
   readonly timer: NodeJS.Timeout;
@@ -37,7 +37,7 @@ const FORGET_AFTER_MS = 15 * 60_000;
 export class Connections {
   readonly #readers: SourceReaders;
   readonly #connect: (settings: ConnectionSettings) => EtcdCluster;
-  readonly #kept = new Map<string, Kept>();
+  readonly #kept = new Map<string, PooledConnection>();
 
   constructor(
     api: Pick<KubernetesApi, 'get'>,
@@ -49,7 +49,7 @@ export class Connections {
   }
 
   /** An object that is missing, wrong or can't be read is a fault; never rejects because of one. */
-  async to(guard: EtcdGuard, withinMs: number): Promise<Connection> {
+  async to(guard: EtcdGuard, withinMs: number): Promise<EtcdConnection> {
     const { namespace, spec } = guard;
     if (spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE) {
       return { fault: NOT_THERE, passes: false };
@@ -70,7 +70,7 @@ export class Connections {
     for (const uid of this.#kept.keys()) this.#forget(uid);
   }
 
-  #connection(uid: string, settings: ConnectionSettings, named: Named): EtcdCluster {
+  #connection(uid: string, settings: ConnectionSettings, named: NamedSources): EtcdCluster {
     const kept = this.#kept.get(uid);
     if (kept !== undefined && isDeepStrictEqual(kept.settings, settings)) {
       kept.timer.refresh();
@@ -99,10 +99,12 @@ type KeyOfObject = Pick<Source, 'name' | 'key'>;
 const DEFAULT_USER = 'root';
 
 /** References to everything that a guard's connections need; null: it names none. */
-type Named = Readonly<Record<'ca' | 'cert' | 'key' | 'username' | 'password', Source | null>>;
+type NamedSources = Readonly<
+  Record<'ca' | 'cert' | 'key' | 'username' | 'password', Source | null>
+>;
 
 /** Collects the references in `spec.members.tls` and `spec.members.auth`. */
-function sourcesNamed(namespace: string, { tls = {}, auth = {} }: Members): Named {
+function sourcesNamed(namespace: string, { tls = {}, auth = {} }: Members): NamedSources {
   const at = (kind: 'Secret' | 'ConfigMap', of: KeyOfObject | undefined, field: string) =>
     of === undefined
       ? null
@@ -131,7 +133,7 @@ function nodeFile(key: string): Source {
 }
 
 /** Throws an Unusable that names the object and key at fault. */
-function settingsFrom(members: Members, named: Named, sources: Sources): ConnectionSettings {
+function settingsFrom(members: Members, named: NamedSources, sources: Sources): ConnectionSettings {
   const { tls, auth } = members;
   const { username, password } = named;
   const line = (source: Source): string => {
@@ -149,7 +151,7 @@ function settingsFrom(members: Members, named: Named, sources: Sources): Connect
   };
 }
 
-function tlsSettings(tls: Tls, named: Named, sources: Sources): TlsSettings {
+function tlsSettings(tls: Tls, named: NamedSources, sources: Sources): TlsSettings {
   const given = (source: Source | null): Buffer | null => source && sources.require(source);
   const ca = given(named.ca);
   // A client certificate may be missing in the one Secret with the usual keys, but not half of it.
@@ -163,7 +165,7 @@ function tlsSettings(tls: Tls, named: Named, sources: Sources): TlsSettings {
 }
 
 /** Throws an Unusable if OpenSSL can't use them; that takes too long to be asked for each request. */
-function checkTls(tls: TlsSettings, named: Named): void {
+function checkTls(tls: TlsSettings, named: NamedSources): void {
   const fault = faultOfTls(tls);
   if (fault === null) return;
   const source = named[fault.part];

@@ -26,7 +26,7 @@ export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, TlsPart>) {
 
 type TlsPart = 'ca' | 'cert' | 'key';
 
-/** Of a key with a passphrase OpenSSL says now this, now that: without one, what it decrypts is chance. */
+/** Throws unless the key is the certificate's. Of one with a passphrase OpenSSL says now this, now that. */
 function checkKey(cert: Buffer, key: Buffer): void {
   if (/^(?:-----BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED)/m.test(key.toString('latin1'))) {
     throw new Error('it has a passphrase: store it without one');

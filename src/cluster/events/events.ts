@@ -11,11 +11,11 @@ interface EventsObserver {
   onFailing(error: unknown): void;
   /** The first success after that. */
   onWrittenAgain(): void;
-  /** Of any; `dropped` so far, in all. */
+  /** Is told of each that is dropped, and of how many were so far. */
   onDropped(announcement: Announcement, dropped: number): void;
 }
 
-interface Kept {
+interface QueuedSeries {
   series: Series;
   /** How many of the count the API server knows of; 0: it does not have this Event. */
   told: number;
@@ -51,7 +51,7 @@ export class Events {
   // Never from `announce`: the answer to the review goes out first.
   readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: AT_ONCE });
   /** By what goes into one Event: the same object, reason and type; the longest unused first. */
-  readonly #kept = new Map<string, Kept>();
+  readonly #kept = new Map<string, QueuedSeries>();
   #closing = false;
   #dropped = 0;
   #failing = false;
@@ -80,7 +80,7 @@ export class Events {
     await this.#queue.close(withinMs);
   }
 
-  /** False: there is no room for it. */
+  /** Counts it into its series; false: there is no room for it. */
   #note(on: ObjectReference, announcement: Announcement): boolean {
     const { kind, namespace, name, uid } = on;
     const { type, reason } = announcement;
@@ -104,7 +104,7 @@ export class Events {
     return true;
   }
 
-  #keep(key: string, kept: Kept): void {
+  #keep(key: string, kept: QueuedSeries): void {
     this.#kept.delete(key);
     this.#kept.set(key, kept);
     for (const [oldest, one] of this.#kept) {
@@ -132,7 +132,7 @@ export class Events {
   }
 
   /** Tries to write it: true if it is written, or given up until it happens again. */
-  async #isOver(kept: Kept): Promise<boolean> {
+  async #isOver(kept: QueuedSeries): Promise<boolean> {
     try {
       await this.#put(kept);
       this.#succeeded();
@@ -148,7 +148,7 @@ export class Events {
     return true;
   }
 
-  async #put(kept: Kept): Promise<void> {
+  async #put(kept: QueuedSeries): Promise<void> {
     let sent = kept.series;
     if (kept.told > 0 && !(await this.#patch(sent))) {
       // API servers forget Events after an hour or so: the new one counts what no other has told.
@@ -172,7 +172,7 @@ export class Events {
     }
   }
 
-  /** False: it is not there any more. */
+  /** Updates the Event; false: it is not there any more. */
   async #patch(series: Series): Promise<boolean> {
     const resource = eventsIn(series.on.namespace);
     const patching = this.#api.patch(resource, series.name, eventPatch(series), {
@@ -201,6 +201,6 @@ export class Events {
   }
 }
 
-function isWaiting({ waiting }: Kept): boolean {
+function isWaiting({ waiting }: QueuedSeries): boolean {
   return waiting > 0;
 }

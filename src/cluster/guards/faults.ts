@@ -21,7 +21,7 @@ export function faultsIn(
   return faults.length > 0 ? faults : misreadTexts(content);
 }
 
-/** Of the spec: YAML takes such a quote for a part of the text, and no caller has a name like that. */
+/** Finds typographic quotes in the spec: YAML takes them for a part of the text, which no caller's name has. */
 function misreadTexts(content: unknown): readonly Fault[] {
   const faults: Fault[] = [];
   visit(content, (value, path) => {

@@ -88,7 +88,7 @@ const resource = z.object({
 /** What is read on its own where the rest can't be. */
 const selectorOnly = z.object({ spec: z.object({ selector: guardSpec.shape.selector }) });
 
-/** Never throws, whatever the object is; the API server's own checks are not relied on. */
+/** Decodes an EtcdGuard, without relying on the API server's checks; never throws, whatever the object is. */
 export function decodeGuard(object: KubernetesObject): DecodedGuard {
   return readGuard(object, []);
 }

@@ -122,7 +122,7 @@ export async function readScope(
     .catch(onApiError({ configuration, webhooks: unread }, 'forbidden'));
 }
 
-/** The same for who does not know its name: of the standard one, and of all others that have a webhook of ours. */
+/** Reads the scope without a name: of the standard configuration, and of all others with a webhook of ours. */
 export async function findScope(api: Pick<KubernetesApi, 'list'>): Promise<Scope> {
   const configuration = 'etcd-guard';
   const all = await api.list(WEBHOOK_CONFIGURATIONS, {}, READ_MS).catch(onApiError(null));
@@ -157,7 +157,7 @@ export interface NamespaceLabels {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Those that are asked about deletions of pods in some namespace. */
+/** Gives the webhooks that are asked about deletions of pods in some namespace. */
 function askedAboutPods({ webhooks }: Scope): readonly Webhook[] {
   return webhooks.filter((one) => isAskedAbout(one, 'DELETE', { group: '', resource: 'pods' }));
 }
@@ -170,7 +170,7 @@ export function looksForEtcdIn(scope: Scope, { labels }: NamespaceLabels): boole
   );
 }
 
-/** null: the webhook is asked there. */
+/** Tells why the webhook is not asked in a namespace; null: it is. */
 export function unprotectedIn(scope: Scope, namespace: NamespaceLabels): Unprotected | null {
   const { configuration } = scope;
   const asked = askedAboutPods(scope);

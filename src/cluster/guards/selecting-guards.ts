@@ -30,7 +30,7 @@ export function selectingOf(
   return found.toSorted((a, b) => byName(a.object.metadata.name, b.object.metadata.name));
 }
 
-/** Its etcd is being shut down. */
+/** Tells whether its etcd is being shut down. */
 export function isSuspended({ guard }: NamedGuard): boolean {
   return guard?.spec.suspend === true;
 }

@@ -16,7 +16,7 @@ const READ_MS = 3_000;
 /** Any label with that value is a sign; this one stands in nobody's selector. */
 const LABEL = 'etcd-guard.io/runs=etcd';
 
-/** Of pods that a guard selects, those whose deletion nobody judges since they don't look like etcd; null: none. */
+/** Names the guarded pods whose deletion nobody judges since they don't look like etcd; null: none. */
 export function unaskedAmong(
   scope: Scope,
   namespace: NamespaceLabels,

@@ -2,10 +2,14 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Mount } from '../../pods/volumes.ts';
 import { fieldOf, listOf, nonEmpty, stringOf } from '../../text/json.ts';
 import { etcdContainers } from './data-place.ts';
-import { ApiError, type KubernetesApi, type KubernetesObject, type Resource } from '../api/api.ts';
+import {
+  ApiError,
+  type KubernetesObject,
+  type Resource,
+  type ApiReader,
+  type ApiGetter,
+} from '../api/api.ts';
 import { statefulSetsIn } from './former-voters.ts';
-
-type Reads = Pick<KubernetesApi, 'get' | 'list'>;
 
 /** What is to be known of a claim's volume instead of what its pod says; null: the pod is right. */
 type Fate = Pick<Mount['volume'], 'outlivesPod' | 'type'> | null;
@@ -29,11 +33,11 @@ function claimOf({ volume }: Mount): string | null {
 
 /** What is read to know the claims of one cluster's pods: nothing twice, and most of it beside the pods. */
 export class ClaimReads {
-  readonly #api: Reads;
+  readonly #api: ApiReader;
   readonly #namespace: string;
   readonly #found = new Map<string, Promise<KubernetesObject | null>>();
 
-  constructor(api: Reads, namespace: string) {
+  constructor(api: ApiReader, namespace: string) {
     this.#api = api;
     this.#namespace = namespace;
   }
@@ -52,7 +56,7 @@ export class ClaimReads {
     if (missing.length > 1) await this.fetchAll(withinMs);
   }
 
-  /** Never rejects: what does not come so is read by itself. */
+  /** Lists all claims; never rejects: what does not come so is read by itself. */
   async fetchAll(withinMs: number): Promise<void> {
     const claims = claimsIn(this.#namespace);
     const objects = await this.#api.list(claims, {}, withinMs).catch(() => []);
@@ -82,7 +86,7 @@ export class ClaimReads {
 
 /** Reads the claims of one pod side by side. Never rejects because of the API server. */
 export async function readFates(
-  reads: Pick<Reads, 'get'>,
+  reads: ApiGetter,
   { namespace }: Pick<PodSnapshot, 'namespace'>,
   names: readonly string[],
   left: () => number,
@@ -105,7 +109,7 @@ export async function readFates(
 /** Why a claim does not outlive its pod; null: it does. */
 async function whyItGoes(
   claim: KubernetesObject | null,
-  reads: Pick<Reads, 'get'>,
+  reads: ApiGetter,
   left: () => number,
 ): Promise<string | null> {
   if (claim === null) return 'which is gone';

@@ -1,6 +1,6 @@
+import type { ApiGetter } from '../api/api.ts';
 import { dataPlaceOf } from './data-place.ts';
 import type { DataPlace, DownCause } from '../../decision/situation.ts';
-import type { KubernetesApi } from '../api/api.ts';
 import {
   areLasting,
   claimNamesOf,
@@ -15,10 +15,8 @@ import type { GuardSpec } from '../guards/guard-resource.ts';
 import { memberPort, type LivePod } from './live-pod.ts';
 import { activeReservations, type ReadGuard } from '../guards/resource-ledger.ts';
 
-type Reads = Pick<KubernetesApi, 'get'>;
-
 /** What is known of a pod before its data is looked for. */
-interface Known {
+interface PodState {
   readonly spec: GuardSpec;
   readonly port: number;
   readonly down: DownCause | null;
@@ -29,8 +27,8 @@ interface Known {
 /** What becomes of a pod's data when the pod goes, by its volumes and their claims. */
 export async function dataPlaceNow(
   pod: LivePod,
-  { spec: { members, policy }, port, down, fates }: Known,
-  reads: Reads,
+  { spec: { members, policy }, port, down, fates }: PodState,
+  reads: ApiGetter,
   left: () => number,
 ): Promise<DataPlace> {
   // What stands for a member has none of its data.

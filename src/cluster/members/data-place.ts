@@ -15,7 +15,7 @@ export function dataPlaceOf(pod: PodSnapshot, memberPort: number | null): DataPl
   return worst(places);
 }
 
-/** Those that declare the port; else those that are told something of etcd's files; else all. */
+/** Gives the containers that declare the port; else those that are told of etcd's files; else all. */
 export function etcdContainers(
   { containers }: PodSnapshot,
   memberPort: number | null,
@@ -40,7 +40,7 @@ function placeIn(container: ContainerSnapshot, all: readonly ContainerSnapshot[]
   return worst([`${directory}/member/snap`, wal].map((path) => placeAt(path, mounts)));
 }
 
-/** null: it is given none, or one that is relative to a directory that only the image knows. */
+/** Resolves a path; null: none is given, or one relative to a directory that only the image knows. */
 function absolute(path: string | null, workingDir: string | null): string | null {
   if (path !== null && (path.startsWith('/') || path.startsWith(UNKNOWN_VALUE)))
     return posix.normalize(path);

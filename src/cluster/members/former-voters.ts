@@ -25,7 +25,7 @@ export function formerVotersOf(
   return { formerVoters: { count, expected } };
 }
 
-/** 0: no StatefulSet owns any of the pods, or one that does can't be read. Never rejects. */
+/** Sums the replicas of the pods' StatefulSets; 0: there is none, or one can't be read. Never rejects. */
 async function replicasOwning(
   pods: readonly LivePod[],
   reads: Reads,

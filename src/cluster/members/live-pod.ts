@@ -63,7 +63,7 @@ function readinessGatesOf(object: KubernetesObject): readonly string[] {
   return gates.map((gate) => stringOf(fieldOf(gate, 'conditionType')));
 }
 
-/** null: its status has no such condition. */
+/** Reads a condition of a pod or a node; null: its status has no such condition. */
 export function conditionOf({ status }: KubernetesObject | LivePod, type: string) {
   const conditions = listOf(fieldOf(status, 'conditions'));
   const found = conditions.find((condition) => fieldOf(condition, 'type') === type);
@@ -80,7 +80,7 @@ export function memberPort({ members }: GuardSpec, { containers, namedPort }: Li
   return members.port ?? listensAt ?? namedPort ?? CLIENT_PORT;
 }
 
-/** Its condition Ready is not True, as of all pods on a node that is lost. */
+/** Tells whether its condition Ready is not True, as of all pods on a node that is lost. */
 export function isUnready(pod: LivePod): boolean {
   const ready = conditionOf(pod, 'Ready');
   return ready !== null && ready.status !== 'True';

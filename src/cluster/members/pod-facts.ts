@@ -46,7 +46,7 @@ export function factsOfPod(pod: PodSnapshot, memberPort: number | null): TargetF
   };
 }
 
-/** Of a pod or a claim. */
+/** Reads the break-glass annotations of a pod or a claim. */
 export function breakGlassIn(annotations: PodSnapshot['annotations']): BreakGlass | null {
   const reason = annotations[BREAK_GLASS_ANNOTATION] ?? null;
   const until = annotations[BREAK_GLASS_UNTIL_ANNOTATION] ?? null;

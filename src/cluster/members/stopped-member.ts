@@ -9,7 +9,7 @@ const LASTING_RESTARTS = 5;
 /** Why a pod's member is silent, as the pod's own status says it. */
 export type Explained = Pick<SilentAnswer, 'cause' | 'ended'>;
 
-/** null: a node takes the pod, and the containers with these names run, as far as is known. */
+/** Tells why a member is silent; null: its pod has a node, and these containers run, as far as is known. */
 export function explanationOf(
   status: unknown,
   names: ReadonlySet<string>,
@@ -71,7 +71,7 @@ function wordIn(value: unknown, name: string): string {
   return /^[A-Za-z]{1,64}$/.test(text) ? text : '';
 }
 
-/** The same cluster, but where a member is silent and its pod's status says why, that is its cause. */
+/** Gives the same cluster, but where a member is silent and its pod's status says why, that is its cause. */
 export function explainingSilence(
   etcd: EtcdCluster,
   explanations: ReadonlyMap<string, Explained>,

@@ -46,7 +46,7 @@ export class CallerTrust {
   }
 
   /** All that are ours, as they were read last. */
-  get webhooks(): readonly Webhook[] {
+  get webhooks(): readonly TrustingWebhook[] {
     return this.#configurations.flatMap(({ webhooks }) => webhooks);
   }
 
@@ -78,7 +78,7 @@ export class CallerTrust {
     return written.includes(true);
   }
 
-  #observe(webhooks: readonly Webhook[]): void {
+  #observe(webhooks: readonly TrustingWebhook[]): void {
     const all = distinct(webhooks.flatMap(({ trusted }) => trusted));
     this.#trusted = all.filter(isOurs);
     const everywhere = all.filter((one) => webhooks.every(({ trusted }) => has(trusted, one)));
@@ -90,7 +90,7 @@ export class CallerTrust {
 }
 
 /** A webhook of ours, as its configuration has it now. */
-interface Webhook {
+interface TrustingWebhook {
   readonly json: Json;
   /** What its caBundle holds; `clean` is false if something in it is no certificate. */
   readonly trusted: readonly X509Certificate[];
@@ -102,7 +102,7 @@ interface Webhook {
 /** One webhook configuration, and whom its webhooks trust. */
 class TrustingConfiguration {
   /** Those that are ours; none where there is no configuration, or we may not read it. */
-  webhooks: readonly Webhook[] = [];
+  webhooks: readonly TrustingWebhook[] = [];
   /** The API server refuses our writes. */
   refused = false;
   readonly #registration: Registration;
@@ -176,7 +176,7 @@ class TrustingConfiguration {
 
   async #write(
     object: KubernetesObject,
-    wrong: readonly Webhook[],
+    wrong: readonly TrustingWebhook[],
     authorities: readonly X509Certificate[],
   ): Promise<boolean> {
     const { api, log } = this.#context;
@@ -213,7 +213,7 @@ class TrustingConfiguration {
 function webhooksOf(
   configuration: KubernetesObject,
   { namespace, service: ours }: CertificatePlace,
-): readonly Webhook[] {
+): readonly TrustingWebhook[] {
   return listOf(configuration['webhooks']).flatMap((webhook) => {
     const json = recordOf(webhook);
     const client = recordOf(json['clientConfig']);
@@ -237,7 +237,7 @@ function hostOf(url: string): string {
 
 /** Whether it trusts exactly these; their order means nothing. */
 function trustsExactly(
-  { trusted, clean }: Webhook,
+  { trusted, clean }: TrustingWebhook,
   authorities: readonly X509Certificate[],
 ): boolean {
   const isWhole = clean && trusted.length === authorities.length;
@@ -245,14 +245,14 @@ function trustsExactly(
 }
 
 /** Whether the caBundle is empty, as in manifests and after `kubectl replace`. */
-function isEmpty({ trusted }: Webhook): boolean {
+function isEmpty({ trusted }: TrustingWebhook): boolean {
   return trusted.length === 0;
 }
 
 /** A merge patch that makes these webhooks trust these, and fails if anything has changed meanwhile. */
 function bundlePatch(
   { metadata: { resourceVersion }, webhooks }: KubernetesObject,
-  changed: readonly Webhook[],
+  changed: readonly TrustingWebhook[],
   authorities: readonly X509Certificate[],
 ): unknown {
   const caBundle = Buffer.from(pemOf(authorities)).toString('base64');

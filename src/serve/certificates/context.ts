@@ -67,7 +67,7 @@ export class ProblemLog {
     return isNew;
   }
 
-  /** For what passes by itself. */
+  /** Logs, once, what passes by itself. */
   waiting(about: string, why: string): void {
     if (this.#isNew(about, why)) this.#log.info({ about, why }, 'waiting');
   }

@@ -98,7 +98,7 @@ async function issued(
   return { cert: `${certificate.toString('pem')}\n`, key: key.toString() };
 }
 
-/** It serves under these names and IPs. */
+/** Makes the extensions by which a certificate serves under these names and IPs. */
 function servingExtensions(x509: Library, names: readonly string[]): Extensions {
   return [
     new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),

@@ -7,7 +7,7 @@ import { has, isSame, nameOf } from './pem.ts';
 import type { Serving, Stored } from './secret-store.ts';
 import { dueBecause, hasExpired, succeeding, type Lifetimes } from './validity.ts';
 
-export interface Situation {
+export interface RotationState {
   /** What the Secret holds. */
   readonly stored: Stored;
   /** What this replica serves; null: nothing yet. */
@@ -22,7 +22,7 @@ export interface Situation {
 }
 
 /** One change of the Secret. Each leaves it such that any replica can go on from there. */
-interface Change {
+interface SecretChange {
   /** What the Secret is to hold. */
   readonly next: Stored;
   /** Says that it is written; `fields` name the Secret and the authority that signs. */
@@ -39,7 +39,7 @@ const HAND_OVER_MS = 3_600_000;
  * served: an authority is added first and signs only once callers trust it; one is dropped only after the
  * last certificate that it signed has expired.
  */
-export async function nextChange(situation: Situation): Promise<Change | null> {
+export async function nextChange(situation: RotationState): Promise<SecretChange | null> {
   const { stored, lifetimes, nowMs } = situation;
   const { authorities, key } = stored;
   const [signer] = authorities;
@@ -59,9 +59,9 @@ export async function nextChange(situation: Situation): Promise<Change | null> {
  * What a replica serves is better than anything new: callers trust it already. Whatever else they
  * trust now, another replica may serve from.
  */
-async function beginAnew(situation: Situation): Promise<Change> {
+async function beginAnew(situation: RotationState): Promise<SecretChange> {
   const { trust, nowMs, remembered, lifetimes } = situation;
-  const { next, tell }: Change =
+  const { next, tell }: SecretChange =
     remembered === null
       ? await addAuthority('there is none', situation)
       : {
@@ -81,7 +81,13 @@ async function beginAnew(situation: Situation): Promise<Change> {
  * What this replica serves from, and, before the first certificate, what others may serve from: the
  * Secret has to know it, or the next caBundle would leave it out.
  */
-function adoptionOf({ stored, served, trust, lifetimes, nowMs }: Situation): Change | null {
+function adoptionOf({
+  stored,
+  served,
+  trust,
+  lifetimes,
+  nowMs,
+}: RotationState): SecretChange | null {
   const isLost = (one: X509Certificate): boolean => !has(stored.authorities, one);
   if (served !== null && !hasExpired(served.leaf, nowMs) && isLost(served.issuer)) {
     return adopt([served.issuer], served.leaf.validToDate, stored);
@@ -92,7 +98,7 @@ function adoptionOf({ stored, served, trust, lifetimes, nowMs }: Situation): Cha
   return missing.length === 0 ? null : adopt(missing, until, stored);
 }
 
-function adopt(authorities: readonly X509Certificate[], until: Date, stored: Stored): Change {
+function adopt(authorities: readonly X509Certificate[], until: Date, stored: Stored): SecretChange {
   return {
     next: trusting(stored, authorities, until),
     tell: (log, { secret }) =>
@@ -104,7 +110,7 @@ function adopt(authorities: readonly X509Certificate[], until: Date, stored: Sto
   };
 }
 
-/** With these authorities behind the others, of which something may be valid until then. */
+/** Adds authorities behind the others; something that they signed may be valid until then. */
 function trusting(stored: Stored, others: readonly X509Certificate[], until: Date): Stored {
   return {
     ...stored,
@@ -114,7 +120,7 @@ function trusting(stored: Stored, others: readonly X509Certificate[], until: Dat
 }
 
 function servingFault(
-  { stored, names, lifetimes, nowMs }: Situation,
+  { stored, names, lifetimes, nowMs }: RotationState,
   signer: X509Certificate,
 ): string | null {
   const { serving } = stored;
@@ -130,7 +136,7 @@ function isFor(leaf: X509Certificate, name: string): boolean {
   return found !== undefined;
 }
 
-function maySign({ stored, trust, nowMs }: Situation, signer: X509Certificate): boolean {
+function maySign({ stored, trust, nowMs }: RotationState, signer: X509Certificate): boolean {
   const { serving } = stored;
   if (serving !== null && isSame(serving.issuer, signer)) return true;
   if (trust.isSettled(signer)) return true;
@@ -140,7 +146,10 @@ function maySign({ stored, trust, nowMs }: Situation, signer: X509Certificate): 
   return trust.isPowerless || about.every((one) => isSame(one, signer));
 }
 
-function retirement({ stored, nowMs }: Situation, signer: X509Certificate): Change | null {
+function retirement(
+  { stored, nowMs }: RotationState,
+  signer: X509Certificate,
+): SecretChange | null {
   const { serving, retireAfter } = stored;
   const isOver = (one: X509Certificate): boolean =>
     retireAfter === null ? hasExpired(one, nowMs) : retireAfter.getTime() < nowMs;
@@ -157,7 +166,10 @@ function retirement({ stored, nowMs }: Situation, signer: X509Certificate): Chan
 }
 
 /** Puts a new authority in front of the others. */
-async function addAuthority(why: string, { stored, lifetimes, nowMs }: Situation): Promise<Change> {
+async function addAuthority(
+  why: string,
+  { stored, lifetimes, nowMs }: RotationState,
+): Promise<SecretChange> {
   const [previous] = stored.authorities;
   const made = await newAuthority(succeeding(previous, lifetimes.authorityMs, nowMs));
   const certificate = new X509Certificate(made.cert);
@@ -177,8 +189,8 @@ async function addAuthority(why: string, { stored, lifetimes, nowMs }: Situation
 async function issue(
   why: string,
   signer: Parameters<typeof issueServing>[0],
-  { stored, names, lifetimes, nowMs }: Situation,
-): Promise<Change> {
+  { stored, names, lifetimes, nowMs }: RotationState,
+): Promise<SecretChange> {
   const { serving, retireAfter, authorities } = stored;
   const previous = serving?.leaf;
   const validity = succeeding(previous, lifetimes.servingMs, nowMs);

@@ -127,7 +127,7 @@ export class CertificateRotator {
     return change.keepsTrust ? 'done' : 'nothing';
   }
 
-  /** Of the Service, and of webhooks with a URL; while these can't be read, those that it had. */
+  /** Gives the names of the Service, and of webhooks with a URL; while these can't be read, those that it had. */
   #names({ serving }: Stored): readonly string[] {
     const { namespace, service: name } = this.#context.place;
     const service = `${name}.${namespace}.svc`;

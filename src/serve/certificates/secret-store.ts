@@ -100,7 +100,7 @@ function servingOf(
   return null;
 }
 
-/** Empty: there is none. */
+/** Gives the text under a key; empty: there is none. */
 function textOf(secret: KubernetesObject | null, key: string): string {
   return Buffer.from(stringOf(recordOf(secret?.['data'])[key]), 'base64').toString();
 }
@@ -132,7 +132,7 @@ export class SecretStore {
     this.#backoff = new WriteBackoff(8, context.monotonicMs);
   }
 
-  /** null: it can't be read. */
+  /** Reads the Secret; null: it can't be read. */
   async read(): Promise<SecretReading | null> {
     const { api, place, problems } = this.#context;
     try {

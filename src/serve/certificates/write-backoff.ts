@@ -8,7 +8,7 @@ export class WriteBackoff {
   #count = 0;
   #lastMs = -Infinity;
 
-  /** So many writes at once, then ever fewer; after a long quiet as at first. */
+  /** Allows so many writes at once, then ever fewer; after a long quiet as at first. */
   constructor(burst: number, monotonicMs: () => number) {
     this.#burst = burst;
     this.#monotonicMs = monotonicMs;

@@ -18,18 +18,18 @@ import {
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
 import { messageOf } from '../../text/error.ts';
-import type { Wanted } from './wanted.ts';
+import type { TraceSettings } from './wanted.ts';
 
 export type Attributes = Readonly<Record<string, string | number | boolean>>;
 
 /** How a piece of work came out. */
-export interface Outcome {
+export interface SpanResult {
   readonly attributes: Attributes;
   readonly failed: boolean;
 }
 
 /** How traces are kept; the exporter and the resource read the other standard variables themselves. */
-export interface OpenTelemetryOptions extends Pick<Wanted, 'sampler' | 'ratio'> {
+export interface OpenTelemetryOptions extends Pick<TraceSettings, 'sampler' | 'ratio'> {
   readonly version: string;
   readonly onFailed: (message: string) => void;
 }
@@ -62,18 +62,18 @@ export class Tracing {
   }
 
   /** Traces a request to us: the work that follows from it is part of it. */
-  request<T>(name: string, work: () => Promise<T>, outcome: (result: T) => Outcome): Promise<T> {
+  request<T>(name: string, work: () => Promise<T>, outcome: (result: T) => SpanResult): Promise<T> {
     return this.#traced(this.#start(name, SpanKind.SERVER), work, outcome);
   }
 
   /** Traces a part of such work; background work is not traced. */
-  part<T>(name: string, work: () => Promise<T>, outcome: (result: T) => Outcome): Promise<T> {
+  part<T>(name: string, work: () => Promise<T>, outcome: (result: T) => SpanResult): Promise<T> {
     if (this.#active.getStore() === undefined) return work();
     return this.#traced(this.#start(name, SpanKind.INTERNAL), work, outcome);
   }
 
   /** An outgoing request, as part of such work, that has just ended after so many seconds. */
-  asked(name: string, seconds: number, outcome: Outcome): void {
+  asked(name: string, seconds: number, outcome: SpanResult): void {
     if (this.#active.getStore() === undefined) return;
     const span = this.#start(name, SpanKind.CLIENT, Date.now() - seconds * 1_000);
     finish(span, outcome);
@@ -96,7 +96,7 @@ export class Tracing {
   async #traced<T>(
     span: Span,
     work: () => Promise<T>,
-    outcome: (result: T) => Outcome,
+    outcome: (result: T) => SpanResult,
   ): Promise<T> {
     try {
       const result = await this.#active.run(span, work);
@@ -111,7 +111,7 @@ export class Tracing {
   }
 }
 
-function finish(span: Span, { attributes, failed }: Outcome): void {
+function finish(span: Span, { attributes, failed }: SpanResult): void {
   span.setAttributes(attributes);
   if (failed) span.setStatus({ code: SpanStatusCode.ERROR });
 }

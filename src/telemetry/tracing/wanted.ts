@@ -1,5 +1,5 @@
 /** What the standard variables ask for; `problems` are sentences for the log. */
-export interface Wanted {
+export interface TraceSettings {
   readonly on: boolean;
   /** OTEL_TRACES_SAMPLER and OTEL_TRACES_SAMPLER_ARG. */
   readonly sampler: string;
@@ -7,21 +7,23 @@ export interface Wanted {
   readonly problems: readonly string[];
 }
 
-const OFF: Wanted = { on: false, sampler: 'parentbased_always_on', ratio: 1, problems: [] };
+const OFF: TraceSettings = { on: false, sampler: 'parentbased_always_on', ratio: 1, problems: [] };
 const SAMPLERS: ReadonlySet<string> = new Set(
   ['always_on', 'always_off', 'traceidratio'].flatMap((name) => [name, `parentbased_${name}`]),
 );
 const PROTOCOLS: ReadonlySet<string> = new Set(['', 'http/json', 'http/protobuf']);
 const ENDPOINTS = ['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_EXPORTER_OTLP_ENDPOINT'];
 
-type Given = (name: string) => string;
+type ReadVariable = (name: string) => string;
 
 /**
  * Off unless an endpoint or the exporter is named. As the specification has it, an empty variable is
  * none, and one that can't be used is told of and ignored.
  */
-export function wantedTraces(environment: Readonly<Record<string, string | undefined>>): Wanted {
-  const given: Given = (name) => (environment[name] ?? '').trim();
+export function wantedTraces(
+  environment: Readonly<Record<string, string | undefined>>,
+): TraceSettings {
+  const given: ReadVariable = (name) => (environment[name] ?? '').trim();
   const exporter = given('OTEL_TRACES_EXPORTER');
   if (given('OTEL_SDK_DISABLED').toLowerCase() === 'true') return OFF;
   if (!['', 'otlp', 'none'].includes(exporter.toLowerCase())) {
@@ -35,7 +37,7 @@ export function wantedTraces(environment: Readonly<Record<string, string | undef
   return { on: true, ...samplingIn(given, problems), problems };
 }
 
-function transportProblems(given: Given, endpoint: string | undefined): string[] {
+function transportProblems(given: ReadVariable, endpoint: string | undefined): string[] {
   const problems: string[] = [];
   // Not repeated: it may hold a password.
   if (endpoint !== undefined && !isHttp(given(endpoint))) {
@@ -55,7 +57,10 @@ function isHttp(text: string): boolean {
   return ['http:', 'https:'].includes(URL.parse(text)?.protocol ?? '');
 }
 
-function samplingIn(given: Given, problems: string[]): Pick<Wanted, 'sampler' | 'ratio'> {
+function samplingIn(
+  given: ReadVariable,
+  problems: string[],
+): Pick<TraceSettings, 'sampler' | 'ratio'> {
   let { sampler, ratio } = OFF;
   const named = given('OTEL_TRACES_SAMPLER') || sampler;
   if (SAMPLERS.has(named.toLowerCase())) sampler = named.toLowerCase();

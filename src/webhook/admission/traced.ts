@@ -2,7 +2,7 @@ import { fieldOf, stringOf, type Json } from '../../text/json.ts';
 import type { Reply } from './response.ts';
 import type { ReviewHandler } from './review-handler.ts';
 import type { EtcdCluster, EtcdRequestObserver } from '../../etcd/port.ts';
-import type { Attributes, Outcome, Tracing } from '../../telemetry/tracing/open-telemetry.ts';
+import type { Attributes, SpanResult, Tracing } from '../../telemetry/tracing/open-telemetry.ts';
 
 /** Every review is a trace, named by what it asks for; the answer says how it came out. */
 export function tracedReviews(handle: ReviewHandler, tracing: Tracing): ReviewHandler {
@@ -35,7 +35,7 @@ function askedBy(review: unknown): Attributes {
   });
 }
 
-function outcomeOf({ status, body }: Reply, asked: Attributes): Outcome {
+function outcomeOf({ status, body }: Reply, asked: Attributes): SpanResult {
   const response = fieldOf(body, 'response');
   const notes = fieldOf(response, 'auditAnnotations');
   const failure = fieldOf(fieldOf(response, 'status'), 'code') === 500;
@@ -92,7 +92,7 @@ export function tracedEtcd(cluster: EtcdCluster, tracing: Tracing): EtcdCluster 
 }
 
 /** A member that does not answer is an answer: no round fails. */
-function round(answered: readonly boolean[]): Outcome {
+function round(answered: readonly boolean[]): SpanResult {
   const count = answered.filter(Boolean).length;
   return { attributes: { 'etcd.asked': answered.length, 'etcd.answered': count }, failed: false };
 }

@@ -1,15 +1,15 @@
 import type { IncomingMessage } from 'node:http';
-import type { Refusal } from './refusal.ts';
+import type { HttpRefusal } from './refusal.ts';
 
 /** All of it, why it is refused, or that its sender has cut the request off. */
-export type Body = Buffer | Refusal | 'gone';
+export type Body = Buffer | HttpRefusal | 'gone';
 
-const NO_ROOM: Refusal = {
+const NO_ROOM: HttpRefusal = {
   kind: 'TooBusy',
   error: 'too much is being received at once, and this was the largest; try again',
 };
 
-function tooLarge(limit: number): Refusal {
+function tooLarge(limit: number): HttpRefusal {
   return { kind: 'TooLarge', error: `the body is larger than ${limit} bytes` };
 }
 

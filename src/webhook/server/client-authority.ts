@@ -4,7 +4,7 @@ import { messageOf } from '../../text/error.ts';
 import { checkAuthorities } from '../../sharing/server-identity.ts';
 import { ServerError } from './error.ts';
 import { openFiles, type FollowedFiles } from './followed-files.ts';
-import type { Refusal } from './refusal.ts';
+import type { HttpRefusal } from './refusal.ts';
 
 /** The authorities whose certificates callers have to present, in PEM; throws a ServerError that names the file. */
 export function openClientAuthority(file: string): Promise<FollowedFiles<string>> {
@@ -19,14 +19,14 @@ export function openClientAuthority(file: string): Promise<FollowedFiles<string>
   });
 }
 
-const NO_CERTIFICATE: Refusal = {
+const NO_CERTIFICATE: HttpRefusal = {
   kind: 'Unauthenticated',
   error: 'no client certificate was presented, and this server wants one (--client-ca)',
 };
 
 /** What the handshake of a connection has shown; no later one changes it, as none is negotiated anew. */
-interface Shown {
-  readonly refusal: Refusal | null;
+interface Handshake {
+  readonly refusal: HttpRefusal | null;
   /** Connections that were let in stay so until then. */
   readonly untilMs: number;
 }
@@ -35,7 +35,7 @@ interface Shown {
 export class ClientGate {
   readonly #names: readonly string[];
   readonly #nowMs: () => number;
-  readonly #shown = new WeakMap<TLSSocket, Shown>();
+  readonly #shown = new WeakMap<TLSSocket, Handshake>();
 
   /** Without names each certificate of the authority is let in; the clock is that of certificates. */
   constructor(names: readonly string[], nowMs: () => number = () => Date.now()) {
@@ -47,14 +47,14 @@ export class ClientGate {
    * Why the peer of a connection may not ask, or null if it may. Handshakes succeed without a
    * certificate, so that a client without one is told so in words, and a probe still sees that TLS works.
    */
-  clientCertificateError(socket: unknown): Refusal | null {
+  clientCertificateError(socket: unknown): HttpRefusal | null {
     if (!(socket instanceof TLSSocket)) return NO_CERTIFICATE;
     const { refusal, untilMs } = this.#shown.get(socket) ?? this.#read(socket);
     // A connection, or a session that is resumed, can outlive the certificate that opened it.
     return refusal ?? (this.#nowMs() >= untilMs ? notAccepted('CERT_HAS_EXPIRED') : null);
   }
 
-  #read(socket: TLSSocket): Shown {
+  #read(socket: TLSSocket): Handshake {
     const certificate = socket.getPeerX509Certificate();
     const untilMs = certificate?.validToDate.getTime() ?? 0;
     const shown = { refusal: this.#refusalOf(certificate, socket), untilMs };
@@ -62,7 +62,7 @@ export class ClientGate {
     return shown;
   }
 
-  #refusalOf(certificate: X509Certificate | undefined, socket: TLSSocket): Refusal | null {
+  #refusalOf(certificate: X509Certificate | undefined, socket: TLSSocket): HttpRefusal | null {
     if (certificate === undefined) return NO_CERTIFICATE;
     if (!socket.authorized) return notAccepted(String(socket.authorizationError));
     const names = this.#names;
@@ -76,7 +76,7 @@ export class ClientGate {
   }
 }
 
-function notAccepted(why: string): Refusal {
+function notAccepted(why: string): HttpRefusal {
   const error = `the client certificate is not accepted (${why}); --client-ca names who issues them`;
   return { kind: 'Unauthenticated', error };
 }

@@ -4,9 +4,9 @@ import type { Server } from 'node:https';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 
-export type Connections = ReturnType<typeof trackConnections>;
+export type ClientSockets = ReturnType<typeof trackConnections>;
 
-interface Connection {
+interface ClientSocket {
   readonly socket: Socket;
   readonly sinceMs: number;
 }
@@ -17,7 +17,7 @@ interface Connection {
  * the one goes that has been open longest without use, or else the newest.
  */
 export function trackConnections(server: Server | PlainServer, most = Infinity) {
-  const open = new Map<string, Connection>();
+  const open = new Map<string, ClientSocket>();
   const retired = new WeakSet<Socket>();
   function track(socket: Socket): void {
     // The TLS socket replaces the raw one: there is no public link between the two.

@@ -19,7 +19,7 @@ const STATUSES = {
 
 export type BadRequestKind = keyof typeof STATUSES;
 
-export interface Refusal {
+export interface HttpRefusal {
   readonly kind: BadRequestKind;
   /** The sentence that goes with it. */
   readonly error: string;
@@ -48,7 +48,7 @@ export function sendJson(
 export function refuse(
   request: IncomingMessage,
   response: ServerResponse,
-  { kind, error }: Refusal,
+  { kind, error }: HttpRefusal,
   close: boolean,
 ): void {
   if (kind === 'MethodNotAllowed') response.setHeader('Allow', 'POST');
@@ -67,7 +67,7 @@ export function refuse(
 }
 
 /** What a connection gets on which HTTP itself went wrong, by the code of the parser's error. */
-export function refusalOf(code: string): Refusal {
+export function refusalOf(code: string): HttpRefusal {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') {
     return { kind: 'TooSlow', error: 'the request took too long to arrive' };
   }
@@ -78,7 +78,7 @@ export function refusalOf(code: string): Refusal {
 }
 
 /** Answers on a connection that has no response object (any more), and closes it. */
-export function refuseRaw(socket: Socket, { kind, error }: Refusal): void {
+export function refuseRaw(socket: Socket, { kind, error }: HttpRefusal): void {
   const body = JSON.stringify({ error });
   const status = STATUSES[kind];
   const head = [

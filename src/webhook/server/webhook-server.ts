@@ -9,14 +9,14 @@ import { parseJson } from '../../text/json.ts';
 import { ByteBudget, MAX_VALUES, isTooDense, readBody, type Body } from './body.ts';
 import { secureContextOf, type ServingCertificate } from './certificate.ts';
 import { ClientGate } from './client-authority.ts';
-import { isUnused, trackConnections, type Connections } from './connections.ts';
+import { isUnused, trackConnections, type ClientSockets } from './connections.ts';
 import {
   refusalOf,
   refuse,
   refuseRaw,
   sendJson,
   type BadRequestKind,
-  type Refusal,
+  type HttpRefusal,
 } from './refusal.ts';
 import { RequestTimeouts } from './request-timeout.ts';
 
@@ -63,29 +63,29 @@ const MAX_HEADER_BYTES = 32 * 1024;
 const HANDSHAKE_MS = 10_000;
 
 const JSON_TYPE = /^application\/json\s*(?:;|$)/i;
-const NOT_FOUND: Refusal = { kind: 'NotFound', error: 'not found' };
-const NOT_ALLOWED: Refusal = { kind: 'MethodNotAllowed', error: 'only POST is allowed here' };
-const WRONG_TYPE: Refusal = {
+const NOT_FOUND: HttpRefusal = { kind: 'NotFound', error: 'not found' };
+const NOT_ALLOWED: HttpRefusal = { kind: 'MethodNotAllowed', error: 'only POST is allowed here' };
+const WRONG_TYPE: HttpRefusal = {
   kind: 'UnsupportedMediaType',
   error: 'the content type has to be application/json',
 };
-const COMPRESSED: Refusal = {
+const COMPRESSED: HttpRefusal = {
   kind: 'UnsupportedMediaType',
   error: 'a compressed body is not accepted',
 };
-const TOO_DENSE: Refusal = {
+const TOO_DENSE: HttpRefusal = {
   kind: 'TooLarge',
   error: `the body holds more than ${MAX_VALUES} values`,
 };
-const NOT_JSON: Refusal = { kind: 'NotJson', error: 'the body is not valid JSON' };
+const NOT_JSON: HttpRefusal = { kind: 'NotJson', error: 'the body is not valid JSON' };
 
 /** `gone`: the client has left. */
-type RequestResult = Reply | Refusal | 'gone';
+type RequestResult = Reply | HttpRefusal | 'gone';
 
 /** The HTTPS side of the webhook: reviews by POST, and nothing else; handshakes fail until there is a certificate. */
 export class WebhookServer {
   readonly server: Server;
-  readonly connections: Connections;
+  readonly connections: ClientSockets;
   readonly #handlers: ReadonlyMap<string, ReviewHandler>;
   readonly #events: NonNullable<WebhookOptions['events']>;
   readonly #limits: typeof LIMITS;
@@ -202,7 +202,7 @@ export class WebhookServer {
   #refuse(
     request: IncomingMessage,
     response: ServerResponse,
-    refusal: Refusal,
+    refusal: HttpRefusal,
     close = this.#closes(request),
   ): void {
     this.#events.onBadRequest?.(refusal.kind);
@@ -255,7 +255,7 @@ function pathOf(target: string): string {
 }
 
 /** What can be told before the body is read. */
-function wrongWith({ method, headers }: IncomingMessage): Refusal | null {
+function wrongWith({ method, headers }: IncomingMessage): HttpRefusal | null {
   if (method !== 'POST') return NOT_ALLOWED;
   if (!JSON_TYPE.test(headers['content-type'] ?? '')) return WRONG_TYPE;
   const encoding = headers['content-encoding'] ?? 'identity';

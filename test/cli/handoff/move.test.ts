@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import type { GuardedCluster } from '../../../src/webhook/admission/guard-source.ts';
 import { CommandError } from '../../../src/cli/command.ts';
 import { move, type Moving } from '../../../src/cli/handoff/move.ts';
-import { planFor, type Plan, type Wanted } from '../../../src/cli/handoff/plan.ts';
+import { planFor, type Plan, type WantedMove } from '../../../src/cli/handoff/plan.ts';
 import type { Reservation } from '../../../src/decision/situation.ts';
 import { EtcdRequestError } from '../../../src/etcd/port.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
-const ANYBODY: Wanted = { pod: null, to: null };
+const ANYBODY: WantedMove = { pod: null, to: null };
 
 const STAYS = 'leadership of default/etcd stays where it is';
 
@@ -23,7 +23,7 @@ function setUp(etcd = new FakeEtcd(PODS)) {
   const [guard] = source.guards;
   if (guard === undefined) throw new Error('there is one');
   const read = (pod = 'etcd-0'): GuardedCluster => guard.clusterFor(pod);
-  const plan = async (wanted: Wanted = ANYBODY, cluster = read()): Promise<Plan> =>
+  const plan = async (wanted: WantedMove = ANYBODY, cluster = read()): Promise<Plan> =>
     planFor(
       wanted,
       { cluster, object: { metadata: {} } },

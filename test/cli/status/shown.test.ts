@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { whyNotJudged, type PodStatus } from '../../../src/cli/status/shown.ts';
+import { whyNotJudged, type ShownPod } from '../../../src/cli/status/shown.ts';
 
-function pod(name: string, parts: Partial<PodStatus> = {}): PodStatus {
+function pod(name: string, parts: Partial<ShownPod> = {}): ShownPod {
   return { pod: name, decision: 'allow', reason: 'Spared', message: 'It may go.', ...parts };
 }
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { dryRunNotice, allowed, denied, errored } from '../../../src/webhook/admission/response.ts';
 
 import { ApiError } from '../../../src/cluster/api/api.ts';
-import type { Answer } from '../../../src/cluster/api/api-failure.ts';
+import type { ApiReply } from '../../../src/cluster/api/api-failure.ts';
 import { dryRun, type DryRunAnswer, type DryRunRequest } from '../../../src/cluster/api/dry-run.ts';
 import { methodOf, pathOf } from '../../../src/cluster/api/transport.ts';
 import { REFUSED } from '../../harness/admission-webhook.ts';
@@ -11,12 +11,12 @@ import { status } from './fake-api-server.ts';
 const POD: DryRunRequest = { namespace: 'shop', name: 'etcd-0', uid: 'u-1', operation: 'delete' };
 const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'r-1' } as const;
 
-function answerOf(code: number, body: unknown, headers: Answer['headers'] = {}): Answer {
+function answerOf(code: number, body: unknown, headers: ApiReply['headers'] = {}): ApiReply {
   return { status: code, headers, text: JSON.stringify(body) };
 }
 
 /** As the API server passes a webhook's refusal on. */
-function refusedBy(review: ReturnType<typeof denied>): Answer {
+function refusedBy(review: ReturnType<typeof denied>): ApiReply {
   const { status: refusal } = review.response;
   if (refusal === undefined) throw new Error('it was allowed');
   return answerOf(refusal.code, {
@@ -27,7 +27,7 @@ function refusedBy(review: ReturnType<typeof denied>): Answer {
 }
 
 async function asked(
-  answer: Answer,
+  answer: ApiReply,
   request = POD,
   discovery: unknown = {},
 ): Promise<{ readonly heard: DryRunAnswer; readonly calls: readonly object[] }> {
@@ -40,7 +40,7 @@ async function asked(
   return { heard, calls };
 }
 
-async function said(answer: Answer): Promise<DryRunAnswer> {
+async function said(answer: ApiReply): Promise<DryRunAnswer> {
   return (await asked(answer)).heard;
 }
 

@@ -11,10 +11,12 @@ export const INJECTION_METRICS = {
   },
 } as const satisfies Readonly<Record<string, MetricDescription>>;
 
-type Outcome = (typeof INJECTION_METRICS.injections.labels.outcome)[number];
+type InjectionOutcome = (typeof INJECTION_METRICS.injections.labels.outcome)[number];
 
 /** Begins to count what new pods are given; gives what it is told to. */
-export function countInjections(metrics: Pick<Metrics, 'add'>): (outcome: Outcome) => void {
+export function countInjections(
+  metrics: Pick<Metrics, 'add'>,
+): (outcome: InjectionOutcome) => void {
   const { injections } = metrics.add(INJECTION_METRICS);
   for (const one of seriesOf(INJECTION_METRICS.injections)) injections.inc(one, 0);
   return (outcome) => injections.inc({ outcome });

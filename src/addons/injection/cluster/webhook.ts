@@ -32,7 +32,7 @@ export interface InjectionContext {
 }
 
 /** What a pod that asked was given. */
-interface Given extends Injected {
+interface PodPatch extends Injected {
   /** `default/etcd`; null: none, or not one alone. */
   readonly guard: string | null;
 }
@@ -40,7 +40,7 @@ interface Given extends Injected {
 /** Gives new pods what their EtcdGuards name, and refuses none. */
 export function serveInjection({ api, metrics, log, webhookConfiguration }: InjectionContext) {
   const count = countInjections(metrics);
-  const tell = ({ uid, namespace, name }: Creation, given: Given): void => {
+  const tell = ({ uid, namespace, name }: Creation, given: PodPatch): void => {
     const { guard, operations, warnings } = given;
     const injected = operations.map(({ path }) => path);
     const line = { requestId: uid, operation: 'inject', namespace, pod: name, guard, injected };
@@ -90,7 +90,7 @@ async function givenTo(
   creation: Creation,
   withinMs: number,
   api: InjectionContext['api'],
-): Promise<Given> {
+): Promise<PodPatch> {
   const { namespace, pod } = creation;
   const guards = selectingOf(await api.list(guardsIn(namespace), {}, withinMs), creation);
   const [only, second] = guards;
@@ -114,7 +114,7 @@ async function givenTo(
   return { guard, operations, warnings: [...left, ...doubts.flat()] };
 }
 
-function nothing(why: string): Given {
+function nothing(why: string): PodPatch {
   return { guard: null, operations: [], warnings: [`Nothing is injected: ${why}.`] };
 }
 

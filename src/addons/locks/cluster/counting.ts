@@ -40,7 +40,7 @@ export class LockCounting {
     this.#context = context;
   }
 
-  /** Only what is held is counted. Rejects with an ApiError if discovery fails. */
+  /** Counts the objects that a lock holds. Rejects with an ApiError if discovery fails. */
   async count(lock: Lock, isHeld: (resource: string) => boolean): Promise<Counted> {
     const unknown: string[] = [];
     const uncounted: string[] = [];

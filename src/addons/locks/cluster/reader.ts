@@ -45,7 +45,7 @@ export class LockReader {
     return objects.flatMap((object) => (object === null ? [] : holding(decodeLock(object))));
   }
 
-  /** null: there is no such object. */
+  /** Reads an object that the review does not carry; null: there is no such object. */
   read(place: ObjectPlace, withinMs: number): Promise<Json | null> {
     const { resource, namespace, name } = place;
     const object = this.#api.get(resourceOf(place), name, Math.min(API_MS, withinMs));
@@ -53,7 +53,7 @@ export class LockReader {
   }
 }
 
-/** None if it holds nothing, or not any more. */
+/** Gives the lock; none if it holds nothing, or not any more. */
 function holding({ lock, terminating }: LockObject): readonly Lock[] {
   return lock === null || terminating ? [] : [lock];
 }

@@ -74,7 +74,7 @@ export const lockSpec = z.strictObject({
   enforcement: z.enum(['Deny', 'Warn']).default('Deny'),
 });
 
-/** Those entries of a list that can be read, or these if none can. */
+/** Reads those entries of a list that can be read, or these if none can. */
 function readable<T>(entry: z.ZodType<T>, otherwise: readonly NoInfer<T>[]) {
   return z
     .array(z.unknown())

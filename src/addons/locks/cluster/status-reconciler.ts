@@ -208,7 +208,7 @@ function labelsOf({ metadata: { name, labels = {} } }: KubernetesObject): Namesp
   return { name, labels };
 }
 
-/** null: it would say nothing new. What another version shows besides stays. */
+/** Gives the object to write; null: it would say nothing new. What another version shows besides stays. */
 function withStatus(
   object: KubernetesObject,
   lock: LockObject,
