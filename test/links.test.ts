@@ -14,14 +14,16 @@ function filesIn(...places: readonly string[]): readonly string[] {
 
 const text = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
-/** The anchors of a page, as GitHub makes them from its headings. */
+/** The anchors of a page: its own, and those that GitHub makes from its headings. */
 function anchorsOf(page: string): readonly string[] {
-  return [...text(page).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
+  const own = text(page).match(/(?<=<a id=")[^"]+/g) ?? [];
+  const made = [...text(page).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
     heading
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
       .replaceAll(' ', '-'),
   );
+  return [...own, ...made];
 }
 
 const PAGES = [

@@ -3,6 +3,7 @@ import type { Logger } from '../telemetry/logger.ts';
 
 /** The lines of each kind in a minute; docs/observability.md tells of both limits. */
 const LINES = 10;
+const SUMMARY = 'invalid request rejected';
 const MINUTE_MS = 60_000;
 
 /**
@@ -23,7 +24,7 @@ export class RefusedRequests {
     this.#timer ??= setTimeout(() => this.close(), MINUTE_MS).unref();
     const requests = (this.#requests.get(kind) ?? 0) + 1;
     this.#requests.set(kind, requests);
-    if (requests <= LINES) this.#log.warn({ kind }, 'refused what is no review');
+    if (requests <= LINES) this.#log.warn({ kind, summary: SUMMARY }, 'refused what is no review');
   }
 
   /** Ends the minute: says what was left out. */
@@ -32,7 +33,8 @@ export class RefusedRequests {
     this.#timer = undefined;
     for (const [kind, requests] of this.#requests) {
       const leftOut = requests - LINES;
-      if (leftOut > 0) this.#log.warn({ kind, leftOut }, 'refused more of what is no review');
+      if (leftOut > 0)
+        this.#log.warn({ kind, leftOut, summary: SUMMARY }, 'refused more of what is no review');
     }
     this.#requests.clear();
   }

@@ -101,7 +101,7 @@ describe('the cases together', () => {
   }));
 
   test('name every clause of docs/decision.md, and none that it does not have', () => {
-    const [, list = ''] = DOCS.split('## How open clauses are read');
+    const [, list = ''] = DOCS.split('## Special cases');
     const clauses = [...list.matchAll(/^(\d+)\. /gm)].map(([, number]) => number);
     const named = comments.flatMap((one) =>
       [...one.comments.matchAll(/clause (\d+)/gi)].map(([, number]) => number),

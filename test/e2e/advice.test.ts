@@ -18,6 +18,12 @@ const COMMANDS = readdirSync(RUNBOOKS).flatMap((file) => {
   const text = readFileSync(new URL(file, RUNBOOKS), 'utf8').replaceAll(/ \\\n +/g, ' ');
   return [...text.matchAll(/^ {4,}(kubectl .*)$/gm)].map(([, line = '']) => [file, line] as const);
 });
+const REFUSED_PAGE = readFileSync(new URL('../refused.md', RUNBOOKS), 'utf8');
+/** The commands of that page that change nothing. */
+const LOOKS = new Set(
+  REFUSED_PAGE.match(/(?<=`)kubectl (get|describe|logs|exec [^`]+ (status|init)) [^`]+/g),
+);
+COMMANDS.push(...Array.from(LOOKS, (line) => ['refused.md', line] as const));
 /** Those that put an end to something, or want what is not here: a kubelet, or cert-manager. */
 const LEFT_OUT =
   /^kubectl (delete|apply)|^kubectl -n etcd-guard (scale|delete|wait|describe pod|port-forward)|# with cert-manager/;
@@ -26,6 +32,7 @@ const NAMES: Readonly<Record<string, string>> = {
   NS: 'default',
   GUARD: 'db',
   POD: 'db-0',
+  MEMBER: 'db-0',
   LEARNER: 'db-0',
   LOCK: 'red',
 };

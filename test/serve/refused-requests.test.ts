@@ -32,12 +32,19 @@ function said(kind: BadRequestKind, times = 1): readonly unknown[] {
   return Array.from({ length: times }, () => ({
     level: 'warn',
     kind,
+    summary: 'invalid request rejected',
     msg: 'refused what is no review',
   }));
 }
 
 function more(kind: BadRequestKind, leftOut: number): unknown {
-  return { level: 'warn', kind, leftOut, msg: 'refused more of what is no review' };
+  return {
+    level: 'warn',
+    kind,
+    leftOut,
+    summary: 'invalid request rejected',
+    msg: 'refused more of what is no review',
+  };
 }
 
 describe('requests that hold no review', () => {

@@ -40,8 +40,8 @@ spec:
         scope: Namespaced
   validations:
     - expression: has(namespaceObject.metadata.deletionTimestamp) || variables.reason.matches('\\S') && (!('etcd-guard.io/break-glass-until' in variables.annotations) || variables.until.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$'))
-      message: 'The pod is labelled etcd-guard.io/role: leader. Move leadership first and wait until the label has followed, or delete a follower.'
-      messageExpression: 'oldObject.metadata.name + '' is labelled etcd-guard.io/role: leader. Move leadership first and wait until the label has followed, or delete a follower. To delete it anyway: kubectl annotate pod '' + oldObject.metadata.name + '' -n '' + oldObject.metadata.namespace + '' etcd-guard.io/break-glass="REASON"'''
+      message: 'The pod is labelled etcd-guard.io/role: leader. Next: move leadership first and wait until the label has followed, or delete a follower.'
+      messageExpression: 'oldObject.metadata.name + '' is labelled etcd-guard.io/role: leader. Next: move leadership first and wait until the label has followed, or delete a follower. Override (writes may stall), then delete it again: kubectl annotate pod '' + oldObject.metadata.name + '' -n '' + oldObject.metadata.namespace + '' etcd-guard.io/break-glass="REASON"'''
       reason: Forbidden
   variables:
     - name: annotations

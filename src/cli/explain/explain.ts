@@ -33,18 +33,23 @@ function overview(width: number): string {
 }
 
 function page(
-  { reason, outcome, means, next }: (typeof EXPLANATIONS)[number],
+  { reason, outcome, means, cases, next }: (typeof EXPLANATIONS)[number],
   width: number,
 ): string {
+  const bullet = (text: string, indent: number): readonly string[] =>
+    wrap(text, width - indent).map((line, at) => (at === 0 ? '- ' : '').padStart(indent) + line);
   const lines = [
     ...wrap(`${reason}: ${outcome}`, width),
     '',
     ...wrap(means, width),
     '',
     'What to do',
-    ...next.flatMap((step) =>
-      wrap(step, width - 4).map((line, at) => `${at === 0 ? '  - ' : '    '}${line}`),
-    ),
+    ...cases.flatMap(([heading, cause, ...steps]) => [
+      ...bullet(`"${heading}": ${cause}`, 4),
+      ...steps.flatMap((step) => bullet(step, 6)),
+      '',
+    ]),
+    ...next.flatMap((step) => bullet(step, 4)),
   ];
   return `${lines.join('\n')}\n`;
 }

@@ -1,14 +1,20 @@
 import type { Reason } from '../../decision/situation.ts';
 import { guardCommand } from '../../decision/words/guard-command.ts';
+import { REFUSALS } from './refusals.ts';
 import { GATE_STATES, LOCK_STATES, STATES } from './states.ts';
 
 /**
  * Reasons that answers, Events, conditions, metrics and logs give, for people: what becomes of the request, what that
- * means, and what to do next, a step each. Without a step there is nothing to do.
+ * means, and what to do next, a step each. Without a step there is nothing to do. Of a refusal the
+ * steps are in `REFUSALS`, and here is its override.
  */
 export type Explanations<Name extends string = string> = Readonly<
   Record<Name, readonly [outcome: string, means: string, ...next: string[]]>
 >;
+
+function override(price: string, object = 'pod POD'): string {
+  return `Override (${price}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then delete it again.`;
+}
 
 const DECISIONS: Explanations<Reason> = {
   NotGuarded: [
@@ -52,7 +58,7 @@ const DECISIONS: Explanations<Reason> = {
   AmbiguousGuard: [
     'refused',
     'More than one EtcdGuard selects the pod, so it is not clear which cluster it belongs to, and which EtcdGuard has to record its deletion.',
-    'Change the selectors of the EtcdGuards that the message names so that only one matches, or delete the others.',
+    override('unchecked, etcd may stop'),
   ],
   KnownDown: [
     'allowed',
@@ -61,14 +67,8 @@ const DECISIONS: Explanations<Reason> = {
   ],
   Unverifiable: [
     'refused (with policy.unknown Allow: allowed with a warning)',
-    "etcd can't be judged: no quorum of voters agrees on a member list or a leader, the other members could not prove that they work without this one, time ran out, or the reservation could not be written. Without evidence the guard refuses; with policy.unknown AllowUntilSeen it does so once it has seen a quorum of this etcd.",
-    'Read the message: it has the cause, and the members that did not answer.',
-    `See which members answer: ${guardCommand('status -A')}.`,
-    'To ask again with kubectl, without deleting anything: kubectl delete pod POD --dry-run=server.',
-    'During an election: try again after some seconds.',
-    "Too many reviews at once: try again. If it returns, raise the guard's CPU request, or add replicas.",
-    "If members stay silent, check their pods, their network, and the Secrets with the guard's certificate and password.",
-    'To delete the pod anyway, first: kubectl annotate pod POD etcd-guard.io/break-glass="REASON".',
+    "etcd can't be judged, and without evidence the guard refuses. With policy.unknown AllowUntilSeen it does so only once it has seen a quorum of this etcd.",
+    override('unchecked, etcd may stop'),
   ],
   NotAMember: [
     'allowed',
@@ -82,20 +82,13 @@ const DECISIONS: Explanations<Reason> = {
   ],
   LeaderProtected: [
     'refused, or leadership is moved first for callers in policy.handOff',
-    'Its member leads the cluster, claims to lead it and is not refuted, or is about to take over. Killing a leader stops writes until another one is elected.',
-    'Evict it instead of deleting it, with the command in the message or kubectl drain: then etcd-guard moves leadership first. (This needs Evictions in policy.handOff, which is the default.)',
-    `Or move leadership yourself: ${guardCommand('handoff POD -n NS --yes')}. If it can't reach etcd, it prints the command to run in the pod.`,
-    'Or delete one of the followers that the message names.',
-    'An etcd of one member has no other to hand over to: with policy.quorum Warn its pod is allowed to go with a warning, and etcd stops until it is back.',
-    'To ask again with kubectl, without deleting anything: kubectl delete pod POD --dry-run=server.',
+    "The pod's member leads, or is about to. Killing a leader stops writes until another one is elected.",
+    override('writes may stall, and the quorum is not checked'),
   ],
   QuorumLost: [
     'refused',
-    'Voters answer, but none reports a leader: the quorum is lost, or an election is in progress. The remaining members may hold the last copy of the data.',
-    'Wait some seconds for an election to end.',
-    "Bring back the members that don't answer; their pods can be deleted once they are known to be down.",
-    "If they are lost for good, save the survivor's data, which takes no quorum: etcdctl snapshot save FILE. Then restore that snapshot, or start the survivor once with --force-new-cluster. If that takes a new pod, delete the old one as below.",
-    'To delete the pod anyway, first: kubectl annotate pod POD etcd-guard.io/break-glass="REASON".',
+    'Voters answer, but none reports a leader. They may hold the last copy of the data.',
+    override('data may be lost: save the snapshot first'),
   ],
   NothingToLose: [
     'allowed',
@@ -105,15 +98,7 @@ const DECISIONS: Explanations<Reason> = {
   QuorumAtRisk: [
     'refused (with policy.quorum Warn: allowed with a warning)',
     'Without this pod fewer healthy voters than the quorum would be left, and etcd would stop. A deleted pod stays a voter: the quorum does not get smaller.',
-    `See the numbers: ${guardCommand('check POD -n NS')}.`,
-    'To ask again with kubectl, without deleting anything: kubectl delete pod POD --dry-run=server.',
-    `Bring back the unhealthy members, which the message names with the cause. Then try again: ${guardCommand('wait POD -n NS --for=deletable')}.`,
-    'A pod whose deletion was just allowed counts as gone for up to two minutes.',
-    "A member without a pod: wait until its pod is back, scale its StatefulSet up again if it was scaled down, or correct the EtcdGuard (spec.selector and the pod's labels; with guards from files, the addresses).",
-    'Remove a member from etcd only if it is gone for good. First check that it runs nowhere and does not lead (etcdctl endpoint status --cluster), then: etcdctl member remove with its id from etcdctl member list.',
-    "A member that can't rejoin (its log says that its data is lost or broken, or that it was removed) is replaced under its old name and URL: etcdctl member remove ID, then etcdctl member add NAME --peer-urls=URL; then start it with an empty data directory and --initial-cluster-state=existing. If there are several, remove all of them first, then add and start them one by one.",
-    "To start it like that in a StatefulSet: set ETCD_INITIAL_CLUSTER_STATE=existing in the template, then delete the member's PersistentVolumeClaim and its pod, which etcd-guard allows while the container is down.",
-    'A cluster of one or two voters can spare none: add members first. Or set policy.quorum to Warn: its pods are then allowed to go with a warning, and etcd stops until they are back.',
+    override('etcd may stop until the pod is back, and for good if its data goes with it'),
   ],
   Spared: [
     'allowed',
@@ -130,17 +115,13 @@ const OTHERS: Explanations = {
   ],
   DataInUse: [
     'refused (PersistentVolumeClaim)',
-    'The claim holds the data of a healthy member. It would stay Terminating for as long as the pod runs, and the data would be lost with its next end. A member that comes back empty under its old id ends at once, or votes and can lose writes that were acknowledged.',
-    'To replace the member, save a snapshot first. Then: etcdctl member remove ID; kubectl delete pvc/CLAIM pod/POD; etcdctl member add NAME --peer-urls=URL. The message has the commands filled in.',
-    'Its new pod needs --initial-cluster-state=existing. If it ran before the member was added, delete that pod once more.',
-    'To remove the whole etcd, suspend its guard first: spec.suspend.',
+    'The claim holds the data of a healthy member. Once deleted, it would stay Terminating, and take the data with it when the pod ends.',
+    override('its data is lost', 'pvc CLAIM'),
   ],
   InternalError: [
     'refused',
-    'etcd-guard could not read the EtcdGuards or pods (the API server does not answer, a right or the CRD is missing), or has a bug.',
-    "Read the message and the guard's log: kubectl logs -n etcd-guard deploy/etcd-guard.",
-    'To allow deletions meanwhile, delete the webhook configuration: kubectl delete validatingwebhookconfiguration etcd-guard. Nothing is protected then.',
-    'With the fallback policy the leader is still protected. To end that, too: kubectl delete validatingadmissionpolicybinding leader-floor.etcd-guard.io.',
+    'etcd-guard could not read the EtcdGuards or pods, or has a bug.',
+    'Override (no etcd is protected any more): `kubectl delete validatingwebhookconfiguration etcd-guard`. With the fallback policy also `kubectl delete validatingadmissionpolicybinding leader-floor.etcd-guard.io`.',
   ],
   HandOffRefused: [
     'refused (Event)',
@@ -170,8 +151,7 @@ const OTHERS: Explanations = {
   Locked: [
     'refused',
     'An ExclusiveLock covers the object, and the user is not among its exclusive actors. If several locks cover it, each has to allow the user.',
-    'See who is allowed: kubectl get exclusivelocks. The message names the lock and its reason.',
-    'To remove it, if you have the right: kubectl delete exclusivelock NAME. If the lock refuses that, too, docs/locks.md has the commands.',
+    'Override (ends the lock for everybody): `kubectl delete exclusivelock LOCK -n NS`. If the lock refuses that, too, docs/locks.md has the commands.',
   ],
   LockedAllowed: [
     'allowed with a warning (Event)',
@@ -214,6 +194,7 @@ export const EXPLANATIONS = GROUPS.flatMap(([group, saidBy]) =>
     reason,
     outcome: saidBy === undefined ? outcome : `${outcome} (${saidBy})`,
     means,
+    cases: (saidBy === undefined && REFUSALS[reason]) || [],
     next: next.length === 0 ? ['Nothing.'] : next,
   })),
 );

@@ -35,7 +35,7 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       { repeatable: true },
     ],
     '--kubeconfig FILE':
-      "which cluster; without it `KUBECONFIG`, the pod's own service account, or `~/.kube/config`. Run by hand, it may take over the guards' status from the replicas in namespace etcd-guard, by what it sees from where it runs",
+      "which cluster; without it `KUBECONFIG`, the pod's own service account, or `~/.kube/config`. Run by hand it may take over the EtcdGuards' status and write its own view",
     '--listen HOST:PORT': ['HTTPS; port 0: any free one', { default: '0.0.0.0:8443' }],
     '--metrics-listen HOST:PORT': [
       '[metrics](metrics.md), health and status page, over plain HTTP',

@@ -73,7 +73,8 @@ export class ProblemLog {
   }
 
   resolve(about: string): void {
-    if (this.#problems.delete(about)) this.#log.info({ about }, 'that is over');
+    if (this.#problems.delete(about))
+      this.#log.info({ about, summary: 'certificate problem resolved' }, 'that is over');
   }
 
   #isNew(about: string, why: string): boolean {

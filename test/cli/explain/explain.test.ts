@@ -1,8 +1,9 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { ANNOUNCED } from '../../../src/webhook/admission/announce.ts';
 import { explain } from '../../../src/cli/explain/explain.ts';
 import { EXPLAINED, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
+import { REFUSALS } from '../../../src/cli/explain/refusals.ts';
 import { GATE_STATES, LOCK_STATES, STATES, TROUBLES } from '../../../src/cli/explain/states.ts';
 import { REASONS } from '../../../src/decision/situation.ts';
 import { said } from '../said.ts';
@@ -14,16 +15,29 @@ const INTRODUCTION = `# Reasons
 <!-- Made from src/cli/explain/reasons.ts by UPDATE_DOCS=1 npx vitest run --project unit test/cli/explain -->
 
 What each reason means that answers, Events, conditions, metrics and logs give, and what to do about it.
-On the command line: \`etcd-guard explain REASON\`. [decision.md](decision.md) has the rules themselves.`;
+On the command line: \`etcd-guard explain REASON\`. [decision.md](decision.md) has the rules themselves.
+
+In the column REASON of \`kubectl get etcdguards\`, the gravest first:
+${Object.keys(TROUBLES)
+  .map((one) => `[${one}](#${one.toLowerCase()})`)
+  .join(', ')}.`;
+
+function bullets(steps: readonly string[]): string {
+  return steps.map((step) => `- ${step}`).join('\n');
+}
 
 function page(): string {
   const parts = EXPLAINED.flatMap((reason) => [
     `## ${reason}`,
-    ...EXPLANATIONS.filter((one) => one.reason === reason).flatMap(({ outcome, means, next }) => [
-      `_${outcome}_`,
-      means,
-      next.map((step) => `- ${step}`).join('\n'),
-    ]),
+    ...EXPLANATIONS.filter((one) => one.reason === reason).flatMap(
+      ({ outcome, means, cases, next }) => [
+        `_${outcome}_`,
+        means,
+        cases.length > 0
+          ? `- [What to do, by message](refused.md#${reason.toLowerCase()}).`
+          : bullets(next),
+      ],
+    ),
   ]);
   return `${[INTRODUCTION, ...parts].join('\n\n')}\n`;
 }
@@ -33,25 +47,55 @@ it('docs/reasons.md says the same', async () => {
   expect(await readFile(DOCS, 'utf8')).toBe(page());
 });
 
-const OPERATING = new URL('../../../docs/operating.md', import.meta.url);
-const TABLE = /\| REASON \| what it says \| what to do \|\n(\|.*\n)+/;
+const REFUSED = new URL('../../../docs/refused.md', import.meta.url);
 
-function reasonTable(): string {
-  const rows = Object.entries(TROUBLES).map(
-    ([reason, [outcome, means, ...next]]) =>
-      `| ${reason} | **${outcome}**: ${means} | ${next.join(' ') || 'Nothing.'} |`,
-  );
-  return ['| REASON | what it says | what to do |', '|---|---|---|', ...rows, ''].join('\n');
-}
-
-it('docs/operating.md has the same of the column REASON', async () => {
-  const text = await readFile(OPERATING, 'utf8');
-  if (process.env['UPDATE_DOCS'])
-    await writeFile(
-      OPERATING,
-      text.replace(TABLE, () => reasonTable()),
+it('docs/refused.md says the same of each refusal', async () => {
+  const parts = Object.entries(REFUSALS).flatMap(([reason, cases]) => {
+    const { means = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
+    const each = cases.flatMap(([heading, cause, ...steps]) => [
+      `### ${heading}`,
+      cause,
+      bullets(steps),
+    ]);
+    const overrides = next.map((step) =>
+      step.replace(
+        'Override',
+        cases.length > 1 ? `**Override for all of ${reason}**` : '**Override**',
+      ),
     );
-  expect(TABLE.exec(await readFile(OPERATING, 'utf8'))?.[0]).toBe(reasonTable());
+    return [`## ${reason}`, means, ...each, ...overrides];
+  });
+  const made = parts
+    .join('\n\n')
+    .replaceAll(
+      /see ([A-Z]\w+)/g,
+      (_, reason: string) =>
+        `see [${reason}](${reason in REFUSALS ? '' : 'reasons.md'}#${reason.toLowerCase()})`,
+    );
+  const text = (await readFile(REFUSED, 'utf8')).replace(
+    /(?<=-->\n\n).*(?=## While)/s,
+    () => `${made}\n\n`,
+  );
+  if (process.env['UPDATE_DOCS']) await writeFile(REFUSED, text);
+  expect(await readFile(REFUSED, 'utf8')).toContain(`-->\n\n${made}\n\n## While`);
+});
+
+it("has a heading for each refusal of the decision's cases", async () => {
+  const folder = new URL('../../decision/cases/', import.meta.url);
+  const texts = await Promise.all(
+    (await readdir(folder)).map((file) => readFile(new URL(file, folder), 'utf8')),
+  );
+  const refusals = [...texts.join('\n').matchAll(/^deny (\w+).*\n.*\nmessage: (.+)/gm)];
+  expect(refusals.length).toBeGreaterThan(100);
+  const without = refusals.filter(
+    ([, reason = '', message = '']) =>
+      !REFUSALS[reason]?.some(([heading]) =>
+        new RegExp(`^${heading.replaceAll(/…|\b[A-Z]+\b/g, '.+')}`).test(
+          message.replace('may lead', 'leads'),
+        ),
+      ),
+  );
+  expect(without.map(([all]) => all)).toEqual([]);
 });
 
 const LOCKS = new URL('../../../docs/locks.md', import.meta.url);

@@ -71,12 +71,12 @@ spec:
         variables.until.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$'))
       reason: Forbidden
       messageExpression: >-
-        oldObject.metadata.name + ' is labelled etcd-guard.io/role: leader. Move leadership first and
-        wait until the label has followed, or delete a follower. To delete it anyway:
+        oldObject.metadata.name + ' is labelled etcd-guard.io/role: leader. Next: move leadership first and
+        wait until the label has followed, or delete a follower. Override (writes may stall), then delete it again:
         kubectl annotate pod ' + oldObject.metadata.name + ' -n ' + oldObject.metadata.namespace +
         ' etcd-guard.io/break-glass="REASON"'
       message: >-
-        The pod is labelled etcd-guard.io/role: leader. Move leadership first and wait until the label
+        The pod is labelled etcd-guard.io/role: leader. Next: move leadership first and wait until the label
         has followed, or delete a follower.
 ---
 apiVersion: admissionregistration.k8s.io/v1
