@@ -185,7 +185,7 @@ describe('the sentences for the main cases', () => {
     expect(verdictOf(situation('etcd-0', { answers })).message).toBe(
       [
         "etcd-guard can't reach etcd cluster default/etcd (connection refused), so etcd-0 stays.",
-        "Next: check etcd's pods. If they run, check port, addresses and TLS in spec.members of EtcdGuard default/etcd.",
+        "Next: check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard default/etcd.",
         'Override (unchecked, etcd may stop): annotate the pod, then delete it again:',
         '  kubectl annotate pod etcd-0 -n default etcd-guard.io/break-glass="REASON"',
         '[etcd-0 at 10.244.0.4:2379, etcd-1 at 10.244.0.5:2379, etcd-2 at 10.244.0.6:2379]',

@@ -81,18 +81,18 @@ export const words: Words = {
   ],
 };
 
-/** Not one member answers, as if etcd were not there, or somewhere else; else null. */
+/** Not one member gives its status: etcd is down, or is asked the wrong way; else null. */
 function outOfReach(c: Case): PodRefusal | null {
   const { obstacle: met, answers, pods } = c.situation;
   const all = [...(answers?.values() ?? [])];
-  const causes = all.flatMap((answer) => (answer.kind === 'silent' ? answer.cause : []));
+  const causes = all.flatMap((answer) => (answer.kind === 'status' ? [] : answer.cause));
   if (met !== null || causes.length === 0 || causes.length < all.length) return null;
   const isSame = new Set(causes).size === 1;
   const asked = pods.map(({ name, address }) =>
     address === null ? name : `${name} at ${address}`,
   );
   const cause = isSame ? causes[0] : 'no member answers';
-  const check = `check etcd's pods. If they run, check port, addresses and TLS in spec.members of EtcdGuard ${guardName(c)}`;
+  const check = `check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard ${guardName(c)}`;
   return {
     why: [`etcd-guard can't reach ${cluster(c)} (${cause}), so ${pod(c)} stays.`, dataAtStake(c)],
     next: [[check]],
