@@ -56,7 +56,7 @@ esac
 
 # --- the end, however it comes ---------------------------------------------------------
 
-scratch='' overlay='' tls='' injection='' installed='' started='' doing='getting ready' results=()
+scratch='' overlay='' tls='' components='' installed='' started='' doing='getting ready' results=()
 # Loops and port-forwards that run beside a step.
 running=()
 
@@ -79,7 +79,7 @@ finish() {
     fi
     if [ -n "$started" ]; then "$local/cluster" down >/dev/null 2>&1 || { say 'the local build was not stopped'; [ "$code" -eq 3 ] || code=1; }; fi
   fi
-  rm -rf "$scratch" "$overlay" "$tls" "$injection"
+  rm -rf "$scratch" "$overlay" "$tls" "$components"
   [ "$code" -eq 3 ] || summary "$code"
   exit "$code"
 }
@@ -541,17 +541,23 @@ etcd_with_tls() {
 
 # --- injection ------------------------------------------------------------------------------------------
 
-# The guard once more, with the component. The cluster's own kubectl may know no components.
-with_injection() {
+# with_components NAME...: the guard once more, with these. The cluster's own kubectl may know no components.
+with_components() {
   local program
-  story_heading 'The guard is given the component injection'
+  story_heading "The guard is given: $*"
   program="$("$root/scripts/kubectl.sh")" || die 'no kubectl here knows components of kustomize'
-  injection="$(mktemp -d "$root/.release.XXXXXX")"
-  printf 'resources: [../%s]\ncomponents: [../deploy/webhook/components/injection]\n' "$(folder_of webhook)" \
-    >"$injection/kustomization.yaml"
-  "$program" kustomize "$injection" >"$scratch/injection.yaml"
-  story_succeeds apply -f "$scratch/injection.yaml"
+  [ -n "$components" ] || components="$(mktemp -d "$root/.release.XXXXXX")"
+  {
+    printf 'resources: [../%s]\ncomponents:\n' "$(folder_of webhook)"
+    printf -- '- ../deploy/webhook/components/%s\n' "$@"
+  } >"$components/kustomization.yaml"
+  "$program" kustomize "$components" >"$scratch/components.yaml"
+  story_succeeds apply -f "$scratch/components.yaml"
   story_succeeds rollout status -n etcd-guard deployment/etcd-guard --timeout="${story_timeout}s"
+}
+
+with_injection() {
+  with_components injection
   story_until 'the guard to be trusted by the new webhook' is_trusted_to_inject
 }
 
@@ -616,6 +622,85 @@ rolls_with_the_gate() {
   done
 }
 
+# --- the command line in the guard's pod ---------------------------------------------------------------
+
+# in_guard CODE TEXT ARGUMENT...: etcd-guard ends with that code there, and has printed that text.
+in_guard() {
+  story_show exec -n etcd-guard deploy/etcd-guard -- etcd-guard "${@:3}"
+  [ "$story_code" -eq "$1" ] || story_fail "etcd-guard $3 ended with $story_code, not with $1"
+  case "$story_output" in *"$2"*) ;; *) story_fail "etcd-guard $3 did not say: $2" ;; esac
+}
+
+commands_run_in_the_pod() {
+  local leader follower node
+  story_heading 'Each command runs by kubectl exec, with the rights of the guard'
+  leader="$(story_leader)"
+  read -r follower _ < <(story_followers; echo)
+  node="$(story_ask get pod "$leader" -n etcd -o 'jsonpath={.spec.nodeName}')"
+  in_guard 0 3/3 status -A
+  in_guard 1 LeaderProtected check "$leader" -n etcd
+  in_guard 0 Spared check "$follower" -n etcd
+  story_show exec -n etcd-guard deploy/etcd-guard -- etcd-guard check "node/$node"
+  [[ "$story_code" -le 1 && "$story_output" = *"$leader"* ]] || story_fail "$node was not judged"
+  in_guard 0 "$leader" handoff "$leader" -n etcd
+  in_guard 0 "$leader" wait "$leader" -n etcd --for=deletable
+  in_guard 0 QuorumAtRisk explain QuorumAtRisk
+  in_guard 0 'kind: EtcdGuard' init -n etcd
+  in_guard 0 'no right to read nodes' init -A
+  story_until 'the status to have the new leader' story_leads_another "$leader"
+  story_until 'etcd to be steady' story_etcd_is_steady
+}
+
+# --- auto-protect --------------------------------------------------------------------------------------
+
+# has_none ARGUMENT...: kubectl get finds nothing of that in the namespace etcd.
+has_none() {
+  story_progress="$(story_ask get -n etcd -o name "$@")" && [ -z "$story_progress" ]
+}
+
+has_event() { [ -n "$(story_ask get events -n etcd -o name --field-selector="reason=$1")" ]; }
+
+is_protected_again() {
+  story_until 'etcd and its guard' story_etcd_is_steady
+  story_until 'API servers to ask the guard' story_is_asked
+  story_leader_is_refused
+}
+
+# The etcd with TLS, as if nobody had ever protected it.
+protected_by_itself() {
+  story_heading 'An etcd without an EtcdGuard, a label or a Role is protected without a command'
+  story_succeeds delete etcdguards,rolebindings,roles --all -n etcd
+  story_succeeds label namespace etcd etcd-guard.io/protect-
+  with_components injection auto-protect
+  story_until 'the Event that it needs Secrets' has_event NeedsSecrets
+  with_components injection auto-protect auto-protect-secrets
+  story_until 'the Event that it is protected' has_event AutoProtected
+  story_succeeds get events -n etcd --field-selector=source=etcd-guard,involvedObject.kind=StatefulSet
+  is_protected_again
+  story_follower_goes
+}
+
+says_no() {
+  story_heading 'A StatefulSet says no, and takes that back'
+  story_succeeds label statefulset etcd -n etcd etcd-guard.io/protect=disabled
+  story_until 'its guard to go' has_none etcdguards
+  story_succeeds label statefulset etcd -n etcd etcd-guard.io/protect-
+  is_protected_again
+}
+
+goes_as_a_whole() {
+  story_heading 'It is scaled to 0 and back, then deleted and made anew'
+  story_succeeds scale statefulset etcd -n etcd --replicas=0
+  story_until 'all pods to go' has_none pods
+  story_succeeds scale statefulset etcd -n etcd --replicas=3
+  is_protected_again
+  story_ask apply view-last-applied statefulset etcd -n etcd >"$scratch/statefulset.yaml"
+  story_succeeds delete statefulset etcd -n etcd
+  story_until 'its pods and its guard to go' has_none pods,etcdguards
+  story_succeeds apply -f "$scratch/statefulset.yaml"
+  is_protected_again
+}
+
 # --- and away ------------------------------------------------------------------------------------------
 
 removed() {
@@ -676,6 +761,7 @@ step 'what was written is still there' story_is_still_there
 # Before the guard is restarted: counters are a process's own.
 step 'Events' story_events
 step 'counters' story_denials_are_counted
+step 'the commands, by kubectl exec' commands_run_in_the_pod
 step 'rolling restart of the guard' guard_restarts
 step 'an upgrade to an image that is not there' upgrade_without_image
 step 'renewal of the certificate' certificate_is_renewed
@@ -684,4 +770,11 @@ step 'the component injection' with_injection
 step 'an injected file, read in its container' injected_file_is_read
 step 'a rolling update with the readiness gate' rolls_with_the_gate
 step 'etcd with TLS, in its namespace made anew' etcd_with_tls
+if story_ask get validatingadmissionpolicies.v1.admissionregistration.k8s.io >/dev/null 2>&1; then
+  step 'auto-protect, without Secrets and with them' protected_by_itself
+  step 'auto-protect takes no for an answer' says_no
+  step 'auto-protect lets the whole go, and protects the next' goes_as_a_whole
+else
+  results+=('left out     auto-protect, which needs Kubernetes 1.30')
+fi
 step 'removed, with nothing left' removed

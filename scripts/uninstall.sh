@@ -70,7 +70,14 @@ done
 run 'the namespace etcd-guard' delete namespace etcd-guard --ignore-not-found
 run 'the cluster-wide rights' delete clusterrolebinding,clusterrole --ignore-not-found \
   etcd-guard etcd-guard-certificate etcd-guard-view etcd-guard-edit etcd-guard-role-labels etcd-guard-injection \
-  etcd-guard-locks etcd-guard-locks-webhook
+  etcd-guard-locks etcd-guard-locks-webhook etcd-guard-auto-protect etcd-guard-auto-protect-secrets
+
+# What limits the rights of auto-protect (deploy/webhook/components/auto-protect) goes after them.
+for type in validatingadmissionpolicybinding validatingadmissionpolicy; do
+  if serves "$type"; then
+    run "the $type" delete "$type" auto-protect-{namespaces,guards}.etcd-guard.io --ignore-not-found
+  fi
+done
 
 if [ -z "$keep_guards" ]; then
   run 'the stand-ins of the control plane' delete namespace etcd-control-plane --ignore-not-found

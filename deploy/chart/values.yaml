@@ -109,6 +109,14 @@ monitoring:
   # For the Prometheus operator: a PodMonitor for every replica, ready or not, and the alerts.
   enabled: false
 
+autoProtect:
+  # Kubernetes 1.30 and newer: makes an EtcdGuard for each etcd in a StatefulSet that has none, and labels its namespace.
+  enabled: false
+  # Lets the guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.
+  secrets: false
+  # What happens to deletions and evictions in the namespaces that it has labelled while no replica answers: `Fail` refuses them.
+  failurePolicy: Ignore
+
 clientCertificate:
   # Accepts reviews only from API servers that present a client certificate.
   enabled: false

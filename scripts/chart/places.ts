@@ -26,8 +26,9 @@ function matches(pattern: string, [kind = '', name = '', ...fields]: Place): boo
 /** The value that stands for what the manifests have at this place; elsewhere than there it may be something else. */
 export function valueAt(values: readonly Settled[], place: Place, found: unknown) {
   return values.find(
-    ({ at, fallback }) =>
-      at !== undefined && matches(at, place) && isDeepStrictEqual(fallback, found),
+    ({ at, ofWebhooks = [], fallback }) =>
+      (at === undefined ? ofWebhooks.includes(place.slice(3).join(' ')) : matches(at, place)) &&
+      isDeepStrictEqual(fallback, found),
   );
 }
 

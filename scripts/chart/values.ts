@@ -20,6 +20,8 @@ export interface Value {
   readonly schema: Schema;
   /** Where a manifest has it: kind, then fields. The default is what stands there. */
   readonly at?: string;
+  /** The same for webhooks, whose names have dots: `NAME FIELD` of each. */
+  readonly ofWebhooks?: readonly string[];
   /** Where it is put if it is set; manifests have nothing there. */
   readonly into?: string;
   /** Without `at`. */
@@ -235,6 +237,21 @@ export const VALUES: readonly Value[] = [
 
 /** What there is to set of components besides; each stands below the component's switch. */
 export const OF_COMPONENTS: readonly Value[] = [
+  {
+    name: 'autoProtect.secrets',
+    description:
+      'Lets the guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.',
+    schema: SWITCH,
+    fallback: false,
+  },
+  {
+    name: 'autoProtect.failurePolicy',
+    description:
+      'What happens to deletions and evictions in the namespaces that it has labelled while no replica answers: `Fail` refuses them.',
+    schema: { enum: ['Fail', 'Ignore'] },
+    ofWebhooks: ['pods', 'restarts'].map((name) => `${name}.auto.etcd-guard.io failurePolicy`),
+    fallback: 'Ignore',
+  },
   {
     name: 'exclusiveLocks.resources',
     description: 'What can be locked besides the usual kinds, such as `[cronjobs.batch]`.',

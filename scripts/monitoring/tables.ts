@@ -1,4 +1,5 @@
 import { CLAIM_METRICS } from '../../src/addons/claims/metrics.ts';
+import { AUTO_PROTECT_METRICS } from '../../src/addons/discovery/auto/metrics.ts';
 import { INJECTION_METRICS } from '../../src/addons/injection/cluster/metrics.ts';
 import { LOCK_METRICS } from '../../src/addons/locks/cluster/metrics.ts';
 import { STATEFULSET_METRICS } from '../../src/addons/statefulsets/metrics.ts';
@@ -59,6 +60,7 @@ export const ALL_METRICS = {
   ...CLAIM_METRICS,
   ...LOCK_METRICS,
   ...INJECTION_METRICS,
+  ...AUTO_PROTECT_METRICS,
 };
 
 function all(): readonly MetricDescription[] {

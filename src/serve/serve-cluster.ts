@@ -50,6 +50,7 @@ export async function openCluster(
       api: reads,
       connect: (settings) => traces.connect(settings, metrics),
       nodeFiles,
+      readsAllSecrets: config.readsAllSecrets,
       nowMs: () => Date.now(),
       viewed: (guard, view) => status?.reviewed(guard, view),
     });

@@ -133,9 +133,12 @@ export const METRICS = {
   unguardedPods: {
     name: 'etcdguard_unguarded_pods',
     type: 'gauge',
-    what: 'Running pods with label app or app.kubernetes.io/name "etcd" in a protected namespace that no EtcdGuard selects, and pods that one selects but that show no sign of etcd.',
+    what: 'Running pods with label app or app.kubernetes.io/name "etcd" in a protected namespace that no EtcdGuard selects, and pods that one selects but that show no sign of etcd. Series with a reason count by themselves: the pods of etcd, in any namespace, that auto-protect does not protect.',
     absent: 'Absent where there are none, on other replicas, and with guards from files.',
-    labels: { namespace: 'protected namespaces that have such pods' },
+    labels: {
+      namespace: 'namespaces that have such pods',
+      reason: 'why auto-protect leaves them out; absent otherwise',
+    },
     from: KEEPER,
   },
   voters: {

@@ -141,11 +141,16 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Pods that look like etcd and have no guard, by namespace, read when they are scraped. */
-  unguardedAtScrape(pods: () => Iterable<readonly [namespace: string, pods: number]>): void {
+  unguardedAtScrape(
+    pods: () => Iterable<readonly [namespace: string, pods: number, reason?: string]>,
+  ): void {
     const { unguardedPods } = this.#metrics;
+    // Before any of those who count.
+    this.#beforeScrape.unshift(() => unguardedPods.reset());
     this.#beforeScrape.push(() => {
-      unguardedPods.reset();
-      for (const [namespace, count] of pods()) unguardedPods.set({ namespace }, count);
+      for (const [namespace, count, reason] of pods()) {
+        unguardedPods.inc({ namespace, ...(reason !== undefined && { reason }) }, count);
+      }
     });
   }
 

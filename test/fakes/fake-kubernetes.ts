@@ -230,7 +230,8 @@ export class FakeKubernetes implements KubernetesApi {
       const key = keyOf(resource, name);
       const before = this.#objects.get(key);
       if (before === undefined) throw new ApiError('not-found', `there is no ${plural} ${name}`);
-      const next = subresource === 'status' ? statusPatched(before, patch) : merged(before, patch);
+      const next =
+        subresource === 'status' ? statusPatched(before, patch) : merged(before, asObject(patch));
       const { uid, resourceVersion } = asObject(next).metadata;
       if (uid !== before.metadata.uid || resourceVersion !== before.metadata.resourceVersion) {
         throw new ApiError('conflict', `${plural} ${name} has been modified`);

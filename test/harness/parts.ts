@@ -35,6 +35,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/access-components.test.ts': ['current kubectl'],
   'test/e2e/admission-policies.test.ts': [...CONTROLLERS, 'current kubectl'],
   'test/e2e/advice.test.ts': [...CONTROLLERS, 'jq', 'openssl'],
+  'test/e2e/auto-protect.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/canaries.test.ts': KUBERNETES,
   'test/e2e/certificates.test.ts': [...KUBERNETES, 'openssl'],
   'test/e2e/chart.test.ts': ['current kubectl', 'helm'],

@@ -81,6 +81,68 @@ rules:
     verbs:
       - create
       - patch
+{{- if .Values.autoProtect.enabled }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: etcd-guard-auto-protect
+  labels:
+    {{- include "etcd-guard.labels" . | nindent 4 }}
+  {{- with include "etcd-guard.annotations" (list . "ClusterRole") }}
+  annotations:
+    {{- . | nindent 4 }}
+  {{- end }}
+rules:
+  - apiGroups:
+      - etcd-guard.io
+    resources:
+      - etcdguards
+    verbs:
+      - create
+      - patch
+      - delete
+  - apiGroups:
+      - apps
+    resources:
+      - statefulsets
+    verbs:
+      - list
+      - watch
+  - apiGroups:
+      - ''
+    resources:
+      - configmaps
+    verbs:
+      - get
+  - apiGroups:
+      - ''
+    resources:
+      - namespaces
+    verbs:
+      - patch
+{{- end }}
+{{- if .Values.autoProtect.secrets }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: etcd-guard-auto-protect-secrets
+  labels:
+    {{- include "etcd-guard.labels" . | nindent 4 }}
+  {{- with include "etcd-guard.annotations" (list . "ClusterRole") }}
+  annotations:
+    {{- . | nindent 4 }}
+  {{- end }}
+rules:
+  - apiGroups:
+      - ''
+    resources:
+      - secrets
+    verbs:
+      - get
+      - list
+{{- end }}
 {{- if not (or (eq .Values.certificate.source "secret") (eq .Values.certificate.source "cert-manager")) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -59,6 +59,12 @@ spec:
             - --metrics-listen=:10080
             {{- end }}
             - --shutdown-delay=10s
+            {{- if .Values.autoProtect.enabled }}
+            - --auto-protect
+            {{- end }}
+            {{- if .Values.autoProtect.secrets }}
+            - --auto-protect-secrets
+            {{- end }}
             {{- if .Values.clientCertificate.enabled }}
             - --client-ca=/etc/etcd-guard/client-ca/ca.crt
             - --client-name=kube-apiserver-webhooks
@@ -101,6 +107,10 @@ spec:
             {{- if not .Values.hostNetwork.enabled }}
             - name: SERVICE_LISTEN
               value: :{{ .Values.webhook.port }}
+            {{- end }}
+            {{- if .Values.autoProtect.secrets }}
+            - name: ETCD_GUARD_READS_ALL_SECRETS
+              value: 'true'
             {{- end }}
           image: {{ include "etcd-guard.image" . }}
           livenessProbe:

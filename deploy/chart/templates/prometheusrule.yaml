@@ -53,6 +53,8 @@ spec:
             max by (namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 0
               unless on (namespace, guard)
                 max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (namespace, guard)
+                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           for: 1m
           labels:
             severity: critical
@@ -125,6 +127,8 @@ spec:
                 max by (namespace, guard) (last_over_time(etcdguard_in_force[3m])) == 0
               unless on (namespace, guard)
                 max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (namespace, guard)
+                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           for: 10m
           labels:
             severity: warning
@@ -133,8 +137,29 @@ spec:
             description: The namespace is protected, but deletions of these pods are allowed without a check. An EtcdGuard is missing, or its selector does not match.
             runbook: docs/runbooks/EtcdGuardUnguardedPods.md
             summary: '{{ "{{" }} $value }} pods in namespace {{ "{{" }} $labels.namespace }} look like etcd, and no EtcdGuard selects them.'
-          expr: max by (namespace) (last_over_time(etcdguard_unguarded_pods[3m])) > 0
+          expr: |-
+            max by (namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m])) > 0
+            
+              unless
+                max by (namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m]))
+                  <= sum by (namespace) (
+                    max by (namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!=""}[3m]))
+                  )
           for: 15m
+          labels:
+            severity: warning
+        - alert: EtcdGuardAutoProtectIncomplete
+          annotations:
+            description: Deletions of these pods are allowed without a check. The metric etcdguard_unguarded_pods has their namespaces, and the runbook the next step for each reason.
+            runbook: docs/runbooks/EtcdGuardAutoProtectIncomplete.md
+            summary: 'Auto-protect leaves {{ "{{" }} $value }} pods of etcd unprotected: {{ "{{" }} $labels.reason }}.'
+          expr: |-
+            sum by (reason) (
+            
+              max by (namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!="", reason!="OptedOut"}[3m]))
+                and on (namespace, reason) last_over_time(etcdguard_unguarded_pods[3m] offset 10m)
+            ) > 0
+          for: 5m
           labels:
             severity: warning
         - alert: EtcdGuardDenialsStorm
@@ -156,6 +181,9 @@ spec:
             
               increase(etcdguard_admission_requests_total{reason="Unverifiable", dry_run="false"}[15m])
             ) > 4
+            
+              unless on (namespace, guard)
+                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           labels:
             severity: warning
         - alert: EtcdGuardBreakGlassUsed

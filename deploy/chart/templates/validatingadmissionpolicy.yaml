@@ -1,4 +1,83 @@
 {{- /* Made by `npm run chart` of deploy/webhook: change that. */}}
+{{- if .Values.autoProtect.enabled }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: auto-protect-guards.etcd-guard.io
+  labels:
+    {{- include "etcd-guard.labels" . | nindent 4 }}
+  {{- with include "etcd-guard.annotations" (list . "ValidatingAdmissionPolicy") }}
+  annotations:
+    {{- . | nindent 4 }}
+  {{- end }}
+spec:
+  failurePolicy: Fail
+  matchConditions:
+    - name: by-etcd-guard
+      expression: request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
+  matchConstraints:
+    resourceRules:
+      - apiGroups:
+          - etcd-guard.io
+        apiVersions:
+          - '*'
+        operations:
+          - CREATE
+          - UPDATE
+          - DELETE
+        resources:
+          - etcdguards
+  validations:
+    - expression: variables.subject.metadata.?labels[?'etcd-guard.io/made-by'].orValue('') == 'auto-protect'
+      message: etcd-guard may only write EtcdGuards with the label etcd-guard.io/made-by=auto-protect.
+      reason: Forbidden
+    - expression: request.operation == 'DELETE' || object.spec.?members.?addresses == variables.before.?members.?addresses && object.spec.?inject == variables.before.?inject
+      message: etcd-guard may write neither spec.members.addresses nor spec.inject.
+      reason: Forbidden
+  variables:
+    - name: subject
+      expression: "request.operation == 'CREATE' ? object : oldObject"
+    - name: before
+      expression: "request.operation == 'CREATE' ? dyn({}) : oldObject.spec"
+{{- end }}
+{{- if .Values.autoProtect.enabled }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: auto-protect-namespaces.etcd-guard.io
+  labels:
+    {{- include "etcd-guard.labels" . | nindent 4 }}
+  {{- with include "etcd-guard.annotations" (list . "ValidatingAdmissionPolicy") }}
+  annotations:
+    {{- . | nindent 4 }}
+  {{- end }}
+spec:
+  failurePolicy: Fail
+  matchConditions:
+    - name: by-etcd-guard
+      expression: request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
+  matchConstraints:
+    resourceRules:
+      - apiGroups:
+          - ''
+        apiVersions:
+          - v1
+        operations:
+          - UPDATE
+        resources:
+          - namespaces
+  validations:
+    - expression: variables.before.all(key, key in variables.after && variables.after[key] == variables.before[key]) && variables.after.all(key, key in variables.before || key == 'etcd-guard.io/protect' && variables.after[key] == 'auto') && dyn(object.metadata).?annotations == dyn(oldObject.metadata).?annotations && dyn(object.metadata).?ownerReferences == dyn(oldObject.metadata).?ownerReferences && dyn(object.metadata).?finalizers == dyn(oldObject.metadata).?finalizers && object.metadata.name != 'kube-system'
+      message: etcd-guard may only add the label etcd-guard.io/protect=auto to a namespace, and not to kube-system.
+      reason: Forbidden
+  variables:
+    - name: before
+      expression: oldObject.metadata.?labels.orValue({})
+    - name: after
+      expression: object.metadata.?labels.orValue({})
+{{- end }}
 {{- if .Values.roleFloor.enabled }}
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,4 +1,38 @@
 {{- /* Made by `npm run chart` of deploy/webhook: change that. */}}
+{{- if .Values.autoProtect.enabled }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: auto-protect-guards.etcd-guard.io
+  labels:
+    {{- include "etcd-guard.labels" . | nindent 4 }}
+  {{- with include "etcd-guard.annotations" (list . "ValidatingAdmissionPolicyBinding") }}
+  annotations:
+    {{- . | nindent 4 }}
+  {{- end }}
+spec:
+  policyName: auto-protect-guards.etcd-guard.io
+  validationActions:
+    - Deny
+{{- end }}
+{{- if .Values.autoProtect.enabled }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: auto-protect-namespaces.etcd-guard.io
+  labels:
+    {{- include "etcd-guard.labels" . | nindent 4 }}
+  {{- with include "etcd-guard.annotations" (list . "ValidatingAdmissionPolicyBinding") }}
+  annotations:
+    {{- . | nindent 4 }}
+  {{- end }}
+spec:
+  policyName: auto-protect-namespaces.etcd-guard.io
+  validationActions:
+    - Deny
+{{- end }}
 {{- if .Values.roleFloor.enabled }}
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -186,7 +186,7 @@ webhooks:
         path: /validate
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
-    failurePolicy: Ignore
+    failurePolicy: {{ .Values.autoProtect.failurePolicy }}
     {{- if or (include "etcd-guard.matchConditions" .) .Values.hibernation.enabled (include "etcd-guard.etcdOnly" .) }}
     matchConditions:
       - name: not-terminating-already
@@ -400,7 +400,7 @@ webhooks:
         path: /validate
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
-    failurePolicy: Ignore
+    failurePolicy: {{ .Values.autoProtect.failurePolicy }}
     matchConditions:
       - name: may-end-or-restart
         expression: "(has(request.subResource) && request.subResource == 'resize') || (has(object.spec.activeDeadlineSeconds) ? object.spec.activeDeadlineSeconds : -1) != (has(oldObject.spec.activeDeadlineSeconds) ? oldObject.spec.activeDeadlineSeconds : -1) || object.spec.containers.map(c, c.image) != oldObject.spec.containers.map(c, c.image) || (has(object.spec.initContainers) && has(oldObject.spec.initContainers) && object.spec.initContainers.map(c, c.image) != oldObject.spec.initContainers.map(c, c.image))"

@@ -5,9 +5,14 @@ const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
 /** What `kubectl apply` has set of an object; empty where it has set nothing. */
 export function lastApplied(live: Json | null): Json {
+  return annotatedJson(live, LAST_APPLIED);
+}
+
+/** Empty where the object has no such annotation, or something else in it. */
+export function annotatedJson(live: Json | null, key: string): Json {
   const annotations = recordOf(recordOf(live?.['metadata'])['annotations']);
   try {
-    return recordOf(JSON.parse(stringOf(annotations[LAST_APPLIED])));
+    return recordOf(JSON.parse(stringOf(annotations[key])));
   } catch {
     return {};
   }

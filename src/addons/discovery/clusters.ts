@@ -107,7 +107,7 @@ function withoutEnd(name: string, end: string | null): string {
 type Labels = Readonly<Record<string, string>>;
 
 /** Backups and upgrades are Jobs, mostly with the labels of the members, and may come at any time. */
-const NO_JOB = doesNotExist('job-name');
+export const NO_JOB = doesNotExist('job-name');
 
 /**
  * Selects the members and none of the others; null: no label tells them apart. Says the same whichever of the

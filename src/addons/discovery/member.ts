@@ -2,6 +2,7 @@ import { listOf, nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../.
 import { lastingContainers } from '../../pods/containers.ts';
 import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
+import type { KubernetesObject } from '../../cluster/api/api.ts';
 import { isOfJob } from '../../cluster/members/pod-facts.ts';
 import { settingsOf, type ConfigMaps, type EtcdSettings } from './etcd-settings.ts';
 
@@ -21,6 +22,11 @@ export interface Member {
 export function mayRunEtcd(object: Json): boolean {
   const pod = decodePod(object);
   return pod !== null && looksLikeMember(pod);
+}
+
+/** Keeps only the labels of pods that run no etcd: they tell the members from them. */
+export function narrowed(pod: KubernetesObject): KubernetesObject {
+  return mayRunEtcd(pod) ? pod : { metadata: pod.metadata };
 }
 
 /** null: it runs no member, whatever its labels say. */

@@ -1,9 +1,10 @@
+import { randomUUID } from 'node:crypto';
 import type { MemberEndpoint } from '../../etcd/port.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, StatusAnswer } from '../../decision/situation.ts';
 import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { askMembers, unheardWords } from '../../status/observation.ts';
-import { recordOf, stringOf, type Json } from '../../text/json.ts';
+import { recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
 
 /** What asking the members brings, in the way of an EtcdGuard that is not there yet. */
 export type Trial =
@@ -18,19 +19,21 @@ const ASK_MS = 7_000;
 /** Of a transport, a certificate or a user; whatever else a member refuses with may pass. */
 const FOR_GOOD = /\b(TLS|gRPC|user)\b/;
 
-export async function tried(reader: ClusterReader, guard: Json): Promise<Trial> {
-  const { name, namespace } = recordOf(guard['metadata']);
+export async function tried(reader: ClusterReader, guard: Json, askMs = ASK_MS): Promise<Trial> {
+  const { name, namespace, labels } = recordOf(guard['metadata']);
   const metadata = {
     name: stringOf(name),
     namespace: stringOf(namespace),
-    uid: 'not-created-yet',
+    labels: stringsOf(labels),
+    // Connections are kept by uid: trials that run at once must not close each other's.
+    uid: randomUUID(),
     resourceVersion: '0',
   };
   const { cluster } = await reader.look({ ...guard, metadata }, () => READ_MS);
   if (cluster.fault !== undefined) {
     return { kind: 'unheard', words: `it can't be tried from here: ${cluster.fault}` };
   }
-  const { view, answers } = await askMembers(cluster, ASK_MS);
+  const { view, answers } = await askMembers(cluster, askMs).finally(() => cluster.etcd.close());
   return trialOf(view, answers, cluster.endpoints);
 }
 

@@ -47,6 +47,7 @@ export async function openCluster(
   const reader = new ClusterReader({
     api,
     connect: connectForCommand,
+    readsAllSecrets: environment['ETCD_GUARD_READS_ALL_SECRETS'] === 'true',
     nowMs: () => Date.now(),
     viewed: () => undefined,
   });

@@ -76,7 +76,7 @@ async function proposalFor(
   if (obstacles.length > 0) return { report: say(...obstacles), objects: [] };
   const deployment = await readable(api.get(DEPLOYMENTS, GUARD, READ_MS));
   if (deployment === null) {
-    const why = `install etcd-guard first, and run init again: its Deployment ${GUARD}/${GUARD} can't be read`;
+    const why = `install etcd-guard first, and run init again with your own rights (the plugin: kubectl etcd-guard init): its Deployment ${GUARD}/${GUARD} can't be read`;
     return { report: say(why), objects: [] };
   }
   const namespace = await readable(api.get(NAMESPACES, GUARD, READ_MS));

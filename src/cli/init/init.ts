@@ -13,6 +13,7 @@ import type { Streams } from '../streams.ts';
 import { besidesControlPlane, controlPlaneProposal, type Proposed } from './control-plane.ts';
 import { protectionOf, type Looking } from './protection.ts';
 import { etcdNamespaces, type EtcdNamespace } from './read-namespaces.ts';
+import { notingUnseen } from './unseen.ts';
 import { tried, type Trial } from '../../addons/discovery/trial.ts';
 
 const EXIT_NONE = 4;
@@ -33,8 +34,10 @@ export async function propose(
   { out, err }: Pick<Streams, 'out' | 'err'>,
 ): Promise<number> {
   const place = allNamespaces ? null : (namespace ?? api.namespace ?? 'default');
-  const proposals = await proposalsIn(place, names, { api, trial });
+  const unseen = notingUnseen(api);
+  const proposals = await proposalsIn(place, names, { api: unseen.api, trial });
   for (const { report } of proposals) err(report);
+  err(unseen.report());
   const objects = proposals.flatMap((one) => one.objects);
   if (objects.length === 0) {
     const where = place === null ? 'in any namespace' : `in namespace ${place} (-A for all)`;

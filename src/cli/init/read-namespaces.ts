@@ -2,7 +2,7 @@ import type { Json } from '../../text/json.ts';
 import { clustersIn, type FoundCluster } from '../../addons/discovery/clusters.ts';
 import { needsSecrets } from '../../addons/discovery/connection.ts';
 import type { Material } from '../../addons/discovery/material.ts';
-import { mayRunEtcd } from '../../addons/discovery/member.ts';
+import { mayRunEtcd, narrowed } from '../../addons/discovery/member.ts';
 import { readConfigMaps, readSecrets, withSecrets } from '../../addons/discovery/read-material.ts';
 import {
   readable,
@@ -42,11 +42,6 @@ export async function etcdNamespaces(
     if (one.clusters.length > 0) found.push(one);
   }
   return found;
-}
-
-/** Keeps only the labels of pods that run no etcd: they tell the members from them. */
-function narrowed(pod: KubernetesObject): KubernetesObject {
-  return mayRunEtcd(pod) ? pod : { metadata: pod.metadata };
 }
 
 async function etcdNamespace(

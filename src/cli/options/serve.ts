@@ -92,11 +92,21 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       "label members' pods etcd-guard.io/role: leader, follower or learner, for [policies](fallback-policy.md) that can't ask etcd; needs the right to patch pods",
     '--injection':
       'add to new pods what spec.inject names, at `/mutate`, and maintain their readiness gates; needs the component injection ([docs/injection.md](injection.md))',
+    '--auto-protect':
+      '[make an EtcdGuard](auto-protect.md) for each etcd that has none; needs the component auto-protect',
+    '--auto-protect-secrets':
+      'it may [read all Secrets](security.md#auto-protect): find certificates and passwords there, and send no password to `members.addresses`; needs the component auto-protect-secrets',
+    '--auto-protect-limit NUMBER': [
+      'the most EtcdGuards that it makes in one namespace',
+      { default: '100' },
+    ],
   }),
   read(args) {
     const guards = guardsConfig(args);
     /** Whether it is asked for; only guards from a cluster have it. */
-    const clusterSwitch = (name: CapabilityName | 'role-labels'): boolean => {
+    const clusterSwitch = (
+      name: CapabilityName | 'role-labels' | 'auto-protect' | 'auto-protect-secrets',
+    ): boolean => {
       if (args.has(name) && guards.kind === 'files') {
         args.problems.push(`--guards and --${name} exclude each other`);
       }
@@ -132,6 +142,10 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       shutdownDelayMs: args.duration('shutdown-delay'),
       /** Whether members' pods are labelled with their role. */
       roleLabels: clusterSwitch('role-labels'),
+      /** null: only people make EtcdGuards. */
+      autoProtect: autoProtect(args, clusterSwitch('auto-protect')),
+      /** Also without `autoProtect`: the guards that it has made go on naming theirs. */
+      readsAllSecrets: clusterSwitch('auto-protect-secrets'),
       /** Whether there is a page for people at `/` of the metrics port. */
       statusPage: args.choice('status-page', ON_OFF) === 'on',
       /** What is answered besides deletions of etcd pods; only in a cluster. */
@@ -139,6 +153,14 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
     };
   },
 } satisfies Command;
+
+function autoProtect(args: Arguments, isOn: boolean) {
+  const limit = args.value('auto-protect-limit') ?? '';
+  if (!/^[1-9]\d*$/.test(limit)) {
+    args.problems.push(`--auto-protect-limit must be a number above 0 (found '${limit}')`);
+  }
+  return isOn ? { limit: Number(limit) } : null;
+}
 
 function listenAddress(args: Arguments, name: string): ListenAddress {
   const value = args.value(name) ?? '';

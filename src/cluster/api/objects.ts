@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { parseJson } from '../../text/json.ts';
+import { parseJson, recordOf } from '../../text/json.ts';
 import { nonsense, refusal, type ApiReply } from './api-failure.ts';
 import type { KubernetesObject, ListOptions } from './api.ts';
 import type { Call, CallDeadline, Query, Transport } from './transport.ts';
@@ -27,7 +27,13 @@ export function isObject(content: unknown): content is KubernetesObject {
 
 /** The object that was asked for; throws an ApiError. */
 export function objectIn(call: Call, answer: ApiReply): KubernetesObject {
-  return checked(call, contentOf(call, answer));
+  const content = recordOf(contentOf(call, answer));
+  if (call.query?.['dryRun'] === undefined) return checked(call, content);
+  // What was never stored has no version.
+  return checked(call, {
+    ...content,
+    metadata: { resourceVersion: '', ...recordOf(content['metadata']) },
+  });
 }
 
 function checked(call: Call, content: unknown): KubernetesObject {

@@ -27,6 +27,10 @@ interface PooledConnection {
 
 const NOT_THERE = `spec.members.tls.fromNode is for EtcdGuards of the namespace ${CONTROL_PLANE_NAMESPACE} alone`;
 
+/** Else whoever may write an EtcdGuard could have any Secret of its namespace sent anywhere. */
+const NO_PASSWORD =
+  'no password is sent to spec.members.addresses while etcd-guard may read all Secrets (autoProtect.secrets): leave out the addresses, or use a client certificate';
+
 /** How long idle connections to a guard are kept. */
 const FORGET_AFTER_MS = 15 * 60_000;
 
@@ -37,13 +41,16 @@ const FORGET_AFTER_MS = 15 * 60_000;
 export class Connections {
   readonly #readers: SourceReaders;
   readonly #connect: (settings: ConnectionSettings) => EtcdCluster;
+  readonly #readsAllSecrets: boolean;
   readonly #kept = new Map<string, PooledConnection>();
 
   constructor(
     api: Pick<KubernetesApi, 'get'>,
     connect: (settings: ConnectionSettings) => EtcdCluster,
     nodeFiles: ReadNodeFiles = noNodeFiles,
+    readsAllSecrets = false,
   ) {
+    this.#readsAllSecrets = readsAllSecrets;
     this.#readers = { api, nodeFiles };
     this.#connect = connect;
   }
@@ -53,6 +60,9 @@ export class Connections {
     const { namespace, spec } = guard;
     if (spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE) {
       return { fault: NOT_THERE, passes: false };
+    }
+    if (this.#readsAllSecrets && spec.members.auth && spec.members.addresses) {
+      return { fault: NO_PASSWORD, passes: false };
     }
     const named = sourcesNamed(namespace, spec.members);
     const all = Object.values(named).filter((source) => source !== null);

@@ -1,4 +1,5 @@
 import type { KubernetesObject, ObjectMeta } from '../api/api.ts';
+import type { LivePod } from '../members/live-pod.ts';
 
 const KEY = 'etcd-guard.io/made-by';
 const VALUE = 'auto-protect';
@@ -17,4 +18,13 @@ export function prevailing<T extends { readonly object: KubernetesObject }>(
 ): readonly T[] {
   const byPeople = guards.filter(({ object }) => !isAutoMade(object.metadata));
   return byPeople.length > 0 ? byPeople : guards;
+}
+
+/** The pods as that guard may ask them: one that nobody asked for is not to be pointed at the ports of a node. */
+export function askableBy(
+  { metadata }: KubernetesObject,
+  pods: readonly LivePod[],
+): readonly LivePod[] {
+  if (!isAutoMade(metadata)) return pods;
+  return pods.map((pod) => (pod.hostNetwork ? { ...pod, podIps: [] } : pod));
 }

@@ -13,6 +13,7 @@ import {
   type KubernetesObject,
   type Resource,
 } from '../api/api.ts';
+import { askableBy } from './auto-made.ts';
 import { ClaimReads } from '../members/claims.ts';
 import { Connections } from '../connections/connections.ts';
 import { fetchBeside, losingPods } from '../members/data-fate.ts';
@@ -42,6 +43,8 @@ export interface ClusterReaderContext {
   readonly connect: (settings: ConnectionSettings) => EtcdCluster;
   /** Absent: this is no place where the node's own files are. */
   readonly nodeFiles?: ReadNodeFiles | undefined;
+  /** Its right to a Secret then does not show that anybody meant it for an etcd. */
+  readonly readsAllSecrets?: boolean | undefined;
   /** Wall clock, milliseconds since the epoch; replicas compare their times. */
   readonly nowMs: () => number;
   /** Hears of every view that a round gave. */
@@ -89,7 +92,12 @@ export class ClusterReader {
   constructor(context: ClusterReaderContext) {
     this.#context = context;
     this.reads = context.api;
-    this.#connections = new Connections(this.reads, context.connect, context.nodeFiles);
+    this.#connections = new Connections(
+      this.reads,
+      context.connect,
+      context.nodeFiles,
+      context.readsAllSecrets,
+    );
     this.#ledger = new ResourceLedger(context.api, context.nowMs, API_MS);
   }
 
@@ -156,7 +164,7 @@ export class ClusterReader {
   cluster(reading: ClusterReading, target: ReadTarget = NOBODY): GuardedCluster {
     const { guard, live, connection, readAtMs } = reading;
     const decided = decisionGuard(guard);
-    const askable = withoutReusedIps(live, decided.membersRunOnNodes);
+    const askable = withoutReusedIps(askableBy(reading.object, live), decided.membersRunOnNodes);
     const pods = askable.map((one) => {
       const losing = reading.losing.get(one.name);
       return { ...podFacts(one, guard.spec), ...(losing !== undefined && { losing }) };

@@ -47,6 +47,6 @@ async function replicasOwning(
   return counts.includes(null) ? 0 : counts.reduce<number>((sum, count) => sum + (count ?? 0), 0);
 }
 
-export function statefulSetsIn(namespace: string): Resource {
+export function statefulSetsIn(namespace: string | null): Resource {
   return { prefix: '/apis/apps/v1', plural: 'statefulsets', namespace };
 }

@@ -26,6 +26,8 @@ export interface LivePod extends PodSnapshot {
   readonly status: unknown;
   /** The types of conditions that its readiness waits for besides. */
   readonly readinessGates?: readonly string[];
+  /** Its IPs are those of its node. */
+  readonly hostNetwork?: true;
 }
 
 /** null for an object without a name, which the API server does not send. */
@@ -43,6 +45,7 @@ export function livePod(object: KubernetesObject): LivePod | null {
     dnsNames: dnsNamesOf(object),
     status,
     readinessGates: readinessGatesOf(object),
+    ...(fieldOf(object['spec'], 'hostNetwork') === true && { hostNetwork: true }),
   };
 }
 
@@ -75,7 +78,10 @@ export function conditionOf({ status }: KubernetesObject | LivePod, type: string
 }
 
 /** The port that the guard names; else what the pod says; else etcd's own. */
-export function memberPort({ members }: GuardSpec, { containers, namedPort }: LivePod): number {
+export function memberPort(
+  { members }: Pick<GuardSpec, 'members'>,
+  { containers, namedPort }: LivePod,
+): number {
   const listensAt = firstOf(containers, ({ etcd }) => portIn(etcd.listenClientUrls ?? ''));
   return members.port ?? listensAt ?? namedPort ?? CLIENT_PORT;
 }

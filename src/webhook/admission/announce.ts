@@ -13,7 +13,7 @@ export interface Announcement {
   /** CamelCase, of a closed set: together with the object and the type it tells what is the same. */
   readonly reason: string;
   /** What was done about the request. */
-  readonly action: 'Refused' | 'Allowed' | 'MovedLeadership';
+  readonly action: 'Refused' | 'Allowed' | 'MovedLeadership' | 'Discovered';
   /** Of any length; an Event has it in one line. */
   readonly message: string;
 }

@@ -314,7 +314,10 @@ containers:
     kubernetes.fault = ({ plural }) =>
       plural === 'pods' ? null : new ApiError('forbidden', `no ${plural}`);
     const out = PROTECTION.replace(BUDGET, '');
-    expect(await run(kubernetes)).toMatchObject({ exitCode: 0, out });
+    const err = expect.stringContaining(
+      'no right to read poddisruptionbudgets, so none is printed',
+    );
+    expect(await run(kubernetes)).toMatchObject({ exitCode: 0, out, err });
     kubernetes.fault = () => new ApiError('forbidden', 'no pods');
     await expect(run(kubernetes)).rejects.toThrow('no pods');
   });

@@ -180,6 +180,7 @@ describe('requests', () => {
   it('tries a write out, and says whose it is', async () => {
     server.handle = answers(200, object('a', 1));
     const api = await open();
+    server.next(answers(201, { metadata: { name: 'a', uid: 'uid-a' } }));
     await api.create(MAPS, {}, MS, { dryRun: true, fieldManager: 'me' });
     await api.patch(MAPS, 'a', {}, { withinMs: MS, fieldManager: 'me' });
     expect(server.requests.map(({ query }) => query)).toEqual([

@@ -656,6 +656,18 @@ describe('a suspended guard', () => {
   });
 });
 
+test('a guard that was made by itself asks no pod on the host network', async () => {
+  api.put(podObject('etcd-2', { spec: { hostNetwork: true } }));
+  const address = 'clusters.0.endpoints.2.address';
+  expect(await read(eviction('etcd-2'))).toHaveProperty(address, '10.0.0.2:2379');
+  const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
+  api.change('EtcdGuard', 'etcd', (guard) => ({
+    ...guard,
+    metadata: { ...guard.metadata, labels },
+  }));
+  expect(await read(eviction('etcd-2'))).toHaveProperty(address, null);
+});
+
 describe('with shutdown: Allow, the leader of a StatefulSet', () => {
   const owned = { owner: 'etcd' };
   const deletionTimestamp = '2026-03-04T05:06:07Z';

@@ -39,3 +39,16 @@ tests:
       - alertname: EtcdGuardNotInForce
         eval_time: 55m
         exp_alerts: []
+  - name: 'Near miss: auto-protect has made the guard, and has one alert for all that it does not reach.'
+    interval: 1m
+    input_series:
+      - series: 'etcdguard_in_force{namespace="default",guard="etcd",instance="10.0.0.1:8080"}'
+        values: '0+0x30'
+      - series: 'etcdguard_guarded_pods{namespace="default",guard="etcd",instance="10.0.0.1:8080"}'
+        values: '3+0x30'
+      - series: 'etcdguard_auto_protect_idle{namespace="default",guard="etcd",instance="10.0.0.1:8080"}'
+        values: '1+0x30'
+    alert_rule_test:
+      - alertname: EtcdGuardNotInForce
+        eval_time: 20m
+        exp_alerts: []

@@ -55,3 +55,14 @@ tests:
       - alertname: EtcdGuardUnguardedPods
         eval_time: 20m
         exp_alerts: []
+  - name: 'Near miss: auto-protect has a reason for all of them.'
+    interval: 1m
+    input_series:
+      - series: 'etcdguard_unguarded_pods{namespace="default",instance="10.0.0.1:8080"}'
+        values: '3+0x30'
+      - series: 'etcdguard_unguarded_pods{namespace="default",reason="OptedOut",instance="10.0.0.1:8080"}'
+        values: '3+0x30'
+    alert_rule_test:
+      - alertname: EtcdGuardUnguardedPods
+        eval_time: 20m
+        exp_alerts: []

@@ -42,3 +42,14 @@ tests:
       - alertname: EtcdGuardUnverifiable
         eval_time: 20m
         exp_alerts: []
+  - name: 'Near miss: auto-protect has made the guard, and has one alert for all that it does not reach.'
+    interval: 1m
+    input_series:
+      - series: 'etcdguard_admission_requests_total{namespace="default",guard="etcd",reason="Unverifiable",dry_run="false",instance="10.0.0.1:8080"}'
+        values: '0+1x30'
+      - series: 'etcdguard_auto_protect_idle{namespace="default",guard="etcd",instance="10.0.0.1:8080"}'
+        values: '1+0x30'
+    alert_rule_test:
+      - alertname: EtcdGuardUnverifiable
+        eval_time: 20m
+        exp_alerts: []

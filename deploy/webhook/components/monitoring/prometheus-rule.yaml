@@ -51,6 +51,8 @@ spec:
             max by (namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 0
               unless on (namespace, guard)
                 max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (namespace, guard)
+                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           for: 1m
           labels:
             severity: critical
@@ -147,6 +149,8 @@ spec:
                 max by (namespace, guard) (last_over_time(etcdguard_in_force[3m])) == 0
               unless on (namespace, guard)
                 max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (namespace, guard)
+                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           for: 10m
           labels:
             severity: warning
@@ -160,7 +164,13 @@ spec:
               etcd.
             runbook: docs/runbooks/EtcdGuardNotInForce.md
         - alert: EtcdGuardUnguardedPods
-          expr: max by (namespace) (last_over_time(etcdguard_unguarded_pods[3m])) > 0
+          expr: >-
+            max by (namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m])) > 0
+              unless
+                max by (namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m]))
+                  <= sum by (namespace) (
+                    max by (namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!=""}[3m]))
+                  )
           for: 15m
           labels:
             severity: warning
@@ -172,6 +182,21 @@ spec:
               The namespace is protected, but deletions of these pods are allowed without a check. An
               EtcdGuard is missing, or its selector does not match.
             runbook: docs/runbooks/EtcdGuardUnguardedPods.md
+        - alert: EtcdGuardAutoProtectIncomplete
+          expr: >-
+            sum by (reason) (
+              max by (namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!="", reason!="OptedOut"}[3m]))
+                and on (namespace, reason) last_over_time(etcdguard_unguarded_pods[3m] offset 10m)
+            ) > 0
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: 'Auto-protect leaves {{ $value }} pods of etcd unprotected: {{ $labels.reason }}.'
+            description: Deletions of these pods are allowed without a check. The metric
+              etcdguard_unguarded_pods has their namespaces, and the runbook the next step for each
+              reason.
+            runbook: docs/runbooks/EtcdGuardAutoProtectIncomplete.md
         - alert: EtcdGuardDenialsStorm
           expr: 60 * sum by (namespace, guard) (rate(etcdguard_denials_total[5m])) > 6
           for: 10m
@@ -190,6 +215,8 @@ spec:
             sum by (namespace, guard) (
               increase(etcdguard_admission_requests_total{reason="Unverifiable", dry_run="false"}[15m])
             ) > 4
+              unless on (namespace, guard)
+                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           labels:
             severity: warning
           annotations:

@@ -1,0 +1,12 @@
+# Kubernetes 1.30 and newer: makes an EtcdGuard for each etcd in a StatefulSet that has none, and labels its namespace.
+# docs/auto-protect.md has what is made, and how to say no.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+  - policy.yaml
+  - rbac.yaml
+patches:
+  - path: deployment.yaml
+    target:
+      kind: Deployment
+      name: etcd-guard

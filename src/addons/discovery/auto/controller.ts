@@ -1,0 +1,104 @@
+import { reportable } from '../../../cluster/api/api.ts';
+import { Semaphore } from '../../../sharing/semaphore.ts';
+import { WorkQueue } from '../../../sharing/work-queue.ts';
+import { Warnings } from '../../../telemetry/warnings.ts';
+import type { RecordEvent } from '../../../webhook/admission/announce.ts';
+import { Backoff } from './backoff.ts';
+import { announcementOf, type Finding } from './findings.ts';
+import { reconcile, type ReconcileContext } from './reconcile.ts';
+import { watchTriggers } from './triggers.ts';
+
+interface ControllerContext extends Omit<ReconcileContext, 'slots' | 'backoff'> {
+  readonly announce: RecordEvent;
+}
+
+const TIMING = { settleMs: 500, spacingMs: 2_000, concurrency: 4 };
+/** Secrets, ConfigMaps, quotas and member lists are not watched: what waits for them is tried again, ever more seldom. */
+const FIRST_RETRY_MS = 5_000;
+const RESYNC_MS = 600_000;
+const SETTLED: ReadonlySet<Finding['reason']> = new Set([
+  'AutoProtected',
+  'Asleep',
+  'OptedOut',
+  'Pending',
+]);
+
+/** Protects every etcd, a namespace at a time, for as long as one replica holds the Lease. Begins at once. */
+export class AutoProtectController {
+  readonly #context: ControllerContext & ReconcileContext;
+  readonly #warnings: Warnings;
+  readonly #queue = new WorkQueue((namespace) => this.#work(namespace), TIMING);
+  readonly #triggers: { stop(): void };
+  readonly #findings = new Map<string, readonly Finding[]>();
+  readonly #retryMs = new Map<string, number>();
+
+  constructor(context: ControllerContext) {
+    this.#context = {
+      ...context,
+      slots: new Semaphore(TIMING.concurrency),
+      backoff: new Backoff(),
+    };
+    this.#warnings = new Warnings(context.log);
+    this.#triggers = watchTriggers(
+      context.api,
+      (namespace) => {
+        this.#retryMs.delete(namespace);
+        this.#queue.changed(namespace);
+      },
+      (error) => this.#failed(error),
+    );
+  }
+
+  /** How each etcd stood when it was last looked at. */
+  get findings(): readonly Finding[] {
+    return [...this.#findings.values()].flat();
+  }
+
+  stop(): void {
+    this.#triggers.stop();
+    this.#queue.clear();
+  }
+
+  async #work(namespace: string): Promise<number> {
+    const retryMs = this.#retryMs.get(namespace) ?? FIRST_RETRY_MS;
+    this.#retryMs.set(namespace, Math.min(2 * retryMs, RESYNC_MS));
+    try {
+      const findings = await reconcile(namespace, this.#context);
+      this.#record(namespace, findings);
+      // Its pause is gone if something has changed meanwhile.
+      if (findings.length === 0 && this.#retryMs.delete(namespace)) this.#queue.forget(namespace);
+      return Math.min(RESYNC_MS, ...findings.map((one) => this.#dueInMs(one, retryMs)));
+    } catch (error) {
+      this.#failed(error);
+      return retryMs;
+    }
+  }
+
+  #dueInMs({ reason, about }: Finding, retryMs: number): number {
+    if (reason === 'GuardDeleted') return this.#context.backoff.leftMs(about.uid ?? '');
+    return SETTLED.has(reason) ? RESYNC_MS : retryMs;
+  }
+
+  /** One Event for each new reason. */
+  #record(namespace: string, findings: readonly Finding[]): void {
+    const before = new Map(
+      this.#findings.get(namespace)?.map((one) => [one.about.uid, one.reason]),
+    );
+    for (const finding of findings) {
+      const { about, reason } = finding;
+      const announcement = before.get(about.uid) === reason ? null : announcementOf(finding);
+      if (announcement !== null) this.#context.announce(announcement);
+      before.delete(about.uid);
+    }
+    for (const uid of before.keys()) this.#context.backoff.forget(uid ?? '');
+    if (findings.length === 0) this.#findings.delete(namespace);
+    else this.#findings.set(namespace, findings);
+  }
+
+  #failed(cause: unknown): void {
+    const error = reportable(cause, 'a namespace could not be looked at');
+    // Somebody else has written first; the next run reads that.
+    if (error.code === 'conflict' || error.code === 'exists') return;
+    this.#warnings.warn('auto-protect', 'auto-protect is held up, and tries again', error);
+  }
+}

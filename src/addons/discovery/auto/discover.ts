@@ -1,0 +1,97 @@
+import type { KubernetesApi } from '../../../cluster/api/api.ts';
+import type { LabelSelector } from '../../../cluster/guards/label-selector.ts';
+import { livePod, memberPort } from '../../../cluster/members/live-pod.ts';
+import { quorumOf } from '../../../decision/cluster-view.ts';
+import type { Json } from '../../../text/json.ts';
+import { isLocal } from '../client-url.ts';
+import { needsSecrets } from '../connection.ts';
+import type { Material } from '../material.ts';
+import { memberIn, type Member } from '../member.ts';
+import { initialHosts } from '../peers.ts';
+import { reach, type Reached, type Try } from '../reach.ts';
+import { readConfigMaps, withSecrets } from '../read-material.ts';
+import type { Outcome } from './findings.ts';
+import { revisionOf, type Discovered } from './made-guard.ts';
+import type { StatefulEtcd } from './stateful-etcd.ts';
+
+/** What discovery reads and asks, in one namespace. */
+export interface Sources {
+  readonly api: Pick<KubernetesApi, 'get'>;
+  readonly trial: Try;
+  readonly secrets: () => Promise<Material['secrets']>;
+  /** All StatefulSets of the namespace that may run etcd. */
+  readonly neighbours: readonly StatefulEtcd[];
+}
+
+export interface Connection {
+  readonly fields: Discovered;
+  /** By the members' own word; null: they did not answer. */
+  readonly voters: number | null;
+}
+
+const BY_HAND = 'Write its EtcdGuard by hand (docs/etcdguard.md).';
+const LOCAL = 'it listens on loopback or a Unix socket alone. Have it listen on the IP of its pod.';
+
+/** Finds out how these pods of a StatefulSet are reached, as `init` does, or why that is of no use. */
+export async function discover(
+  etcd: StatefulEtcd,
+  { pods, selector }: { readonly pods: readonly Json[]; readonly selector: LabelSelector },
+  sources: Sources,
+): Promise<Connection | Outcome> {
+  const { name, namespace = '' } = etcd.object.metadata;
+  const configMaps = await readConfigMaps(sources.api, namespace, pods);
+  const told = pods.flatMap((pod) => memberIn(pod, configMaps) ?? []);
+  const secrets = told.some(needsSecrets) ? await sources.secrets() : new Map();
+  const members = pods.flatMap((pod) => memberIn(pod, withSecrets(configMaps, secrets)) ?? []);
+  if (members.some(isLocal)) return { reason: 'UnknownConnection', why: LOCAL };
+  if (hasPeersAmong(sources.neighbours, etcd, members)) return { reason: 'SeveralStatefulSets' };
+  const place = { name: namespace, material: { configMaps, secrets, nowMs: Date.now() } };
+  const reached = await reach({ name, members, selector }, place, sources.trial);
+  if (await lacksSecrets(reached, told, sources)) return { reason: 'NeedsSecrets' };
+  if (reached.doubt === null) return connectionOf(etcd, reached);
+  return { reason: 'UnknownConnection', why: publicWords(reached.doubt, told) };
+}
+
+function hasPeersAmong(
+  neighbours: readonly StatefulEtcd[],
+  etcd: StatefulEtcd,
+  members: readonly Member[],
+): boolean {
+  const peers = new Set(members.flatMap(initialHosts).map((host) => host.split('.')[0]));
+  return neighbours
+    .filter((other) => other !== etcd)
+    .some(({ object, pods }) => [object, ...pods].some(({ metadata }) => peers.has(metadata.name)));
+}
+
+/** People may have granted the Secrets of this one etcd: then it has answered. */
+async function lacksSecrets(
+  { connection, tried, doubt }: Reached,
+  told: readonly Member[],
+  { secrets }: Sources,
+): Promise<boolean> {
+  if (tried.kind === 'reached' || tried.kind === 'apart') return false;
+  const namesOne = connection.sources.some(({ kind }) => kind === 'Secret');
+  return (namesOne || (doubt !== null && told.some(needsSecrets))) && (await secrets()) === null;
+}
+
+/** Doubts quote settings. Those that pods and ConfigMaps don't show are from a Secret, and not for Events. */
+function publicWords(doubt: string, told: readonly Member[]): string {
+  const isShown = told.every(({ settings }) => settings.text('listen-client-urls') !== null);
+  return isShown
+    ? `${doubt.replace(', and run init again', '')}.`
+    : `its pods don't show how to reach it. ${BY_HAND}`;
+}
+
+function connectionOf(etcd: StatefulEtcd, { connection, tried }: Reached): Connection | Outcome {
+  const voters = tried.kind === 'reached' ? tried.voters : null;
+  if (voters !== null && voters > etcd.replicas) return { reason: 'SeveralStatefulSets' };
+  // Its members join one by one.
+  if (voters !== null && voters < quorumOf(etcd.replicas)) return { reason: 'NotReady' };
+  const { port, tls, auth } = connection.spec;
+  // Left to each pod, a port can change in a rollout.
+  const isShown = etcd.pods
+    .map(livePod)
+    .some((pod) => pod && memberPort({ members: {} }, pod) === port);
+  const revision = revisionOf(etcd.object);
+  return { fields: { port: isShown ? undefined : port, tls, auth, revision }, voters };
+}

@@ -1,0 +1,274 @@
+import { ApiError, type KubernetesApi, type KubernetesObject } from '../../../cluster/api/api.ts';
+import { isAutoMade } from '../../../cluster/guards/auto-made.ts';
+import { podsIn } from '../../../cluster/guards/cluster-reader.ts';
+import {
+  decodeGuard,
+  guardsIn,
+  type DecodedGuard,
+} from '../../../cluster/guards/guard-resource.ts';
+import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
+import { NAMESPACES } from '../../../cluster/guards/protection.ts';
+import { statefulSetsIn } from '../../../cluster/members/former-voters.ts';
+import type { Semaphore } from '../../../sharing/semaphore.ts';
+import type { Logger } from '../../../telemetry/logger.ts';
+import { fieldOf, type Json } from '../../../text/json.ts';
+import { labelsOf, mayRunEtcd, memberIn, narrowed } from '../member.ts';
+import { ENOUGH_MEMBERS } from '../policy.ts';
+import type { Try } from '../reach.ts';
+import { readConfigMaps, readSecrets } from '../read-material.ts';
+import type { Backoff } from './backoff.ts';
+import { discover, type Sources } from './discover.ts';
+import { PROTECT, type Finding, type Outcome } from './findings.ts';
+import { changesAt, isCutOff } from './follow.ts';
+import { madeGuard, releaseOf, updateOf } from './made-guard.ts';
+import {
+  isComplete,
+  selectorFor,
+  statefulEtcd,
+  templateOf,
+  type StatefulEtcd,
+} from './stateful-etcd.ts';
+
+export interface ReconcileContext {
+  readonly api: KubernetesApi;
+  readonly log: Logger;
+  readonly trial: Try;
+  readonly mayWrite: () => boolean;
+  readonly readsAllSecrets: boolean;
+  /** The most EtcdGuards that are made in one namespace. */
+  readonly limit: number;
+  /** Taken for each etcd, over all namespaces. */
+  readonly slots: Semaphore;
+  readonly backoff: Backoff;
+}
+
+type Guard = DecodedGuard & { readonly object: KubernetesObject };
+type Contents = Readonly<Record<'sets' | 'pods' | 'guards', readonly KubernetesObject[]>>;
+
+const API_MS = 10_000;
+/** Flux takes over the fields of managers that are called `kubectl-*`. */
+const WRITE = { fieldManager: 'etcd-guard-auto-protect', withinMs: API_MS };
+/** The cluster and the guard have to be able to repair themselves. */
+const SYSTEM_NAMESPACES = new Set(['kube-system', 'etcd-guard']);
+
+/** Reads a namespace live, and makes, updates and deletes its EtcdGuards. Rejects where another try may do better. */
+export async function reconcile(
+  name: string,
+  context: ReconcileContext,
+): Promise<readonly Finding[]> {
+  const { api } = context;
+  const namespace = await api.get(NAMESPACES, name, API_MS);
+  if (namespace === null || isTerminating(namespace)) return [];
+  const [sets, pods, guards] = await Promise.all([
+    api.list(statefulSetsIn(name), {}, API_MS),
+    api.list(podsIn(name), { narrowed }, API_MS),
+    api.list(guardsIn(name), {}, API_MS),
+  ]);
+  return new Reconciliation(namespace, { sets, pods, guards }, context).run();
+}
+
+class Reconciliation {
+  readonly #namespace: KubernetesObject;
+  readonly #name: string;
+  readonly #pods: readonly KubernetesObject[];
+  readonly #guards: readonly Guard[];
+  readonly #made: readonly Guard[];
+  readonly #context: ReconcileContext;
+  readonly #sources: Sources;
+  #added = 0;
+  #labelling: Promise<unknown> | undefined;
+
+  constructor(namespace: KubernetesObject, contents: Contents, context: ReconcileContext) {
+    this.#namespace = namespace;
+    this.#name = namespace.metadata.name;
+    this.#pods = contents.pods;
+    this.#guards = contents.guards.map((object) => ({ object, ...decodeGuard(object) }));
+    this.#made = this.#guards.filter(({ object }) => isAutoMade(object.metadata));
+    this.#context = context;
+    const candidates = contents.sets.filter((set) => mayRunEtcd(templateOf(set)));
+    let secrets: ReturnType<Sources['secrets']> | undefined;
+    this.#sources = {
+      ...context,
+      secrets: async () =>
+        context.readsAllSecrets ? (secrets ??= readSecrets(context.api, this.#name)) : null,
+      neighbours: candidates.map((set) => statefulEtcd(set, contents)),
+    };
+  }
+
+  async run(): Promise<readonly Finding[]> {
+    const { neighbours } = this.#sources;
+    const staying = neighbours.filter(({ object }) => !isTerminating(object));
+    const running = staying.map((etcd) => this.#context.slots.run(() => this.#findingOf(etcd)));
+    // None goes on writing while the next run reads.
+    await Promise.allSettled(running);
+    const findings = (await Promise.all(running)).flat();
+    if (saysNo(this.#namespace)) {
+      const names = new Set(neighbours.map(({ object }) => object.metadata.name));
+      const orphans = this.#made.filter(({ object }) => !names.has(object.metadata.name));
+      for (const guard of orphans) await this.#delete(guard);
+    }
+    return [...findings, ...this.#strays()];
+  }
+
+  async #findingOf(etcd: StatefulEtcd): Promise<readonly Finding[]> {
+    const outcome = await this.#protect(etcd).catch(refusalIn);
+    const { name, uid } = etcd.object.metadata;
+    const about = { apiVersion: 'apps/v1', kind: 'StatefulSet', namespace: this.#name, name, uid };
+    return outcome === null ? [] : [{ ...outcome, about, pods: etcd.pods.length }];
+  }
+
+  /** null: it is no etcd, or people look after it. */
+  async #protect(etcd: StatefulEtcd): Promise<Outcome | null> {
+    const { name, uid } = etcd.object.metadata;
+    const own = this.#made.find(({ object }) => object.metadata.name === name);
+    const isPeoples = this.#selecting([etcd.template, ...etcd.pods]).some(
+      (guard) => !this.#made.includes(guard),
+    );
+    const exclusion = this.#exclusionOf(etcd);
+    if (own === undefined) {
+      if (isPeoples || !(await this.#runsEtcd(etcd))) return null;
+      return exclusion ?? this.#create(etcd);
+    }
+    const release = releaseOf(own.object);
+    if (release === null && exclusion === null && !isPeoples) return this.#update(etcd, own);
+    this.#context.backoff.forget(uid);
+    await (release === null ? this.#delete(own) : this.#patch(name, release));
+    // The watch tells of either, and the next run of what is left.
+    return null;
+  }
+
+  #selecting(pods: readonly Json[]): readonly Guard[] {
+    const labels = pods.map(labelsOf);
+    return this.#guards.filter(
+      ({ selector, object }) =>
+        selector !== null &&
+        !isTerminating(object) &&
+        labels.some((one) => matchesLabels(selector, one)),
+    );
+  }
+
+  /** Why it is to have no guard, even if it has one. */
+  #exclusionOf({ object, template }: StatefulEtcd): Outcome | null {
+    if ([this.#namespace, object, template].some(saysNo)) return { reason: 'OptedOut' };
+    if (SYSTEM_NAMESPACES.has(this.#name)) return { reason: 'SystemNamespace' };
+    return fieldOf(template['spec'], 'hostNetwork') === true ? { reason: 'HostNetwork' } : null;
+  }
+
+  async #runsEtcd({ pods: [pod] }: StatefulEtcd): Promise<boolean> {
+    if (pod === undefined) return false;
+    return memberIn(pod, await readConfigMaps(this.#context.api, this.#name, [pod])) !== null;
+  }
+
+  /** The label is written before the first guard. Putting it back would be a fight with whoever prunes it. */
+  get #isLabelRemoved(): boolean {
+    return this.#made.length > 0 && labelsOf(this.#namespace)[PROTECT] === undefined;
+  }
+
+  get #isFull(): boolean {
+    return this.#made.length + this.#added >= this.#context.limit;
+  }
+
+  #obstacleTo(etcd: StatefulEtcd): Outcome['reason'] | null {
+    const { name, uid } = etcd.object.metadata;
+    if (this.#isLabelRemoved) return 'LabelRemoved';
+    if (this.#context.backoff.missing(uid)) return 'GuardDeleted';
+    if (!isComplete(etcd)) return 'NotReady';
+    if (this.#guards.some(({ object }) => object.metadata.name === name)) return 'NameTaken';
+    if (this.#selecting(etcd.pods).length > 0) return 'SharedLabels';
+    return this.#isFull ? 'TooManyGuards' : null;
+  }
+
+  async #create(etcd: StatefulEtcd): Promise<Outcome> {
+    const reason = this.#obstacleTo(etcd);
+    if (reason !== null) return { reason };
+    const selector = selectorFor(etcd);
+    if (selector === null) return { reason: 'SharedLabels' };
+    const found = await discover(etcd, { pods: etcd.pods, selector }, this.#sources);
+    if ('reason' in found) return found;
+    // Others of the namespace were tried meanwhile.
+    if (this.#isFull) return { reason: 'TooManyGuards' };
+    this.#added += 1;
+    const quorum = (found.voters ?? etcd.replicas) < ENOUGH_MEMBERS ? 'Warn' : 'Enforce';
+    const guard = madeGuard(etcd.object, { ...found.fields, selector, quorum });
+    // A quota or a policy may refuse it, and then the namespace is to stay as it is.
+    await this.#writer.create(guardsIn(this.#name), guard, API_MS, { ...WRITE, dryRun: true });
+    await (this.#labelling ??= this.#label());
+    await this.#writer.create(guardsIn(this.#name), guard, API_MS, WRITE);
+    const { name, uid } = etcd.object.metadata;
+    this.#context.backoff.present(uid);
+    this.#log(name, 'create');
+    return { reason: 'Pending' };
+  }
+
+  async #label(): Promise<void> {
+    const { labels, resourceVersion } = this.#namespace.metadata;
+    if (labels?.[PROTECT] !== undefined) return;
+    const metadata = { resourceVersion, labels: { [PROTECT]: 'auto' } };
+    await this.#writer.patch(NAMESPACES, this.#name, { metadata }, WRITE);
+  }
+
+  async #update(etcd: StatefulEtcd, { object, guard }: Guard): Promise<Outcome | null> {
+    this.#context.backoff.present(etcd.object.metadata.uid);
+    // Its status tells whoever has edited it what is wrong.
+    if (guard === undefined) return null;
+    if (this.#isLabelRemoved) return { reason: 'LabelRemoved' };
+    const changes = await changesAt(etcd, { object, guard }, this.#sources);
+    const update = updateOf(object, etcd.object, changes);
+    if (update !== null) await this.#patch(guard.name, update);
+    if (etcd.replicas === 0) return { reason: 'Asleep' };
+    if (guard.seen) return { reason: 'AutoProtected' };
+    return { reason: isCutOff(guard) ? 'NotReached' : 'Pending' };
+  }
+
+  async #patch(name: string, patch: Json): Promise<void> {
+    await this.#writer.patch(guardsIn(this.#name), name, patch, WRITE);
+    this.#log(name, 'patch');
+  }
+
+  async #delete({ object }: Guard): Promise<void> {
+    await this.#writer.delete(guardsIn(this.#name), object, API_MS);
+    this.#log(object.metadata.name, 'delete');
+  }
+
+  get #writer(): KubernetesApi {
+    if (this.#context.mayWrite()) return this.#context.api;
+    throw new ApiError('conflict', 'this replica no longer holds the Lease');
+  }
+
+  #log(name: string, verb: string): void {
+    this.#context.log.info(
+      { guard: `${this.#name}/${name}`, verb },
+      'auto-protect changed an EtcdGuard',
+    );
+  }
+
+  /** Members without a StatefulSet and without a guard, by their owners. Deleting a static pod stops nothing. */
+  #strays(): readonly Finding[] {
+    const owned = new Set(this.#sources.neighbours.flatMap(({ pods }) => pods));
+    const members = this.#pods
+      .flatMap((pod) => (owned.has(pod) ? [] : (memberIn(pod, new Map()) ?? [])))
+      .filter(({ pod }) => pod.phase === 'Running' && !pod.mirror && !pod.terminating)
+      .filter(({ object }) => this.#selecting([object]).length === 0);
+    return [...Map.groupBy(members, ({ owner }) => owner).values()].flatMap((group) =>
+      group.slice(0, 1).map(({ object, pod: { namespace, name, uid } }) => ({
+        reason: [this.#namespace, object].some(saysNo) ? 'OptedOut' : 'NoStatefulSet',
+        about: { kind: 'Pod', namespace, name, uid },
+        pods: group.length,
+      })),
+    );
+  }
+}
+
+/** `disabled`, or any other value that has no webhook asked. */
+function saysNo(object: Json): boolean {
+  return !['auto', 'enabled'].includes(labelsOf(object)[PROTECT] ?? 'auto');
+}
+
+function isTerminating({ metadata }: KubernetesObject): boolean {
+  return metadata.deletionTimestamp !== undefined;
+}
+
+function refusalIn(error: unknown): Outcome {
+  if (!(error instanceof ApiError) || !['forbidden', 'refused'].includes(error.code)) throw error;
+  return { reason: 'GuardRefused', why: error.message };
+}

@@ -1,0 +1,87 @@
+import type { KubernetesObject } from '../../../cluster/api/api.ts';
+import { matchesLabels, type LabelSelector } from '../../../cluster/guards/label-selector.ts';
+import { labelSelector } from '../../../cluster/guards/schema.ts';
+import { conditionOf } from '../../../cluster/members/live-pod.ts';
+import { fieldOf, listOf, recordOf, type Json } from '../../../text/json.ts';
+import { NO_JOB, selectorOf } from '../clusters.ts';
+import { labelsOf } from '../member.ts';
+
+/** A StatefulSet that may run an etcd. */
+export interface StatefulEtcd {
+  readonly object: KubernetesObject;
+  readonly replicas: number;
+  readonly selector: LabelSelector;
+  readonly template: Json;
+  /** The last one first: a rollout begins there. */
+  readonly pods: readonly KubernetesObject[];
+  /** Of all other pods of the namespace, and of those that other StatefulSets will make. */
+  readonly otherLabels: readonly Readonly<Record<string, string>>[];
+}
+
+/** Finds the pods of a StatefulSet among those of its namespace. Anybody can name it as owner; the name has to fit, too. */
+export function statefulEtcd(
+  object: KubernetesObject,
+  all: Readonly<Record<'sets' | 'pods', readonly KubernetesObject[]>>,
+): StatefulEtcd {
+  const { name, uid } = object.metadata;
+  const spec = recordOf(object['spec']);
+  const pods = all.pods.filter(
+    (pod) => pod.metadata.name.replace(/-\d+$/, '') === name && isOwnedBy(pod, uid),
+  );
+  const others = [
+    ...all.pods.filter((pod) => !pods.includes(pod)),
+    ...all.sets.filter((set) => set !== object).map(templateOf),
+  ];
+  return {
+    object,
+    replicas: Number(spec['replicas'] ?? 1),
+    selector: labelSelector.safeParse(spec['selector']).data ?? {},
+    template: templateOf(object),
+    pods: pods.toReversed(),
+    otherLabels: others.map(labelsOf),
+  };
+}
+
+/** The template of a StatefulSet, as a pod of its name. */
+export function templateOf({ metadata: { name, namespace }, spec }: KubernetesObject): Json {
+  const template = recordOf(fieldOf(spec, 'template'));
+  return { ...template, metadata: { ...recordOf(template['metadata']), name, namespace } };
+}
+
+export function isOwnedBy({ metadata }: KubernetesObject, uid: string): boolean {
+  return listOf(fieldOf(metadata, 'ownerReferences')).some((one) => fieldOf(one, 'uid') === uid);
+}
+
+/** Whether all replicas are there, and Ready. */
+export function isComplete({ pods, replicas }: StatefulEtcd): boolean {
+  const ready = pods.filter((pod) => conditionOf(pod, 'Ready')?.status === 'True');
+  return pods.length === replicas && ready.length === replicas;
+}
+
+/** Its pods as they will be once they are replaced. */
+export function podsToCome({ pods, template }: StatefulEtcd): readonly Json[] {
+  const spec = recordOf(template['spec']);
+  return pods.map((pod) => ({ ...pod, spec: { ...recordOf(pod['spec']), ...spec } }));
+}
+
+/** Whether it selects the pods of this StatefulSet, today's and tomorrow's, and no others. */
+export function fits(selector: LabelSelector, etcd: StatefulEtcd): boolean {
+  const selects = (labels: Readonly<Record<string, string>>) => matchesLabels(selector, labels);
+  return ownLabels(etcd).every(selects) && !etcd.otherLabels.some(selects);
+}
+
+/** That of the StatefulSet, which never changes, and more only where it takes in other pods; null: none fits. */
+export function selectorFor(etcd: StatefulEtcd): LabelSelector | null {
+  const { matchLabels, matchExpressions = [] } = etcd.selector;
+  const alike = etcd.otherLabels.filter((labels) => matchesLabels(etcd.selector, labels));
+  const additions = [null, selectorOf(ownLabels(etcd), alike)];
+  const selectors = additions.map((more) => ({
+    matchLabels: { ...matchLabels, ...more?.matchLabels },
+    matchExpressions: [...matchExpressions, ...(more?.matchExpressions ?? [NO_JOB])],
+  }));
+  return selectors.find((selector) => fits(selector, etcd)) ?? null;
+}
+
+function ownLabels({ template, pods }: StatefulEtcd) {
+  return [template, ...pods].map(labelsOf);
+}

@@ -1,0 +1,388 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { AutoProtectController } from '../../../../src/addons/discovery/auto/controller.ts';
+import type { Trial } from '../../../../src/addons/discovery/trial.ts';
+import { ApiError } from '../../../../src/cluster/api/api.ts';
+import { guardsIn } from '../../../../src/cluster/guards/guard-resource.ts';
+import { NAMESPACES } from '../../../../src/cluster/guards/protection.ts';
+import { createLogger } from '../../../../src/telemetry/logger.ts';
+import type { Json } from '../../../../src/text/json.ts';
+import type { Announcement } from '../../../../src/webhook/admission/announce.ts';
+import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
+import {
+  guardObject,
+  namespaceObject,
+  podObject,
+  secretObject,
+  statefulSetObject,
+} from '../../../fakes/kubernetes-objects.ts';
+
+const PROTECT = 'etcd-guard.io/protect';
+const LISTENS = '--listen-client-urls=http://0.0.0.0:2379';
+const SELF_SIGNED = ['--listen-client-urls=https://0.0.0.0:2379', '--auto-tls'];
+const GOING = { deletionTimestamp: '2026-03-04T05:06:07Z' };
+const HEALTHY = { leader: 'etcd-0', voters: 3, healthyVoters: 3, health: '3/3' };
+const WITHIN = { withinMs: 1_000 };
+
+let api: FakeKubernetes;
+let controller: AutoProtectController;
+let events: Announcement[];
+let trial: () => Promise<Trial>;
+let generation = 0;
+
+function start(
+  options: Partial<ConstructorParameters<typeof AutoProtectController>[0]> = {},
+): void {
+  controller?.stop();
+  controller = new AutoProtectController({
+    api,
+    log: createLogger('error', { write: () => undefined }),
+    trial: () => trial(),
+    announce: (event) => void events.push(event),
+    mayWrite: () => true,
+    readsAllSecrets: false,
+    limit: 100,
+    ...options,
+  });
+}
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  api = new FakeKubernetes(namespaceObject('default', {}));
+  events = [];
+  trial = async () => ({ kind: 'unheard', words: '' });
+  start();
+});
+afterEach(() => {
+  controller.stop();
+  vi.useRealTimers();
+});
+
+const USUAL = {
+  name: 'etcd',
+  namespace: 'default',
+  replicas: 3,
+  ready: 'True',
+  labels: { app: 'etcd' } as Readonly<Record<string, string>>,
+  args: [LISTENS],
+  container: {},
+  podSpec: {},
+  setSpec: {},
+  metadata: {},
+};
+
+/** Puts a StatefulSet and its pods. */
+function install(options: Partial<typeof USUAL> = {}): void {
+  const { name, namespace, replicas, ready, labels, args, ...more } = { ...USUAL, ...options };
+  const spec = { containers: [{ name: 'etcd', args, ...more.container }], ...more.podSpec };
+  const status = { conditions: [{ type: 'Ready', status: ready }] };
+  for (let at = 0; at < replicas; at += 1) {
+    const pod = podObject(`${name}-${at}`, { owner: name, labels, spec, status });
+    api.put({ ...pod, metadata: { ...pod.metadata, namespace } });
+  }
+  const set = statefulSetObject(name, replicas);
+  generation += 1;
+  api.put({
+    ...set,
+    metadata: { ...set.metadata, namespace, generation, ...more.metadata },
+    spec: {
+      replicas,
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec },
+      ...more.setSpec,
+    },
+  });
+}
+
+const pass = (seconds = 5) => vi.advanceTimersByTimeAsync(seconds * 1_000);
+const guard = (name = 'etcd') => api.find('EtcdGuard', name);
+const reasons = () => controller.findings.map(({ reason }) => reason);
+const label = () => api.at('Namespace', 'default').metadata.labels?.[PROTECT];
+const writes = () =>
+  api.calls
+    .filter(({ verb }) => verb !== 'get' && verb !== 'list')
+    .map(({ verb, plural }) => `${verb} ${plural}`);
+
+async function edit(patch: Json): Promise<void> {
+  await api.patch(guardsIn('default'), 'etcd', patch, WITHIN);
+  await pass();
+}
+
+/** The guard has looked at its etcd. */
+const sees = (status: Json) => edit({ status: { observedGeneration: 0, ...status } });
+
+async function relabel(value: string | null): Promise<void> {
+  await api.patch(NAMESPACES, 'default', { metadata: { labels: { [PROTECT]: value } } }, WITHIN);
+  await pass();
+}
+
+describe('a new etcd', () => {
+  it('gets nothing until it is Ready; then a dry run, the label, and a guard with nothing copied', async () => {
+    const metadata = { labels: { 'argocd.argoproj.io/instance': 'shop' }, annotations: { a: 'b' } };
+    install({ metadata, ready: 'False' });
+    await pass();
+    expect([writes(), events, reasons()]).toEqual([[], [], ['NotReady']]);
+    install({ metadata });
+    await pass();
+    expect(writes()).toEqual(['create etcdguards', 'patch namespaces', 'create etcdguards']);
+    expect(label()).toBe('auto');
+    expect(guard()?.metadata).toEqual(
+      expect.objectContaining({
+        labels: { 'etcd-guard.io/made-by': 'auto-protect' },
+        annotations: { 'etcd-guard.io/discovered': expect.any(String) },
+        ownerReferences: [
+          { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-set-etcd' },
+        ],
+      }),
+    );
+    expect(guard()?.['spec']).toEqual({
+      selector: {
+        matchLabels: { app: 'etcd' },
+        matchExpressions: [{ key: 'job-name', operator: 'DoesNotExist' }],
+      },
+      members: {},
+      policy: { leader: 'Deny', quorum: 'Enforce', unknown: 'AllowUntilSeen', shutdown: 'Allow' },
+    });
+  });
+
+  it('leaves a namespace enabled', async () => {
+    await relabel('enabled');
+    install();
+    await pass();
+    expect([label(), reasons()]).toEqual(['enabled', ['Pending']]);
+  });
+
+  it('waits for a quorum of its replicas to have joined', async () => {
+    trial = async () => ({ kind: 'reached', voters: 1, words: '' });
+    install();
+    await pass();
+    expect([guard(), reasons()]).toEqual([null, ['NotReady']]);
+    trial = async () => ({ kind: 'reached', voters: 2, words: '' });
+    await pass(30);
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
+  });
+
+  it('has leadership moved for an operator that replaces its pods', async () => {
+    const ownerReferences = [{ apiVersion: 'example.com/v1', kind: 'Etcd', controller: true }];
+    install({ metadata: { ownerReferences }, setSpec: { updateStrategy: { type: 'OnDelete' } } });
+    await pass();
+    expect(guard()).toHaveProperty('spec.policy.leader', 'HandOff');
+  });
+
+  const password = { name: 'ETCD_ROOT_PASSWORD' };
+  const secretKeyRef = { name: 'root', key: 'password' };
+  it.each<[string, Partial<typeof USUAL>, Parameters<FakeKubernetes['put']>[0]?]>([
+    ['HostNetwork', { podSpec: { hostNetwork: true } }],
+    ['SystemNamespace', { namespace: 'kube-system' }, namespaceObject('kube-system', {})],
+    ['NeedsSecrets', { container: { env: [{ ...password, valueFrom: { secretKeyRef } }] } }],
+    ['UnknownConnection', { container: { env: [{ ...password, value: 'written out' }] } }],
+    ['UnknownConnection', { args: ['--listen-client-urls=http://127.0.0.1:2379'] }],
+    ['NameTaken', {}, guardObject({ spec: { selector: { matchLabels: { app: 'other' } } } })],
+    ['SharedLabels', {}, podObject('forged', { owner: 'etcd', spec: { containers: [] } })],
+  ])('is left alone, with one Event: %s', async (reason, options, beside) => {
+    if (beside !== undefined) api.put(beside);
+    install(options);
+    await pass(3_600);
+    expect(writes()).toEqual([]);
+    expect(events).toMatchObject([{ reason, type: 'Warning', about: [{ kind: 'StatefulSet' }] }]);
+    expect(api.calls.filter(({ plural }) => plural === 'secrets')).toEqual([]);
+    expect(api.calls.filter(({ plural }) => plural === 'pods').length).toBeLessThan(15);
+  });
+
+  it('has nothing of a config file in a Secret told', async () => {
+    start({ readsAllSecrets: true });
+    const file = 'listen-client-urls: http://0.0.0.0:2379\ninitial-cluster: a,canary';
+    api.put(secretObject('config', { 'etcd.yaml': file }));
+    trial = async () => ({ kind: 'refused', words: 'canary' });
+    install({
+      args: ['etcd', '--config-file=/config/etcd.yaml'],
+      container: { volumeMounts: [{ name: 'config', mountPath: '/config' }] },
+      podSpec: { volumes: [{ name: 'config', secret: { secretName: 'config' } }] },
+    });
+    await pass();
+    expect(events).toMatchObject([
+      { reason: 'UnknownConnection', message: expect.not.stringContaining('canary') },
+    ]);
+  });
+
+  it('of several StatefulSets, or of none, is told of', async () => {
+    const args = [LISTENS, '--initial-cluster=a=http://a-0.etcd:2380,b=http://b-0.etcd:2380'];
+    for (const name of ['a', 'b']) install({ name, args, replicas: 1, labels: { name } });
+    for (const name of ['synced-0', 'synced-1'])
+      api.put(podObject(name, { owner: 'vcluster', ownerKind: 'Service' }));
+    await pass();
+    expect(reasons()).toEqual(['SeveralStatefulSets', 'SeveralStatefulSets', 'NoStatefulSet']);
+    expect(controller.findings.at(-1)).toMatchObject({ pods: 2, about: { name: 'synced-0' } });
+  });
+
+  it.each([
+    ['its StatefulSet is terminating', () => install({ metadata: GOING })],
+    [
+      'its namespace is',
+      () => api.put({ kind: 'Namespace', metadata: { name: 'default', ...GOING } }),
+    ],
+    ['the Lease is lost', () => start({ mayWrite: () => false })],
+    ['it is only a client', () => install({ args: ['--etcd-servers=etcd:2379'] })],
+  ])('gets nothing if %s', async (_, change) => {
+    install();
+    change();
+    await pass(60);
+    expect([writes(), events]).toEqual([[], []]);
+  });
+
+  it('leaves its namespace as it is while a quota refuses', async () => {
+    api.fault = ({ verb }) =>
+      verb === 'create' ? new ApiError('forbidden', 'exceeded quota') : null;
+    install();
+    await pass(60);
+    expect(label()).toBeUndefined();
+    expect(events).toMatchObject([
+      { reason: 'GuardRefused', message: expect.stringContaining('quota') },
+    ]);
+    api.fault = () => null;
+    await pass(120);
+    expect(guard()).not.toBeNull();
+  });
+
+  it('is tried with few others at once, up to the limit of its namespace', async () => {
+    start({ limit: 6 });
+    const asked = Promise.withResolvers<Trial>();
+    trial = vi.fn<typeof trial>(() => asked.promise);
+    for (const name of 'abcdefghi') install({ name, labels: { name } });
+    await pass();
+    expect(trial).toHaveBeenCalledTimes(4);
+    asked.resolve({ kind: 'unheard', words: '' });
+    await pass();
+    expect(await api.list(guardsIn('default'), {}, 1_000)).toHaveLength(6);
+    expect(events.map(({ reason }) => reason)).toEqual(Array(3).fill('TooManyGuards'));
+  });
+
+  it('of one member is warned of until three are healthy, and enforced from then on', async () => {
+    install({ replicas: 1 });
+    await pass();
+    install();
+    await sees({ ...HEALTHY, healthyVoters: 2, health: '2/3' });
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
+    await sees(HEALTHY);
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await sees({ voters: 2, expectedVoters: 3, healthyVoters: 2, health: '2/2' });
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+  });
+});
+
+describe('a guard that was made', () => {
+  beforeEach(async () => {
+    install();
+    await pass();
+  });
+
+  it('tells once that it does not reach its etcd, and once that it does', async () => {
+    await sees({});
+    await pass(3_600);
+    await sees(HEALTHY);
+    await pass(3_600);
+    expect(events.map(({ reason }) => reason)).toEqual(['NotReached', 'AutoProtected']);
+  });
+
+  it('keeps a connection that works, and follows the etcd once it does not', async () => {
+    await sees(HEALTHY);
+    install({ args: SELF_SIGNED });
+    await pass();
+    expect(guard()).toHaveProperty('spec.members', {});
+    await sees({ leader: null });
+    expect(guard()).toHaveProperty('spec.members', { tls: { insecureSkipVerify: true } });
+    install();
+    await pass();
+    expect(guard()).not.toHaveProperty('spec.members.tls');
+  });
+
+  it.each([
+    { members: { tls: { serverName: 'mine' } }, policy: { quorum: 'Warn' } },
+    { suspend: true },
+    { selector: { matchLabels: { app: 'other' } } },
+  ])('stays as people have edited it: %j', async (spec) => {
+    await edit({ spec });
+    const edited = guard()?.['spec'];
+    install({ args: SELF_SIGNED });
+    await sees({ healthyVoters: 3 });
+    start();
+    await pass(3_600);
+    expect(guard()?.['spec']).toEqual(edited);
+  });
+
+  it('makes room for another etcd whose pods it would select', async () => {
+    install({ name: 'events', labels: { app: 'etcd', role: 'events' } });
+    await pass(10);
+    expect(guard()).toHaveProperty('spec.selector.matchExpressions.1', {
+      key: 'role',
+      operator: 'DoesNotExist',
+    });
+    expect(guard('events')).not.toBeNull();
+  });
+
+  it.each([
+    ['its namespace says no', () => relabel('disabled')],
+    [
+      'its StatefulSet does',
+      async () => install({ metadata: { labels: { [PROTECT]: 'disabled' } } }),
+    ],
+    ['people make one', async () => void api.put(guardObject({ name: 'mine' }))],
+  ])('is deleted for good when %s', async (_, change) => {
+    await change();
+    await pass();
+    expect(guard()).toBeNull();
+    await pass(3_600);
+    expect([guard(), events]).toEqual([null, []]);
+  });
+
+  it('is left to people who apply one of its name', async () => {
+    const applied = JSON.stringify(
+      guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }),
+    );
+    await edit({
+      metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': applied } },
+    });
+    await relabel('disabled');
+    expect(guard()).toHaveProperty('spec.policy', { unknown: 'AllowUntilSeen' });
+    expect(guard()).not.toHaveProperty('metadata.ownerReferences');
+  });
+
+  it('never has the label put back, by whichever replica', async () => {
+    await relabel(null);
+    start();
+    install({ name: 'other', labels: { app: 'other' } });
+    await pass(3_600);
+    expect([label(), guard('other')]).toEqual([undefined, null]);
+    expect(reasons()).toEqual(['LabelRemoved', 'LabelRemoved']);
+  });
+
+  it('comes back after growing pauses, and tells how to say no', async () => {
+    for (const seconds of [10, 20, 40]) {
+      api.remove('EtcdGuard', 'etcd');
+      await pass(seconds);
+      expect(guard()).toBeNull();
+      await pass();
+      expect(guard()).not.toBeNull();
+    }
+    expect(events[0]?.message).toContain(
+      `kubectl label statefulset etcd -n default ${PROTECT}=disabled`,
+    );
+  });
+
+  it('gets its owner anew after a restore', async () => {
+    await edit({ metadata: { ownerReferences: null } });
+    expect(guard()).toHaveProperty('metadata.ownerReferences.0.uid', 'uid-of-set-etcd');
+    install({ metadata: { uid: 'anew' }, replicas: 0 });
+    await pass();
+    expect(guard()).toMatchObject({
+      metadata: { ownerReferences: [{ uid: 'anew' }] },
+      spec: { policy: { quorum: 'Enforce' } },
+    });
+  });
+
+  it('stays while the API server does not answer', async () => {
+    await sees(HEALTHY);
+    api.fault = ({ plural }) => (plural === 'statefulsets' ? 'hangs' : null);
+    await pass(3_600);
+    expect(reasons()).toEqual(['AutoProtected']);
+  });
+});

@@ -1,0 +1,322 @@
+import { readFile } from 'node:fs/promises';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { parse } from 'yaml';
+import { z } from 'zod';
+import { Semaphore } from '../../src/sharing/semaphore.ts';
+import { AutoProtected } from '../harness/auto-protected.ts';
+import {
+  startEtcdCluster,
+  type EtcdCluster,
+  type EtcdClusterOptions,
+} from '../harness/etcd-cluster.ts';
+import { GUARD_USER } from '../harness/guarded-cluster.ts';
+import type { KubeClient } from '../harness/kube-client.ts';
+import { freePort } from '../harness/loopback.ts';
+import { until } from '../harness/until.ts';
+
+const PASSWORD = 'canary-4f1c9be2';
+const PROTECT = 'etcd-guard.io/protect';
+const GUARDS = '/apis/etcd-guard.io/v1alpha1';
+const PATIENT = { timeoutMs: 60_000, intervalMs: 250 };
+
+const shapeSchema = z.object({
+  etcd: z.enum(['plain', 'selfSigned', 'password', 'mutual']),
+  container: z.looseObject({}),
+  volumes: z.array(z.unknown()).default([]),
+  settings: z.looseObject({}).default({}),
+});
+const SHAPES = await readFile(new URL('../fixtures/installations.yaml', import.meta.url), 'utf8');
+
+let cluster: AutoProtected;
+let admin: KubeClient;
+let etcds: Readonly<Record<z.infer<typeof shapeSchema>['etcd'], EtcdCluster>>;
+let secrets: Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+const guardsIn = (namespace: string) => `${GUARDS}/namespaces/${namespace}/etcdguards`;
+const setIn = (namespace: string) => `/apis/apps/v1/namespaces/${namespace}/statefulsets/etcd`;
+const labelled = (value: string | null, key = PROTECT) => ({
+  metadata: { labels: { [key]: value } },
+});
+const scale = (to: number) =>
+  cluster.api.kubectl('scale', 'sts/etcd', '-n', 'variables', `--replicas=${to}`);
+const read = (file = '') => readFile(file, 'utf8');
+
+async function startEtcd(members: number, options: EtcdClusterOptions = {}): Promise<EtcdCluster> {
+  const hosts = Array.from({ length: members }, (_, at) => `127.0.0.${241 + at}`);
+  return startEtcdCluster({ ...options, members, hosts, clientPort: await freePort(hosts[0]) });
+}
+
+beforeAll(async () => {
+  cluster = await AutoProtected.start(inject('program'));
+  ({ admin } = cluster.api);
+  const [plain, selfSigned, password, mutual] = await Promise.all([
+    startEtcd(3),
+    startEtcd(1, { selfSigned: true }),
+    startEtcd(1, { auth: { username: 'root', password: PASSWORD } }),
+    startEtcd(1, { clientCertAuth: true }),
+  ]);
+  etcds = { plain, selfSigned, password, mutual };
+  const [client, server] = [mutual.certificates, mutual.member('etcd-0').serverCertificate];
+  secrets = {
+    root: { password: PASSWORD },
+    ca: { 'bundle.crt': await read(client?.caFile) },
+    client: { 'tls.crt': await read(client?.certFile), 'tls.key': await read(client?.keyFile) },
+    server: { 'tls.crt': await read(server?.certFile), 'tls.key': await read(server?.keyFile) },
+  };
+}, 180_000);
+
+afterAll(async () => {
+  await cluster?.stop();
+  await Promise.all(Object.values(etcds ?? {}).map((etcd) => etcd.stop()));
+});
+
+/** Installs etcds of a shape in a new namespace. */
+async function install(shape: string, namespace = shape, names = ['etcd']): Promise<void> {
+  const etcd = etcds[shapeSchema.parse(parse(SHAPES)[shape]).etcd];
+  const text = SHAPES.replaceAll('PORT', String(etcd.members[0]?.port));
+  const { container, volumes, settings: data } = shapeSchema.parse(parse(text)[shape]);
+  const place = `/api/v1/namespaces/${namespace}`;
+  await admin.create('/api/v1/namespaces', { metadata: { name: namespace } });
+  await admin.create(`${place}/configmaps`, { metadata: { name: 'settings' }, data });
+  for (const [name, stringData] of Object.entries(secrets)) {
+    await admin.create(`${place}/secrets`, { metadata: { name }, stringData });
+  }
+  for (const name of names) {
+    const labels = { app: 'etcd', instance: name };
+    const containers = [{ name: 'etcd', image: 'etcd:test', ...container }];
+    const template = { metadata: { labels }, spec: { containers, volumes } };
+    const spec = {
+      replicas: etcd.members.length,
+      serviceName: name,
+      selector: { matchLabels: labels },
+      template,
+    };
+    await cluster.run(namespace, { metadata: { name, labels }, spec }, etcd);
+  }
+}
+
+function inForce(namespace: string) {
+  return until(
+    `the guard in ${namespace} is in force`,
+    async () => {
+      const guard = await admin.get(`${guardsIn(namespace)}/etcd`);
+      return guard.status?.['quorumSeenTime'] !== undefined && guard;
+    },
+    PATIENT,
+  );
+}
+
+async function hasGuards(namespace: string, names: readonly string[]): Promise<void> {
+  const found = async () =>
+    (await admin.list(guardsIn(namespace))).map(({ metadata }) => metadata.name);
+  await expect.poll(found, { timeout: PATIENT.timeoutMs }).toEqual(names);
+}
+
+function eventsOf(namespace: string, reason: string): Promise<string> {
+  const path = `/api/v1/namespaces/${namespace}/events?fieldSelector=source=etcd-guard,reason=${reason}`;
+  return until(
+    `${reason} in ${namespace}`,
+    async () => {
+      const text = await admin.text('GET', path);
+      return text.includes(reason) && text;
+    },
+    PATIENT,
+  );
+}
+
+/** What a dry run of deleting the leader is told. */
+async function answerIn(namespace: string): Promise<string> {
+  const { name } = await etcds.plain.leader();
+  const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
+  return admin.delete(path, { dryRun: ['All'] }).then(() => 'allowed', String);
+}
+const LEADS = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
+
+describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, () => {
+  it('protects what is installed afterwards, and names what needs Secrets', async () => {
+    await Promise.all(Object.keys(parse(SHAPES)).map((shape) => install(shape)));
+    for (const shape of ['flags', 'variables', 'auto-tls']) await inForce(shape);
+    expect(await answerIn('flags')).toMatch(LEADS);
+    expect(await eventsOf('flags', 'AutoProtected')).toContain(`${PROTECT}=disabled`);
+    expect(await admin.text('GET', `${guardsIn('flags')}/etcd`)).toContain(
+      '"manager":"etcd-guard-auto-protect"',
+    );
+    for (const shape of ['password', 'config-file', 'script']) {
+      expect(await eventsOf(shape, 'NeedsSecrets')).toContain(
+        `init etcd -n ${shape} | kubectl apply -f -`,
+      );
+      expect(await cluster.metrics()).toContain(
+        `etcdguard_unguarded_pods{namespace="${shape}",reason="NeedsSecrets"} 1`,
+      );
+      expect((await admin.get(`/api/v1/namespaces/${shape}`)).metadata.labels).not.toHaveProperty([
+        PROTECT,
+      ]);
+    }
+  });
+
+  it('blocks nothing while it is down', async () => {
+    await cluster.stopReplica();
+    expect(await answerIn('flags')).toBe('allowed');
+  });
+
+  it('with autoProtect.secrets protects the rest, rewrites nothing, and shows no Secret', async () => {
+    await cluster.install('autoProtect.secrets=true');
+    for (const shape of ['password', 'config-file', 'script']) await inForce(shape);
+    expect((await inForce('flags')).metadata).toMatchObject({ generation: 1 });
+    const objects = ['/api/v1/events', `${GUARDS}/etcdguards`].map((path) =>
+      admin.text('GET', path),
+    );
+    const shown = [cluster.log, await cluster.metrics(), ...(await Promise.all(objects))].join(
+      '\n',
+    );
+    expect(shown).toContain('"guard":"password/etcd","verb":"create"');
+    for (const content of Object.values(secrets).flatMap((data) => Object.values(data))) {
+      expect(shown).not.toContain(content.split('\n')[2] ?? content);
+      expect(shown).not.toContain(Buffer.from(content).toString('base64').slice(-40));
+    }
+  });
+
+  it('follows a Secret that is renamed, and keeps what people have edited', async () => {
+    const guard = `${guardsIn('password')}/etcd`;
+    const place = '/api/v1/namespaces/password/secrets';
+    await admin.create(place, { metadata: { name: 'next' }, stringData: secrets['root'] });
+    await admin.delete(`${place}/root`);
+    await admin.patch(guard, { spec: { policy: { quorum: 'Enforce' } } });
+    const env = [{ name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name: 'next' } } }];
+    await admin.merge(setIn('password'), {
+      spec: { template: { spec: { containers: [{ name: 'etcd', env }] } } },
+    });
+    await expect
+      .poll(() => admin.get(guard), { timeout: PATIENT.timeoutMs })
+      .toMatchObject({
+        spec: { members: { auth: { password: { name: 'next' } } }, policy: { quorum: 'Enforce' } },
+        status: { observedGeneration: 3, health: '1/1' },
+      });
+  });
+
+  it('sends no password to addresses', async () => {
+    const guard = `${guardsIn('password')}/etcd`;
+    const addresses = { 'etcd-0': etcds.password.member('etcd-0').address };
+    await admin.patch(guard, { spec: { members: { addresses } } });
+    await expect
+      .poll(() => admin.text('GET', guard), { timeout: PATIENT.timeoutMs })
+      .toContain('no password is sent to spec.members.addresses');
+  });
+
+  it('takes no for an answer, and gives way to guards of people', async () => {
+    await admin.patch(setIn('script'), labelled('disabled'));
+    await admin.patch('/api/v1/namespaces/config-file', labelled('disabled'));
+    const spec = { selector: { matchLabels: { app: 'etcd' } } };
+    const guard = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', spec };
+    await admin.create(guardsIn('auto-tls'), { ...guard, metadata: { name: 'mine' } });
+    const sameName = JSON.stringify({
+      ...guard,
+      metadata: { name: 'etcd', namespace: 'password' },
+    });
+    await cluster.api.kubectlWith(
+      sameName,
+      'apply',
+      '--server-side',
+      '--force-conflicts',
+      '-f',
+      '-',
+    );
+    await hasGuards('script', []);
+    await hasGuards('config-file', []);
+    await hasGuards('auto-tls', ['mine']);
+    const taken = () => admin.text('GET', `${guardsIn('password')}/etcd`);
+    await expect
+      .poll(taken, { timeout: PATIENT.timeoutMs })
+      .not.toMatch(/made-by|ownerReferences|shutdown/);
+  });
+
+  it('may write its own label and its own guards, and nothing else', async () => {
+    const own = await cluster.api.client({ user: GUARD_USER });
+    const security = labelled('privileged', 'pod-security.kubernetes.io/enforce');
+    const owner = { apiVersion: 'v1', kind: 'Node', name: 'none', uid: 'none' };
+    for (const [namespace, patch] of [
+      ['default', security],
+      ['default', labelled('enabled')],
+      ['default', { metadata: { annotations: { some: 'thing' } } }],
+      ['default', { metadata: { ownerReferences: [owner] } }],
+      ['config-file', labelled('auto')],
+      ['flags', labelled(null)],
+      ['kube-system', labelled('auto')],
+    ] as const) {
+      await expect(own.patch(`/api/v1/namespaces/${namespace}`, patch)).rejects.toThrow(
+        'may only add the label',
+      );
+    }
+    const theirs = `${guardsIn('auto-tls')}/mine`;
+    await expect(own.delete(theirs)).rejects.toThrow('may only write EtcdGuards');
+    await expect(
+      own.patch(theirs, labelled('auto-protect', 'etcd-guard.io/made-by')),
+    ).rejects.toThrow('may only write EtcdGuards');
+    const spec = { members: { addresses: { 'etcd-0': etcds.plain.member('etcd-0').address } } };
+    await expect(own.patch(`${guardsIn('flags')}/etcd`, { spec })).rejects.toThrow(
+      'may write neither',
+    );
+    await expect(own.delete('/api/v1/namespaces/flags/secrets/root')).rejects.toThrow('forbidden');
+  });
+
+  it('lets the whole go, and not half of it', async () => {
+    expect(await scale(1)).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('denied'),
+    });
+    expect(await scale(0)).toMatchObject({
+      exitCode: 0,
+      stderr: expect.stringContaining('Warning'),
+    });
+    expect(await answerIn('variables')).toBe('allowed');
+    await scale(3);
+    expect(await answerIn('variables')).toMatch(LEADS);
+    await admin.delete(setIn('variables'));
+    await hasGuards('variables', []);
+    await until(
+      'all pods go',
+      async () => {
+        const pods = await admin.list('/api/v1/namespaces/variables/pods');
+        return pods.every(({ metadata }) => metadata.deletionTimestamp !== undefined);
+      },
+      PATIENT,
+    );
+  });
+
+  it(
+    'protects 500 that it finds at its start, and answers each review meanwhile',
+    { timeout: 600_000 },
+    async () => {
+      await cluster.stopReplica();
+      const slots = new Semaphore(8);
+      const names = Array.from({ length: 10 }, (_, at) => `etcd${at}`);
+      await Promise.all(
+        Array.from({ length: 50 }, (_, at) =>
+          slots.run(() => install('auto-tls', `tenant-${at}`, names)),
+        ),
+      );
+      await cluster.install('autoProtect.failurePolicy=Fail');
+      const answers = new Set<string>();
+      await until(
+        'all are in force',
+        async () => {
+          answers.add(await answerIn('flags'));
+          return (
+            (await cluster.metrics()).match(/^etcdguard_in_force\{.*"tenant-.* 1$/gm)?.length ===
+            500
+          );
+        },
+        { timeoutMs: 400_000, intervalMs: 2_000 },
+      );
+      expect([...answers].filter((answer) => !LEADS.test(answer))).toEqual([]);
+      expect(await admin.text('GET', '/metrics')).not.toMatch(
+        /^apiserver_flowcontrol_rejected_requests_total/m,
+      );
+    },
+  );
+
+  it('with autoProtect.failurePolicy=Fail refuses while it is down', async () => {
+    await cluster.stopReplica();
+    expect(await answerIn('flags')).toContain('failed calling webhook "pods.auto.etcd-guard.io"');
+  });
+});

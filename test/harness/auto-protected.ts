@@ -1,0 +1,128 @@
+import { execa } from 'execa';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { CHART } from '../../scripts/chart/files.ts';
+import { ROOT } from '../deploy/manifests.ts';
+import type { EtcdCluster } from './etcd-cluster.ts';
+import { GUARD_USER } from './guarded-cluster.ts';
+import { helmBinary } from './helm.ts';
+import { startKubeApiserver, type KubeApiserver } from './kube-apiserver.ts';
+import { freePort } from './loopback.ts';
+import { ManagedProcess } from './managed-process.ts';
+import { serviceNetwork, type ServiceNetwork } from './service-network.ts';
+
+const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
+const workloadSchema = z.object({
+  serviceName: z.string().optional(),
+  template: z.object({
+    metadata: z.object({ labels: z.record(z.string(), z.string()) }),
+    spec: z.looseObject({
+      containers: z.array(z.looseObject({ args: z.array(z.string()).default([]) })),
+    }),
+  }),
+});
+
+/**
+ * An API server with the chart installed and `autoProtect.enabled`, and one replica with the chart's arguments and rights.
+ * Pods are made here and not by their controller, which takes minutes for hundreds.
+ */
+export class AutoProtected {
+  readonly api: KubeApiserver;
+  readonly #program: string;
+  readonly #network: ServiceNetwork;
+  readonly #replicas: ManagedProcess[] = [];
+  #url = '';
+
+  private constructor(program: string, api: KubeApiserver, network: ServiceNetwork) {
+    this.#program = program;
+    this.api = api;
+    this.#network = network;
+  }
+
+  static async start(program: string): Promise<AutoProtected> {
+    const network = await serviceNetwork();
+    const api = await startKubeApiserver({ args: network.args });
+    const cluster = new AutoProtected(program, api, network);
+    await cluster.install();
+    await api.startControllerManager(['garbagecollector']);
+    return cluster;
+  }
+
+  /** Installs or upgrades with these values besides, and starts the replica anew. */
+  async install(...values: readonly string[]): Promise<void> {
+    await this.stopReplica();
+    await execa(await helmBinary(), [
+      ...'upgrade --install etcd-guard -n etcd-guard --create-namespace'.split(' '),
+      join(ROOT, CHART),
+      `--kubeconfig=${this.api.kubeconfig}`,
+      `--set=${['autoProtect.enabled=true', ...values].join(',')}`,
+    ]);
+    const { template } = workloadSchema.parse((await this.api.admin.get(DEPLOYMENT)).spec);
+    const given = template.spec.containers.flatMap(({ args }) => args);
+    const [reviews, metrics] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+    this.#url = `http://${metrics}`;
+    const args = [
+      ...given.filter((arg) => !/^--(?:listen|metrics-listen|shutdown-delay)=/.test(arg)),
+      `--kubeconfig=${await this.api.kubeconfigFor({ user: GUARD_USER })}`,
+      `--listen=${reviews}`,
+      `--metrics-listen=${metrics}`,
+      '--shutdown-delay=0s',
+      '--log-level=debug',
+    ];
+    this.#replicas.push(
+      await ManagedProcess.start(process.execPath, [this.#program, ...args], {
+        env: { ...process.env, POD_NAMESPACE: 'etcd-guard' },
+        ready: async () => (await fetch(`${this.#url}/readyz`)).ok,
+        readyTimeoutMs: 60_000,
+      }),
+    );
+    this.#network.endpoints.add(reviews);
+  }
+
+  get log(): string {
+    return this.#replicas.map(({ output }) => output).join('\n');
+  }
+
+  async metrics(): Promise<string> {
+    return (await fetch(`${this.#url}/metrics`)).text();
+  }
+
+  /** Creates a StatefulSet, and a Ready pod of it at the address of each member. */
+  async run(namespace: string, manifest: unknown, { members }: EtcdCluster): Promise<void> {
+    const { admin } = this.api;
+    const sets = `/apis/apps/v1/namespaces/${namespace}/statefulsets`;
+    const pods = `/api/v1/namespaces/${namespace}/pods`;
+    const set = await admin.create(sets, manifest);
+    const { name, uid } = set.metadata;
+    const { template, serviceName: subdomain } = workloadSchema.parse(set.spec);
+    const ownerReferences = [
+      { apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid, controller: true },
+    ];
+    for (const [ordinal, { host: podIP }] of members.entries()) {
+      const hostname = `${name}-${ordinal}`;
+      const labels = {
+        ...template.metadata.labels,
+        'statefulset.kubernetes.io/pod-name': hostname,
+      };
+      await admin.create(pods, {
+        metadata: { name: hostname, labels, ownerReferences },
+        spec: { ...template.spec, hostname, subdomain, nodeName: `node-${ordinal}` },
+      });
+      const status = { phase: 'Running', podIP, conditions: [{ type: 'Ready', status: 'True' }] };
+      await admin.patch(`${pods}/${hostname}/status`, { status });
+    }
+    const status = { replicas: members.length, readyReplicas: members.length };
+    await admin.patch(`${sets}/${name}/status`, { status });
+  }
+
+  async stopReplica(): Promise<void> {
+    this.#network.endpoints.clear();
+    await this.#replicas.at(-1)?.stop();
+  }
+
+  async stop(): Promise<void> {
+    await this.stopReplica();
+    await this.#network.close();
+    await this.api.stop();
+  }
+}
