@@ -5,6 +5,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'node:tls';
@@ -17,6 +18,7 @@ import { deleteReview, startGuard, type GuardProcess } from '../harness/guard-pr
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { freePort, roundRobin, type Listener } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
+import { itOnce } from '../harness/once.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import { until } from '../harness/until.ts';
@@ -28,6 +30,8 @@ const SECRET = '/api/v1/namespaces/etcd-guard/secrets/etcd-guard-tls';
 const CONFIGURATIONS = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
 const CONFIGURATION = `${CONFIGURATIONS}/etcd-guard`;
 const HOUR_MS = 3_600_000;
+/** Between the requests of a Load, which would else take all processors. */
+const PAUSE_MS = 50;
 const PATIENT = { timeoutMs: 60_000 };
 
 const secretSchema = z.object({ data: z.record(z.string(), z.string()).default({}) });
@@ -247,7 +251,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
     expect(await caBundle()).toBe((await stored())['ca.crt']);
   });
 
-  it('comes back as it was when the Secret is deleted', async () => {
+  itOnce('comes back as it was when the Secret is deleted', async () => {
     const before = await stored();
     await api.admin.delete(SECRET);
     await until('the Secret is back', stored);
@@ -255,80 +259,85 @@ describe('a certificate that looks after itself, two replicas with the rights th
     await isTrusted();
   });
 
-  it('comes back with one replica left, and with none it is made anew, and nothing trusts the old', async () => {
-    const before = await stored();
-    await replicas[1].stop();
-    await api.admin.delete(SECRET);
-    await until('the Secret is back', stored);
-    expect(await stored()).toStrictEqual(before);
+  itOnce(
+    'comes back with one replica left, and with none it is made anew, and nothing trusts the old',
+    async () => {
+      const before = await stored();
+      await replicas[1].stop();
+      await api.admin.delete(SECRET);
+      await until('the Secret is back', stored);
+      expect(await stored()).toStrictEqual(before);
 
-    // What docs/certificates.md says to do about a key that has leaked.
-    await api.admin.delete(CONFIGURATION);
-    await replicas[0].stop();
-    await api.admin.delete(SECRET);
-    await api.admin.create(CONFIGURATIONS, webhookConfiguration(balancer.port, ''));
-    replicas = await Promise.all([startReplica(ports[0]), startReplica(ports[1])]);
-    await isSettled((leaf) => leaf.fingerprint256 !== fingerprint(before['tls.crt']));
-    await isTrusted();
-    const after = await stored();
-    const old = new X509Certificate(before['ca.crt'] ?? '');
-    expect(new X509Certificate(after['tls.crt'] ?? '').verify(old.publicKey)).toBe(false);
-    expect(after['ca.crt']).not.toContain(before['ca.crt']?.trim());
-    expect(after['ca.key']).not.toBe(before['ca.key']);
-    expect(await caBundle()).toBe(after['ca.crt']);
-  });
+      // What docs/certificates.md says to do about a key that has leaked.
+      await api.admin.delete(CONFIGURATION);
+      await replicas[0].stop();
+      await api.admin.delete(SECRET);
+      await api.admin.create(CONFIGURATIONS, webhookConfiguration(balancer.port, ''));
+      replicas = await Promise.all([startReplica(ports[0]), startReplica(ports[1])]);
+      await isSettled((leaf) => leaf.fingerprint256 !== fingerprint(before['tls.crt']));
+      await isTrusted();
+      const after = await stored();
+      const old = new X509Certificate(before['ca.crt'] ?? '');
+      expect(new X509Certificate(after['tls.crt'] ?? '').verify(old.publicKey)).toBe(false);
+      expect(after['ca.crt']).not.toContain(before['ca.crt']?.trim());
+      expect(after['ca.key']).not.toBe(before['ca.key']);
+      expect(await caBundle()).toBe(after['ca.crt']);
+    },
+  );
 
-  it('is renewed under continuous requests, and its authority too, with no failed review', async () => {
-    await isTrusted();
-    const load = new Load(ports, caBundle, review);
-    const before = await answered();
-    const running = load.run();
-    const first = await stored();
+  itOnce(
+    'is renewed under continuous requests, and its authority too, with no failed review',
+    async () => {
+      await isTrusted();
+      const load = new Load(ports, caBundle, review);
+      const before = await answered();
+      const running = load.run();
+      const first = await stored();
 
-    // An hour before its end: renewed by the same authority.
-    const soon = new Date(Date.now() + HOUR_MS);
-    const shortLived = await issueServing(
-      {
-        certificate: new X509Certificate(first['ca.crt'] ?? ''),
-        key: first['ca.key'] ?? '',
-      },
-      ['127.0.0.1'],
-      { validFromDate: new Date(Date.now() - HOUR_MS), validToDate: soon },
-    );
-    await store({ 'tls.crt': shortLived.cert, 'tls.key': shortLived.key });
-    await isSettled((leaf) => leaf.validToDate > soon);
-    const second = await stored();
-    expect(second['ca.crt']).toBe(first['ca.crt']);
-    expect(second['tls.crt']).not.toBe(first['tls.crt']);
+      // An hour before its end: renewed by the same authority.
+      const soon = new Date(Date.now() + HOUR_MS);
+      const shortLived = await issueServing(
+        {
+          certificate: new X509Certificate(first['ca.crt'] ?? ''),
+          key: first['ca.key'] ?? '',
+        },
+        ['127.0.0.1'],
+        { validFromDate: new Date(Date.now() - HOUR_MS), validToDate: soon },
+      );
+      await store({ 'tls.crt': shortLived.cert, 'tls.key': shortLived.key });
+      await isSettled((leaf) => leaf.validToDate > soon);
+      const second = await stored();
+      expect(second['ca.crt']).toBe(first['ca.crt']);
+      expect(second['tls.crt']).not.toBe(first['tls.crt']);
 
-    // No key for the authority: a new one, and the old one stays trusted.
-    await store({ 'ca.key': null });
-    await isSettled((leaf) => leaf.fingerprint256 !== fingerprint(second['tls.crt']));
-    const third = await stored();
-    expect(third['ca.crt']).toContain(first['ca.crt']?.trim());
-    expect(third['ca.crt']?.startsWith(first['ca.crt'] ?? '')).toBe(false);
+      // No key for the authority: a new one, and the old one stays trusted.
+      await store({ 'ca.key': null });
+      await isSettled((leaf) => leaf.fingerprint256 !== fingerprint(second['tls.crt']));
+      const third = await stored();
+      expect(third['ca.crt']).toContain(first['ca.crt']?.trim());
+      expect(third['ca.crt']?.startsWith(first['ca.crt'] ?? '')).toBe(false);
 
-    // An authority that others have made, and that lasts for a day.
-    const authority = await CertificateAuthority.create('somebody else');
-    const issued = await authority.issue({ commonName: 'etcd-guard', names: ['127.0.0.1'] });
-    await store({
-      'ca.crt': authority.cert,
-      'ca.key': await authority.exportKey(),
-      'tls.crt': issued.cert,
-      'tls.key': issued.key,
-    });
-    const inAMonth = new Date(Date.now() + 720 * HOUR_MS);
-    await isSettled((leaf) => leaf.validToDate > inAMonth);
+      // An authority that others have made, and that lasts for a day.
+      const authority = await CertificateAuthority.create('somebody else');
+      const issued = await authority.issue({ commonName: 'etcd-guard', names: ['127.0.0.1'] });
+      await store({
+        'ca.crt': authority.cert,
+        'ca.key': await authority.exportKey(),
+        'tls.crt': issued.cert,
+        'tls.key': issued.key,
+      });
+      const inAMonth = new Date(Date.now() + 720 * HOUR_MS);
+      await isSettled((leaf) => leaf.validToDate > inAMonth);
 
-    await load.stop(running);
-    expect(load.failures).toStrictEqual([]);
-    expect(load.reviews).toBeGreaterThan(100);
-    expect(load.connections).toBeGreaterThan(100);
-    // Each of them came to a replica.
-    expect(await answered()).toBeGreaterThanOrEqual(before + load.reviews + load.connections);
-  });
+      await until('enough requests', () => load.reviews > 100 && load.connections > 100, PATIENT);
+      await load.stop(running);
+      expect(load.failures).toStrictEqual([]);
+      // Each of them came to a replica.
+      expect(await answered()).toBeGreaterThanOrEqual(before + load.reviews + load.connections);
+    },
+  );
 
-  it('is there for a replica that starts later, at once', async () => {
+  itOnce('is there for a replica that starts later, at once', async () => {
     const [first, second] = replicas;
     await second.stop();
     replicas = [first, await startReplica(ports[1])];
@@ -338,7 +347,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
     await isTrusted();
   });
 
-  it('without the right to keep it leaves a replica unready, until it is granted', async () => {
+  itOnce('without the right to keep it leaves a replica unready, until it is granted', async () => {
     const user = 'without-rights';
     const kubeconfig = await api.kubeconfigFor({ user });
     const http = await freePort();
@@ -510,35 +519,38 @@ describe('a certificate that looks after itself, two replicas with the rights th
     });
   });
 
-  it('that has expired with its authority while nobody was there is made anew, and trusted', async () => {
-    await Promise.all(replicas.map((replica) => replica.stop()));
-    const past = {
-      validFromDate: new Date(Date.now() - 48 * HOUR_MS),
-      validToDate: new Date(Date.now() - HOUR_MS),
-    };
-    const authority = await newAuthority(past);
-    const signer = { certificate: new X509Certificate(authority.cert), key: authority.key };
-    const expired = await issueServing(signer, ['127.0.0.1'], past);
-    await store({
-      'ca.crt': authority.cert,
-      'ca.key': authority.key,
-      'tls.crt': expired.cert,
-      'tls.key': expired.key,
-    });
-    const caBundle64 = Buffer.from(authority.cert).toString('base64');
-    await kubectl(
-      'patch',
-      'validatingwebhookconfiguration/etcd-guard',
-      '--type=json',
-      `--patch=[{"op": "replace", "path": "/webhooks/0/clientConfig/caBundle", "value": "${caBundle64}"}]`,
-    );
-    replicas = await Promise.all([startReplica(ports[0]), startReplica(ports[1])]);
-    const inAMonth = new Date(Date.now() + 720 * HOUR_MS);
-    await isSettled((leaf) => leaf.validToDate > inAMonth);
-    await isTrusted();
-    const [signs = ''] = (await stored())['ca.crt']?.split(/(?<=END CERTIFICATE-----)\n/) ?? [];
-    expect(new X509Certificate(signs).validToDate > inAMonth).toBe(true);
-  });
+  itOnce(
+    'that has expired with its authority while nobody was there is made anew, and trusted',
+    async () => {
+      await Promise.all(replicas.map((replica) => replica.stop()));
+      const past = {
+        validFromDate: new Date(Date.now() - 48 * HOUR_MS),
+        validToDate: new Date(Date.now() - HOUR_MS),
+      };
+      const authority = await newAuthority(past);
+      const signer = { certificate: new X509Certificate(authority.cert), key: authority.key };
+      const expired = await issueServing(signer, ['127.0.0.1'], past);
+      await store({
+        'ca.crt': authority.cert,
+        'ca.key': authority.key,
+        'tls.crt': expired.cert,
+        'tls.key': expired.key,
+      });
+      const caBundle64 = Buffer.from(authority.cert).toString('base64');
+      await kubectl(
+        'patch',
+        'validatingwebhookconfiguration/etcd-guard',
+        '--type=json',
+        `--patch=[{"op": "replace", "path": "/webhooks/0/clientConfig/caBundle", "value": "${caBundle64}"}]`,
+      );
+      replicas = await Promise.all([startReplica(ports[0]), startReplica(ports[1])]);
+      const inAMonth = new Date(Date.now() + 720 * HOUR_MS);
+      await isSettled((leaf) => leaf.validToDate > inAMonth);
+      await isTrusted();
+      const [signs = ''] = (await stored())['ca.crt']?.split(/(?<=END CERTIFICATE-----)\n/) ?? [];
+      expect(new X509Certificate(signs).validToDate > inAMonth).toBe(true);
+    },
+  );
 
   it('is renewed from where a replica has stopped in the middle, with no failed review', async () => {
     await Promise.all(replicas.map((replica) => replica.stop()));
@@ -564,7 +576,7 @@ function handWebhook(name: string, clientConfig: unknown): unknown {
   return { name, clientConfig, rules: [], admissionReviewVersions: ['v1'], sideEffects: 'None' };
 }
 
-/** Reviews without a pause: by the API server, and by clients that trust what was in force lately. */
+/** Reviews all the while: by the API server, and by clients that trust what was in force lately. */
 class Load {
   readonly failures: string[] = [];
   reviews = 0;
@@ -597,6 +609,7 @@ class Load {
     while (!this.#stopped) {
       await this.#noted('review', this.#review);
       this.reviews += 1;
+      await delay(PAUSE_MS);
     }
   }
 
@@ -614,6 +627,7 @@ class Load {
         if (status !== 200) throw new Error(`HTTP ${status}`);
       });
       this.connections += 1;
+      await delay(2 * PAUSE_MS);
     }
   }
 

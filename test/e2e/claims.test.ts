@@ -114,6 +114,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
       for (let n = 0; !over.signal.aborted; n += 1) {
         const { exitCode } = await db.etcd.etcdctl('put', `key-${n}`, 'value');
         if (exitCode === 0) written.push(`key-${n}`);
+        await delay(100);
       }
     };
     const slip = async (): Promise<void> => {
@@ -140,13 +141,13 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
         await until(`${name} is evicted`, () => evict(name), { timeoutMs: 120_000 });
       }
       await slips;
+      await until('enough is written', () => written.length > 20, { timeoutMs: 150_000 });
       await until('all is well again', isWell, { timeoutMs: 150_000 });
     } finally {
       over.abort();
       await Promise.all(beside);
     }
     expect(said.join('\n')).toContain('it would be lost as soon as the pod ends');
-    expect(written.length).toBeGreaterThan(20);
     const { stdout } = await db.etcd.etcdctl('get', 'key-', '--prefix', '--keys-only');
     const kept = new Set(stdout.split('\n'));
     expect(written.filter((key) => !kept.has(key))).toEqual([]);

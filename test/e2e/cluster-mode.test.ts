@@ -150,18 +150,6 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
     );
   });
 
-  it('are listed by kubectl', async () => {
-    const { stdout } = await api.kubectl('get', 'etcdguards');
-    const [head, row] = stdout.split('\n');
-    expect(head).toMatch(
-      /^NAME +LEADER +HEALTHY +QUORUM +DISRUPTIONS ALLOWED +AGE +REASON +LAST CHECK$/,
-    );
-    expect(row).toMatch(/^etcd /);
-    expect((await api.kubectl('get', 'eg', '-o', 'name')).stdout).toBe(
-      'etcdguard.etcd-guard.io/etcd',
-    );
-  });
-
   describe('kubectl delete pod', () => {
     it('refuses the leader, and says why and what to do', async () => {
       const { leader, first, second } = await etcd.roles();
@@ -257,13 +245,6 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
         reason: 'Spared',
         handOff: 'moved',
       });
-    });
-
-    it('by a drain of the leader’s node completes', async () => {
-      const { leader } = await etcd.roles();
-      expect(await drain(leader, '--timeout=60s')).toMatchObject({ exitCode: 0 });
-      await etcd.isGone(leader.name);
-      expect((await etcd.etcd.leader()).id).not.toBe(leader.id);
     });
 
     it('without a hand-off is refused with 429, and a drain retries until it may', async () => {

@@ -23,6 +23,7 @@ import type { CommandResult } from '../harness/etcd-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { freePort } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
+import { casesOnce, describeOnce } from '../harness/once.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import { hasCel, hasMatchConditions } from '../harness/server-abilities.ts';
@@ -54,7 +55,7 @@ function of(path: string): Promise<readonly Manifest[]> {
   return found;
 }
 
-describe('kustomizations, rendered', () => {
+describeOnce('kustomizations, rendered', () => {
   it.each(kustomizations().filter(({ kind }) => kind === 'Kustomization'))(
     '$path has objects, each of them once',
     async ({ path }) => {
@@ -256,7 +257,7 @@ function expanded(env: readonly Variable[], pod: string): Readonly<Record<string
   return values;
 }
 
-describe('the StatefulSet’s settings', () => {
+describeOnce('the StatefulSet’s settings', () => {
   const pods = ['etcd-0', 'etcd-1', 'etcd-2'];
   let directory: TemporaryDirectory;
   const members: ManagedProcess[] = [];
@@ -309,7 +310,7 @@ describe('the StatefulSet’s settings', () => {
   });
 });
 
-describe('what is copied into the image', () => {
+describeOnce('what is copied into the image', () => {
   it('is at most 5 MB compressed', async () => {
     const { stdout } = await execa(
       'tar',
@@ -539,45 +540,47 @@ describe('on a real API server', () => {
     expect([stdout.trim(), exitCode]).toEqual(['yes', 0]);
   });
 
-  it.each([
-    ['* * -A'],
-    ['update etcdguards.etcd-guard.io -n etcd'],
-    ['patch etcdguards.etcd-guard.io -n etcd'],
-    ['delete etcdguards.etcd-guard.io -n etcd'],
-    ['create etcdguards.etcd-guard.io -n etcd'],
-    ['delete pods -n etcd'],
-    ['create pods -n etcd'],
-    ['update pods -n etcd'],
-    ['patch pods -n etcd'],
-    ['create pods --subresource=eviction -n etcd'],
-    ['create pods --subresource=exec -n etcd'],
-    ['list nodes'],
-    ['get events -n etcd'],
-    ['delete events -n etcd'],
-    ['patch nodes'],
-    ['delete nodes'],
-    ['list secrets -n etcd-guard'],
-    ['watch secrets -n etcd-guard'],
-    ['get secrets/another -n etcd-guard'],
-    ['delete secrets/etcd-guard-tls -n etcd-guard'],
-    ['get secrets/etcd-guard-tls -n etcd'],
-    ['get secrets/etcd-client-tls -n etcd'],
-    ['create secrets -n etcd'],
-    ['create secrets -n kube-system'],
-    ['patch validatingwebhookconfigurations/another'],
-    ['list validatingwebhookconfigurations'],
-    ['watch validatingwebhookconfigurations/another'],
-    ['update validatingwebhookconfigurations/etcd-guard'],
-    ['delete validatingwebhookconfigurations/etcd-guard'],
-    ['create validatingwebhookconfigurations'],
-    ['patch mutatingwebhookconfigurations/etcd-guard'],
-    ['update statefulsets.apps -n etcd'],
-    ['get configmaps -n kube-system'],
-    ['bind clusterroles'],
-    ['escalate clusterroles'],
-    ['impersonate users'],
-    ['create serviceaccounts --subresource=token -n etcd-guard'],
-  ])('the guard may not %s', async (question) => {
+  it.each(
+    casesOnce<[string]>([
+      ['* * -A'],
+      ['update etcdguards.etcd-guard.io -n etcd'],
+      ['patch etcdguards.etcd-guard.io -n etcd'],
+      ['delete etcdguards.etcd-guard.io -n etcd'],
+      ['create etcdguards.etcd-guard.io -n etcd'],
+      ['delete pods -n etcd'],
+      ['create pods -n etcd'],
+      ['update pods -n etcd'],
+      ['patch pods -n etcd'],
+      ['create pods --subresource=eviction -n etcd'],
+      ['create pods --subresource=exec -n etcd'],
+      ['list nodes'],
+      ['get events -n etcd'],
+      ['delete events -n etcd'],
+      ['patch nodes'],
+      ['delete nodes'],
+      ['list secrets -n etcd-guard'],
+      ['watch secrets -n etcd-guard'],
+      ['get secrets/another -n etcd-guard'],
+      ['delete secrets/etcd-guard-tls -n etcd-guard'],
+      ['get secrets/etcd-guard-tls -n etcd'],
+      ['get secrets/etcd-client-tls -n etcd'],
+      ['create secrets -n etcd'],
+      ['create secrets -n kube-system'],
+      ['patch validatingwebhookconfigurations/another'],
+      ['list validatingwebhookconfigurations'],
+      ['watch validatingwebhookconfigurations/another'],
+      ['update validatingwebhookconfigurations/etcd-guard'],
+      ['delete validatingwebhookconfigurations/etcd-guard'],
+      ['create validatingwebhookconfigurations'],
+      ['patch mutatingwebhookconfigurations/etcd-guard'],
+      ['update statefulsets.apps -n etcd'],
+      ['get configmaps -n kube-system'],
+      ['bind clusterroles'],
+      ['escalate clusterroles'],
+      ['impersonate users'],
+      ['create serviceaccounts --subresource=token -n etcd-guard'],
+    ]),
+  )('the guard may not %s', async (question) => {
     const { stdout, exitCode } = await api.kubectl(
       'auth',
       'can-i',

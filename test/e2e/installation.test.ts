@@ -15,6 +15,7 @@ import { earlierProgram, earlierTree, RELEASED } from '../harness/earlier-progra
 import { GuardedEtcd, nodeOf } from '../harness/guarded-cluster.ts';
 import { helmBinary } from '../harness/helm.ts';
 import { InstalledGuard } from '../harness/installed-guard.ts';
+import { casesOnce } from '../harness/once.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { ReviewStream } from '../harness/review-stream.ts';
 import { hasCel } from '../harness/server-abilities.ts';
@@ -114,8 +115,8 @@ describe('an installation', () => {
           await asked.catch((error: unknown) => {
             if (!String(error).includes(REFUSED)) faults.add(String(error));
           });
+          await delay(50);
         }
-        await delay(20);
       }
     })();
     await change().finally(() => ended.abort());
@@ -240,7 +241,7 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
-  it.each(['host-network', 'openshift'])(
+  it.each(casesOnce(['host-network', 'openshift']))(
     'takes the component %s and gives it back, and loses nothing',
     async (component) => {
       const objects = await renderTogether(kubectl, [folder], [`webhook/components/${component}`]);

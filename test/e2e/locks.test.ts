@@ -11,6 +11,7 @@ import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import { KubeError, type KubeClient, type KubeObject } from '../harness/kube-client.ts';
 import { installLocks, LockedCluster, LOCK_WEBHOOK } from '../harness/locked-cluster.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
+import { describeOnce, itOnce } from '../harness/once.ts';
 import { temporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
@@ -344,7 +345,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect(logs).not.toContain(Buffer.from('hidden-from-logs').toString('base64'));
   });
 
-  it('knows actors by their whole name, and asks every lock', async () => {
+  itOnce('knows actors by their whole name, and asks every lock', async () => {
     const exclusive = [
       { kind: 'ServiceAccount', name: 'jonny-op' },
       { kind: 'User', name: 'oidc:https://id.example:alice' },
@@ -373,20 +374,23 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect(await label('--as=jonny-op')).toBe('actors/a-first');
   });
 
-  it('is as if it were not there past its end, and only warns where it is told to', async () => {
-    const room = await Room.open(
-      cluster,
-      'soft',
-      configMap('soft', 'held'),
-      lock('soft', 'over', { until: '2020-01-01T00:00:00Z' }),
-      lock('soft', 'warns', { enforcement: 'Warn', reason: 'soon for good' }),
-    );
-    expect(await room.kubectl('label', 'cm', 'held', 'a=b')).toMatchObject({
-      exitCode: 0,
-      stderr:
-        'Warning: would be denied by ExclusiveLock soft/warns (aura=red): only ServiceAccount soft/jonny-op may UPDATE configmaps here; soon for good',
-    });
-  });
+  itOnce(
+    'is as if it were not there past its end, and only warns where it is told to',
+    async () => {
+      const room = await Room.open(
+        cluster,
+        'soft',
+        configMap('soft', 'held'),
+        lock('soft', 'over', { until: '2020-01-01T00:00:00Z' }),
+        lock('soft', 'warns', { enforcement: 'Warn', reason: 'soon for good' }),
+      );
+      expect(await room.kubectl('label', 'cm', 'held', 'a=b')).toMatchObject({
+        exitCode: 0,
+        stderr:
+          'Warning: would be denied by ExclusiveLock soft/warns (aura=red): only ServiceAccount soft/jonny-op may UPDATE configmaps here; soon for good',
+      });
+    },
+  );
 
   it('says of a dry run what the change would get, and counts it nowhere', async () => {
     const room = await Room.open(
@@ -437,7 +441,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     return sums;
   }
 
-  describe('their status', () => {
+  describeOnce('their status', () => {
     it('tells what they hold, whom they let pass, and whom they have refused', async () => {
       const room = await Room.open(
         cluster,
@@ -610,7 +614,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     });
   });
 
-  it('prints a reason as text wherever it is shown, whatever it holds', async () => {
+  itOnce('prints a reason as text wherever it is shown, whatever it holds', async () => {
     const reason = 'do not\u001B[2J\u202E touch\nit';
     const shown = 'configmaps here; do not [2J touch it';
     const room = await Room.open(

@@ -3,12 +3,17 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
-import { DEPLOY, only, renderTogether } from '../deploy/manifests.ts';
+import { DEPLOY, kustomization, only, ownObjects, renderTogether } from '../deploy/manifests.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
 import { install } from '../harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
 import { startKubelet, type Kubelet, type RunningPod } from '../harness/kubelet.ts';
+import {
+  budgetVersion,
+  evictionVersion,
+  hasEvictionPolicies,
+} from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const kubectl = await currentKubectl();
@@ -180,5 +185,40 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
     expect(pods).toContain('--control-plane-ca=/etc/etcd-guard/node/client.crt');
     const standIns = ['rollout', 'status', 'deployment/etcd-stand-in', '-n=etcd-control-plane'];
     expect(await api.kubectl(...standIns, '--timeout=60s')).toMatchObject({ exitCode: 0 });
+  });
+
+  it('lets replicas go that are not ready, where the API server can be told so', async () => {
+    const guard = 'etcd-guard';
+    const name = `${guard}-0`;
+    const budget = only(ownObjects(kustomization('webhook')), 'PodDisruptionBudget');
+    await api.apply(
+      { apiVersion: 'v1', kind: 'Namespace', metadata: { name: guard } },
+      { ...budget, apiVersion: await budgetVersion(api) },
+      {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name, namespace: guard, labels: { 'app.kubernetes.io/name': guard } },
+        spec: { nodeName: 'node-0', containers: [{ name: guard, image: guard }] },
+      },
+    );
+    const pod = `/api/v1/namespaces/${guard}/pods/${name}`;
+    // Broken: it runs, and no answer of its own makes it ready.
+    await api.admin.merge(`${pod}/status`, {
+      status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'False' }] },
+    });
+    const evicted = await api.admin
+      .text('POST', `${pod}/eviction`, {
+        apiVersion: await evictionVersion(api),
+        kind: 'Eviction',
+        metadata: { name, namespace: guard },
+      })
+      .then(
+        () => true,
+        (error: unknown) => {
+          expect(String(error)).toContain('disruption budget');
+          return false;
+        },
+      );
+    expect(evicted).toBe(await hasEvictionPolicies(api));
   });
 });

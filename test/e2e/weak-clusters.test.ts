@@ -65,6 +65,11 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
   }
 
   it('is a learner that never starts: kubectl, status, the page and a metric name it', async () => {
+    // Else the status is half a minute behind, twice.
+    const annotations = {
+      'etcd-guard.io/watch-until': new Date(Date.now() + 60_000).toISOString(),
+    };
+    await cluster.api.admin.patch(etcd.guardPath, { metadata: { annotations } });
     const url = `http://127.0.0.104:${await freePort('127.0.0.104')}`;
     const added = await until('the learner is added', async () => {
       const { exitCode, stdout } = await etcd.etcd.etcdctl(

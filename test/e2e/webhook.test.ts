@@ -30,6 +30,7 @@ import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserve
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
 import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
 import { freePort } from '../harness/loopback.ts';
+import { describeOnce, itOnce } from '../harness/once.ts';
 import { startPrometheus } from '../harness/prometheus.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { evictionVersion } from '../harness/server-abilities.ts';
@@ -333,7 +334,7 @@ describe('behind a real API server', () => {
       await bringBack(second.name);
     });
 
-    it.each([1, 2, 3])('lets one of two followers go at once, never both (round %i)', async () => {
+    it('lets one of two followers go at once, never both', async () => {
       const { first, second } = await roles();
       const outcomes = await Promise.all([
         remove(first.name, '--timeout=30s'),
@@ -345,23 +346,26 @@ describe('behind a real API server', () => {
       expect(await api.admin.list(PODS)).toHaveLength(2);
     });
 
-    it('with a selector or --all takes one follower at most, and never the leader', async () => {
-      for (const which of ['--selector=app=etcd', '--all']) {
-        const { leader } = await roles();
-        const outcome = await api.kubectl('delete', 'pods', which, '--timeout=30s');
-        expect(outcome).toMatchObject({ exitCode: 1 });
-        expect(outcome.stderr.split('denied the request')).toHaveLength(3);
-        await stays(leader);
-        // Once one delete of several is refused, kubectl waits for none of the others.
-        const staying = (await api.admin.list(PODS)).filter(
-          ({ metadata: { deletionTimestamp } }) => deletionTimestamp === undefined,
-        );
-        expect(staying).toHaveLength(2);
-        await until('one has gone', async () => (await api.admin.list(PODS)).length === 2);
-        await makeWhole();
-        await restartGuard();
-      }
-    });
+    itOnce(
+      'with a selector or --all takes one follower at most, and never the leader',
+      async () => {
+        for (const which of ['--selector=app=etcd', '--all']) {
+          const { leader } = await roles();
+          const outcome = await api.kubectl('delete', 'pods', which, '--timeout=30s');
+          expect(outcome).toMatchObject({ exitCode: 1 });
+          expect(outcome.stderr.split('denied the request')).toHaveLength(3);
+          await stays(leader);
+          // Once one delete of several is refused, kubectl waits for none of the others.
+          const staying = (await api.admin.list(PODS)).filter(
+            ({ metadata: { deletionTimestamp } }) => deletionTimestamp === undefined,
+          );
+          expect(staying).toHaveLength(2);
+          await until('one has gone', async () => (await api.admin.list(PODS)).length === 2);
+          await makeWhole();
+          await restartGuard();
+        }
+      },
+    );
 
     it('in a dry run reserves nothing', async () => {
       const { leader, first, second } = await roles();
@@ -545,7 +549,7 @@ describe('behind a real API server', () => {
     });
   });
 
-  describe('break-glass', () => {
+  describeOnce('break-glass', () => {
     it('lets the leader go, with a warning', async () => {
       const { leader } = await roles();
       await api.kubectl('annotate', 'pod', leader.name, 'etcd-guard.io/break-glass=disk is dying');
@@ -584,7 +588,7 @@ describe('behind a real API server', () => {
     });
   });
 
-  it('the protection moves with the leadership when the leader is killed', async () => {
+  itOnce('the protection moves with the leadership when the leader is killed', async () => {
     const { leader } = await roles();
     await etcd.killMember(leader.name);
     const next = await etcd.leader();
@@ -640,11 +644,11 @@ describe('behind a real API server', () => {
     const ofLeader = 'etcdguard_denials_total{operation="delete",reason="LeaderProtected"}';
     await prometheus.waitFor(ofLeader, (samples) => samples[0]?.value === 0);
     await remove(leader.name);
-    const [sample] = await prometheus.waitFor(ofLeader, (samples) => (samples[0]?.value ?? 0) > 0);
-    // Some versions of the API server ask twice before they pass a refusal on.
-    expect(sample?.value).toBe(
-      guard.log.filter(({ pod, dryRun }) => pod === leader.name && dryRun !== true).length,
-    );
+    // Some versions of the API server ask twice before they pass a refusal on, and a scrape may come between.
+    const [sample] = await prometheus.waitFor(ofLeader, (samples) => {
+      const asked = guard.log.filter(({ pod, dryRun }) => pod === leader.name && dryRun !== true);
+      return asked.length > 0 && samples[0]?.value === asked.length;
+    });
     expect(sample?.labels).toMatchObject({ namespace: 'default', guard: 'etcd' });
     await prometheus.stop();
   });

@@ -4,6 +4,11 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 /** How long a file takes for its size: those of e2e also start an API server, and wait for it. */
 const WEIGHTS: Readonly<Record<string, number>> = { integration: 1, e2e: 1.5, oldest: 1.5 };
 
+/** Short files that wait for a minute or more, and what their size counts for instead. */
+const WAITING =
+  /\/(claims|control-plane|controllers|events|install|role-floor|weak-clusters)\.test\.ts$/;
+const WAITING_BYTES = 20_000;
+
 /** A file of tests, as far as its place in a run depends on it. */
 export interface Sized {
   readonly project: string;
@@ -33,7 +38,11 @@ export class LongestFirst extends BaseSequencer {
     const sized = await Promise.all(
       sorted.filter(isTogether).map(async (file) => {
         const { size } = await stat(file.moduleId);
-        return { file, project: file.project.name, bytes: size };
+        return {
+          file,
+          project: file.project.name,
+          bytes: WAITING.test(file.moduleId) ? WAITING_BYTES : size,
+        };
       }),
     );
     return [

@@ -52,7 +52,6 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/events.test.ts': KUBERNETES,
   'test/e2e/faults.test.ts': CONTROLLERS,
   'test/e2e/flow-control.test.ts': KUBERNETES,
-  'test/e2e/guard-budget.test.ts': KUBERNETES,
   'test/e2e/guard-down.test.ts': [...KUBERNETES, 'current kubectl', 'helm', 'history'],
   'test/e2e/harness.test.ts': CONTROLLERS,
   'test/e2e/init-fits.test.ts': [...CONTROLLERS, 'linux'],
@@ -188,7 +187,10 @@ export function onOldestKubernetes(): Plugin {
     async configureVitest({ project }) {
       // With none of them it is not to be the current one.
       const found = await kubernetesBinaries('--oldest');
-      project.config.env = { KUBEBUILDER_ASSETS: found ?? 'no oldest Kubernetes' };
+      project.config.env = {
+        KUBEBUILDER_ASSETS: found ?? 'no oldest Kubernetes',
+        ON_OLDEST_KUBERNETES: 'true',
+      };
     },
   };
 }

@@ -30,7 +30,7 @@ const WRITE_MS = 8_000;
 const MORE_THAN_IDLE = 40;
 
 /**
- * Deletes and evicts members through the API server without a pause, in dry runs and for real, brings
+ * Deletes and evicts members through the API server again and again, in dry runs and for real, brings
  * back what is gone, and writes to etcd all the while.
  */
 export class ReviewStream {
@@ -104,7 +104,7 @@ export class ReviewStream {
       } catch (error) {
         this.faults.push(String(error));
       }
-      await delay(20, undefined, { signal }).catch(() => undefined);
+      await delay(100, undefined, { signal }).catch(() => undefined);
     }
   }
 

@@ -1,0 +1,17 @@
+import { describe, it } from 'vitest';
+
+/*
+ * For files that run a second time, on the oldest Kubernetes: what does not depend on the version of the API server is
+ * tried in the first run alone.
+ */
+const IS_SECOND_RUN = process.env['ON_OLDEST_KUBERNETES'] !== undefined;
+
+type Declare = (name: string, body: () => void | Promise<void>, timeoutMs?: number) => unknown;
+
+export const describeOnce: Declare = IS_SECOND_RUN ? () => undefined : describe;
+export const itOnce: Declare = IS_SECOND_RUN ? () => undefined : it;
+
+/** Cases for `it.each`. */
+export function casesOnce<T>(cases: readonly T[]): readonly T[] {
+  return IS_SECOND_RUN ? [] : cases;
+}
