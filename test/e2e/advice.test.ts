@@ -19,9 +19,9 @@ const COMMANDS = readdirSync(RUNBOOKS).flatMap((file) => {
   return [...text.matchAll(/^ {4,}(kubectl .*)$/gm)].map(([, line = '']) => [file, line] as const);
 });
 const REFUSED_PAGE = readFileSync(new URL('../refused.md', RUNBOOKS), 'utf8');
-/** The commands of that page that change nothing. */
+/** The commands of that page that only look. */
 const LOOKS = new Set(
-  REFUSED_PAGE.match(/(?<=`)kubectl (get|describe|logs|exec [^`]+ (status|init)) [^`]+/g),
+  REFUSED_PAGE.match(/(?<=`)kubectl (get|describe|logs|exec [^`]+ status) [^`]+/g),
 );
 COMMANDS.push(...Array.from(LOOKS, (line) => ['refused.md', line] as const));
 /** Those that put an end to something, or want what is not here: a kubelet, or cert-manager. */

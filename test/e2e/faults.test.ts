@@ -250,8 +250,8 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       const { message } = await refusal(other, await reviewOf(etcd, candidate.name));
       expect(message).toMatch(
         new RegExp(
-          `^(${candidate.name} leads|Leadership of) etcd cluster default/moving (is being handed to ` +
-            `${candidate.name} )?${FACTS}\\. `,
+          `^(${candidate.name} leads|Leadership of) etcd cluster default/moving( is being handed to ` +
+            `${candidate.name})?[^]+${FACTS}$`,
         ),
       );
       await etcd.etcd.moveLeader(candidate.name);

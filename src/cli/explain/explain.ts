@@ -16,7 +16,8 @@ export function explain({ reason }: ConfigOf<'explain'>, { out, err, terminal }:
   }
   const found = EXPLANATIONS.filter((one) => one.reason.toLowerCase() === reason.toLowerCase());
   if (found.length > 0) {
-    out(found.map((one) => page(one, width)).join('\n'));
+    // Through kubectl exec there is no terminal, and commands stay whole.
+    out(found.map((one) => page(one, terminal ? width : Infinity)).join('\n'));
     return 0;
   }
   const near = nearTo(reason);

@@ -211,6 +211,12 @@ describe('every reason', () => {
     );
   });
 
+  it('keeps its commands whole in a pipe', () => {
+    const { streams, out } = said();
+    explain({ command: 'explain', reason: 'LeaderProtected' }, streams);
+    expect(out()).toMatch(/`kubectl exec .+ handoff POD -n NS --yes`/);
+  });
+
   it('is a sentence or more, and fits a narrow terminal', () => {
     for (const { reason, means, next } of EXPLANATIONS) {
       const texts = [means, ...next];
