@@ -20,7 +20,7 @@ const GUARDS = '/apis/etcd-guard.io/v1alpha1';
 const PATIENT = { timeoutMs: 60_000, intervalMs: 250 };
 
 const shapeSchema = z.object({
-  etcd: z.enum(['plain', 'selfSigned', 'password', 'mutual']),
+  etcd: z.enum(['plain', 'single', 'selfSigned', 'password', 'mutual']),
   container: z.looseObject({}),
   volumes: z.array(z.unknown()).default([]),
   settings: z.looseObject({}).default({}),
@@ -49,13 +49,14 @@ async function startEtcd(members: number, options: EtcdClusterOptions = {}): Pro
 beforeAll(async () => {
   cluster = await AutoProtected.start(inject('program'));
   ({ admin } = cluster.api);
-  const [plain, selfSigned, password, mutual] = await Promise.all([
+  const [plain, single, selfSigned, password, mutual] = await Promise.all([
     startEtcd(3),
+    startEtcd(1),
     startEtcd(1, { selfSigned: true }),
     startEtcd(1, { auth: { username: 'root', password: PASSWORD } }),
     startEtcd(1, { clientCertAuth: true }),
   ]);
-  etcds = { plain, selfSigned, password, mutual };
+  etcds = { plain, single, selfSigned, password, mutual };
   const [client, server] = [mutual.certificates, mutual.member('etcd-0').serverCertificate];
   secrets = {
     root: { password: PASSWORD },
@@ -135,7 +136,7 @@ const LEADS = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
 describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, () => {
   it('protects what is installed afterwards, and names what needs Secrets', async () => {
     await Promise.all(Object.keys(parse(SHAPES)).map((shape) => install(shape)));
-    for (const shape of ['flags', 'variables', 'auto-tls']) await inForce(shape);
+    for (const shape of ['flags', 'variables', 'one-member', 'auto-tls']) await inForce(shape);
     expect(await answerIn('flags')).toMatch(LEADS);
     expect(await eventsOf('flags', 'AutoProtected')).toContain(`${PROTECT}=disabled`);
     expect(await admin.text('GET', `${guardsIn('flags')}/etcd`)).toContain(
@@ -292,7 +293,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       const names = Array.from({ length: 10 }, (_, at) => `etcd${at}`);
       await Promise.all(
         Array.from({ length: 50 }, (_, at) =>
-          slots.run(() => install('auto-tls', `tenant-${at}`, names)),
+          slots.run(() => install('one-member', `tenant-${at}`, names)),
         ),
       );
       await cluster.install('autoProtect.failurePolicy=Fail');

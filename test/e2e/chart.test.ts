@@ -112,6 +112,14 @@ describe('the chart', () => {
     },
   );
 
+  it('has autoProtect.secrets for the component auto-protect-secrets, and no auto-protect without its policies', async () => {
+    const values = { autoProtect: { enabled: true, secrets: true } };
+    expect(plain(await chart({ values }))).toEqual(
+      plain(await renderWith(ROOT, kubectl, [...DEFAULTS, 'auto-protect', 'auto-protect-secrets'])),
+    );
+    await expect(chart({ values, kubernetes: '1.29.0' })).rejects.toThrow('needs Kubernetes 1.30');
+  });
+
   it('takes all components together', async () => {
     const values = set(...switches.map((name) => [switchOf(name), true] as const));
     expect(plain(await chart({ values }))).toEqual(

@@ -52,7 +52,7 @@ async function connect(
   return { connection, tried };
 }
 
-const UNTRIED: Trial = { kind: 'unheard', words: '' };
+export const UNTRIED: Trial = { kind: 'unheard', words: '' };
 
 const NOT_ONE =
   'none of them can stand in for another, so an EtcdGuard would refuse every deletion';

@@ -283,6 +283,16 @@ describe('a guard that was made', () => {
     expect(events.map(({ reason }) => reason)).toEqual(['NotReached', 'AutoProtected']);
   });
 
+  it('adds no connections to an etcd that is silent, and tries one that refuses', async () => {
+    trial = vi.fn<typeof trial>(trial);
+    await sees({ reason: 'NotInForceNoAnswer' });
+    await pass(60);
+    expect(trial).not.toHaveBeenCalled();
+    await sees({ reason: 'NotInForceTLS' });
+    await pass(120);
+    expect(trial).toHaveBeenCalled();
+  });
+
   it('keeps a connection that works, and follows the etcd once it does not', async () => {
     await sees(HEALTHY);
     install({ args: SELF_SIGNED });
