@@ -93,7 +93,7 @@ export function showsQuorum({ list, leader }: ClusterView): boolean {
  * Whether pods that were not read could add nothing: the target answers as a listed member, and so do all others. A
  * silent pod is not enough, as it may be taken for the member of one that was not read.
  */
-export function isWhole({ members }: ClusterView, target: Answer | undefined): boolean {
+export function allMembersAnswer({ members }: ClusterView, target: Answer | undefined): boolean {
   const isListed = target?.kind === 'status' && members.some(({ id }) => id === target.id);
   return isListed && members.every(({ lag }) => lag !== null);
 }

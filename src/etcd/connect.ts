@@ -14,7 +14,7 @@ import {
   type MemberEndpoint,
   type RoundOptions,
 } from './port.ts';
-import { ASK, askMember, PROOF, type Question } from './rounds.ts';
+import { ASK, askMember, PROOF, type Question } from './questions.ts';
 import { SingleFlight } from './single-flight.ts';
 
 /** What tests and commands change. */

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { hostname } from 'node:os';
-import { createReviewHandler } from '../webhook/admission/admit.ts';
+import { podReviewHandler } from '../webhook/admission/admit.ts';
 import { PATHS } from '../webhook/admission/review-handler.ts';
 import type { Surroundings } from '../cli/streams.ts';
 import { exitFor } from '../cli/command.ts';
@@ -132,7 +132,7 @@ function webhookServer(
   refused: RefusedRequests,
   { metrics, log, traces, clients }: ServeContext & Pick<Access, 'clients'>,
 ): WebhookServer {
-  const handle = createReviewHandler({
+  const handle = podReviewHandler({
     guards: source,
     metrics,
     log,

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decide, viewIn } from '../../src/decision/decide.ts';
-import { isWhole } from '../../src/decision/cluster-view.ts';
+import { allMembersAnswer } from '../../src/decision/cluster-view.ts';
 import type { Situation } from '../../src/decision/situation.ts';
 import { decideNaively } from './naive.ts';
 import { scenes, type Scene } from './random-situation.ts';
@@ -41,7 +41,8 @@ function verdictByNamed(scene: Scene): 'allow' | 'deny' | null {
   for (let step = 0; step < STEPS; step += 1) {
     const decision = decide(situation);
     const view = viewIn(situation);
-    if (view !== null && !isWhole(view, scene.answers.get(situation.target.name))) return null;
+    if (view !== null && !allMembersAnswer(view, scene.answers.get(situation.target.name)))
+      return null;
     if (decision.kind === 'allow' || decision.kind === 'deny') return decision.kind;
     situation = after(decision, situation, scene);
   }

@@ -7,7 +7,7 @@ import { systemClock } from '../../src/sharing/clock.ts';
 import type { Failure, Outcome } from '../../src/etcd/failure.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
 import { requestWindow } from '../../src/etcd/member-connection.ts';
-import { STATUS } from '../../src/etcd/rounds.ts';
+import { STATUS } from '../../src/etcd/questions.ts';
 
 const CREDENTIALS = { username: 'guard', password: 'secret' };
 

@@ -1,6 +1,12 @@
 import type { IMember, IStatusResponse } from 'etcd3';
 import { quorumOf } from '../../src/decision/cluster-view.ts';
-import { ASK, askMember, PROOF, type Question, type RoundContext } from '../../src/etcd/rounds.ts';
+import {
+  ASK,
+  askMember,
+  PROOF,
+  type Question,
+  type RoundContext,
+} from '../../src/etcd/questions.ts';
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { failureOf, type Outcome } from '../../src/etcd/failure.ts';
 import { requestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';

@@ -8,7 +8,7 @@ import type { Outcome } from '../../src/etcd/failure.ts';
 import { requestWindow } from '../../src/etcd/member-connection.ts';
 import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { ConnectionSettings } from '../../src/etcd/port.ts';
-import { LINEARIZABLE_READ } from '../../src/etcd/rounds.ts';
+import { LINEARIZABLE_READ } from '../../src/etcd/questions.ts';
 import { endpointsOf, kindsOf, Observations } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';

@@ -17,7 +17,6 @@ function viewLedBy(leader: string | null): ClusterView {
     pods: [`etcd-${id}`],
     health: 'Healthy' as const,
     why: '',
-    awaited: false,
     lag: 0n,
     onlyLags: false,
     leavingBecause: null,

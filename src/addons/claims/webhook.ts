@@ -73,11 +73,12 @@ async function judge(
   reader: ClaimsContext['reader'],
   deadline: Deadline,
 ): Promise<ClaimVerdict | null> {
-  const rounds = new ReviewRounds(deadline);
   for (;;) {
     const reading = orRefuse(readClaim(request, reader, deadline.remainingMs()));
     const found = await inTime(deadline, reading, 'its pods were not read');
     if (found === null) return null;
+    // Anew after each conflict: data must not go by a silence that may be over.
+    const rounds = new ReviewRounds(deadline);
     const { outcome, judged } = await hear(situationOf(request, found), found.clusters[0], rounds);
     const secured = outcome.reserve ? await reserve(found.clusters[0], request, deadline) : null;
     if (secured === 'conflict') continue;

@@ -126,7 +126,7 @@ async function judge(
   const heard = cluster.fault === undefined ? await new ReviewRounds(deadline).ask(cluster) : null;
   const fault = heard === null ? (cluster.fault ?? 'time ran out') : null;
   const answers = heard ?? new Map<string, Answer>();
-  const view = await currentView(cluster, answers, deadline.memberMs());
+  const view = await currentView(cluster, answers, deadline.callMs());
   // An etcd that never came up has no member list, and its pods may go, each by its own review.
   const pods = view.list === 'agreed' ? cluster.pods : running(cluster.pods, answers);
   const going = pods.map((pod) => pod.name).filter((pod) => isTaken(pod, request, facts));

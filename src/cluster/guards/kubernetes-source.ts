@@ -21,6 +21,7 @@ import { claimNamesOf, readFates } from '../members/claims.ts';
 import { dataPlaceNow } from '../members/data-fate.ts';
 import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
+import { isAutoMade } from './auto-made.ts';
 import { podNamesOf } from './pod-names.ts';
 import {
   containersAreDown,
@@ -78,8 +79,7 @@ export class KubernetesSource implements GuardSource {
     const read = { subject, pod, left, readBy };
     if (!cached || needsNoGuard(pod)) return this.#readGuarded(selecting, read);
     const found = await this.#readIfCurrent(selecting, read);
-    // A guard that the cache does not show yet may refuse the shutdown.
-    return found === null || found.target.shutDown ? this.#read(subject, left, 'list') : found;
+    return found === null || mayGoUnasked(found) ? this.#read(subject, left, 'list') : found;
   }
 
   /** Gives none if they can't be read for a pod that goes anyway: the kubelet's last DELETE must not hang. */
@@ -93,7 +93,7 @@ export class KubernetesSource implements GuardSource {
   }
 
   /**
-   * Reads the pods of a guard from the cache, and beside them the guard as it is now. Gives null where the cache can't
+   * Reads the pods that a cached guard names, and beside them the guard as it is now. Gives null where the cache can't
    * be relied on: the guard has changed, or the verdict would rest on which other guards there are.
    */
   async #readIfCurrent(
@@ -101,6 +101,9 @@ export class KubernetesSource implements GuardSource {
     read: TargetRead,
   ): Promise<GuardedTarget | null> {
     if (!cached?.guard || another !== undefined || isSuspended(cached)) return null;
+    // One that auto-protect made gives way to any other, with a ledger of its own.
+    if (isAutoMade(cached.object.metadata) || podNamesOf(cached.guard, read.pod.name) === null)
+      return null;
     const { namespace, name } = cached.guard;
     const [live, found] = await Promise.all([
       this.#reader.reads.get(guardsIn(namespace), name, read.left()),
@@ -128,6 +131,7 @@ export class KubernetesSource implements GuardSource {
         ? unread
         : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, read),
     ]);
+    // Nothing is guarded in a namespace that is being deleted, or it would stay Terminating for good.
     if (isTerminating) return { target: { ...unread.target, looksLikeEtcd: false }, clusters: [] };
     return shutDown ? { ...found, target: { ...found.target, shutDown } } : found;
   }
@@ -141,25 +145,24 @@ export class KubernetesSource implements GuardSource {
     return object === null ? null : livePod(object);
   }
 
-  async #readCluster(read: ReadGuard, about: TargetRead): Promise<GuardedTarget> {
-    const { subject, pod, left, readBy } = about;
+  async #readCluster(guarding: ReadGuard, read: TargetRead): Promise<GuardedTarget> {
+    const { subject, pod, left, readBy } = read;
     const { name } = pod;
-    const names = readBy === 'name' ? podNamesOf(read.guard, name) : null;
-    const reading = await this.#reader.read(read, left, pod, names);
+    const names = readBy === 'name' ? podNamesOf(guarding.guard, name) : null;
+    const reading = await this.#reader.read(guarding, left, pod, names);
     if (reading instanceof ApiError) {
-      if (names !== null) return this.#readCluster(read, { ...about, readBy: 'list' });
-      const clusters = [withoutPods(read, reading)];
+      const clusters = [withoutPods(guarding, reading)];
       return { target: factsOfPod(pod, null), clusters };
     }
     const now = reading.live.find((one) => one.name === name) ?? pod;
     // A DELETE takes the pod that it shows or is reviewed again; an eviction whichever is there.
     const target = subject.pod === null ? now : pod;
-    const port = memberPort(read.guard.spec, now);
+    const port = memberPort(guarding.guard.spec, now);
     // Of two pods by one name, what one's status says must not let the other go.
     const down = target.uid === now.uid ? await this.#whyDown(now, port, left) : null;
     const uid = target.uid ?? now.uid ?? '';
     const cluster = this.#reader.cluster(reading, { uid, name });
-    const { spec } = read.guard;
+    const { spec } = guarding.guard;
     const { reads } = reading;
     const fates = await readFates(reads, target, claimNamesOf(target, port), left);
     const data = await dataPlaceNow(target, { spec, port, down, fates }, reads, left);
@@ -176,6 +179,11 @@ export class KubernetesSource implements GuardSource {
     if (isOutOfService(node)) return 'NodeOutOfService';
     return stopped && isReady(node) ? 'ContainersEnded' : null;
   }
+}
+
+/** Whether a policy may let it go without etcd's word, which a guard that the cache does not show yet would refuse. */
+function mayGoUnasked({ target, clusters }: GuardedTarget): boolean {
+  return target.shutDown === true || clusters.some(({ fault }) => fault !== undefined);
 }
 
 function hasSameSpec({ metadata: now }: KubernetesObject, { metadata: before }: KubernetesObject) {

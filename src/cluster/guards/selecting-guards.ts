@@ -26,7 +26,7 @@ export function selectingOf(
   }
   const chosen = prevailing(sure);
   const found = chosen.length > 0 || !isLabelledAsEtcd(labels) ? chosen : perhaps;
-  // A watch and a list have them in orders of their own; what is said of them must not depend on it.
+  // The API server's cache has them in any order; what is said of them must not depend on it.
   return found.toSorted((a, b) => byName(a.object.metadata.name, b.object.metadata.name));
 }
 

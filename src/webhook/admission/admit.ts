@@ -33,7 +33,7 @@ export interface AdmitContext extends ReviewerContext {
   readonly monotonicMs: () => number;
 }
 
-const OUR_FAILURE =
+const REFUSED_BY_FAILURE =
   'etcd-guard failed to judge this request, so it is refused. Next: retry; its log has the cause.';
 
 /** Reasons of pods that go though etcd did not say that it can spare them. */
@@ -45,7 +45,7 @@ const UNCHECKED: ReadonlySet<Reason> = new Set([
 ]);
 
 /** Answers AdmissionReviews from what guards, pods and etcd say; counts and logs each one. Never rejects or throws. */
-export function createReviewHandler(context: AdmitContext): ReviewHandler {
+export function podReviewHandler(context: AdmitContext): ReviewHandler {
   return reviewHandler<GuardedRequest>({
     read: decodeRequest,
     async judge(review) {
@@ -54,7 +54,7 @@ export function createReviewHandler(context: AdmitContext): ReviewHandler {
       const deadline = deadlineFor(at.timeoutMs, at.arrivedAtMs, context.monotonicMs);
       return conclude(review, await reviewRequest(request, context, deadline), context);
     },
-    failed: (review, error, message) => fail(review, error, message ?? OUR_FAILURE, context),
+    failed: (review, error, message) => fail(review, error, message ?? REFUSED_BY_FAILURE, context),
     unreadable: () => context.metrics.badRequest(),
   });
 }

@@ -20,7 +20,7 @@ export class Deadline {
   }
 
   /** For any other single call: as much as a member has, and never more than is left. */
-  memberMs(): number {
+  callMs(): number {
     return Math.min(this.fullMemberMs, this.remainingMs());
   }
 }
@@ -50,6 +50,11 @@ export async function inTime<T>(deadline: Deadline, work: Promise<T>, what: stri
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Resolves after that many milliseconds. */
+export function passing(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 /** The milliseconds that the next of several requests may take: what is left for all of them, and `mostMs` at most. */

@@ -2,7 +2,7 @@ import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { HandOffState, Reservation, Situation } from '../../decision/situation.ts';
 import type { HandOff } from '../../decision/verdict.ts';
 import { EtcdRequestError } from '../../etcd/port.ts';
-import { inTime, type Deadline } from './deadline.ts';
+import { inTime, passing, type Deadline } from './deadline.ts';
 import {
   causeOf,
   type GuardedCluster,
@@ -58,7 +58,7 @@ export class LeadershipTransfer {
       if ((await this.#reserve(cluster, entry)) === 'conflict') return;
       const leader = cluster.endpoints.find(({ pod }) => pod === from.pod);
       if (leader === undefined) throw new EtcdRequestError('unreachable', 'it has no address');
-      await cluster.etcd.moveLeader(leader, to.id, this.#deadline.memberMs());
+      await cluster.etcd.moveLeader(leader, to.id, this.#deadline.callMs());
       await this.#confirm(from, cluster, situation);
       this.#state = { kind: 'moved' };
     } catch (error) {
@@ -124,8 +124,4 @@ function isUnderWay({ own, handOffTo, ageMs }: Reservation): boolean {
 
 function notConfirmed(): EtcdRequestError {
   return new EtcdRequestError('timeout', 'no new leader was confirmed in time');
-}
-
-function passing(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -5,14 +5,18 @@ import type { GuardedCluster } from './guard-source.ts';
 
 type AskedCluster = Pick<GuardedCluster, 'etcd' | 'endpoints'>;
 
+/** Of the time that is left, a last round takes this much, so that its answers come before the deadline. */
+const LAST_SHARE = 0.9;
+
 /**
- * The rounds of one review. Each member has its full time, so that the deadline is never taken for its silence; one
- * that was silent for all of it is not waited for again.
+ * The rounds of one review. A member is silent only after its full time, and is then not waited for again. A round
+ * that has less gives the answers that did come, and is the last if any is missing.
  */
 export class ReviewRounds {
   readonly #deadline: Deadline;
   /** By `keyOf` their endpoints. */
   readonly #timedOut = new Map<string, Answer>();
+  #isCutShort = false;
 
   constructor(deadline: Deadline) {
     this.#deadline = deadline;
@@ -23,20 +27,30 @@ export class ReviewRounds {
     return this.#timedOut.size === 0;
   }
 
+  /** Whether the deadline has kept a member from being heard. */
+  get isCutShort(): boolean {
+    return this.#isCutShort;
+  }
+
   /** Gives the members' answers by pod; null if the review's time runs out first. */
   async ask({ etcd, endpoints }: AskedCluster): Promise<ReadonlyMap<string, Answer> | null> {
-    const asked = endpoints.filter((endpoint) => !this.#timedOut.has(keyOf(endpoint)));
-    const heard = await this.#inTime((withinMs) => etcd.ask(asked, withinMs));
+    const toAsk = endpoints.filter((endpoint) => !this.#timedOut.has(keyOf(endpoint)));
+    const withinMs = this.#memberMs();
+    const heard = await this.#inTime(() => etcd.ask(toAsk, withinMs));
     if (heard === null) return null;
-    const answers = new Map<string, Answer>();
-    for (const endpoint of endpoints) {
-      const answer = this.#timedOut.get(keyOf(endpoint)) ?? heard.get(endpoint.pod);
-      if (answer === undefined) continue;
-      answers.set(endpoint.pod, answer);
-      if (answer.kind === 'silent' && answer.timedOut) this.#timedOut.set(keyOf(endpoint), answer);
+    for (const endpoint of toAsk) {
+      const answer = heard.get(endpoint.pod);
+      if (answer?.kind !== 'silent' || !answer.timedOut) continue;
+      this.#isCutShort = withinMs < this.#deadline.fullMemberMs;
+      const unheard = { kind: 'refused', cause: answer.cause } as const;
+      this.#timedOut.set(keyOf(endpoint), this.#isCutShort ? unheard : answer);
     }
-    // Reviews that share a round's answers share the view that is made of them.
-    return asked.length === endpoints.length ? heard : answers;
+    if (this.asksAll) return heard;
+    const answers = endpoints.flatMap((endpoint) => {
+      const answer = this.#timedOut.get(keyOf(endpoint)) ?? heard.get(endpoint.pod);
+      return answer === undefined ? [] : [[endpoint.pod, answer] as const];
+    });
+    return new Map(answers);
   }
 
   /** Gives the proofs of these pods' members; null if the review's time runs out first. */
@@ -44,14 +58,18 @@ export class ReviewRounds {
     { etcd, endpoints }: AskedCluster,
     pods: readonly string[],
   ): Promise<ReadonlyMap<string, ProofAnswer> | null> {
-    const asked = endpoints.filter(({ pod }) => pods.includes(pod));
-    return this.#inTime((withinMs) => etcd.prove(asked, withinMs));
+    const toAsk = endpoints.filter(({ pod }) => pods.includes(pod));
+    return this.#inTime(() => etcd.prove(toAsk, this.#memberMs()));
   }
 
-  async #inTime<T>(round: (withinMs: number) => Promise<T>): Promise<T | null> {
-    if (this.#deadline.remainingMs() <= 0) return null;
+  #memberMs(): number {
+    return Math.min(this.#deadline.fullMemberMs, this.#deadline.remainingMs() * LAST_SHARE);
+  }
+
+  async #inTime<T>(round: () => Promise<T>): Promise<T | null> {
+    if (this.#isCutShort || this.#deadline.remainingMs() <= 0) return null;
     try {
-      return await inTime(this.#deadline, round(this.#deadline.fullMemberMs), 'etcd was not heard');
+      return await inTime(this.#deadline, round(), 'etcd was not heard');
     } catch (error) {
       if (error instanceof OutOfTimeError) return null;
       throw error;

@@ -1,8 +1,8 @@
-import { isWhole, showsQuorum, type ClusterView } from '../../decision/cluster-view.ts';
+import { allMembersAnswer, showsQuorum, type ClusterView } from '../../decision/cluster-view.ts';
 import { choosesSuccessor, decide, viewIn } from '../../decision/decide.ts';
 import type { Answer, Guard, HandOffState, Obstacle, Situation } from '../../decision/situation.ts';
 import type { Allow, Step, Verdict } from '../../decision/verdict.ts';
-import { inTime, OutOfTimeError, type Deadline } from './deadline.ts';
+import { inTime, OutOfTimeError, passing, type Deadline } from './deadline.ts';
 import { hasLostVoters, withExpectedVoters } from './expected-voters.ts';
 import {
   causeOf,
@@ -15,6 +15,7 @@ import {
   type ObjectReference,
   type ReadBy,
 } from './guard-source.ts';
+import { LastWord } from './last-word.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 import type { GuardedRequest } from './request.ts';
 import { reservationFor, secureAllow } from './reservation.ts';
@@ -40,6 +41,9 @@ export interface ReviewerContext {
 }
 
 const OUT_OF_TIME: Obstacle = { kind: 'OutOfTime' };
+
+/** The pause before a read that has failed is tried again. */
+const RETRY_MS = 200;
 
 /** What is let go counts as going for two minutes, in which it has to end. */
 const SOON_MS = 30_000;
@@ -71,10 +75,9 @@ class Review {
   readonly #deadline: Deadline;
   readonly #rounds: ReviewRounds;
   readonly #transfer: LeadershipTransfer;
-  /** Absent: as the source prefers. */
+  readonly #lastWord = new LastWord();
+  /** Set once reading by name has turned out not to be enough. */
   #readBy?: ReadBy;
-  /** The last situation with answers of etcd. */
-  #lastHeard: Situation | null = null;
   #hasRecordedQuorum = false;
 
   constructor(request: GuardedRequest, context: ReviewerContext, deadline: Deadline) {
@@ -85,26 +88,37 @@ class Review {
     this.#transfer = new LeadershipTransfer(deadline, async (cluster, situation) => {
       const answers = await this.#rounds.ask(cluster);
       if (answers === null) return null;
-      this.#lastHeard = { ...situation, answers, proof: null };
-      return viewIn(this.#lastHeard)?.leader ?? null;
+      const heard = { ...situation, answers, proof: null };
+      this.#lastWord.note(heard);
+      return viewIn(heard)?.leader ?? null;
     });
   }
 
   async run(): Promise<ReviewResult> {
     let allowed = false;
     try {
-      let found = await this.#read();
-      let result = await this.#attempt(found, null);
-      while (result === 'again') {
-        const fresh = await this.#read().catch(asObstacle);
-        if ('target' in fresh) found = fresh;
-        result = await this.#attempt(found, 'kind' in fresh ? fresh : null);
-      }
+      const result = await this.#untilVerdict();
       allowed = result.verdict.kind === 'allow';
       return result;
     } finally {
       // A leader that has handed over but stays after all must not keep its reservation.
       if (!allowed) await this.#transfer.release();
+    }
+  }
+
+  async #untilVerdict(): Promise<ReviewResult> {
+    let found = await this.#read();
+    let obstacle: Obstacle | null = null;
+    for (;;) {
+      const result = await this.#attempt(found, obstacle);
+      if (result !== 'again') return result;
+      if (obstacle !== null) await passing(Math.min(RETRY_MS, this.#deadline.remainingMs()));
+      try {
+        found = await this.#read();
+        obstacle = null;
+      } catch (error) {
+        obstacle = asObstacle(error);
+      }
     }
   }
 
@@ -120,7 +134,7 @@ class Review {
     const [cluster] = found.clusters;
     let progress: Progress = this.#situationOf(found, obstacle);
     while (progress !== 'again') {
-      const situation = this.#orLastHeard(await this.#withCordons(cluster, progress));
+      const situation = this.#lastWord.insteadOf(await this.#withCordons(cluster, progress));
       const decision = decide(situation);
       if (decision.kind === 'deny') return this.#result(decision, situation, found);
       if (decision.kind === 'allow') {
@@ -161,21 +175,22 @@ class Review {
     const { asksAll } = this.#rounds;
     const answers = await this.#rounds.ask(cluster);
     if (answers === null) return withObstacle(situation, OUT_OF_TIME);
-    const asked = { ...situation, answers, proof: null };
-    this.#lastHeard = asked;
-    const view = viewIn(asked);
-    if (view === null) return asked;
-    if (await this.#recordsFirstQuorum(cluster, view)) return 'again';
+    const heard = await this.#withExpectedVoters(cluster, { ...situation, answers, proof: null });
+    this.#lastWord.note(heard);
+    const view = viewIn(heard);
+    if (view === null || this.#rounds.isCutShort) return withObstacle(situation, OUT_OF_TIME);
+    if ((await this.#recordFirstQuorum(cluster, view)) === 'again') return 'again';
     // A silence from before the ledger was read says nothing of its entries.
     if (asksAll && cluster.endReservations(answers, view)) return 'again';
-    if (needsAllPods(cluster, view, answers.get(situation.target.name))) {
-      this.#readBy = 'list';
-      return 'again';
-    }
-    const withinMs = this.#deadline.memberMs();
-    const guard = await withExpectedVoters(cluster.guard, cluster, { view, withinMs });
-    this.#lastHeard = { ...asked, guards: situation.guards.with(0, guard) };
-    return this.#lastHeard;
+    if (!needsAllPods(cluster, view, answers.get(situation.target.name))) return heard;
+    this.#readBy = 'list';
+    return 'again';
+  }
+
+  async #withExpectedVoters(cluster: GuardedCluster, situation: Situation): Promise<Situation> {
+    const seen = { view: viewIn(situation), withinMs: this.#deadline.callMs() };
+    const guard = await withExpectedVoters(cluster.guard, cluster, seen);
+    return { ...situation, guards: situation.guards.with(0, guard) };
   }
 
   async #secure(allow: Allow, cluster: GuardedCluster | undefined, situation: Situation) {
@@ -187,16 +202,17 @@ class Review {
    * Writes down the first quorum that is ever seen of an etcd before anything is decided by it, so that no later
    * review takes this etcd for one that was never reached. Where that fails, what etcd says stands all the same.
    */
-  async #recordsFirstQuorum({ recordQuorum }: GuardedCluster, view: ClusterView): Promise<boolean> {
-    if (recordQuorum === undefined || this.#request.dryRun || !showsQuorum(view)) return false;
+  async #recordFirstQuorum({ recordQuorum }: GuardedCluster, view: ClusterView) {
+    if (recordQuorum === undefined || this.#request.dryRun || !showsQuorum(view))
+      return 'unchanged';
     // An older CRD drops what was written.
-    if (this.#hasRecordedQuorum) return false;
+    if (this.#hasRecordedQuorum) return 'unchanged';
     try {
       const written = await inTime(this.#deadline, recordQuorum(), 'it was not written');
       this.#hasRecordedQuorum = written === 'recorded';
-      return true;
+      return 'again';
     } catch {
-      return false;
+      return 'unchanged';
     }
   }
 
@@ -210,22 +226,7 @@ class Review {
     if (isRead || cluster.withCordons === undefined || !choosesSuccessor(situation)) {
       return situation;
     }
-    return { ...situation, pods: await cluster.withCordons(this.#deadline.memberMs()) };
-  }
-
-  /**
-   * Where etcd can't be asked again, what it said last still refuses: `unknown: Allow` must not free a member that was
-   * just named as leader or as needed.
-   */
-  #orLastHeard(situation: Situation): Situation {
-    const { answers, obstacle, handOff } = situation;
-    if (obstacle === null || answers !== null || this.#lastHeard === null) return situation;
-    const decision = decide(situation);
-    if (!('reason' in decision) || decision.reason !== 'Unverifiable') return situation;
-    // A refusal for a failed read has the better advice.
-    if (decision.kind === 'deny' && obstacle.kind !== 'OutOfTime') return situation;
-    const heard = { ...this.#lastHeard, obstacle, handOff };
-    return decide(heard).kind === 'deny' ? heard : situation;
+    return { ...situation, pods: await cluster.withCordons(this.#deadline.callMs()) };
   }
 
   #situationOf({ target, clusters }: GuardedTarget, obstacle: Obstacle | null): Situation {
@@ -258,13 +259,15 @@ class Review {
   }
 }
 
-/** Whether a pod that was not read could change the verdict. Voters that are lost are expected by their pods' owners. */
+/** Whether a pod that was not read could change the verdict. Expected voters come from the StatefulSets of all pods. */
 function needsAllPods(
   cluster: GuardedCluster,
   view: ClusterView,
   own: Answer | undefined,
 ): boolean {
-  return cluster.mayLackPods === true && (!isWhole(view, own) || hasLostVoters(cluster, view));
+  return (
+    cluster.mayLackPods === true && (!allMembersAnswer(view, own) || hasLostVoters(cluster, view))
+  );
 }
 
 /** Turns the failure of a later read into an obstacle: a verdict may stand without that read. */
@@ -272,7 +275,7 @@ function asObstacle(error: unknown): Obstacle {
   if (error instanceof OutOfTimeError) return OUT_OF_TIME;
   if (!(error instanceof GuardSourceError)) throw error;
   // Its own message is a refusal, with advice of its own.
-  return { kind: 'LedgerUnavailable', cause: causeOf(error.cause ?? error) };
+  return { kind: 'Unread', cause: causeOf(error.cause ?? error) };
 }
 
 function withObstacle(situation: Situation, obstacle: Obstacle): Situation {

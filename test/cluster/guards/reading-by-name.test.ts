@@ -3,6 +3,7 @@ import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
 import { reviewRequest } from '../../../src/webhook/admission/review.ts';
 import { decodePod } from '../../../src/pods/pod.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
+import { AUTO_MADE } from '../../../src/cluster/guards/auto-made.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/cluster/guards/kubernetes-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
@@ -84,6 +85,24 @@ describe('while the cache of the API server lags', () => {
     expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected/);
   });
 
+  test('a guard that can’t ask its etcd frees no leader that a new one protects', async () => {
+    putGuard({ spec: { members: { tls: { secretName: 'gone' } }, policy: { unknown: 'Allow' } } });
+    api.stallCache();
+    putGuard({ name: 'second' });
+    expect(await outcome('etcd-0')).toMatch(/^deny AmbiguousGuard/);
+  });
+
+  test('the ledger of a guard by people counts, not that of the auto-made one before it', async () => {
+    putGuard({}, { labels: AUTO_MADE });
+    api.stallCache();
+    const entry = { ...ENTRY, pod: 'etcd-2', time: '2026-03-04T05:06:00Z' };
+    putGuard({
+      name: 'second',
+      status: { ...statusWith(PODS), disruptedPods: { 'uid-of-etcd-2': entry } },
+    });
+    expect(await outcome('etcd-1')).toMatch(/^deny QuorumAtRisk/);
+  });
+
   test('a guard that is gone makes no other ambiguous', async () => {
     putGuard({ name: 'second' });
     api.stallCache();
@@ -102,7 +121,7 @@ describe('while the cache of the API server lags', () => {
 describe('all pods are listed', () => {
   test('where the status is of another spec', async () => {
     api.put(guardObject({ status: { ...statusWith(PODS), observedGeneration: 0 } }));
-    expect(await outcome('etcd-1')).toBe('allow Spared, pods');
+    expect(await outcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
   });
 
   test('where a member has no pod that is known: it may have one all the same', async () => {
@@ -113,7 +132,7 @@ describe('all pods are listed', () => {
   test('where one can’t be read', async () => {
     const failure = new ApiError('timeout', 'no answer');
     api.fault = ({ verb, name }) => (verb === 'get' && name === 'etcd-2' ? failure : null);
-    expect(await outcome('etcd-1')).toBe('allow Spared, pods');
+    expect(await outcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
   });
 
   test('where a member is silent: its pod may be another than the one that was read', async () => {
@@ -134,6 +153,16 @@ test('an entry of the ledger counts while its pod is there, whatever its labels 
   api.put(guardObject({ status: { ...statusWith(PODS), disruptedPods } }));
   api.put(podObject('etcd-2', { labels: { app: 'other' } }));
   expect(await outcome('etcd-1')).toMatch(/^deny QuorumAtRisk/);
+});
+
+test('unknown: Allow frees no leader that the first round named, if the second names none', async () => {
+  putGuard({ spec: { policy: { unknown: 'Allow' } } });
+  etcd.stop('etcd-2');
+  etcd.hold = () => {
+    if (etcd.calls.length > 1) etcd.member('etcd-1').reach = 'hangs';
+  };
+  expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected/);
+  expect(etcd.calls).toEqual(['ask', 'ask']);
 });
 
 describe.each(['pods', 'etcdguards'])('where a LIST of %s fails', (listed) => {

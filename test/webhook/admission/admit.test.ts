@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createReviewHandler, type AdmitContext } from '../../../src/webhook/admission/admit.ts';
+import { podReviewHandler, type AdmitContext } from '../../../src/webhook/admission/admit.ts';
 import { GuardSourceError, type GuardSource } from '../../../src/webhook/admission/guard-source.ts';
 import type { ReviewContext } from '../../../src/webhook/admission/request.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
@@ -27,7 +27,7 @@ function arrived(): ReviewContext {
 
 function handlerOf(guards: GuardSource, ports: Partial<AdmitContext> = {}) {
   const metrics = new Metrics('test');
-  const handle = createReviewHandler({
+  const handle = podReviewHandler({
     guards,
     metrics,
     log: createLogger('error', { write: () => undefined }),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createReviewHandler } from '../../../src/webhook/admission/admit.ts';
+import { podReviewHandler } from '../../../src/webhook/admission/admit.ts';
 import { announcementsOf, type Announcement } from '../../../src/webhook/admission/announce.ts';
 import {
   GuardSourceError,
@@ -48,7 +48,7 @@ async function announced(
 }
 
 function handler(source: GuardSource, announce: (one: Announcement) => void) {
-  return createReviewHandler({
+  return podReviewHandler({
     guards: source,
     metrics: new Metrics('test'),
     log: createLogger('error', { write: () => undefined }),

@@ -19,7 +19,7 @@ describe('a deadline', () => {
       const time = clock(500);
       const deadline = deadlineFor(timeoutMs, 500, time.now);
       expect(deadline.remainingMs()).toBe(allowedMs);
-      expect(deadline.memberMs()).toBe(memberMs);
+      expect(deadline.callMs()).toBe(memberMs);
       expect(deadline.fullMemberMs).toBe(memberMs);
     },
   );
@@ -33,10 +33,10 @@ describe('a deadline', () => {
     const time = clock(0);
     const deadline = deadlineFor(10_000, 0, time.now);
     time.pass(8_000);
-    expect(deadline.memberMs()).toBe(1_000);
+    expect(deadline.callMs()).toBe(1_000);
     expect(deadline.fullMemberMs).toBe(2_000);
     time.pass(5_000);
-    expect(deadline.memberMs()).toBe(0);
+    expect(deadline.callMs()).toBe(0);
     expect(deadline.remainingMs()).toBe(0);
   });
 
@@ -44,8 +44,8 @@ describe('a deadline', () => {
     const time = clock(0);
     const deadline = deadlineFor(1_000, 0, time.now);
     for (let round = 0; round < 3; round += 1) {
-      expect(deadline.memberMs()).toBeCloseTo(300);
-      time.pass(deadline.memberMs());
+      expect(deadline.callMs()).toBeCloseTo(300);
+      time.pass(deadline.callMs());
     }
     expect(deadline.remainingMs()).toBeCloseTo(0);
   });

@@ -185,9 +185,7 @@ describe('the order of a review', () => {
     };
     const { verdict } = await judge(failing, deletion('etcd-1'), 10_000);
     expect(verdict).toMatchObject({ kind: 'deny', reason: 'Unverifiable' });
-    expect(verdict.message).toMatch(
-      /no reservation can be made: no answer\.\nNext: retry once that works/,
-    );
+    expect(verdict.message).toMatch(/can spare etcd-1: no answer\.\nNext: retry/);
   });
 
   it('asks etcd nothing for a pod that is going already', async () => {
@@ -602,6 +600,20 @@ describe('the deadline', () => {
     expect(await outcomeOf(hanging, deletion('etcd-1'))).toBe('deny Unverifiable');
   });
 
+  it('is not spent on hammering an API server whose reads fail', async () => {
+    const { source } = clusterOf(3, { unknown: 'Allow' });
+    let reads = 0;
+    const failing = throughLedger(source, {
+      async read() {
+        await passing(1);
+        if ((reads += 1) > 1) throw new GuardSourceError('no answer');
+      },
+      reserve: () => 'conflict',
+    });
+    expect(await outcomeOf(failing, deletion('etcd-1'))).toBe('allow Unverifiable');
+    expect(reads).toBeLessThan(50);
+  });
+
   it('passed before the review refuses without asking', async () => {
     const { etcd, source } = clusterOf(3);
     const deadline = deadlineFor(10_000, nowMs() - 20_000, nowMs);
@@ -712,6 +724,25 @@ describe('a review whose time runs out while it waits for a round', () => {
       expect(await outcomeOf(readIn(0), deletion('etcd-1'))).toMatch(/KnownDown|NotRunningHere/);
     },
   );
+
+  it('refuses by the answers that did come, whatever the policy', async () => {
+    const { etcd, source } = clusterOf(3, { unknown: 'Allow' });
+    etcd.member('etcd-2').reach = 'hangs';
+    const slow = throughLedger(source, { read: () => passing(7_500) });
+    expect(await outcomeOf(slow, deletion('etcd-0'))).toBe('deny LeaderProtected');
+    expect(await outcomeOf(slow, deletion('etcd-1'))).toBe('deny QuorumAtRisk');
+  });
+
+  it('holds the last answers against the ledger that it has read since', async () => {
+    const { etcd, source } = clusterOf(3, { unknown: 'Allow' });
+    const overtaken = throughLedger(source, {
+      async reserve() {
+        await judge(source, deletion('etcd-2'));
+        etcd.hold = forever;
+      },
+    });
+    expect(await outcomeOf(overtaken, deletion('etcd-1'))).toBe('deny QuorumAtRisk');
+  });
 
   it('keeps the last answers, so that unknown: Allow frees no leader', async () => {
     const { etcd, source } = clusterOf(3, { unknown: 'Allow' });

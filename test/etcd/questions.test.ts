@@ -6,7 +6,7 @@ import { failureOf } from '../../src/etcd/failure.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
 import { requestWindow } from '../../src/etcd/member-connection.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
-import { askMember, PROOF } from '../../src/etcd/rounds.ts';
+import { askMember, PROOF } from '../../src/etcd/questions.ts';
 import { systemClock } from '../../src/sharing/clock.ts';
 
 const CLIENT = new Etcd3();
