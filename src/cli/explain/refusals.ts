@@ -8,7 +8,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
   LeaderProtected: [
     [
       'POD leads etcd cluster NAME',
-      'All writes pass through this member. If the message goes on with "and can\'t be deleted", the quorum needs it as well: see QuorumAtRisk.',
+      'All writes pass through this member. If the message goes on with "and can\'t be …", the quorum needs it as well: see QuorumAtRisk.',
       'Evict it, with the command in the message or by `kubectl drain`: leadership is moved first.',
       `Or move leadership yourself, then retry: \`${guardCommand('handoff POD -n NS --yes')}\`.`,
     ],
@@ -39,7 +39,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
       "Another member's container has ended, or its pod waits for a cordoned node.",
       'Uncordon that node, or read why it ended: `kubectl logs MEMBER -n NS`.',
       "Only if the log says that it can't rejoin (its data is lost or broken, or it was removed), replace it under its old name and URL: `etcdctl member remove ID`, then `etcdctl member add MEMBER --peer-urls=URL`. Of several, remove all first, then add and start them one by one.",
-      'It has to start with an empty data directory. In a StatefulSet, set ETCD_INITIAL_CLUSTER_STATE=existing in the template, then delete its claim and its pod.',
+      'A member that you replace has to start with an empty data directory. In a StatefulSet, set ETCD_INITIAL_CLUSTER_STATE=existing in the template, then delete its claim and its pod.',
     ],
     [
       '… MEMBER is not healthy',
@@ -121,7 +121,8 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
     [
       'PersistentVolumeClaim CLAIM holds the data of POD',
       'A member that comes back empty under its old id ends at once, or votes and can lose acknowledged writes.',
-      'To replace the member, save a snapshot. Then: `etcdctl member remove ID`, `kubectl delete pvc/CLAIM pod/POD -n NS`, `etcdctl member add POD --peer-urls=URL`. The message has these filled in.',
+      'If the message says that etcd needs this copy, or may, repair the other members first.',
+      'To replace a member of a healthy etcd, save a snapshot. Then: `etcdctl member remove ID`, `kubectl delete pvc/CLAIM pod/POD -n NS`, `etcdctl member add POD --peer-urls=URL`. The message has these filled in.',
       'Its new pod needs --initial-cluster-state=existing. If it ran before the member was added, delete that pod once more.',
       'To remove the whole etcd, set spec.suspend first.',
     ],

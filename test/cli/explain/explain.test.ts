@@ -60,7 +60,7 @@ it('docs/refused.md says the same of each refusal', async () => {
     const overrides = next.map((step) =>
       step.replace(
         'Override',
-        cases.length > 1 ? `**Override for all of ${reason}**` : '**Override**',
+        cases.length > 1 ? `**Override for any pod under ${reason}**` : '**Override**',
       ),
     );
     return [`## ${reason}`, means, ...each, ...overrides];
