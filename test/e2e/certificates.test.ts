@@ -222,19 +222,22 @@ describe('a certificate that looks after itself, two replicas with the rights th
   }
 
   // As a job does that deploys again and again: after ten times it took longer each time.
-  it('is trusted again within a second, however often the webhook configuration is replaced', async () => {
-    const configuration = JSON.stringify(webhookConfiguration(balancer.port, ''));
-    const before = writes();
-    for (let time = 0; time < 20; time += 1) {
-      const replaced = await api.kubectlWith(configuration, 'replace', '-f', '-');
-      expect(replaced.exitCode).toBe(0);
-      const isWritten = async (): Promise<boolean> => (await caBundle()).includes('BEGIN');
-      await until('the caBundle is written', isWritten, { timeoutMs: 1_000, intervalMs: 20 });
-    }
-    await isTrusted();
-    // Replicas see each other's writes, and leave them as they are.
-    expect(writes()).toBe(before + 20);
-  });
+  itOnce(
+    'is trusted again within a second, however often the webhook configuration is replaced',
+    async () => {
+      const configuration = JSON.stringify(webhookConfiguration(balancer.port, ''));
+      const before = writes();
+      for (let time = 0; time < 20; time += 1) {
+        const replaced = await api.kubectlWith(configuration, 'replace', '-f', '-');
+        expect(replaced.exitCode).toBe(0);
+        const isWritten = async (): Promise<boolean> => (await caBundle()).includes('BEGIN');
+        await until('the caBundle is written', isWritten, { timeoutMs: 1_000, intervalMs: 20 });
+      }
+      await isTrusted();
+      // Replicas see each other's writes, and leave them as they are.
+      expect(writes()).toBe(before + 20);
+    },
+  );
 
   it('is trusted again when the webhook configuration is deleted and created anew', async () => {
     await api.admin.delete(CONFIGURATION);
