@@ -138,7 +138,9 @@ load_local_images() {
   local etcd
   etcd="$(etcd --version | sed -n 's/^etcd Version: //p')" || die 'etcd is not installed here'
   story_say "building $guard_image"
-  "$local/image-from-host" --user 65532:65532 "$etcd_image" "$scratch/etcd.tar" etcd etcdctl >"$scratch/log" 2>&1 ||
+  # Programs keep their paths, and these may be in a cache.
+  "$local/image-from-host" --user 65532:65532 --copy "$(command -v etcd):/usr/local/bin/etcd" \
+    --copy "$(command -v etcdctl):/usr/local/bin/etcdctl" "$etcd_image" "$scratch/etcd.tar" etcd etcdctl >"$scratch/log" 2>&1 ||
     { cat "$scratch/log" >&2; die 'the image of etcd could not be made'; }
   "$local/image-from-host" "$hello_image" "$scratch/hello.tar" sleep cat >"$scratch/log" 2>&1 ||
     { cat "$scratch/log" >&2; die 'the image of what is injected into could not be made'; }
