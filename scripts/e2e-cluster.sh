@@ -644,7 +644,7 @@ commands_run_in_the_pod() {
   in_guard 0 Spared check "$follower" -n etcd
   story_show exec -n etcd-guard deploy/etcd-guard -- etcd-guard check "node/$node"
   [[ "$story_code" -le 1 && "$story_output" = *"$leader"* ]] || story_fail "$node was not judged"
-  in_guard 0 "$leader" handoff "$leader" -n etcd
+  in_guard 0 "$leader" handoff "$leader" -n etcd --yes
   in_guard 0 "$leader" wait "$leader" -n etcd --for=deletable
   in_guard 0 QuorumAtRisk explain QuorumAtRisk
   in_guard 0 'kind: EtcdGuard' init -n etcd
