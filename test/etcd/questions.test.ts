@@ -27,12 +27,12 @@ function member(error: string) {
   };
 }
 
-async function served(error: string): Promise<boolean | undefined> {
+async function served(words: string): Promise<boolean | undefined> {
   const authentication = new Authentication(null, systemClock);
   const window = requestWindow(systemClock, systemClock.now() + 1000);
   const { promise: timeUp } = Promise.withResolvers<void>();
   const context = { authentication, window, withinMs: 1000, timeUp };
-  return (await askMember(PROOF, member(error), context)).served;
+  return (await askMember(PROOF, member(words), context)).served;
 }
 
 describe('a linearizable read that fails', () => {

@@ -18,7 +18,7 @@ export class LastWord {
 
   /** Gives the earlier answers in place of a situation that can't be judged, if they refuse; else the situation. */
   insteadOf(situation: Situation): Situation {
-    if (this.#heard === null || situation.answers === this.#heard.answers) return situation;
+    if (this.#heard === null || hearsAllOf(situation, this.#heard)) return situation;
     if (!isOpen(situation)) return situation;
     const { pods, reservations, handOff, obstacle } = situation;
     // Another member may have been let go since.
@@ -26,6 +26,13 @@ export class LastWord {
     const heard = { ...this.#heard, ...read, handOff, obstacle: obstacle ?? UNHEARD };
     return decide(heard).kind === 'deny' ? heard : situation;
   }
+}
+
+/** Whether everybody who answered before has answered again, so that what they said then is outdated. */
+function hearsAllOf(now: Situation, before: Situation): boolean {
+  return [...(before.answers ?? [])].every(
+    ([pod, { kind }]) => kind !== 'status' || now.answers?.get(pod)?.kind === 'status',
+  );
 }
 
 /** Whether it would go unjudged, or be refused with nothing to say but that time ran out. */
