@@ -33,7 +33,7 @@ async function run(config: Config, streams: Streams): Promise<number> {
     case 'wait':
       return (await import('./cli/wait/wait.ts')).wait(config, around);
     case 'init':
-      return (await import('./cli/init/init.ts')).init(config, around);
+      return (await import('./addons/discovery/init/init.ts')).init(config, around);
     case 'handoff':
       return (await import('./cli/handoff/handoff.ts')).handOff(config, around);
     case '__complete':

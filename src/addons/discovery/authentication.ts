@@ -3,7 +3,7 @@ import { sourceOfFile, type KeySource } from '../../pods/mounted-file.ts';
 import { mountsIn } from '../../pods/volumes.ts';
 import { listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
 import type { Material } from './material.ts';
-import type { Member } from './member.ts';
+import type { Member } from '../../cluster/members/member.ts';
 import { keyOf, missing, NOTHING, type Part } from './part.ts';
 
 /** Who may do everything, and whom a guard logs in as if nothing is said. */

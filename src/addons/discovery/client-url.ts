@@ -1,6 +1,6 @@
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { tlsOfEtcdctl } from './etcdctl.ts';
-import type { Member } from './member.ts';
+import type { Member } from '../../cluster/members/member.ts';
 
 /** A host that the pod does not show, such as its own IP, is one all the same. */
 const UNTOLD_HOST = 'untold';

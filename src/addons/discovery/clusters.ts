@@ -5,8 +5,8 @@ import {
   type LabelRequirement,
 } from '../../cluster/guards/label-selector.ts';
 import { byName } from '../../text/by-name.ts';
-import type { ConfigMaps } from './etcd-settings.ts';
-import { labelsOf, memberIn, type Member } from './member.ts';
+import type { ConfigMaps } from '../../cluster/members/etcd-settings.ts';
+import { labelsOf, memberIn, type Member } from '../../cluster/members/member.ts';
 import { initialHosts, peerHosts } from './peers.ts';
 
 export interface FoundCluster {

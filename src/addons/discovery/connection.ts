@@ -2,7 +2,7 @@ import { listOf, recordOf } from '../../text/json.ts';
 import { authenticationOf } from './authentication.ts';
 import { clientUrl, speaksTls } from './client-url.ts';
 import type { Material } from './material.ts';
-import type { Member } from './member.ts';
+import type { Member } from '../../cluster/members/member.ts';
 import { joined, NOTHING, type Part } from './part.ts';
 import { mountedTls, tlsOf } from './tls.ts';
 

@@ -9,7 +9,7 @@ import {
   RANCHER_FILES,
   type EtcdNode,
 } from './etcd-nodes.ts';
-import { labelsOf, type Member } from './member.ts';
+import { labelsOf, type Member } from '../../cluster/members/member.ts';
 
 /** What set up a control plane, by which it is known where the node has its certificates. */
 type Distribution = 'kubeadm' | 'k3s' | 'RKE2' | 'k0s';

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { listOf, nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
-import { labelsOf, type Member } from './member.ts';
+import { labelsOf, type Member } from '../../cluster/members/member.ts';
 
 /** A node that runs a member of a control plane, as far as it can be read. */
 export interface EtcdNode {

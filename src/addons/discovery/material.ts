@@ -4,7 +4,7 @@ import type { Json } from '../../text/json.ts';
 import { sourceOfFile, type KeySource } from '../../pods/mounted-file.ts';
 import type { ToldOptions } from '../../pods/etcd-options.ts';
 import { mountsIn } from '../../pods/volumes.ts';
-import type { Member } from './member.ts';
+import type { Member } from '../../cluster/members/member.ts';
 
 /** What the Secrets and ConfigMaps of a namespace hold, by name. */
 export interface Material {

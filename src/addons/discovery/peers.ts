@@ -1,6 +1,6 @@
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { nonEmpty, recordOf } from '../../text/json.ts';
-import { startsEtcd, type Member } from './member.ts';
+import { startsEtcd, type Member } from '../../cluster/members/member.ts';
 
 /** What is known of the hosts by which other members reach this one, in lower case. */
 export function peerHosts({ pod, object, settings }: Member): readonly string[] {

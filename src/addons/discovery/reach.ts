@@ -3,7 +3,7 @@ import type { FoundCluster } from './clusters.ts';
 import { connectionsTo } from './connection.ts';
 import { guardObjects } from './guard-objects.ts';
 import type { Material } from './material.ts';
-import type { Member } from './member.ts';
+import type { Member } from '../../cluster/members/member.ts';
 import { missing, type Part } from './part.ts';
 import { beginsAlone } from './peers.ts';
 import type { Trial } from './trial.ts';

@@ -1,6 +1,6 @@
 import { readable, type KubernetesApi, type KubernetesObject } from '../../cluster/api/api.ts';
 import { stringsOf, type Json } from '../../text/json.ts';
-import { configMapsOf, type ConfigMaps } from './etcd-settings.ts';
+import { configMapsOf, type ConfigMaps } from '../../cluster/members/etcd-settings.ts';
 import type { Data, Material } from './material.ts';
 
 const READ_MS = 10_000;

@@ -18,7 +18,7 @@ import {
   mayBeThere,
   referenceTo,
 } from './material.ts';
-import type { Member } from './member.ts';
+import type { Member } from '../../cluster/members/member.ts';
 import { joined, keyOf, missing, NOTHING, type Part } from './part.ts';
 
 /** `spec.members.tls`, if it speaks TLS. */

@@ -1,6 +1,6 @@
 import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
 import { knownGuard } from '../../status/watched-guards.ts';
-import { memberIn } from '../../addons/discovery/member.ts';
+import { memberIn } from '../../cluster/members/member.ts';
 import { matchesLabels } from '../../cluster/guards/label-selector.ts';
 import { isOfJob } from '../../cluster/members/pod-facts.ts';
 import { type KubernetesApi, type KubernetesObject, onApiError } from '../../cluster/api/api.ts';

@@ -6,7 +6,7 @@ import type { Json } from '../../../text/json.ts';
 import { isLocal } from '../client-url.ts';
 import { needsSecrets } from '../connection.ts';
 import type { Material } from '../material.ts';
-import { memberIn, type Member } from '../member.ts';
+import { memberIn, type Member } from '../../../cluster/members/member.ts';
 import { initialHosts } from '../peers.ts';
 import { reach, type Reached, type Try } from '../reach.ts';
 import { readConfigMaps, withSecrets } from '../read-material.ts';

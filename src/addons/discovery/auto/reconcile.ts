@@ -12,7 +12,7 @@ import { statefulSetsIn } from '../../../cluster/members/former-voters.ts';
 import type { Semaphore } from '../../../sharing/semaphore.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { fieldOf, type Json } from '../../../text/json.ts';
-import { labelsOf, mayRunEtcd, memberIn, narrowed } from '../member.ts';
+import { labelsOf, mayRunEtcd, memberIn, narrowed } from '../../../cluster/members/member.ts';
 import { ENOUGH_MEMBERS } from '../policy.ts';
 import type { Try } from '../reach.ts';
 import { readConfigMaps, readSecrets } from '../read-material.ts';

@@ -4,7 +4,7 @@ import { labelSelector } from '../../../cluster/guards/schema.ts';
 import { conditionOf } from '../../../cluster/members/live-pod.ts';
 import { fieldOf, listOf, recordOf, type Json } from '../../../text/json.ts';
 import { NO_JOB, selectorOf } from '../clusters.ts';
-import { labelsOf } from '../member.ts';
+import { labelsOf } from '../../../cluster/members/member.ts';
 
 /** A StatefulSet that may run an etcd. */
 export interface StatefulEtcd {

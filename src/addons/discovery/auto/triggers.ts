@@ -11,7 +11,7 @@ import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
 import { NAMESPACES } from '../../../cluster/guards/protection.ts';
 import { statefulSetsIn } from '../../../cluster/members/former-voters.ts';
 import { fieldOf, recordOf } from '../../../text/json.ts';
-import { mayRunEtcd } from '../member.ts';
+import { mayRunEtcd } from '../../../cluster/members/member.ts';
 import { templateOf } from './stateful-etcd.ts';
 
 /** Tells of each namespace with an etcd or a guard in which something that matters has changed. Nothing is decided by it. */

@@ -1,20 +1,20 @@
-import type { Json } from '../../text/json.ts';
-import type { ConfigOf } from '../options.ts';
-import { clientUrl, speaksTls } from '../../addons/discovery/client-url.ts';
-import type { FoundCluster } from '../../addons/discovery/clusters.ts';
-import { protectedNamespace } from '../../addons/discovery/guard-objects.ts';
-import type { Member } from '../../addons/discovery/member.ts';
-import type { KubernetesConnection } from '../../cluster/api/client-node-api.ts';
-import { Semaphore } from '../../sharing/semaphore.ts';
-import { openCluster } from '../guards/from-cluster.ts';
-import { printedDocument } from '../printed-document.ts';
-import { command } from '../command.ts';
-import type { Streams } from '../streams.ts';
+import type { Json } from '../../../text/json.ts';
+import type { ConfigOf } from '../../../cli/options.ts';
+import { clientUrl, speaksTls } from '../client-url.ts';
+import type { FoundCluster } from '../clusters.ts';
+import { protectedNamespace } from '../guard-objects.ts';
+import type { Member } from '../../../cluster/members/member.ts';
+import type { KubernetesConnection } from '../../../cluster/api/client-node-api.ts';
+import { Semaphore } from '../../../sharing/semaphore.ts';
+import { openCluster } from '../../../cli/guards/from-cluster.ts';
+import { printedDocument } from '../../../cli/printed-document.ts';
+import { command } from '../../../cli/command.ts';
+import type { Streams } from '../../../cli/streams.ts';
 import { besidesControlPlane, controlPlaneProposal, type Proposed } from './control-plane.ts';
 import { protectionOf, type Looking } from './protection.ts';
 import { etcdNamespaces, type EtcdNamespace } from './read-namespaces.ts';
 import { notingUnseen } from './unseen.ts';
-import { tried, type Trial } from '../../addons/discovery/trial.ts';
+import { tried, type Trial } from '../trial.ts';
 
 const EXIT_NONE = 4;
 /** Clusters that are tried. */

@@ -1,7 +1,7 @@
-import { budgetFor } from '../../addons/discovery/budget.ts';
-import type { FoundCluster } from '../../addons/discovery/clusters.ts';
-import { readable, type KubernetesApi } from '../../cluster/api/api.ts';
-import type { Json } from '../../text/json.ts';
+import { budgetFor } from '../budget.ts';
+import type { FoundCluster } from '../clusters.ts';
+import { readable, type KubernetesApi } from '../../../cluster/api/api.ts';
+import type { Json } from '../../../text/json.ts';
 
 const READ_MS = 10_000;
 

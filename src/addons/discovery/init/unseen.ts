@@ -1,4 +1,4 @@
-import { ApiError, type KubernetesApi, type Resource } from '../../cluster/api/api.ts';
+import { ApiError, type KubernetesApi, type Resource } from '../../../cluster/api/api.ts';
 
 type Reads = Pick<KubernetesApi, 'get' | 'list'>;
 

@@ -1,9 +1,9 @@
-import type { FoundCluster } from '../../addons/discovery/clusters.ts';
-import { operatedBy, operatorAccounts, type Grants } from '../../addons/discovery/operators.ts';
-import type { Surroundings } from '../../addons/discovery/policy.ts';
-import { readable, type KubernetesApi, type Resource } from '../../cluster/api/api.ts';
-import { statefulSetsIn } from '../../cluster/members/former-voters.ts';
-import { recordOf, stringOf, type Json } from '../../text/json.ts';
+import type { FoundCluster } from '../clusters.ts';
+import { operatedBy, operatorAccounts, type Grants } from '../operators.ts';
+import type { Surroundings } from '../policy.ts';
+import { readable, type KubernetesApi, type Resource } from '../../../cluster/api/api.ts';
+import { statefulSetsIn } from '../../../cluster/members/former-voters.ts';
+import { recordOf, stringOf, type Json } from '../../../text/json.ts';
 
 const READ_MS = 10_000;
 

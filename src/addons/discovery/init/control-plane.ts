@@ -1,14 +1,10 @@
-import type { Json } from '../../text/json.ts';
-import { controlPlaneOf, type ControlPlane } from '../../addons/discovery/control-plane.ts';
-import {
-  guardOnControlPlane,
-  standInBudget,
-  standInObjects,
-} from '../../addons/discovery/stand-ins.ts';
-import { CONTROL_PLANE_NAMESPACE } from '../../cluster/guards/guard-name.ts';
-import { readable, type KubernetesApi, type Resource } from '../../cluster/api/api.ts';
-import { NODES } from '../../cluster/guards/cluster-reader.ts';
-import { NAMESPACES } from '../../cluster/guards/protection.ts';
+import type { Json } from '../../../text/json.ts';
+import { controlPlaneOf, type ControlPlane } from '../control-plane.ts';
+import { guardOnControlPlane, standInBudget, standInObjects } from '../stand-ins.ts';
+import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
+import { readable, type KubernetesApi, type Resource } from '../../../cluster/api/api.ts';
+import { NODES } from '../../../cluster/guards/cluster-reader.ts';
+import { NAMESPACES } from '../../../cluster/guards/protection.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
 
 const READ_MS = 10_000;

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { propose } from '../../../src/cli/init/init.ts';
-import type { Trial } from '../../../src/addons/discovery/trial.ts';
-import { ApiError } from '../../../src/cluster/api/api.ts';
-import { PLAIN_FLAGS, podsOf } from '../../addons/discovery/pods.ts';
-import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import { guardObject, namespaceObject } from '../../fakes/kubernetes-objects.ts';
-import { CertificateAuthority } from '../../harness/certificates.ts';
-import { said } from '../said.ts';
+import { propose } from '../../../../src/addons/discovery/init/init.ts';
+import type { Trial } from '../../../../src/addons/discovery/trial.ts';
+import { ApiError } from '../../../../src/cluster/api/api.ts';
+import { PLAIN_FLAGS, podsOf } from '../pods.ts';
+import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
+import { guardObject, namespaceObject } from '../../../fakes/kubernetes-objects.ts';
+import { CertificateAuthority } from '../../../harness/certificates.ts';
+import { said } from '../../../cli/said.ts';
 
 const ASKED = {
   command: 'init',

@@ -2,8 +2,8 @@ import { listOf, nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../.
 import { lastingContainers } from '../../pods/containers.ts';
 import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
-import type { KubernetesObject } from '../../cluster/api/api.ts';
-import { isOfJob } from '../../cluster/members/pod-facts.ts';
+import type { KubernetesObject } from '../api/api.ts';
+import { isOfJob } from './pod-facts.ts';
 import { settingsOf, type ConfigMaps, type EtcdSettings } from './etcd-settings.ts';
 
 export interface Member {

@@ -1,17 +1,17 @@
-import type { Json } from '../../text/json.ts';
-import { clustersIn, type FoundCluster } from '../../addons/discovery/clusters.ts';
-import { needsSecrets } from '../../addons/discovery/connection.ts';
-import type { Material } from '../../addons/discovery/material.ts';
-import { mayRunEtcd, narrowed } from '../../addons/discovery/member.ts';
-import { readConfigMaps, readSecrets, withSecrets } from '../../addons/discovery/read-material.ts';
+import type { Json } from '../../../text/json.ts';
+import { clustersIn, type FoundCluster } from '../clusters.ts';
+import { needsSecrets } from '../connection.ts';
+import type { Material } from '../material.ts';
+import { mayRunEtcd, narrowed } from '../../../cluster/members/member.ts';
+import { readConfigMaps, readSecrets, withSecrets } from '../read-material.ts';
 import {
   readable,
   type KubernetesApi,
   type KubernetesObject,
   type Resource,
-} from '../../cluster/api/api.ts';
-import { decodeGuard, guardsIn, type EtcdGuard } from '../../cluster/guards/guard-resource.ts';
-import { NAMESPACES } from '../../cluster/guards/protection.ts';
+} from '../../../cluster/api/api.ts';
+import { decodeGuard, guardsIn, type EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
+import { NAMESPACES } from '../../../cluster/guards/protection.ts';
 
 const READ_MS = 10_000;
 /** All pods of a large cluster. */

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { propose } from '../../../src/cli/init/init.ts';
-import { podsOf } from '../../addons/discovery/pods.ts';
-import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import { namespaceObject } from '../../fakes/kubernetes-objects.ts';
-import { said } from '../said.ts';
+import { propose } from '../../../../src/addons/discovery/init/init.ts';
+import { podsOf } from '../pods.ts';
+import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
+import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';
+import { said } from '../../../cli/said.ts';
 
 const NODES = ['cp-1', 'cp-2', 'cp-3'];
 const MIRROR = { 'kubernetes.io/config.mirror': 'x' };
