@@ -32,8 +32,10 @@ async function run(config: Config, streams: Streams): Promise<number> {
       return (await import('./cli/check/check-nodes.ts')).checkNodes(config, around);
     case 'wait':
       return (await import('./cli/wait/wait.ts')).wait(config, around);
-    case 'init':
-      return (await import('./addons/discovery/init/init.ts')).init(config, around);
+    case 'init': {
+      const { requireHook } = await import('./cli/hooks.ts');
+      return (await requireHook(ADD_ONS, 'init', 'init'))(config, around);
+    }
     case 'handoff':
       return (await import('./cli/handoff/handoff.ts')).handOff(config, around);
     case '__complete':

@@ -65,7 +65,6 @@ describe('the layout of src', () => {
   test('imports lead downwards only', () => {
     const wrong = imports().filter(({ file, target }) => {
       const [from, to] = [place(file), place(target)];
-      if (from === 'cli' && addOn(target) === 'addons/discovery') return false;
       return from !== to && !target.startsWith('..') && FLOORS.indexOf(to) < FLOORS.indexOf(from);
     });
     expect(wrong).toEqual([]);
@@ -85,11 +84,21 @@ describe('the layout of src', () => {
       ...new Set(line.match(/(?<==> import\('\.\/)[^/]+/g)),
     ]);
     const folders = readdirSync(join(SRC, 'addons')).filter((name) => name !== 'registry.ts');
-    expect([...new Set([...registered, 'discovery'])].sort()).toEqual(folders.sort());
+    expect(registered.sort()).toEqual(folders.sort());
     expect(lines.filter((line) => /^import (?!type)/.test(line))).toEqual([]);
     expect(
       imports().filter(({ file, target }) => file === 'main.ts' && addOn(target) !== null),
     ).toEqual([]);
+  });
+
+  test('the tests of the core need no add-on but guards from files, which are their guards in memory', () => {
+    const tests = import.meta.dirname;
+    const wrong = filesOf(tests)
+      .filter((file) => place(file) !== 'addons' && [...FLOORS, 'fakes'].includes(place(file)))
+      .filter((file) =>
+        /from '[^']*addons\/(?!files\/|registry)/.test(readFileSync(join(tests, file), 'utf8')),
+      );
+    expect(wrong).toEqual([]);
   });
 
   test('etcd is used through its port, and connected to only where commands begin', () => {

@@ -7,7 +7,7 @@ export const ADD_ONS: readonly AddOn[] = [
   { serveCluster: () => import('./claims/webhook.ts') },
   { serveCluster: () => import('./injection/serve.ts') },
   { serveCluster: () => import('./locks/serve.ts'), listObjects: () => import('./locks/listed.ts') },
-  { serveCluster: () => import('./discovery/auto/serve.ts') },
+  { serveCluster: () => import('./discovery/auto/serve.ts'), init: () => import('./discovery/init/init.ts'), etcdNames: () => import('./discovery/clusters.ts') },
   { servePage: () => import('./page/status-page.ts') },
   { serveFiles: () => import('./files/serve.ts'), openFiles: () => import('./files/commands.ts') },
 ];

@@ -3,13 +3,13 @@ import { tlsOfEtcdctl } from './etcdctl.ts';
 import type { Member } from '../../cluster/members/member.ts';
 
 /** A host that the pod does not show, such as its own IP, is one all the same. */
-const UNTOLD_HOST = 'untold';
+const UNKNOWN_HOST = 'untold';
 
 /** The URL at which clients from outside the pod reach it; null: it does not tell. */
 export function clientUrl({ settings: { text } }: Member): URL | null {
   const urls = [text('listen-client-urls'), text('advertise-client-urls')]
     .flatMap((list) => (list ?? '').split(','))
-    .map((url) => url.trim().replaceAll(UNKNOWN_VALUE, UNTOLD_HOST))
+    .map((url) => url.trim().replaceAll(UNKNOWN_VALUE, UNKNOWN_HOST))
     .filter((url) => /^https?:/.test(url) && URL.canParse(url))
     .map((url) => new URL(url));
   const outside = urls.find(({ hostname }) => !/^(127\.|localhost$|\[::1\]$)/.test(hostname));

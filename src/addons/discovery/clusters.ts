@@ -194,3 +194,7 @@ function stableKeys(all: readonly Labels[]): readonly string[] {
 function has(labels: Labels, key: string): boolean {
   return Object.hasOwn(labels, key);
 }
+
+export function etcdNames(pods: readonly Json[]): readonly string[] {
+  return clustersIn(pods, new Map()).map(({ name }) => name);
+}

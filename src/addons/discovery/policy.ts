@@ -6,7 +6,7 @@ import { initialMembers } from './peers.ts';
 export const ENOUGH_MEMBERS = 3;
 
 /** What is known of an etcd besides its pods. */
-export interface Surroundings {
+export interface Neighbours {
   /** How many members it has by what they say, and is to have by its StatefulSets; 0: not known. */
   readonly voters: number;
   readonly replicas: number;
@@ -23,7 +23,7 @@ export interface Operator {
 /** How many members it has, or is to have, as far as is known: some may be away. */
 export function sizeOf(
   { members }: Pick<FoundCluster, 'members'>,
-  { voters, replicas }: Pick<Surroundings, 'voters' | 'replicas'>,
+  { voters, replicas }: Pick<Neighbours, 'voters' | 'replicas'>,
 ): number {
   return Math.max(members.length, voters, replicas, ...members.map(initialMembers));
 }
@@ -31,7 +31,7 @@ export function sizeOf(
 /** `spec.policy`, as far as it is not the default, and what people should know of it. It blocks nothing by mistake. */
 export function policyFor(
   { members }: Pick<FoundCluster, 'members'>,
-  surroundings: Surroundings,
+  surroundings: Neighbours,
 ): { readonly spec: Json; readonly notes: readonly string[] } {
   const { operator } = surroundings;
   const size = sizeOf({ members }, surroundings);

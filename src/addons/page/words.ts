@@ -92,8 +92,8 @@ function mayGo({ guard, unprotected }: Observation, rows: readonly PodRow[]): st
   if (unprotected !== null) {
     return 'These pods are not protected now: each of them would be deleted, even if etcd needs it.';
   }
-  const going = rows.filter(isGoing);
-  const free = rows.filter((row) => row.verdict?.decision === 'allow' && !isGoing(row));
+  const going = rows.filter(isLeaving);
+  const free = rows.filter((row) => row.verdict?.decision === 'allow' && !isLeaving(row));
   const gone =
     going.length === 0 ? '' : ` Being deleted already, or about to be: ${namesOf(going)}.`;
   if (free.length === 0) return `No ${gone === '' ? '' : 'other '}pod may be deleted now.${gone}`;
@@ -102,7 +102,7 @@ function mayGo({ guard, unprotected }: Observation, rows: readonly PodRow[]): st
 }
 
 /** Tells whether a pod is being deleted, or was allowed to be a moment ago. */
-function isGoing({ verdict }: PodRow): boolean {
+function isLeaving({ verdict }: PodRow): boolean {
   return verdict !== null && (verdict.terminating || verdict.reserved);
 }
 

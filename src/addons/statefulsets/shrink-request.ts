@@ -60,8 +60,8 @@ type ReplicaChange = Pick<ShrinkRequest, 'operation' | 'from' | 'to' | 'firstOrd
 function changeIn(request: Json, before: Json): ReplicaChange | null {
   const subresource = stringOf(request['subResource']);
   if (request['operation'] === 'DELETE') {
-    const isGoing = nonEmpty(recordOf(before['metadata'])['deletionTimestamp']) !== null;
-    const takesPods = subresource === '' && !isGoing && !leavesPods(request);
+    const isTerminating = nonEmpty(recordOf(before['metadata'])['deletionTimestamp']) !== null;
+    const takesPods = subresource === '' && !isTerminating && !leavesPods(request);
     return takesPods ? { operation: 'delete', from: replicasOf(before, 1), to: 0 } : null;
   }
   if (request['operation'] !== 'UPDATE' || !['', 'scale'].includes(subresource)) return null;

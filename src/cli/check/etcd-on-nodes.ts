@@ -61,8 +61,8 @@ export async function findingEtcd(
 
 function selecting(object: KubernetesObject) {
   const { namespace, name, selector } = knownGuard(object);
-  const standIns = decodeGuard(object).guard?.spec.members.runOn === 'Nodes';
-  return { namespace, name, selector, standIns, leader: shownIn(object).leader };
+  const membersRunOnNodes = decodeGuard(object).guard?.spec.members.runOn === 'Nodes';
+  return { namespace, name, selector, membersRunOnNodes, leader: shownIn(object).leader };
 }
 
 /** Finds a pod's guard; nothing for a pod that has nothing to do with etcd. */
@@ -81,7 +81,7 @@ function etcdPodOf(
     {
       pod,
       guard: guard?.name ?? null,
-      standIn: guard?.standIns === true,
+      standIn: guard?.membersRunOnNodes === true,
       recordedLeader: guard?.leader === pod.name,
     },
   ];

@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Arguments, COMMANDS, guardsConfig } from '../options.ts';
 import type { Command, Completable, ConfigOf } from '../options.ts';
-import { clustersIn } from '../../addons/discovery/clusters.ts';
 import { matchesLabels } from '../../cluster/guards/label-selector.ts';
 import { podsIn } from '../../cluster/guards/cluster-reader.ts';
 import { decodeGuard, guardsIn } from '../../cluster/guards/guard-resource.ts';
 import { EXPLAINED } from '../explain/reasons.ts';
 import { openGuards, type Guards } from '../guards/guards.ts';
 import type { Surroundings } from '../streams.ts';
+import { loadHooks } from '../hooks.ts';
 
 /** What kubectl and cobra's scripts understand behind the last candidate. */
 const FILES = ':0';
@@ -100,14 +100,18 @@ async function namesIn(
   const guards = await openGuards(asked, around);
   try {
     const late = delay(WAIT_MS, [], { ref: false });
-    return await Promise.race([namesOf(kind, guards), late]);
+    return await Promise.race([namesOf(kind, guards, around), late]);
   } finally {
     guards.close();
   }
 }
 
 /** Names of guards, of the pods that they select, or of etcd clusters, guarded or not. */
-async function namesOf(kind: NameKind, guards: Guards): Promise<readonly string[]> {
+async function namesOf(
+  kind: NameKind,
+  guards: Guards,
+  { addOns }: Surroundings,
+): Promise<readonly string[]> {
   const { api, namespace } = guards;
   if (api === null) {
     const found = kind === 'etcds' ? [] : await guards.find(namespace);
@@ -120,7 +124,7 @@ async function namesOf(kind: NameKind, guards: Guards): Promise<readonly string[
     kind === 'etcds' ? [] : api.list(guardsIn(namespace), {}, WAIT_MS),
     kind === 'guards' ? [] : api.list(podsIn(namespace), {}, WAIT_MS),
   ]);
-  if (kind === 'etcds') return clustersIn(pods, new Map()).map(({ name }) => name);
+  if (kind === 'etcds') return (await loadHooks(addOns, 'etcdNames')).flatMap((of) => of(pods));
   if (kind === 'guards') return objects.map(({ metadata }) => metadata.name);
   const selectors = objects.flatMap((object) => decodeGuard(object).guard?.spec.selector ?? []);
   return pods

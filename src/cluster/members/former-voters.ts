@@ -1,10 +1,8 @@
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { fieldOf } from '../../text/json.ts';
-import type { KubernetesApi, Resource } from '../api/api.ts';
+import type { Resource, ApiGetter } from '../api/api.ts';
 import type { EtcdGuard } from '../guards/guard-resource.ts';
 import type { LivePod } from './live-pod.ts';
-
-type Reads = Pick<KubernetesApi, 'get'>;
 
 /** The longest that one StatefulSet may take: without it the member list alone counts. */
 const STATEFUL_SET_MS = 1_000;
@@ -16,7 +14,7 @@ const STATEFUL_SET_MS = 1_000;
 export function formerVotersOf(
   { spec, status }: EtcdGuard,
   pods: readonly LivePod[],
-  reads: Reads,
+  reads: ApiGetter,
 ): Pick<GuardedCluster, 'formerVoters'> {
   const { voters = 0, expectedVoters: count = voters } = status;
   if (spec.members.voters !== undefined || count === 0) return {};
@@ -28,7 +26,7 @@ export function formerVotersOf(
 /** Sums the replicas of the pods' StatefulSets; 0: there is none, or one can't be read. Never rejects. */
 async function replicasOwning(
   pods: readonly LivePod[],
-  reads: Reads,
+  reads: ApiGetter,
   withinMs: number,
 ): Promise<number> {
   const owners = new Map(

@@ -133,13 +133,16 @@ function entryOf(entries: Readonly<Record<string, string>>, key: string): string
  * The pods as they can be asked: the IP of one that is finished may be another's by now, inside this cluster
  * or not, who would answer for both. That of a stand-in is its node's, which stays.
  */
-export function withoutReusedIps(pods: readonly LivePod[], standIns = false): readonly LivePod[] {
+export function withoutReusedIps(
+  pods: readonly LivePod[],
+  membersRunOnNodes = false,
+): readonly LivePod[] {
   const used = new Set(pods.flatMap((pod) => (isFinished(pod) ? [] : pod.podIps)));
   return pods.map((pod) => {
     if (!isFinished(pod)) return pod;
     return {
       ...pod,
-      podIps: hasEnded(pod) && !standIns ? [] : pod.podIps.filter((ip) => !used.has(ip)),
+      podIps: hasEnded(pod) && !membersRunOnNodes ? [] : pod.podIps.filter((ip) => !used.has(ip)),
     };
   });
 }

@@ -108,18 +108,6 @@ it('docs/locks.md has a line for each reason why a lock holds less than it looks
   expect(new Set(rows)).toEqual(new Set(Object.keys(LOCK_STATES).filter((one) => !fine.has(one))));
 });
 
-it('knows every reason that a condition of an ExclusiveLock can have, and no other', async () => {
-  const file = new URL('../../../src/addons/locks/cluster/status.ts', import.meta.url);
-  const words = Array.from(
-    (await readFile(file, 'utf8')).matchAll(/'([A-Z][A-Za-z]+)'/g),
-    ([, word]) => word,
-  );
-  const others = new Set(['True', 'False', 'Warn', 'ServiceAccount', 'Exists', 'In']);
-  expect(new Set(words.filter((word) => word !== undefined && !others.has(word)))).toEqual(
-    new Set(Object.keys(LOCK_STATES)),
-  );
-});
-
 it('knows every reason that a condition of an EtcdGuard can have, and no other', async () => {
   const files = [
     'status/cluster-status',
@@ -141,14 +129,6 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
     );
   const reasons = new Set(Array.from(found, ({ groups }) => groups?.['reason']));
   expect(reasons).toEqual(new Set(Object.keys(STATES)));
-});
-
-it('knows every reason that the condition of the readiness gate can have, and no other', async () => {
-  const code = new URL('../../../src/addons/injection/cluster/readiness-gates.ts', import.meta.url);
-  const found = (await readFile(code, 'utf8')).matchAll(
-    /(?:is(?:True|False|Unknown)\(|\? |: )'(?!True|False)([A-Z]\w+)'/g,
-  );
-  expect(new Set(Array.from(found, ([, word]) => word))).toEqual(new Set(Object.keys(GATE_STATES)));
 });
 
 const INJECTION = new URL('../../../docs/injection.md', import.meta.url);

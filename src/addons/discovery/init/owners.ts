@@ -1,19 +1,17 @@
 import type { FoundCluster } from '../clusters.ts';
 import { operatedBy, operatorAccounts, type Grants } from '../operators.ts';
-import type { Surroundings } from '../policy.ts';
-import { readable, type KubernetesApi, type Resource } from '../../../cluster/api/api.ts';
+import type { Neighbours } from '../policy.ts';
+import { readable, type Resource, type ApiReader } from '../../../cluster/api/api.ts';
 import { statefulSetsIn } from '../../../cluster/members/former-voters.ts';
 import { recordOf, stringOf, type Json } from '../../../text/json.ts';
 
 const READ_MS = 10_000;
 
-type Reads = Pick<KubernetesApi, 'get' | 'list'>;
-
 /** How many pods an etcd is to have, and who replaces them, as far as there is a right to read that. */
 export async function ownersOf(
-  api: Reads,
+  api: ApiReader,
   { members }: FoundCluster,
-): Promise<Pick<Surroundings, 'replicas' | 'operator'>> {
+): Promise<Pick<Neighbours, 'replicas' | 'operator'>> {
   const namespace = members[0]?.pod.namespace ?? '';
   const names = members.flatMap(({ owner }) => /^StatefulSet\/(.*)/.exec(owner ?? '')?.[1] ?? []);
   const sets = await Promise.all(
@@ -31,7 +29,7 @@ export async function ownersOf(
 }
 
 /** What is granted everywhere, and in that namespace. */
-async function grantsIn(api: Reads, namespace: string): Promise<Grants> {
+async function grantsIn(api: ApiReader, namespace: string): Promise<Grants> {
   const list = async (plural: string, place: string | null): Promise<readonly Json[]> =>
     (await readable(api.list(rbac(plural, place), {}, READ_MS))) ?? [];
   const [clusterRoles, roles, ...bindings] = await Promise.all([

@@ -6,9 +6,9 @@ import { mayRunEtcd, narrowed } from '../../../cluster/members/member.ts';
 import { readConfigMaps, readSecrets, withSecrets } from '../read-material.ts';
 import {
   readable,
-  type KubernetesApi,
   type KubernetesObject,
   type Resource,
+  type ApiReader,
 } from '../../../cluster/api/api.ts';
 import { decodeGuard, guardsIn, type EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
 import { NAMESPACES } from '../../../cluster/guards/protection.ts';
@@ -26,11 +26,9 @@ export interface EtcdNamespace {
   readonly material: Material;
 }
 
-type Reads = Pick<KubernetesApi, 'get' | 'list'>;
-
 /** Reads namespaces by name, all of them where none is given. Rejects only if pods can't be listed. */
 export async function etcdNamespaces(
-  api: Reads,
+  api: ApiReader,
   namespace: string | null,
 ): Promise<readonly EtcdNamespace[]> {
   const pods = await api.list(resourceOf('pods', namespace), { narrowed }, LIST_MS);
@@ -45,7 +43,7 @@ export async function etcdNamespaces(
 }
 
 async function etcdNamespace(
-  api: Reads,
+  api: ApiReader,
   name: string,
   pods: readonly KubernetesObject[],
 ): Promise<EtcdNamespace> {

@@ -1,6 +1,4 @@
-import { ApiError, type KubernetesApi, type Resource } from '../../../cluster/api/api.ts';
-
-type Reads = Pick<KubernetesApi, 'get' | 'list'>;
+import { ApiError, type Resource, type ApiReader } from '../../../cluster/api/api.ts';
 
 const OPERATOR = 'the accounts of operators are not found';
 const SO: Readonly<Record<string, string>> = {
@@ -15,7 +13,10 @@ const SO: Readonly<Record<string, string>> = {
 };
 
 /** The same reads, and a line for each kind of object that there was no right to read. */
-export function notingUnseen(api: Reads): { readonly api: Reads; readonly report: () => string } {
+export function notingUnseen(api: ApiReader): {
+  readonly api: ApiReader;
+  readonly report: () => string;
+} {
   const unseen = new Set<string>();
   const note =
     ({ plural }: Resource) =>

@@ -34,18 +34,18 @@ const LONGEST_USER = 512;
  */
 export class DenialLedger {
   readonly #api: Pick<KubernetesApi, 'get' | 'replace'>;
-  readonly #onLost: (error: unknown, denials: number) => void;
+  readonly #onDropped: (error: unknown, denials: number) => void;
   // Not at once: the answer goes out first.
   readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: AT_ONCE });
   readonly #tallies = new Map<string, Tally>();
 
-  /** `onLost` hears of what could not be written: the metrics and the log have it. */
+  /** `onDropped` hears of what could not be written: the metrics and the log have it. */
   constructor(
     api: Pick<KubernetesApi, 'get' | 'replace'>,
-    onLost: (error: unknown, denials: number) => void,
+    onDropped: (error: unknown, denials: number) => void,
   ) {
     this.#api = api;
-    this.#onLost = onLost;
+    this.#onDropped = onDropped;
   }
 
   denied(lock: Tally['lock'], { user, ...what }: Omit<LastDenied, 'time'>): void {
@@ -60,7 +60,7 @@ export class DenialLedger {
       this.#tallies.set(key, { lock, count: 1, last, failures: 0 });
       this.#queue.add(key);
     } else {
-      this.#onLost(new Error('too many locks refuse at once'), 1);
+      this.#onDropped(new Error('too many locks refuse at once'), 1);
     }
   }
 
@@ -89,7 +89,7 @@ export class DenialLedger {
         tally.count += count;
         return RETRY_MS * 2 ** tally.failures * (0.5 + Math.random());
       }
-      if (!isGone) this.#onLost(error, count);
+      if (!isGone) this.#onDropped(error, count);
     }
     tally.failures = 0;
     return SPACING_MS;
