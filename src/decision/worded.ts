@@ -1,13 +1,13 @@
 import { oneLine } from '../text/plain.ts';
 import { isNeverSeen, isOverdue, losesVolume, type Case } from './case.ts';
-import type { AllowOutcome, Outcome } from './rules/rule.ts';
+import type { AllowOutcome, RuleResult } from './rules/rule.ts';
 import { WORDS } from './table.ts';
 import type { Allow, Verdict } from './verdict.ts';
 import { leaderWithoutPod } from './words/missing-voters.ts';
 import { cluster, guardName, names, pod, sharedAddress } from './words/wording.ts';
 
 /** The verdict that an outcome of the table is, with all that its caller is told. */
-export function worded(c: Case, outcome: Outcome): Verdict {
+export function worded(c: Case, outcome: RuleResult): Verdict {
   if (outcome.kind === 'allow') return allowed(c, outcome);
   const message = WORDS[outcome.reason].message(c);
   return { ...outcome, member: c.memberId, message, warnings: clusterWarnings(c) };

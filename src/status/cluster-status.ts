@@ -67,7 +67,7 @@ export function healthOf({ voters, healthyVoters }: ShownStatus): string {
 }
 
 /** A cluster that was asked, and whom. */
-interface AskedCluster extends Answered {
+interface HeardCluster extends Answered {
   readonly pods: readonly Pick<PodFacts, 'name' | 'losing'>[];
   /** As `kubectl get pods -l` takes it; absent: there is none. */
   readonly selector?: string | null;
@@ -84,12 +84,12 @@ interface Besides {
 /** One that can't be asked, and why. */
 interface UnaskedCluster {
   readonly fault: string;
-  readonly pods?: AskedCluster['pods'];
+  readonly pods?: HeardCluster['pods'];
 }
 
 /** What etcd's answers amount to, or that it could not be asked because of a fault; `now` is RFC 3339. */
 export function clusterStatus(
-  seen: AskedCluster | UnaskedCluster,
+  seen: HeardCluster | UnaskedCluster,
   acceptance: Acceptance,
   now: string,
   { isSeen, ...besides }: Besides = { InForce: null, Injects: null, isSeen: true },
@@ -126,7 +126,7 @@ const ORDER: readonly ObservedCondition['type'][] = [
 ];
 
 function conditionsOf(
-  seen: AskedCluster | UnaskedCluster,
+  seen: HeardCluster | UnaskedCluster,
   { Accepted, ...besides }: Omit<Besides, 'isSeen'> & { readonly Accepted: Acceptance },
   now: string,
 ): readonly ObservedCondition[] {
@@ -229,7 +229,7 @@ export const UNSEEN: ObservedMember = {
   lag: null,
 };
 
-function noMembers({ view: { members }, pods }: AskedCluster): readonly ObservedMember[] {
+function noMembers({ view: { members }, pods }: HeardCluster): readonly ObservedMember[] {
   const known = new Set(members.flatMap((member) => member.pods));
   return pods.filter(({ name }) => !known.has(name)).map(({ name }) => ({ ...UNSEEN, pod: name }));
 }
@@ -239,7 +239,7 @@ function byPodName(a: ObservedMember, b: ObservedMember): number {
   return byName(nameOf(a), nameOf(b));
 }
 
-function resilient({ view, pods }: AskedCluster): ConditionState {
+function resilient({ view, pods }: HeardCluster): ConditionState {
   if (view.list !== 'agreed') return NOT_KNOWN;
   const weak = weaknessesOf(
     view,
@@ -252,7 +252,7 @@ function resilient({ view, pods }: AskedCluster): ConditionState {
   return isFalse(gravestOne.reason, weak.map(({ sentence }) => sentence).join('; '));
 }
 
-function reachable(asked: AskedCluster): ConditionState {
+function reachable(asked: HeardCluster): ConditionState {
   const { list } = asked.view;
   const noList = whyNoList(list);
   if (noList === null) {
@@ -265,7 +265,7 @@ function reachable(asked: AskedCluster): ConditionState {
   return isFalse('NoAgreedMemberList', [noList, ...silences(asked)].join('; '));
 }
 
-function silences({ pods, answers }: AskedCluster): readonly string[] {
+function silences({ pods, answers }: HeardCluster): readonly string[] {
   return pods.flatMap(({ name }) => {
     const answer = answers.get(name);
     return answer === undefined || answer.kind === 'status' ? [] : `${name}: ${answer.cause}`;

@@ -5,7 +5,7 @@ import { upperFirst } from './sentence.ts';
 export type Advice = readonly [words: string, command?: string];
 
 /** What whoever is refused reads, in this order. */
-export interface Refusal {
+export interface RefusalParts {
   /** What is refused and why, a line each; empty ones are left out. */
   readonly why: readonly string[];
   /** The best first, the override last. */
@@ -14,7 +14,7 @@ export interface Refusal {
 }
 
 /** A command stands on a line of its own, to be copied whole. No part can break its line, whatever it quotes. */
-export function refusalText({ why, next, numbers = '' }: Refusal): string {
+export function refusalText({ why, next, numbers = '' }: RefusalParts): string {
   const steps = next.map(([words, command], at) => {
     const said = oneLine(at === 0 ? `Next: ${words}` : upperFirst(words));
     return command === undefined ? `${said}.` : `${said}:\n  ${oneLine(command)}`;

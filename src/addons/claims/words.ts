@@ -10,7 +10,7 @@ import {
   whyNoList,
 } from '../../decision/words/wording.ts';
 import { oneLine } from '../../text/plain.ts';
-import { refusalText, type Advice, type Refusal } from '../../text/refusal.ts';
+import { refusalText, type Advice, type RefusalParts } from '../../text/refusal.ts';
 import type { ClaimOutcome, ClaimReason, JudgedClaim } from './table.ts';
 
 /** What the caller is told. */
@@ -38,7 +38,7 @@ const LOSSES: ReadonlySet<ClaimReason> = new Set([
   'NothingToLose',
 ]);
 
-const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string | Refusal>> = {
+const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string | RefusalParts>> = {
   NotGuarded: (c) => `${claimOf(c)} holds no data of a guarded etcd.`,
   AlreadyGoing: (c) => `${holds(c)}, which goes already.`,
   NotRunningHere: (c) => `${claimOf(c)} has no volume.`,

@@ -1,5 +1,5 @@
 import { oneLine } from '../../text/plain.ts';
-import { refusalText, type Advice, type Refusal } from '../../text/refusal.ts';
+import { refusalText, type Advice, type RefusalParts } from '../../text/refusal.ts';
 import { isExempt } from '../../decision/callers.ts';
 import {
   memberName,
@@ -169,7 +169,7 @@ function allowed(reason: Reason, message: string): ShrinkingVerdict {
   return { kind: 'allow', reason, message: oneLine(message), warnings: [] };
 }
 
-function refused(reason: Reason, refusal: Refusal): ShrinkingVerdict {
+function refused(reason: Reason, refusal: RefusalParts): ShrinkingVerdict {
   return { kind: 'deny', reason, message: refusalText(refusal), warnings: [] };
 }
 

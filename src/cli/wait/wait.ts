@@ -10,7 +10,7 @@ import { askAboutNamed, outcomeOf, verdictWords } from '../check/dry-run.ts';
 import { command, explained } from '../command.ts';
 import { isGuarding, openGuards, type Guards } from '../guards/guards.ts';
 
-export interface Progress {
+export interface WaitState {
   readonly reached: boolean;
   readonly words: string;
 }
@@ -48,7 +48,7 @@ export const wait = command(openGuards, async (config: ConfigOf<'wait'>, guards,
 });
 
 /** An API server that is away for a while is one more thing to wait for. */
-async function look(guards: Guards, config: ConfigOf<'wait'>): Promise<Progress> {
+async function look(guards: Guards, config: ConfigOf<'wait'>): Promise<WaitState> {
   try {
     const isHealth = config.condition === 'healthy';
     return await (isHealth ? healthIn(guards, config.pod) : deletable(guards, config));
@@ -58,7 +58,7 @@ async function look(guards: Guards, config: ConfigOf<'wait'>): Promise<Progress>
 }
 
 /** A delete would be allowed, and not only because the policy lets go what can't be judged. */
-async function deletable(guards: Guards, { pod, via }: ConfigOf<'wait'>): Promise<Progress> {
+async function deletable(guards: Guards, { pod, via }: ConfigOf<'wait'>): Promise<WaitState> {
   // Which way it was asked does not matter here.
   const question = { guards, via, operation: 'delete', note: () => undefined } as const;
   const finding = await askAboutNamed(pod, question);
@@ -72,7 +72,7 @@ async function deletable(guards: Guards, { pod, via }: ConfigOf<'wait'>): Promis
 export async function healthIn(
   guards: Pick<Guards, 'namespace' | 'find'>,
   pod: string,
-): Promise<Progress> {
+): Promise<WaitState> {
   const all = (await guards.find(guards.namespace)).filter(isGuarding);
   const found = all.filter(({ cluster }) => cluster.pods.some(({ name }) => name === pod));
   const [only] = found;
@@ -90,7 +90,7 @@ function unread(all: readonly GuardSnapshot[]): string {
   return faults.length === 0 ? '' : `, as far as can be told (${faults.join('; ')})`;
 }
 
-async function healthOf(pod: string, { cluster }: GuardSnapshot): Promise<Progress> {
+async function healthOf(pod: string, { cluster }: GuardSnapshot): Promise<WaitState> {
   if (cluster.fault !== undefined) return waiting(`its cluster can't be asked: ${cluster.fault}`);
   const { view, answers } = await askMembers(cluster);
   if (heardNobody(view)) {
@@ -108,6 +108,6 @@ async function healthOf(pod: string, { cluster }: GuardSnapshot): Promise<Progre
   return { reached: true, words: `${pod} is healthy; ${counts}` };
 }
 
-function waiting(words: string): Progress {
+function waiting(words: string): WaitState {
   return { reached: false, words: oneLine(words) };
 }

@@ -13,7 +13,7 @@ import type { Candidate, HandOff, Prove } from '../verdict.ts';
 import { dataAtStake, refusal, shortage, wouldKeep, type PodRefusal } from '../words/advice.ts';
 import { guardCommand } from '../words/guard-command.ts';
 import { asked, thenRetry, whyNotHealthy, cluster, names, pod } from '../words/wording.ts';
-import { allow, deny, type Outcome, type Rule, type Words } from './rule.ts';
+import { allow, deny, type RuleResult, type Rule, type Words } from './rule.ts';
 import { unverifiable } from './unverifiable.ts';
 
 export const leader: Rule = {
@@ -50,7 +50,7 @@ function isCandidate({ situation, memberId }: Case): boolean {
   );
 }
 
-function handOffOrDeny(c: Case): Outcome | HandOff | Prove {
+function handOffOrDeny(c: Case): RuleResult | HandOff | Prove {
   const { request, target } = c.situation;
   if (!mayMove(c)) return deny('LeaderProtected');
   if (lagDecides(c)) return proveAll(c);
@@ -103,7 +103,7 @@ export function handOffCandidate({
 }
 
 /** A dry run moves nothing, but an allow of a voter needs proof all the same. */
-function rehearse(c: Case, successor: string): Outcome | Prove {
+function rehearse(c: Case, successor: string): RuleResult | Prove {
   if (c.situation.proof === null) return proveAll(c);
   if (!proofOf(c).stands) return unverifiable(c);
   return { ...allow(reasonAsFollower(c), 'required'), successor };

@@ -10,11 +10,11 @@ export interface Rule {
   readonly why: string;
   /** True or false, or what has to be found out before that can be told. */
   readonly applies: (c: Case) => boolean | Ask | Prove;
-  readonly outcome: (c: Case) => Outcome | HandOff | Prove;
+  readonly outcome: (c: Case) => RuleResult | HandOff | Prove;
 }
 
 /** A verdict without its words. */
-export type Outcome = AllowOutcome | Pick<Deny, 'kind' | 'reason'>;
+export type RuleResult = AllowOutcome | Pick<Deny, 'kind' | 'reason'>;
 export type AllowOutcome = Pick<Allow, 'kind' | 'reason' | 'reserve' | 'successor'>;
 
 /** What the caller is told. An allow is one sentence; a refusal is made by `refusal`. */
@@ -30,7 +30,7 @@ export function allow(reason: Reason, reserve: Allow['reserve']): AllowOutcome {
   return { kind: 'allow', reason, reserve };
 }
 
-export function deny(reason: Reason): Outcome {
+export function deny(reason: Reason): RuleResult {
   return { kind: 'deny', reason };
 }
 

@@ -3,7 +3,7 @@ import { proofOf, proveAll } from '../proof.ts';
 import type { Obstacle } from '../situation.ts';
 import { dataAtStake, refusal, type PodRefusal } from '../words/advice.ts';
 import { silentOnes, cluster, guardName, names, pod, whyNoList } from '../words/wording.ts';
-import { askedFirst, allow, deny, type Outcome, type Rule, type Words } from './rule.ts';
+import { askedFirst, allow, deny, type RuleResult, type Rule, type Words } from './rule.ts';
 
 export const notAsked: Rule = {
   id: 'not-asked',
@@ -61,7 +61,7 @@ export const unproven: Rule = {
  * Refused whatever the policy: a hand-off that is not confirmed, since its target was the leader, and a pod whose claim
  * goes with it, which may be that of the last copy. A guard that has never seen its etcd has neither.
  */
-export function unverifiable(c: Case): Outcome {
+export function unverifiable(c: Case): RuleResult {
   const { guard, situation } = c;
   if (guard === null || situation.handOff.kind !== 'none') return deny('Unverifiable');
   const { unknown } = guard.policy;

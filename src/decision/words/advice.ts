@@ -1,4 +1,4 @@
-import { refusalText, type Advice, type Refusal } from '../../text/refusal.ts';
+import { refusalText, type Advice, type RefusalParts } from '../../text/refusal.ts';
 import {
   hasTooFewVoters,
   isBelowExpectedQuorum,
@@ -10,7 +10,7 @@ import { breakGlassCommand, whyBreakGlassIsInactive } from '../rules/break-glass
 import { missingVoters } from './missing-voters.ts';
 import { forExpected, guardName, healthyVoters, numbers } from './wording.ts';
 
-export interface PodRefusal extends Refusal {
+export interface PodRefusal extends RefusalParts {
   /** Only where there may be no other way out: a command that is shown gets copied. */
   readonly offersOverride?: boolean;
 }

@@ -10,12 +10,12 @@ import { memberIn, type Member } from '../../../cluster/members/member.ts';
 import { initialHosts } from '../peers.ts';
 import { reach, type Reached, type Try } from '../reach.ts';
 import { readConfigMaps, withSecrets } from '../read-material.ts';
-import type { Outcome } from './findings.ts';
+import type { ReconcileResult } from './findings.ts';
 import { revisionOf, type Discovered } from './made-guard.ts';
 import type { StatefulEtcd } from './stateful-etcd.ts';
 
 /** What discovery reads and asks, in one namespace. */
-export interface Sources {
+export interface DiscoveryInput {
   readonly api: Pick<KubernetesApi, 'get'>;
   readonly trial: Try;
   readonly secrets: () => Promise<Material['secrets']>;
@@ -23,7 +23,7 @@ export interface Sources {
   readonly neighbours: readonly StatefulEtcd[];
 }
 
-export interface Connection {
+export interface FoundConnection {
   readonly fields: Discovered;
   /** By the members' own word; null: they did not answer. */
   readonly voters: number | null;
@@ -36,8 +36,8 @@ const LOCAL = 'it listens on loopback or a Unix socket alone. Have it listen on 
 export async function discover(
   etcd: StatefulEtcd,
   { pods, selector }: { readonly pods: readonly Json[]; readonly selector: LabelSelector },
-  sources: Sources,
-): Promise<Connection | Outcome> {
+  sources: DiscoveryInput,
+): Promise<FoundConnection | ReconcileResult> {
   const { name, namespace = '' } = etcd.object.metadata;
   const configMaps = await readConfigMaps(sources.api, namespace, pods);
   const told = pods.flatMap((pod) => memberIn(pod, configMaps) ?? []);
@@ -67,7 +67,7 @@ function hasPeersAmong(
 async function lacksSecrets(
   { connection, tried, doubt }: Reached,
   told: readonly Member[],
-  { secrets }: Sources,
+  { secrets }: DiscoveryInput,
 ): Promise<boolean> {
   if (tried.kind === 'reached' || tried.kind === 'apart') return false;
   const namesOne = connection.sources.some(({ kind }) => kind === 'Secret');
@@ -82,7 +82,10 @@ function publicWords(doubt: string, told: readonly Member[]): string {
     : `its pods don't show how to reach it. ${BY_HAND}`;
 }
 
-function connectionOf(etcd: StatefulEtcd, { connection, tried }: Reached): Connection | Outcome {
+function connectionOf(
+  etcd: StatefulEtcd,
+  { connection, tried }: Reached,
+): FoundConnection | ReconcileResult {
   const voters = tried.kind === 'reached' ? tried.voters : null;
   if (voters !== null && voters > etcd.replicas) return { reason: 'SeveralStatefulSets' };
   // Its members join one by one.

@@ -41,18 +41,20 @@ export const UNPROTECTED = {
 } satisfies Record<string, null | ((etcd: GuardName, why: string) => string)>;
 
 /** How an etcd stands. `Asleep`: it is scaled to 0; `Pending`: its guard has not looked at it yet. */
-export interface Outcome {
+export interface ReconcileResult {
   readonly reason: keyof typeof UNPROTECTED | 'AutoProtected' | 'Asleep' | 'Pending';
   readonly why?: string;
 }
 
-export interface Finding extends Outcome {
+export interface Finding extends ReconcileResult {
   /** Its StatefulSet, or one of its pods. */
   readonly about: ObjectReference;
   readonly pods: number;
 }
 
-export function isUnprotected(reason: Outcome['reason']): reason is keyof typeof UNPROTECTED {
+export function isUnprotected(
+  reason: ReconcileResult['reason'],
+): reason is keyof typeof UNPROTECTED {
   return reason in UNPROTECTED;
 }
 

@@ -5,7 +5,7 @@ import { livePod, memberPort } from '../../../cluster/members/live-pod.ts';
 import { fieldOf, recordOf, type Json } from '../../../text/json.ts';
 import { ENOUGH_MEMBERS } from '../policy.ts';
 import { UNTRIED } from '../reach.ts';
-import { discover, type Sources } from './discover.ts';
+import { discover, type DiscoveryInput } from './discover.ts';
 import { isOutdated, type Discovered } from './made-guard.ts';
 import { fits, podsToCome, selectorFor, type StatefulEtcd } from './stateful-etcd.ts';
 
@@ -13,7 +13,7 @@ import { fits, podsToCome, selectorFor, type StatefulEtcd } from './stateful-etc
 export async function changesAt(
   etcd: StatefulEtcd,
   { object, guard }: { readonly object: KubernetesObject; readonly guard: EtcdGuard },
-  sources: Sources,
+  sources: DiscoveryInput,
 ): Promise<Discovered> {
   if (etcd.replicas === 0 || guard.spec.suspend === true) return {};
   const { selector } = guard.spec;

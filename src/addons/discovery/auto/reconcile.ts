@@ -17,8 +17,8 @@ import { ENOUGH_MEMBERS } from '../policy.ts';
 import type { Try } from '../reach.ts';
 import { readConfigMaps, readSecrets } from '../read-material.ts';
 import type { Backoff } from './backoff.ts';
-import { discover, type Sources } from './discover.ts';
-import { PROTECT, type Finding, type Outcome } from './findings.ts';
+import { discover, type DiscoveryInput } from './discover.ts';
+import { PROTECT, type Finding, type ReconcileResult } from './findings.ts';
 import { changesAt, isCutOff } from './follow.ts';
 import { madeGuard, releaseOf, updateOf } from './made-guard.ts';
 import {
@@ -42,7 +42,7 @@ export interface ReconcileContext {
   readonly backoff: Backoff;
 }
 
-type Guard = DecodedGuard & { readonly object: KubernetesObject };
+type StoredGuard = DecodedGuard & { readonly object: KubernetesObject };
 type Contents = Readonly<Record<'sets' | 'pods' | 'guards', readonly KubernetesObject[]>>;
 
 const API_MS = 10_000;
@@ -71,10 +71,10 @@ class Reconciliation {
   readonly #namespace: KubernetesObject;
   readonly #name: string;
   readonly #pods: readonly KubernetesObject[];
-  readonly #guards: readonly Guard[];
-  readonly #made: readonly Guard[];
+  readonly #guards: readonly StoredGuard[];
+  readonly #made: readonly StoredGuard[];
   readonly #context: ReconcileContext;
-  readonly #sources: Sources;
+  readonly #sources: DiscoveryInput;
   #added = 0;
   #labelling: Promise<unknown> | undefined;
 
@@ -86,7 +86,7 @@ class Reconciliation {
     this.#made = this.#guards.filter(({ object }) => isAutoMade(object.metadata));
     this.#context = context;
     const candidates = contents.sets.filter((set) => mayRunEtcd(templateOf(set)));
-    let secrets: ReturnType<Sources['secrets']> | undefined;
+    let secrets: ReturnType<DiscoveryInput['secrets']> | undefined;
     this.#sources = {
       ...context,
       secrets: async () =>
@@ -118,7 +118,7 @@ class Reconciliation {
   }
 
   /** null: it is no etcd, or people look after it. */
-  async #protect(etcd: StatefulEtcd): Promise<Outcome | null> {
+  async #protect(etcd: StatefulEtcd): Promise<ReconcileResult | null> {
     const { name, uid } = etcd.object.metadata;
     const own = this.#made.find(({ object }) => object.metadata.name === name);
     const isPeoples = this.#selecting([etcd.template, ...etcd.pods]).some(
@@ -137,7 +137,7 @@ class Reconciliation {
     return null;
   }
 
-  #selecting(pods: readonly Json[]): readonly Guard[] {
+  #selecting(pods: readonly Json[]): readonly StoredGuard[] {
     const labels = pods.map(labelsOf);
     return this.#guards.filter(
       ({ selector, object }) =>
@@ -148,7 +148,7 @@ class Reconciliation {
   }
 
   /** Why it is to have no guard, even if it has one. */
-  #exclusionOf({ object, template }: StatefulEtcd): Outcome | null {
+  #exclusionOf({ object, template }: StatefulEtcd): ReconcileResult | null {
     if ([this.#namespace, object, template].some(saysNo)) return { reason: 'OptedOut' };
     if (SYSTEM_NAMESPACES.has(this.#name)) return { reason: 'SystemNamespace' };
     return fieldOf(template['spec'], 'hostNetwork') === true ? { reason: 'HostNetwork' } : null;
@@ -168,7 +168,7 @@ class Reconciliation {
     return this.#made.length + this.#added >= this.#context.limit;
   }
 
-  #obstacleTo(etcd: StatefulEtcd): Outcome['reason'] | null {
+  #obstacleTo(etcd: StatefulEtcd): ReconcileResult['reason'] | null {
     const { name, uid } = etcd.object.metadata;
     if (this.#isLabelRemoved) return 'LabelRemoved';
     if (this.#context.backoff.missing(uid)) return 'GuardDeleted';
@@ -178,7 +178,7 @@ class Reconciliation {
     return this.#isFull ? 'TooManyGuards' : null;
   }
 
-  async #create(etcd: StatefulEtcd): Promise<Outcome> {
+  async #create(etcd: StatefulEtcd): Promise<ReconcileResult> {
     const reason = this.#obstacleTo(etcd);
     if (reason !== null) return { reason };
     const selector = selectorFor(etcd);
@@ -207,7 +207,10 @@ class Reconciliation {
     await this.#writer.patch(NAMESPACES, this.#name, { metadata }, WRITE);
   }
 
-  async #update(etcd: StatefulEtcd, { object, guard }: Guard): Promise<Outcome | null> {
+  async #update(
+    etcd: StatefulEtcd,
+    { object, guard }: StoredGuard,
+  ): Promise<ReconcileResult | null> {
     this.#context.backoff.present(etcd.object.metadata.uid);
     // Its status tells whoever has edited it what is wrong.
     if (guard === undefined) return null;
@@ -225,7 +228,7 @@ class Reconciliation {
     this.#log(name, 'patch');
   }
 
-  async #delete({ object }: Guard): Promise<void> {
+  async #delete({ object }: StoredGuard): Promise<void> {
     await this.#writer.delete(guardsIn(this.#name), object, API_MS);
     this.#log(object.metadata.name, 'delete');
   }
@@ -268,7 +271,7 @@ function isTerminating({ metadata }: KubernetesObject): boolean {
   return metadata.deletionTimestamp !== undefined;
 }
 
-function refusalIn(error: unknown): Outcome {
+function refusalIn(error: unknown): ReconcileResult {
   if (!(error instanceof ApiError) || !['forbidden', 'refused'].includes(error.code)) throw error;
   return { reason: 'GuardRefused', why: error.message };
 }
