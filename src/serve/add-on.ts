@@ -4,7 +4,7 @@ import type { ServeConfig } from '../cli/options.ts';
 import type { KubernetesApi } from '../cluster/api/api.ts';
 import type { ResourceDiscovery } from '../cluster/api/discovery.ts';
 import type { ClusterReader } from '../cluster/guards/cluster-reader.ts';
-import type { RecordEvent, Decided } from '../webhook/admission/announce.ts';
+import type { RecordEvent, Decided } from '../webhook/admission/events.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { Advise } from '../webhook/admission/advice.ts';
 import type { FollowerContext, LookFollower } from '../status/look-follower.ts';
@@ -30,7 +30,7 @@ export interface AddOnContext extends Observers {
   readonly config: ServeConfig;
   readonly api: KubernetesApi & ResourceDiscovery;
   readonly reader: ClusterReader;
-  readonly announce: RecordEvent;
+  readonly recordEvent: RecordEvent;
   /** The name of the ValidatingWebhookConfiguration for pods; those of add-ons begin with it. */
   readonly webhookConfiguration: string;
   /** Tells whether this replica holds the Lease at this moment; to be asked right before each write. */

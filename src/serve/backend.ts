@@ -1,4 +1,4 @@
-import type { RecordEvent } from '../webhook/admission/announce.ts';
+import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { Logger } from '../telemetry/logger.ts';
@@ -17,7 +17,7 @@ export interface Observers {
 /** Where `serve` has its guards from. */
 export interface Backend {
   readonly source: GuardSource;
-  readonly announce: RecordEvent;
+  readonly recordEvent: RecordEvent;
   /** What is answered beside `/validate`, by path. */
   readonly others?: ReadonlyMap<string, ReviewHandler>;
   readonly status: StatusSource;

@@ -1,6 +1,6 @@
 import { timeLeft } from '../webhook/admission/deadline.ts';
 import { serveAdvice } from '../webhook/admission/advice.ts';
-import type { RecordEvent } from '../webhook/admission/announce.ts';
+import type { RecordEvent } from '../webhook/admission/events.ts';
 import { connectTo, OR_FILES } from '../cli/guards/from-cluster.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import type { KnownGuard } from '../status/watched-guards.ts';
@@ -60,9 +60,9 @@ export async function openCluster(
   const known = (): readonly KnownGuard[] => status?.known() ?? [];
   const page = statusFromCluster(api, readerOf, known, webhookConfiguration);
   const events = eventsOf(api, context.log);
-  const announce: RecordEvent = (announcement) => events.announce(announcement);
+  const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);
   const mayWrite = (): boolean => status?.mayWrite() ?? false;
-  const given = { ...context, api, reader, announce, webhookConfiguration, mayWrite };
+  const given = { ...context, api, reader, recordEvent, webhookConfiguration, mayWrite };
   const running = (await loadHooks(context.addOns, 'serveCluster')).map((serve) => serve(given));
   const advice = serveAdvice(running.flatMap(({ advise }) => advise ?? []));
   return {
@@ -70,7 +70,7 @@ export async function openCluster(
     others: new Map(
       [...running, advice].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
     ),
-    announce,
+    recordEvent,
     status: page,
     certificates: {
       api,

@@ -14,7 +14,7 @@ import { WebhookServer } from '../webhook/server/webhook-server.ts';
 import type { LogStream } from '../telemetry/log-output.ts';
 import { Metrics } from '../telemetry/metrics.ts';
 import { requireHook, loadHooks } from '../cli/hooks.ts';
-import type { Decided } from '../webhook/admission/announce.ts';
+import type { Decided } from '../webhook/admission/events.ts';
 import { accessOf, type Access } from './access.ts';
 import type { Backend, Observers } from './backend.ts';
 import { openTraces } from './traces.ts';
@@ -127,7 +127,7 @@ async function listenForService(
 }
 
 function webhookServer(
-  { source, announce, others }: Backend,
+  { source, recordEvent, others }: Backend,
   keepDecision: (decided: Decided) => void,
   refused: RefusedRequests,
   { metrics, log, traces, clients }: ServeContext & Pick<Access, 'clients'>,
@@ -136,7 +136,7 @@ function webhookServer(
     guards: source,
     metrics,
     log,
-    announce,
+    recordEvent,
     keepDecision,
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),

@@ -31,7 +31,7 @@ export async function adviceOn(
     }),
     metrics: new Metrics('test', () => 0),
     traces: await openTraces({}, { version: 'test', log }),
-    announce: () => undefined,
+    recordEvent: () => undefined,
     webhookConfiguration: 'etcd-guard',
     mayWrite: () => false,
   });

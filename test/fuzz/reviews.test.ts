@@ -77,7 +77,7 @@ function handler(): ReturnType<typeof podReviewHandler> {
     guards: source,
     metrics: new Metrics('0'),
     log: createLogger('debug', { write: (line) => void JSON.parse(line) }),
-    announce: () => undefined,
+    recordEvent: () => undefined,
     nowMs: () => NOW_MS,
     monotonicMs: () => performance.now(),
   });

@@ -86,7 +86,7 @@ describe('docs/observability.md', () => {
             for (const field of Object.keys(Object(logged))) fields.add(field);
           },
         }),
-        announce: () => undefined,
+        recordEvent: () => undefined,
         nowMs: () => Date.now(),
         monotonicMs: () => performance.now(),
       });

@@ -1,4 +1,4 @@
-import type { Announcement } from '../../src/webhook/admission/announce.ts';
+import type { NewEvent } from '../../src/webhook/admission/events.ts';
 import { eventObject } from '../../src/cluster/events/event-object.ts';
 
 /** What a user may write into a reason, or call a member, with what a terminal, a line or a page would obey. */
@@ -8,10 +8,10 @@ export const SHOWN = 'do not [2J 31m touch this <b>';
 
 export const OBEYED = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]/v;
 
-export function eventOf(announcement: Announcement | undefined): unknown {
-  if (announcement === undefined) throw new Error('nothing is announced');
+export function eventOf(newEvent: NewEvent | undefined): unknown {
+  if (newEvent === undefined) throw new Error('nothing is announced');
   const on = { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: null } as const;
-  const series = { name: 'etcd-0.1', on, announcement, firstMs: 0, lastMs: 0, count: 1 };
+  const series = { name: 'etcd-0.1', on, newEvent, firstMs: 0, lastMs: 0, count: 1 };
   return eventObject(series, 'host');
 }
 

@@ -1,5 +1,5 @@
 import { oneLine } from '../../text/plain.ts';
-import { ANNOUNCED, type RecordEvent } from '../../webhook/admission/announce.ts';
+import { EVENT_TYPES, type RecordEvent } from '../../webhook/admission/events.ts';
 import { deadlineFor, inTime, type Deadline } from '../../webhook/admission/deadline.ts';
 import { faultOf, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { allowed, denied } from '../../webhook/admission/response.ts';
@@ -26,7 +26,7 @@ import { toldOf, type Told } from './words.ts';
 /** What judging claims needs from outside. */
 export interface ClaimsContext {
   readonly reader: Pick<ClusterReader, 'reads' | 'look' | 'cluster'>;
-  readonly announce: RecordEvent;
+  readonly recordEvent: RecordEvent;
   readonly metrics: Pick<Metrics, 'add'>;
   readonly log: Logger;
 }
@@ -38,7 +38,7 @@ interface ClaimVerdict extends ClaimOutcome, Told {
 /** Reviews of PersistentVolumeClaims that are to be deleted, by the EtcdGuards of a cluster. */
 export function serveCluster(context: ClaimsContext) {
   const reporting: ObjectReporting = {
-    announce: context.announce,
+    recordEvent: context.recordEvent,
     counter: context.metrics.add(CLAIM_METRICS).claims,
     logVerdict: (fields) => context.log.info(fields, 'decided on a claim'),
     logFailure: (fields) => context.log.error(fields, 'could not judge a claim'),
@@ -51,7 +51,7 @@ export function serveCluster(context: ClaimsContext) {
       const deadline = deadlineFor(at.timeoutMs, at.arrivedAtMs, () => performance.now());
       const verdict = await judge(request, context.reader, deadline);
       if (verdict === null) return allowed(asked);
-      const eventType = ANNOUNCED[verdict.reason];
+      const eventType = EVENT_TYPES[verdict.reason];
       return reportVerdict(asked, described(request), { ...verdict, eventType }, reporting);
     },
     failed({ asked, request }, error, message) {

@@ -29,7 +29,7 @@ export async function openFiles(
         .filter(({ guard }) => name === null || guard.name === name)
         .map((one) => fileSnapshot(one, source.guards)),
     pod: async (name) => namedPod(here, name),
-    announce: async () => null,
+    recordEvent: async () => null,
     close: () => source.close(),
   };
 }

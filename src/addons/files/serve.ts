@@ -22,7 +22,7 @@ export async function serveFiles(files: readonly string[], context: Observers): 
     source,
     status,
     // Events need an API to be kept in; the log says the same.
-    announce: () => undefined,
+    recordEvent: () => undefined,
     start() {
       running.push(refreshClusters(source), followGuards(files, guards, { ...context, source }));
     },

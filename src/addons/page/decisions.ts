@@ -1,4 +1,4 @@
-import type { Decided } from '../../webhook/admission/announce.ts';
+import type { Decided } from '../../webhook/admission/events.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { verdictBadge } from './guard-card.ts';
 import { html, table, type Html } from './html.ts';

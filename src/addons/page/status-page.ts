@@ -5,7 +5,7 @@ import { recordOf } from '../../text/json.ts';
 import { printableJson } from '../../text/plain.ts';
 import type { ListedGuard } from '../../status/observation.ts';
 import type { PageContext, RunningPage } from '../../serve/add-on.ts';
-import type { Decided } from '../../webhook/admission/announce.ts';
+import type { Decided } from '../../webhook/admission/events.ts';
 import { ExpiringCache } from '../../sharing/expiring-cache.ts';
 import { chosenDecisions, decisionTable, DecisionLog } from './decisions.ts';
 import { EventStreams } from './event-streams.ts';

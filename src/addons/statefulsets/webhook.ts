@@ -1,4 +1,4 @@
-import type { RecordEvent } from '../../webhook/admission/announce.ts';
+import type { RecordEvent } from '../../webhook/admission/events.ts';
 import { deadlineFor, readMs, timeLeft, type Deadline } from '../../webhook/admission/deadline.ts';
 import { currentView } from '../../webhook/admission/expected-voters.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
@@ -34,7 +34,7 @@ import {
 /** What judging StatefulSets needs from outside. */
 export interface StatefulSetsContext {
   readonly reader: Pick<ClusterReader, 'reads' | 'look'>;
-  readonly announce: RecordEvent;
+  readonly recordEvent: RecordEvent;
   readonly metrics: Pick<Metrics, 'add'>;
   readonly log: Logger;
 }
@@ -50,7 +50,7 @@ interface GuardedStatefulSet {
 export function serveCluster(context: StatefulSetsContext) {
   const { reader, log } = context;
   const reporting: ObjectReporting = {
-    announce: context.announce,
+    recordEvent: context.recordEvent,
     counter: context.metrics.add(STATEFULSET_METRICS).shrinks,
     logVerdict: (fields) => log.info(fields, 'decided on a StatefulSet'),
     logFailure: (fields) => log.error(fields, 'could not judge a StatefulSet'),

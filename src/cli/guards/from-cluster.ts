@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { timeLeft } from '../../webhook/admission/deadline.ts';
-import type { Announcement } from '../../webhook/admission/announce.ts';
+import type { NewEvent } from '../../webhook/admission/events.ts';
 import { decodePod } from '../../pods/pod.ts';
 import type { ClusterConfig } from '../options.ts';
 import { knownGuard } from '../../status/watched-guards.ts';
@@ -66,7 +66,7 @@ export async function openCluster(
       const object = await api.get(podsIn(here), name, READ_MS);
       return object === null ? null : decodePod(object);
     },
-    announce: (announcement) => announceOnce(api, announcement),
+    recordEvent: (newEvent) => recordOnce(api, newEvent),
     close() {
       reader.close();
       api.close();
@@ -126,17 +126,14 @@ async function findGuards(
   return Promise.all(chosen.map((object) => slots.run(() => read(object))));
 }
 
-async function announceOnce(
-  api: KubernetesApi,
-  announcement: Announcement,
-): Promise<string | null> {
+async function recordOnce(api: KubernetesApi, newEvent: NewEvent): Promise<string | null> {
   let failure: string | null = null;
   const events = new Events(api, {
     onFailing: (error) => void (failure = explained(error)),
     onWrittenAgain: () => undefined,
     onDropped: () => undefined,
   });
-  events.announce(announcement);
+  events.recordEvent(newEvent);
   await events.close(EVENT_MS);
   return failure;
 }

@@ -1,4 +1,4 @@
-import type { Announcement } from '../../webhook/admission/announce.ts';
+import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { GuardSource } from '../../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { GuardsConfig } from '../options.ts';
@@ -25,7 +25,7 @@ export interface Guards {
   /** A pod of `namespace`; null: there is none of that name. */
   pod(name: string): Promise<PodSnapshot | null>;
   /** Gives the sentence why it could not be told; null: it was, or nobody keeps Events. */
-  announce(announcement: Announcement): Promise<string | null>;
+  recordEvent(newEvent: NewEvent): Promise<string | null>;
   close(): void;
 }
 

@@ -1,4 +1,4 @@
-import type { Announcement } from '../../webhook/admission/announce.ts';
+import type { NewEvent } from '../../webhook/admission/events.ts';
 import { referenceTo, type ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { ConfigOf } from '../options.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
@@ -57,7 +57,7 @@ export async function moveLeadership(
   });
   out(`${title}: leadership moved from ${from.pod} to ${leader}\n`);
   const former = { namespace: guards.namespace, name: from.pod, uid: leaderUid };
-  const failure = await guards.announce(announcementOf(former, leader, found));
+  const failure = await guards.recordEvent(eventFor(former, leader, found));
   if (failure !== null) {
     err(`etcd-guard: the Event about it could not be written: ${oneLine(failure)}\n`);
   }
@@ -137,11 +137,11 @@ async function confirm(
 }
 
 /** What people find beside the pod and the guard. */
-function announcementOf(
+function eventFor(
   from: Omit<ObjectReference, 'kind'>,
   to: string,
   { cluster }: ChosenCluster,
-): Announcement {
+): NewEvent {
   return {
     about: [{ kind: 'Pod', ...from }, referenceTo(cluster)],
     type: 'Normal',

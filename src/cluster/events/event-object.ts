@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { Announcement } from '../../webhook/admission/announce.ts';
+import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { Json } from '../../text/json.ts';
 import { unfolded } from '../../text/refusal.ts';
@@ -13,7 +13,7 @@ export interface Series {
   readonly name: string;
   readonly on: ObjectReference;
   /** The last. */
-  readonly announcement: Announcement;
+  readonly newEvent: NewEvent;
   /** Milliseconds since the epoch. */
   readonly firstMs: number;
   readonly lastMs: number;
@@ -46,7 +46,7 @@ export function newEventName({ name }: ObjectReference): string {
 }
 
 export function eventObject(series: Series, instance: string): unknown {
-  const { on, announcement } = series;
+  const { on, newEvent } = series;
   const { kind, namespace, name, uid } = on;
   const apiVersion = on.apiVersion ?? API_VERSIONS[kind];
   return {
@@ -60,8 +60,8 @@ export function eventObject(series: Series, instance: string): unknown {
       name,
       ...(uid !== null && { uid }),
     },
-    type: announcement.type,
-    reason: announcement.reason,
+    type: newEvent.type,
+    reason: newEvent.reason,
     firstTimestamp: timestamp(series.firstMs),
     source: { component: COMPONENT },
     reportingComponent: COMPONENT,
@@ -71,10 +71,10 @@ export function eventObject(series: Series, instance: string): unknown {
 }
 
 /** What of it changes when the same happens again. */
-export function eventPatch({ announcement, lastMs, count }: Series): Json {
+export function eventPatch({ newEvent, lastMs, count }: Series): Json {
   return {
-    action: announcement.action,
-    message: cutToBytes(unfolded(announcement.message), LONGEST_MESSAGE),
+    action: newEvent.action,
+    message: cutToBytes(unfolded(newEvent.message), LONGEST_MESSAGE),
     lastTimestamp: timestamp(lastMs),
     count,
   };

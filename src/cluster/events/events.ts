@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import type { Announcement } from '../../webhook/admission/announce.ts';
+import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import { WorkQueue } from '../../sharing/work-queue.ts';
 import { ApiError, mayPass, type KubernetesApi, onApiError } from '../api/api.ts';
@@ -12,7 +12,7 @@ interface EventsObserver {
   /** The first success after that. */
   onWrittenAgain(): void;
   /** Is told of each that is dropped, and of how many were so far. */
-  onDropped(announcement: Announcement, dropped: number): void;
+  onDropped(newEvent: NewEvent, dropped: number): void;
 }
 
 interface QueuedSeries {
@@ -41,14 +41,14 @@ export const MOST_WAITING = 256;
 const MOST_KEPT = 1_024;
 
 /**
- * Keeps Events on the objects that announcements are about. Announcing never waits, and
+ * Keeps Events on the objects that they are about. Recording never waits, and
  * hears of no failure; the same thing again changes the Event that is there, once in a while.
  */
 export class Events {
   readonly #api: KubernetesApi;
   readonly #observer: EventsObserver;
   readonly #instance: string;
-  // Never from `announce`: the answer to the review goes out first.
+  // Never from `recordEvent`: the answer to the review goes out first.
   readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: AT_ONCE });
   /** By what goes into one Event: the same object, reason and type; the longest unused first. */
   readonly #kept = new Map<string, QueuedSeries>();
@@ -68,9 +68,9 @@ export class Events {
     this.#instance = instance;
   }
 
-  announce(announcement: Announcement): void {
-    for (const on of announcement.about) {
-      if (this.#closing || !this.#note(on, announcement)) this.#drop(announcement);
+  recordEvent(newEvent: NewEvent): void {
+    for (const on of newEvent.about) {
+      if (this.#closing || !this.#note(on, newEvent)) this.#drop(newEvent);
     }
   }
 
@@ -81,13 +81,13 @@ export class Events {
   }
 
   /** Counts it into its series; false: there is no room for it. */
-  #note(on: ObjectReference, announcement: Announcement): boolean {
+  #note(on: ObjectReference, newEvent: NewEvent): boolean {
     const { kind, namespace, name, uid } = on;
-    const { type, reason } = announcement;
+    const { type, reason } = newEvent;
     const key = [kind, namespace, name, uid, type, reason].join('/');
     const lastMs = Date.now();
     const kept = this.#kept.get(key) ?? {
-      series: { name: newEventName(on), on, announcement, firstMs: lastMs, lastMs, count: 0 },
+      series: { name: newEventName(on), on, newEvent, firstMs: lastMs, lastMs, count: 0 },
       told: 0,
       waiting: 0,
       gapMs: FIRST_GAP_MS,
@@ -97,7 +97,7 @@ export class Events {
     if (!isWaiting(kept) && [...this.#kept.values()].filter(isWaiting).length >= MOST_WAITING) {
       return false;
     }
-    kept.series = { ...kept.series, announcement, lastMs, count: kept.series.count + 1 };
+    kept.series = { ...kept.series, newEvent, lastMs, count: kept.series.count + 1 };
     kept.waiting += 1;
     this.#keep(key, kept);
     this.#queue.add(key);
@@ -142,7 +142,7 @@ export class Events {
       const isUnclear = error instanceof ApiError && mayPass(error);
       // Once we are to end, there is no time for another try.
       if (isUnclear && kept.failures < ATTEMPTS && !this.#closing) return false;
-      this.#drop(kept.series.announcement);
+      this.#drop(kept.series.newEvent);
     }
     kept.failures = 0;
     return true;
@@ -181,9 +181,9 @@ export class Events {
     return patching.then(() => true, onApiError(false, 'not-found'));
   }
 
-  #drop(announcement: Announcement): void {
+  #drop(newEvent: NewEvent): void {
     this.#dropped += 1;
-    this.#observer.onDropped(announcement, this.#dropped);
+    this.#observer.onDropped(newEvent, this.#dropped);
   }
 
   #failed(error: unknown): void {

@@ -3,12 +3,7 @@ import { getsHandOff } from '../../decision/callers.ts';
 import type { Reason } from '../../decision/situation.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { HandOffOutcome, Metrics } from '../../telemetry/metrics.ts';
-import {
-  announcementOfFailure,
-  announcementsOf,
-  type RecordEvent,
-  type Decided,
-} from './announce.ts';
+import { eventsForFailure, eventsFor, type RecordEvent, type Decided } from './events.ts';
 import { deadlineFor } from './deadline.ts';
 import {
   dryRunNotice,
@@ -26,7 +21,7 @@ import { decodeRequest, type GuardedRequest } from './request.ts';
 export interface AdmitContext extends ReviewerContext {
   readonly metrics: Metrics;
   readonly log: Logger;
-  readonly announce: RecordEvent;
+  readonly recordEvent: RecordEvent;
   /** Returns at once; absent: the last decisions are not kept. */
   readonly keepDecision?: (decided: Decided) => void;
   /** Milliseconds of a clock that never goes back; the one that `arrivedAtMs` was read from. */
@@ -87,7 +82,7 @@ function fail(
   tell(context, () => {
     context.log.error({ ...described(request), err: error }, 'could not decide');
     context.keepDecision?.({ ...whatOf(request), ...failed, message });
-    for (const one of announcementOfFailure(request, message)) context.announce(one);
+    for (const one of eventsForFailure(request, message)) context.recordEvent(one);
   });
   return errored(asked, message);
 }
@@ -146,7 +141,7 @@ function report(
   }
   log.info(line, 'decided');
   context.keepDecision?.({ ...whatOf(request), guard, decision, reason, message });
-  for (const one of announcementsOf(request, result, outcome)) context.announce(one);
+  for (const one of eventsFor(request, result, outcome)) context.recordEvent(one);
 }
 
 /** Whatever comes of it: the review is answered and counted, and stays so. */

@@ -4,7 +4,7 @@ import type { Verdict } from '../../decision/verdict.ts';
 import { labelsOf } from '../../telemetry/metrics.ts';
 import type { GuardedRequest } from './request.ts';
 import { type ObjectReference, type GuardedCluster, referenceTo } from './guard-source.ts';
-import { type RecordEvent, type Announcement, shownUser } from './announce.ts';
+import { type RecordEvent, type NewEvent, shownUser } from './events.ts';
 import { type ReviewId, type ReviewAnswer, allowed, denied } from './response.ts';
 
 /** A request about something that belongs to an etcd, as logs, metrics and Events name it. */
@@ -25,7 +25,7 @@ export interface ObjectRequest extends Pick<
 export interface ObjectReporting {
   readonly logVerdict: (fields: Json) => void;
   readonly logFailure: (fields: Json) => void;
-  readonly announce: RecordEvent;
+  readonly recordEvent: RecordEvent;
   readonly counter: { inc(labels: Readonly<Record<string, string>>): void };
 }
 
@@ -33,7 +33,7 @@ interface ObjectVerdict extends Pick<Verdict, 'kind' | 'message' | 'warnings'> {
   readonly reason: string;
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
   /** The type of its Event, where what is allowed gets one too. */
-  readonly eventType?: Announcement['type'] | undefined;
+  readonly eventType?: NewEvent['type'] | undefined;
 }
 
 /** Logs and counts a verdict, records its Event on the object and its EtcdGuards, and gives the answer. */
@@ -41,7 +41,7 @@ export function reportVerdict(
   asked: ReviewId,
   request: ObjectRequest,
   verdict: ObjectVerdict,
-  { logVerdict, announce, counter }: ObjectReporting,
+  { logVerdict, recordEvent, counter }: ObjectReporting,
 ): ReviewAnswer {
   const { kind: decision, reason, message, warnings, clusters, eventType } = verdict;
   const { namespace, name, verb, object, user, dryRun } = request;
@@ -51,7 +51,7 @@ export function reportVerdict(
   if (!dryRun) counter.inc({ ...request.counted, decision, reason, ...labelsOf(guard) });
   if (!dryRun && (decision === 'deny' || eventType !== undefined)) {
     const action = decision === 'deny' ? 'Refused' : 'Allowed';
-    announce({
+    recordEvent({
       about: [{ ...object, namespace, name }, ...clusters.map(referenceTo)],
       type: eventType ?? 'Warning',
       reason,

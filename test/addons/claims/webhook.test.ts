@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Announcement } from '../../../src/webhook/admission/announce.ts';
+import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { serveCluster } from '../../../src/addons/claims/webhook.ts';
 import { ApiError, type KubernetesObject } from '../../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
@@ -22,7 +22,7 @@ let etcd: FakeEtcd;
 let api: FakeKubernetes;
 let reader: ClusterReader;
 let anotherReplica: ClusterReader;
-let told: Announcement[];
+let told: NewEvent[];
 
 beforeEach(() => {
   etcd = new FakeEtcd(PODS);
@@ -68,7 +68,7 @@ async function answerTo(claim: string | KubernetesObject, by = reader): Promise<
   const { handle } = serveCluster({
     reader: by,
     metrics: new Metrics('test'),
-    announce: (one) => void told.push(one),
+    recordEvent: (one) => void told.push(one),
     log: createLogger('error', { write: () => undefined }),
   });
   const review = {

@@ -4,7 +4,7 @@ import { lockStatusOf } from '../../../src/addons/locks/cluster/status.ts';
 import { decodeLock } from '../../../src/addons/locks/cluster/resource.ts';
 import { isFalse } from '../../../src/cluster/api/metav1.ts';
 import { judgeChange } from '../../../src/addons/locks/judge.ts';
-import { announcementsOf } from '../../../src/addons/locks/cluster/webhook.ts';
+import { eventsFor } from '../../../src/addons/locks/cluster/webhook.ts';
 import { lockObject } from './cluster/lock-objects.ts';
 import { change, lock } from './world.ts';
 
@@ -23,8 +23,8 @@ describe('what users write stays text in', () => {
   const message = locked.kind === 'deny' ? locked.message : null;
   it.each<readonly [string, unknown]>([
     ['a refusal by a lock', { lines: message?.split(/\n(?=Next: |Override | {2}kubectl )/) }],
-    ['an Event of it', eventOf(announcementsOf(change(), locked)[0])],
-    ['an Event of whoever asks', eventOf(announcementsOf(change({ by: WRITTEN }), locked)[0])],
+    ['an Event of it', eventOf(eventsFor(change(), locked)[0])],
+    ['an Event of whoever asks', eventOf(eventsFor(change({ by: WRITTEN }), locked)[0])],
     ['the status of a lock', lockStatus({}, WRITTEN)],
     ['its column EXCLUSIVE', lockStatus({ exclusive: [{ kind: 'User', name: WRITTEN }] }, '')],
   ])('%s', (_, output) => {

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { Decided } from '../../../src/webhook/admission/announce.ts';
+import type { Decided } from '../../../src/webhook/admission/events.ts';
 import {
   chosenDecisions,
   DecisionLog,

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import type { Announcement } from '../../../src/webhook/admission/announce.ts';
+import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
 import { serveCluster } from '../../../src/addons/statefulsets/webhook.ts';
@@ -19,7 +19,7 @@ const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 let etcd: FakeEtcd;
 let api: FakeKubernetes;
 let metrics: Metrics;
-let told: Announcement[];
+let told: NewEvent[];
 let log: string;
 
 beforeEach(() => {
@@ -57,7 +57,7 @@ async function answerTo(request: object): Promise<readonly string[]> {
   const { handle } = serveCluster({
     reader,
     metrics,
-    announce: (one) => void told.push(one),
+    recordEvent: (one) => void told.push(one),
     log: createLogger('info', { write: (line) => void (log += line) }),
   });
   const review = {

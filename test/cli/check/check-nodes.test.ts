@@ -17,7 +17,7 @@ function setUp(count: number) {
     api: null,
     find: async () => source.guards.map((one) => fileSnapshot(one, source.guards)),
     pod: async () => null,
-    announce: async () => null,
+    recordEvent: async () => null,
     close: () => source.close(),
   };
   const context = { guards, via: 'direct', note: () => undefined } as const;

@@ -1,6 +1,6 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
-import { ANNOUNCED } from '../../../src/webhook/admission/announce.ts';
+import { EVENT_TYPES } from '../../../src/webhook/admission/events.ts';
 import { explain } from '../../../src/cli/explain/explain.ts';
 import { EXPLAINED, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { REFUSALS } from '../../../src/cli/explain/refusals.ts';
@@ -143,7 +143,7 @@ it('docs/injection.md has a line for each of them', async () => {
 });
 
 describe('every reason', () => {
-  it.each([...REASONS, 'BadRequest', 'InternalError', ...Object.keys(ANNOUNCED)])(
+  it.each([...REASONS, 'BadRequest', 'InternalError', ...Object.keys(EVENT_TYPES)])(
     '%s is explained, however it is written',
     (reason) => {
       const { streams, out, err } = said();

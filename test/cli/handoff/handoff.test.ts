@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Announcement } from '../../../src/webhook/admission/announce.ts';
+import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import type { GuardSource } from '../../../src/webhook/admission/guard-source.ts';
 import { command } from '../../../src/cli/command.ts';
 import type { Guards } from '../../../src/cli/guards/guards.ts';
@@ -38,7 +38,7 @@ function setUp({
   cordoned,
 }: Setting = {}) {
   const source = sourceOf(etcd, ...guards.map((name) => loadedGuard({ name, pods: PODS })));
-  const announced: Announcement[] = [];
+  const announced: NewEvent[] = [];
   const asked: string[] = [];
   let closed = 0;
   const opened: Guards = {
@@ -47,8 +47,8 @@ function setUp({
     api: null,
     find: async () => source.guards.map((guard) => found(fileSnapshot(guard, source.guards))),
     pod: async () => null,
-    async announce(announcement) {
-      announced.push(announcement);
+    async recordEvent(newEvent) {
+      announced.push(newEvent);
       return unwritten ?? null;
     },
     close: () => void (closed += 1),

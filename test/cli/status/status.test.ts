@@ -27,7 +27,7 @@ function guardsWith(locks?: Guards['others']) {
     ...(locks && { others: locks }),
     find: async () => source.guards.map((one) => fileSnapshot(one, source.guards)),
     pod: async () => null,
-    announce: async () => null,
+    recordEvent: async () => null,
     close: () => source.close(),
   };
   return { guards, askedMs };

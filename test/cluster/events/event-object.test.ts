@@ -6,7 +6,7 @@ import type { Series } from '../../../src/cluster/events/event-object.ts';
 const SERIES: Series = {
   name: 'etcd-0.1',
   on: { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'uid-of-etcd-0' },
-  announcement: {
+  newEvent: {
     about: [],
     type: 'Warning',
     reason: 'LeaderProtected',
@@ -20,8 +20,8 @@ const SERIES: Series = {
 
 describe('an Event', () => {
   it('has a refusal in one line', () => {
-    const announcement = { ...SERIES.announcement, message: 'No.\nNext:\n  wait' };
-    expect(eventObject({ ...SERIES, announcement }, 'host_1')).toMatchObject({
+    const newEvent = { ...SERIES.newEvent, message: 'No.\nNext:\n  wait' };
+    expect(eventObject({ ...SERIES, newEvent }, 'host_1')).toMatchObject({
       message: 'No. Next: `wait`.',
     });
   });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Announcement } from '../../../src/webhook/admission/announce.ts';
+import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import type { ObjectReference } from '../../../src/webhook/admission/guard-source.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { Events, MOST_WAITING } from '../../../src/cluster/events/events.ts';
@@ -33,12 +33,12 @@ function replica(instance: string): Events {
   const observer = {
     onFailing: (error: unknown) => told.push(`failing: ${String(error)}`),
     onWrittenAgain: () => told.push('written again'),
-    onDropped: (_: Announcement, count: number) => void (dropped = count),
+    onDropped: (_: NewEvent, count: number) => void (dropped = count),
   };
   return new Events(api, observer, instance);
 }
 
-function announcement(about: readonly ObjectReference[], message = 'words'): Announcement {
+function newEvent(about: readonly ObjectReference[], message = 'words'): NewEvent {
   return { about, type: 'Warning', reason: 'LeaderProtected', action: 'Refused', message };
 }
 
@@ -56,7 +56,7 @@ function writes(): readonly string[] {
 
 describe('Events', () => {
   it('are written on every object, after the answer', async () => {
-    events.announce(announcement([POD, GUARD]));
+    events.recordEvent(newEvent([POD, GUARD]));
     expect(writes()).toStrictEqual([]);
     await clock.advance(0);
     expect(writes()).toStrictEqual(['create', 'create']);
@@ -68,7 +68,7 @@ describe('Events', () => {
 
   it('of a retrying controller are one, with its count and last words, and few writes', async () => {
     for (let turn = 1; turn <= 500; turn += 1) {
-      events.announce(announcement([POD], `try ${turn}`));
+      events.recordEvent(newEvent([POD], `try ${turn}`));
       await clock.advance(20);
     }
     await clock.advance(60_000);
@@ -88,14 +88,14 @@ describe('Events', () => {
     const written: number[] = [];
     api.hold = (_, at) => void (at === 'start' && written.push(Math.round(clock.now() / 1_000)));
     for (let second = 0; second < 200; second += 1) {
-      events.announce(announcement([POD]));
+      events.recordEvent(newEvent([POD]));
       await clock.advance(1_000);
     }
     expect(written).toStrictEqual([0, 5, 15, 35, 75, 135, 195]);
     await clock.advance(200_000);
     written.length = 0;
     for (let second = 0; second < 10; second += 1) {
-      events.announce(announcement([POD]));
+      events.recordEvent(newEvent([POD]));
       await clock.advance(1_000);
     }
     expect(written).toStrictEqual([400, 405]);
@@ -104,43 +104,43 @@ describe('Events', () => {
   });
 
   it('tell objects, reasons and types apart', async () => {
-    events.announce(announcement([POD]));
-    events.announce({ ...announcement([POD]), reason: 'QuorumLost' });
-    events.announce({ ...announcement([POD]), type: 'Normal' });
-    events.announce(announcement([{ ...POD, uid: 'its successor' }]));
-    events.announce(announcement([{ ...POD, name: 'etcd-1' }]));
+    events.recordEvent(newEvent([POD]));
+    events.recordEvent({ ...newEvent([POD]), reason: 'QuorumLost' });
+    events.recordEvent({ ...newEvent([POD]), type: 'Normal' });
+    events.recordEvent(newEvent([{ ...POD, uid: 'its successor' }]));
+    events.recordEvent(newEvent([{ ...POD, name: 'etcd-1' }]));
     await clock.advance(0);
     expect(await stored()).toHaveLength(5);
   });
 
   it('go on with the ones before, of the last thousand', async () => {
     for (let at = 0; at < 1_025; at += 1) {
-      events.announce(announcement([{ ...POD, name: `pod-${at}` }]));
+      events.recordEvent(newEvent([{ ...POD, name: `pod-${at}` }]));
       await clock.advance(0);
     }
     await clock.advance(10_000);
     api.calls.length = 0;
-    events.announce(announcement([{ ...POD, name: 'pod-1' }]));
-    events.announce(announcement([{ ...POD, name: 'pod-0' }]));
+    events.recordEvent(newEvent([{ ...POD, name: 'pod-1' }]));
+    events.recordEvent(newEvent([{ ...POD, name: 'pod-0' }]));
     await clock.advance(0);
     expect(writes()).toStrictEqual(['patch', 'create']);
   });
 
   it('of two replicas stand side by side', async () => {
     const other = replica('replica-2');
-    events.announce(announcement([POD]));
-    other.announce(announcement([POD]));
+    events.recordEvent(newEvent([POD]));
+    other.recordEvent(newEvent([POD]));
     await clock.advance(0);
     expect(await stored()).toHaveLength(2);
     expect(writes()).toStrictEqual(['create', 'create']);
   });
 
   it('that the API server has forgotten are made anew', async () => {
-    events.announce(announcement([POD]));
+    events.recordEvent(newEvent([POD]));
     await clock.advance(10_000);
     api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('not-found', 'forgotten') : null);
-    events.announce(announcement([POD]));
-    events.announce(announcement([POD]));
+    events.recordEvent(newEvent([POD]));
+    events.recordEvent(newEvent([POD]));
     await clock.advance(0);
     expect(writes()).toStrictEqual(['create', 'patch', 'create']);
     expect((await stored()).slice(1)).toMatchObject([
@@ -160,7 +160,7 @@ describe('Events', () => {
       await settled();
     };
     for (let at = 0; at < 1_000; at += 1) {
-      events.announce(announcement([{ ...POD, name: `pod-${at}`, uid: `${at}` }]));
+      events.recordEvent(newEvent([{ ...POD, name: `pod-${at}`, uid: `${at}` }]));
     }
     await clock.advance(0);
     await vi.waitFor(() => expect(writes()).toHaveLength(MOST_WAITING));
@@ -177,14 +177,14 @@ describe('an API server', () => {
   it('that refuses is told of once, and asked again only when there is more to tell', async () => {
     fails(new ApiError('forbidden', 'missing permission "create" on "events"'));
     for (let turn = 0; turn < 1_000; turn += 1) {
-      events.announce(announcement([POD]));
+      events.recordEvent(newEvent([POD]));
       await clock.advance(100);
     }
     expect(told).toStrictEqual(['failing: ApiError: missing permission "create" on "events"']);
     expect(writes().length).toBeLessThan(10);
     expect(dropped).toBe(writes().length);
     fails(null);
-    events.announce(announcement([POD]));
+    events.recordEvent(newEvent([POD]));
     await clock.advance(60_000);
     expect(await stored()).toMatchObject([{ count: 1_001 }]);
     expect(told.slice(1)).toStrictEqual(['written again']);
@@ -194,7 +194,7 @@ describe('an API server', () => {
     let turn = 0;
     api.fault = () => ((turn += 1) % 2 === 0 ? null : new ApiError('refused', 'no'));
     for (let at = 0; at < 100; at += 1) {
-      events.announce(announcement([{ ...POD, name: `pod-${at}`, uid: `${at}` }]));
+      events.recordEvent(newEvent([{ ...POD, name: `pod-${at}`, uid: `${at}` }]));
       await clock.advance(1_000);
     }
     expect(told).toStrictEqual([
@@ -207,7 +207,7 @@ describe('an API server', () => {
 
   it('that is away gets it when it is back', async () => {
     fails(new ApiError('unreachable', "can't reach the API server"));
-    events.announce(announcement([POD, GUARD]));
+    events.recordEvent(newEvent([POD, GUARD]));
     await clock.advance(20_000);
     fails(null);
     await clock.advance(60_000);
@@ -218,19 +218,19 @@ describe('an API server', () => {
 
   it('that stays away is tried ten times, and again when there is more to tell', async () => {
     fails(new ApiError('unreachable', 'away'));
-    events.announce(announcement([POD]));
+    events.recordEvent(newEvent([POD]));
     await clock.advance(1_000_000);
     expect(writes()).toHaveLength(10);
     expect([dropped, clock.timers]).toStrictEqual([1, 0]);
     fails(null);
-    events.announce(announcement([POD]));
+    events.recordEvent(newEvent([POD]));
     await clock.advance(0);
     expect(await stored()).toMatchObject([{ count: 2 }]);
   });
 
   it('whose answer was lost has one Event all the same', async () => {
     // The fake answers late by the real clock: here the loss itself is what matters.
-    events.announce(announcement([POD]));
+    events.recordEvent(newEvent([POD]));
     api.hold = (_, at) => {
       if (at === 'end') throw new ApiError('timeout', 'no answer in time');
     };
@@ -244,13 +244,13 @@ describe('an API server', () => {
 
 describe('the end', () => {
   it('writes what waits', async () => {
-    events.announce(announcement([POD]));
+    events.recordEvent(newEvent([POD]));
     await clock.advance(0);
-    events.announce(announcement([POD, GUARD]));
+    events.recordEvent(newEvent([POD, GUARD]));
     await events.close(2_000);
     expect(await stored()).toMatchObject([{ count: 2 }, { count: 1 }]);
     expect(clock.timers).toBe(0);
-    events.announce(announcement([POD]));
+    events.recordEvent(newEvent([POD]));
     await clock.advance(60_000);
     expect(dropped).toBe(1);
     expect(writes()).toHaveLength(3);
@@ -258,7 +258,7 @@ describe('the end', () => {
 
   it('does not wait longer than it may', async () => {
     api.hold = () => new Promise(() => undefined);
-    events.announce(announcement([POD, GUARD]));
+    events.recordEvent(newEvent([POD, GUARD]));
     let over = false;
     const closing = events.close(2_000).then(() => void (over = true));
     await clock.advance(1_999);
@@ -272,7 +272,7 @@ describe('the end', () => {
     await events.close(2_000);
     const other = replica('replica-2');
     api.fault = () => new ApiError('unreachable', 'away');
-    other.announce(announcement([POD, GUARD]));
+    other.recordEvent(newEvent([POD, GUARD]));
     await other.close(2_000);
     expect(writes()).toStrictEqual(['create', 'create']);
     expect(dropped).toBe(2);

@@ -31,7 +31,7 @@ function handlerOf(guards: GuardSource, ports: Partial<AdmitContext> = {}) {
     guards,
     metrics,
     log: createLogger('error', { write: () => undefined }),
-    announce: () => undefined,
+    recordEvent: () => undefined,
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),
     ...ports,
@@ -64,7 +64,7 @@ describe('a review', () => {
 
   it.each<[string, Partial<AdmitContext>]>([
     ['is not kept', { keepDecision: broken }],
-    ['is not announced', { announce: broken }],
+    ['is not announced', { recordEvent: broken }],
     ['is not logged', { log: createLogger('info', { write: broken }) }],
   ])('whose answer %s is answered all the same, and counted once', async (_what, ports) => {
     for (const [source, response] of [

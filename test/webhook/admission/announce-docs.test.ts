@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { ANNOUNCED } from '../../../src/webhook/admission/announce.ts';
+import { EVENT_TYPES } from '../../../src/webhook/admission/events.ts';
 
 const PAGE = new URL('../../../docs/observability.md', import.meta.url);
 
-it('docs/observability.md has every reason that is announced, with its type, and no other', () => {
+it('docs/observability.md has every reason that an Event can have, with its type, and no other', () => {
   const rows = readFileSync(PAGE, 'utf8').matchAll(
     /^\| (?<reasons>\w[\w, ]*) \| (?<type>Normal|Warning) \|/gm,
   );
   const documented = [...rows].flatMap(({ groups }) =>
     (groups?.['reasons'] ?? '').split(', ').map((reason) => `${reason} ${groups?.['type']}`),
   );
-  const announced = Object.entries(ANNOUNCED).map(([reason, type]) => `${reason} ${type}`);
+  const announced = Object.entries(EVENT_TYPES).map(([reason, type]) => `${reason} ${type}`);
   expect(documented.sort()).toStrictEqual(announced.sort());
 });

@@ -2,14 +2,14 @@ import { reportable } from '../../../cluster/api/api.ts';
 import { Semaphore } from '../../../sharing/semaphore.ts';
 import { WorkQueue } from '../../../sharing/work-queue.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
-import type { RecordEvent } from '../../../webhook/admission/announce.ts';
+import type { RecordEvent } from '../../../webhook/admission/events.ts';
 import { Backoff } from './backoff.ts';
-import { announcementOf, type Finding } from './findings.ts';
+import { eventFor, type Finding } from './findings.ts';
 import { reconcile, type ReconcileContext } from './reconcile.ts';
 import { watchTriggers } from './triggers.ts';
 
 interface ControllerContext extends Omit<ReconcileContext, 'slots' | 'backoff'> {
-  readonly announce: RecordEvent;
+  readonly recordEvent: RecordEvent;
 }
 
 const TIMING = { settleMs: 500, spacingMs: 2_000, concurrency: 4 };
@@ -86,8 +86,8 @@ export class AutoProtectController {
     );
     for (const finding of findings) {
       const { about, reason } = finding;
-      const announcement = before.get(about.uid) === reason ? null : announcementOf(finding);
-      if (announcement !== null) this.#context.announce(announcement);
+      const newEvent = before.get(about.uid) === reason ? null : eventFor(finding);
+      if (newEvent !== null) this.#context.recordEvent(newEvent);
       before.delete(about.uid);
     }
     for (const uid of before.keys()) this.#context.backoff.forget(uid ?? '');

@@ -1,6 +1,6 @@
 import type { GuardName } from '../../../cluster/guards/guard-name.ts';
 import { guardCommand } from '../../../decision/words/guard-command.ts';
-import type { Announcement } from '../../../webhook/admission/announce.ts';
+import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 
 /** The label by which namespaces are protected, and by which they and StatefulSets say no. */
@@ -59,7 +59,7 @@ export function isUnprotected(
 }
 
 /** null: there is nothing to tell. */
-export function announcementOf({ about, reason, why = '' }: Finding): Announcement | null {
+export function eventFor({ about, reason, why = '' }: Finding): NewEvent | null {
   const event = { about: [about], reason, action: 'Discovered' } as const;
   if (reason === 'AutoProtected') {
     const message = `EtcdGuard ${about.name} protects this etcd. To do without: ${optOut(about)}`;

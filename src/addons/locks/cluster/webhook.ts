@@ -1,4 +1,4 @@
-import { shownUser, type Announcement } from '../../../webhook/admission/announce.ts';
+import { shownUser, type NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 import type { AddOnContext, RunningAddOn } from '../../../serve/add-on.ts';
 import { countDenials } from './metrics.ts';
@@ -12,7 +12,7 @@ import { LockReader } from './reader.ts';
 /** The time that a replica has when it stops to write its denials to the status of locks. */
 const LAST_DENIALS_MS = 2_000;
 
-type LocksContext = Pick<AddOnContext, 'api' | 'announce' | 'metrics' | 'log'>;
+type LocksContext = Pick<AddOnContext, 'api' | 'recordEvent' | 'metrics' | 'log'>;
 
 /** Judges changes by the ExclusiveLocks of a cluster. */
 export function serveLocks(context: LocksContext, webhookConfiguration: string): RunningAddOn {
@@ -32,7 +32,10 @@ export function serveLocks(context: LocksContext, webhookConfiguration: string):
   };
 }
 
-function observer({ metrics, log, announce }: LocksContext, denials: DenialLedger): LockObserver {
+function observer(
+  { metrics, log, recordEvent }: LocksContext,
+  denials: DenialLedger,
+): LockObserver {
   const count = countDenials(metrics);
   return {
     judged(change, verdict) {
@@ -42,7 +45,7 @@ function observer({ metrics, log, announce }: LocksContext, denials: DenialLedge
       // Most changes are held by no lock, and kubelets make them all the time.
       if (locks.length === 0) log.debug(line, 'decided by locks');
       else log.info({ ...line, locks }, 'decided by locks');
-      for (const one of announcementsOf(change, verdict)) announce(one);
+      for (const one of eventsFor(change, verdict)) recordEvent(one);
       const { operation, place, user, dryRun } = change;
       if (decision === 'allow' || lock === null || dryRun) return;
       const resource = resourceName(place);
@@ -72,7 +75,7 @@ function described(change: Change): Readonly<Record<string, unknown>> {
 }
 
 /** What there is to tell of a verdict, on the object and on the lock that stood against it. */
-export function announcementsOf(change: Change, verdict: LockVerdict): readonly Announcement[] {
+export function eventsFor(change: Change, verdict: LockVerdict): readonly NewEvent[] {
   const { reason, message, warnings, lock } = verdict;
   const isTold = reason === 'Locked' || reason === 'Warned';
   if (change.dryRun || lock === null || !isTold) return [];

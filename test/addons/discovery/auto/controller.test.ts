@@ -6,7 +6,7 @@ import { guardsIn } from '../../../../src/cluster/guards/guard-resource.ts';
 import { NAMESPACES } from '../../../../src/cluster/guards/protection.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import type { Json } from '../../../../src/text/json.ts';
-import type { Announcement } from '../../../../src/webhook/admission/announce.ts';
+import type { NewEvent } from '../../../../src/webhook/admission/events.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import {
   guardObject,
@@ -25,7 +25,7 @@ const WITHIN = { withinMs: 1_000 };
 
 let api: FakeKubernetes;
 let controller: AutoProtectController;
-let events: Announcement[];
+let events: NewEvent[];
 let trial: () => Promise<Trial>;
 let generation = 0;
 
@@ -37,7 +37,7 @@ function start(
     api,
     log: createLogger('error', { write: () => undefined }),
     trial: () => trial(),
-    announce: (event) => void events.push(event),
+    recordEvent: (event) => void events.push(event),
     mayWrite: () => true,
     readsAllSecrets: false,
     limit: 100,

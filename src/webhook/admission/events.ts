@@ -7,7 +7,7 @@ import type { ReviewResult } from './review.ts';
 import type { GuardedRequest } from './request.ts';
 
 /** Something that people should find beside the objects that it is about. */
-export interface Announcement {
+export interface NewEvent {
   readonly about: readonly ObjectReference[];
   readonly type: 'Normal' | 'Warning';
   /** CamelCase, of a closed set: together with the object and the type it tells what is the same. */
@@ -19,7 +19,7 @@ export interface Announcement {
 }
 
 /** The port to Events; returns at once, never throws, and may drop what is too much. */
-export type RecordEvent = (announcement: Announcement) => void;
+export type RecordEvent = (newEvent: NewEvent) => void;
 
 /** One answered review of a guarded pod, or one that could not be judged, for people. */
 export interface Decided {
@@ -34,8 +34,8 @@ export interface Decided {
   readonly dryRun: boolean;
 }
 
-/** Every reason that is announced; docs/observability.md says when. */
-export const ANNOUNCED: Readonly<Record<string, Announcement['type']>> = {
+/** Every reason that an Event can have; docs/observability.md says when. */
+export const EVENT_TYPES: Readonly<Record<string, NewEvent['type']>> = {
   LeaderProtected: 'Warning',
   QuorumAtRisk: 'Warning',
   QuorumLost: 'Warning',
@@ -71,29 +71,26 @@ const LET_THROUGH: Partial<Readonly<Record<ReviewResult['verdict']['reason'], st
 const LONGEST_USER = 100;
 
 /** What there is to tell of a result: nothing of dry runs, of unguarded pods, of plain allows. */
-export function announcementsOf(
+export function eventsFor(
   request: GuardedRequest,
   result: ReviewResult,
   handOff: HandOffOutcome | null,
-): readonly Announcement[] {
+): readonly NewEvent[] {
   if (request.dryRun || result.guard === null) return [];
   const { about, verdict } = result;
-  const told: Announcement[] = [];
+  const told: NewEvent[] = [];
   if (handOff === 'moved') told.push(moved(request, result, result.guard));
   const reason = verdict.kind === 'deny' ? refusal(verdict, handOff) : LET_THROUGH[verdict.reason];
   if (reason !== undefined) {
     const action = verdict.kind === 'deny' ? 'Refused' : 'Allowed';
     const message = `${asked(request)} ${action.toLowerCase()}: ${verdict.message}`;
-    told.push({ about, type: ANNOUNCED[reason] ?? 'Warning', reason, action, message });
+    told.push({ about, type: EVENT_TYPES[reason] ?? 'Warning', reason, action, message });
   }
   return told;
 }
 
 /** What there is to tell of a request that was refused without a result, for the reason given. */
-export function announcementOfFailure(
-  request: GuardedRequest,
-  message: string,
-): readonly Announcement[] {
+export function eventsForFailure(request: GuardedRequest, message: string): readonly NewEvent[] {
   if (request.dryRun) return [];
   const { namespace, name, pod } = request;
   return [
@@ -113,7 +110,7 @@ function refusal({ reason }: ReviewResult['verdict'], handOff: HandOffOutcome | 
   return handOff === 'refused' ? 'HandOffRefused' : reason;
 }
 
-function moved(request: GuardedRequest, { about, view }: ReviewResult, guard: Guard): Announcement {
+function moved(request: GuardedRequest, { about, view }: ReviewResult, guard: Guard): NewEvent {
   const next = view?.members.find(({ id }) => leads(view, id));
   const to = next === undefined ? '' : ` to ${next.pods[0] ?? `member ${next.id}`}`;
   return {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { podReviewHandler } from '../../../src/webhook/admission/admit.ts';
-import { announcementsOf, type Announcement } from '../../../src/webhook/admission/announce.ts';
+import { eventsFor, type NewEvent } from '../../../src/webhook/admission/events.ts';
 import {
   GuardSourceError,
   type GuardSource,
@@ -38,8 +38,8 @@ function cluster(policy: Partial<Policy> = {}): Setup {
 async function announced(
   source: GuardSource,
   review: unknown,
-): Promise<{ readonly told: readonly Announcement[]; readonly body: unknown }> {
-  const told: Announcement[] = [];
+): Promise<{ readonly told: readonly NewEvent[]; readonly body: unknown }> {
+  const told: NewEvent[] = [];
   const { body } = await handler(source, (one) => void told.push(one))(review, {
     timeoutMs: 2_000,
     arrivedAtMs: performance.now(),
@@ -47,12 +47,12 @@ async function announced(
   return { told, body };
 }
 
-function handler(source: GuardSource, announce: (one: Announcement) => void) {
+function handler(source: GuardSource, recordEvent: (one: NewEvent) => void) {
   return podReviewHandler({
     guards: source,
     metrics: new Metrics('test'),
     log: createLogger('error', { write: () => undefined }),
-    announce,
+    recordEvent,
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),
   });
@@ -223,7 +223,7 @@ it('a member that is known to be down is announced as nothing to worry about', (
     handOff: { kind: 'none' },
     about,
   };
-  expect(announcementsOf(deletion('etcd-0'), result, null)).toStrictEqual([
+  expect(eventsFor(deletion('etcd-0'), result, null)).toStrictEqual([
     {
       about,
       type: 'Normal',
@@ -266,7 +266,7 @@ function fail(): never {
   throw new Error('no room');
 }
 
-it('an announcement that fails changes no answer', async () => {
+it('an Event that fails changes no answer', async () => {
   const at = { timeoutMs: 2_000, arrivedAtMs: performance.now() };
   const review = deleteReview('etcd-0');
   const { source } = cluster();

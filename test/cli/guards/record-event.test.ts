@@ -2,12 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { Announcement } from '../../../src/webhook/admission/announce.ts';
+import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { openGuards, type Guards } from '../../../src/cli/guards/guards.ts';
 import { answers, FakeApiServer, object, status } from '../../cluster/api/fake-api-server.ts';
 import { ADD_ONS } from '../../../src/addons/registry.ts';
 
-const MOVED: Announcement = {
+const MOVED: NewEvent = {
   about: [
     { kind: 'Pod', namespace: 'here', name: 'etcd-0', uid: 'u1' },
     { kind: 'EtcdGuard', namespace: 'here', name: 'etcd', uid: null },
@@ -48,11 +48,11 @@ it('writes an Event on each object', async () => {
     written.push(`${request.method} ${request.path}`);
     answers(201, object('event', 1))(request, response);
   };
-  expect(await guards.announce(MOVED)).toBeNull();
+  expect(await guards.recordEvent(MOVED)).toBeNull();
   expect(written).toEqual(Array(2).fill('POST /api/v1/namespaces/here/events'));
 });
 
 it('says why it could not', async () => {
   server.handle = answers(403, status(403, 'Forbidden', { message: 'may not' }));
-  expect(await guards.announce(MOVED)).toContain('docs/command-line.md lists the rights');
+  expect(await guards.recordEvent(MOVED)).toContain('docs/command-line.md lists the rights');
 });
