@@ -96,11 +96,11 @@ async function install(shape: string, namespace = shape, names = ['etcd']): Prom
   }
 }
 
-function inForce(namespace: string) {
+function inForce(namespace: string, name = 'etcd') {
   return until(
-    `the guard in ${namespace} is in force`,
+    `${namespace}/${name} is in force`,
     async () => {
-      const guard = await admin.get(`${guardsIn(namespace)}/etcd`);
+      const guard = await admin.get(`${guardsIn(namespace)}/${name}`);
       return guard.status?.['quorumSeenTime'] !== undefined && guard;
     },
     PATIENT,
@@ -291,24 +291,14 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       await cluster.stopReplica();
       const slots = new Semaphore(8);
       const names = Array.from({ length: 10 }, (_, at) => `etcd${at}`);
-      await Promise.all(
-        Array.from({ length: 50 }, (_, at) =>
-          slots.run(() => install('one-member', `tenant-${at}`, names)),
-        ),
-      );
+      const tenants = Array.from({ length: 50 }, (_, at) => `tenant-${10 + at}`);
+      await Promise.all(tenants.map((one) => slots.run(() => install('one-member', one, names))));
       await cluster.install('autoProtect.failurePolicy=Fail');
       const answers = new Set<string>();
-      await until(
-        'all are in force',
-        async () => {
-          answers.add(await answerIn('flags'));
-          return (
-            (await cluster.metrics()).match(/^etcdguard_in_force\{.*"tenant-.* 1$/gm)?.length ===
-            500
-          );
-        },
-        { timeoutMs: 400_000, intervalMs: 2_000 },
-      );
+      for (const tenant of tenants) {
+        answers.add(await answerIn('flags'));
+        for (const name of names) await inForce(tenant, name);
+      }
       expect([...answers].filter((answer) => !LEADS.test(answer))).toEqual([]);
       expect(await admin.text('GET', '/metrics')).not.toMatch(
         /^apiserver_flowcontrol_rejected_requests_total/m,
