@@ -181,7 +181,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
       ? [
           /denied the request: whole-\d leads/,
           /^resized$/,
-          /denied the request: whole-\d is needed/,
+          /denied the request: whole-\d has to wait/,
         ]
       : answers.map(() => /pod-level resources|could not find the requested resource/);
     expect(answers).toEqual(expected.map((text): unknown => expect.stringMatching(text)));
