@@ -52,16 +52,16 @@ export async function openCluster(
       nodeFiles,
       readsAllSecrets: config.readsAllSecrets,
       nowMs: () => Date.now(),
-      viewed: (guard, view) => status?.reviewed(guard, view),
+      viewed: (guard, view) => controllers?.reviewed(guard, view),
     });
   const reader = readerOf(api);
-  let status: Controllers | null = null;
+  let controllers: Controllers | null = null;
   const source = new KubernetesSource(reader, 'name');
-  const known = (): readonly KnownGuard[] => status?.known() ?? [];
-  const page = statusFromCluster(api, readerOf, known, webhookConfiguration);
+  const known = (): readonly KnownGuard[] => controllers?.known() ?? [];
+  const status = statusFromCluster(api, readerOf, known, webhookConfiguration);
   const events = eventsOf(api, context.log);
   const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);
-  const mayWrite = (): boolean => status?.mayWrite() ?? false;
+  const mayWrite = (): boolean => controllers?.mayWrite() ?? false;
   const given = { ...context, api, reader, recordEvent, webhookConfiguration, mayWrite };
   const running = (await loadHooks(context.addOns, 'serveCluster')).map((serve) => serve(given));
   const advice = serveAdvice(running.flatMap(({ advise }) => advise ?? []));
@@ -71,7 +71,7 @@ export async function openCluster(
       [...running, advice].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
     ),
     recordEvent,
-    status: page,
+    status,
     certificates: {
       api,
       namespace: environment['POD_NAMESPACE'] || api.namespace || 'etcd-guard',
@@ -79,7 +79,7 @@ export async function openCluster(
     },
     start() {
       const inPod = access?.kind === 'service-account' ? api.namespace : null;
-      status = startControllers({
+      controllers = startControllers({
         ...given,
         running,
         namespace: environment['POD_NAMESPACE'] || inPod,
@@ -87,9 +87,9 @@ export async function openCluster(
     },
     async close() {
       await Promise.all(running.map(async (addOn) => addOn.close?.()));
-      await Promise.all([status?.stop(), events.close(LAST_EVENTS_MS)]);
+      await Promise.all([controllers?.stop(), events.close(LAST_EVENTS_MS)]);
       reader.close();
-      page.close();
+      status.close();
       api.close();
     },
   };
@@ -113,7 +113,7 @@ const SLOW_MS = 2_000;
 /** The longest that one guard and its pods may take to read, all requests together. */
 const LOOK_MS = 10_000;
 
-/** The status page's view of EtcdGuards; reads and connections of its own, so that no review waits for it. */
+/** The status page's view of EtcdGuards, with reads and connections of its own. */
 function statusFromCluster(
   api: KubernetesApi,
   readerOf: (api: ClusterReaderContext['api']) => ClusterReader,

@@ -41,7 +41,7 @@ interface ReconcilerContext extends FollowerContext {
 /** What is remembered of a guard between two looks. */
 interface GuardState extends Pace {
   /** The gist of what etcd said last. */
-  seen?: string;
+  lastGist?: string;
   /** How many of its pods the API server does not ask about. */
   unasked: number;
   /** The version that the last write gave it, once that is answered. */
@@ -65,7 +65,7 @@ const WAITING_MS = 3_000;
  */
 const TIMING: QueueTiming = { settleMs: 100, spacingMs: 1_000, concurrency: 8 };
 
-/** Writes what each guard's cluster looks like to its status, as long as it is held to. */
+/** Writes what each guard's cluster looks like to its status, while this replica holds the Lease. */
 export class StatusReconciler {
   readonly #context: ReconcilerContext;
   readonly #queue = new WorkQueue((key) => this.#refresh(key), TIMING);
@@ -128,7 +128,7 @@ export class StatusReconciler {
       this.#rivalsChanged([guard, before]);
       this.#sweepLater();
     }
-    // The event of our own write may come before its answer.
+    // Our own write is no change, and its event may come before its answer.
     void this.#stateOf(key).ownVersion.then(
       (own) => own === guard.resourceVersion || this.#changed(key),
     );
@@ -159,7 +159,7 @@ export class StatusReconciler {
   /** What a review saw; a view that the last look did not give is a reason for another look. */
   reviewed(guard: Guard, view: ClusterView): void {
     const key = guardKey(guard);
-    if (this.#states.get(key)?.seen !== gist(view)) this.#changed(key);
+    if (this.#states.get(key)?.lastGist !== gist(view)) this.#changed(key);
   }
 
   #stateOf(key: string): GuardState {
@@ -227,7 +227,7 @@ export class StatusReconciler {
       const object = await reader.reads.get(guardsIn(namespace), name, API_MS);
       if (object !== null && this.#leading) {
         await this.#look(key, object, state);
-        return isWatched(object) ? SOON_MS : nextLookMs(state, this.#states);
+        return wantsFastLooks(object) ? SOON_MS : nextLookMs(state, this.#states);
       }
     } catch (error) {
       const failure = reportable(error, 'its status could not be kept');
@@ -241,12 +241,13 @@ export class StatusReconciler {
   async #look(key: string, object: KubernetesObject, state: GuardState): Promise<void> {
     const { reader, onLooked, roleLabels, followers } = this.#context;
     const look = await reader.look(object, timeLeft(LOOK_MS, API_MS));
-    const isSoonAgain = isWatched(object) || nextLookMs(state, this.#states) < UNTIL_NEXT_LOOK_MS;
+    const isSoonAgain =
+      wantsFastLooks(object) || nextLookMs(state, this.#states) < UNTIL_NEXT_LOOK_MS;
     const keepMs = isSoonAgain ? UNTIL_NEXT_LOOK_MS : 0;
     const { view, answers } = await askMembers(look.cluster, LOOK_MS, { keepMs });
     // Who has heard that the guard is gone must not hear of it again.
     if (this.#states.get(key) !== state) return;
-    state.seen = gist(view);
+    state.lastGist = gist(view);
     const status = this.#statusOf(look, { view, answers }, state);
     const { cluster } = look;
     onLooked(cluster.guard, {
@@ -261,6 +262,7 @@ export class StatusReconciler {
     await this.#write(look, status, state);
     if (roleLabels) await labelRoles(look, view, this.#context);
     const waiting = await Promise.all(followers.map((one) => one.follow(key, look, answers)));
+    // Looks follow at the age of the last change, so this keeps them WAITING_MS apart.
     if (waiting.includes(true))
       state.changedAt = Math.max(state.changedAt, performance.now() - WAITING_MS);
   }
@@ -295,7 +297,7 @@ export class StatusReconciler {
   }
 }
 
-function isWatched({ metadata: { annotations = {} } }: KubernetesObject): boolean {
+function wantsFastLooks({ metadata: { annotations = {} } }: KubernetesObject): boolean {
   return Date.now() < Date.parse(annotations[WATCH_UNTIL] ?? '');
 }
 

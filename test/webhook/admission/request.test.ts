@@ -285,10 +285,11 @@ describe('decodeReview of a malformed body', () => {
 
 describe('decodePod', () => {
   it('knows the controller that made it', () => {
-    const controller = { kind: 'StatefulSet', name: 'etcd', controller: true };
+    const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'u' };
+    const controller = { ...owner, controller: true };
     const ownerReferences = [{ kind: 'ConfigMap', name: 'other' }, controller];
     const metadata = { name: 'p', namespace: 'n', ownerReferences };
-    expect(decodePod({ metadata })?.owner).toEqual({ kind: 'StatefulSet', name: 'etcd' });
+    expect(decodePod({ metadata })?.owner).toEqual(owner);
   });
 
   it('knows a terminating pod, a mirror pod and one that was never scheduled', () => {
