@@ -134,6 +134,8 @@ class Review {
     const [cluster] = found.clusters;
     let progress: Progress = this.#situationOf(found, obstacle);
     while (progress !== 'again') {
+      // The model of the reservation protocol covers hand-offs with pods that were listed.
+      if (cluster?.mayLackPods && choosesSuccessor(progress)) return this.#listAll();
       const situation = this.#lastWord.insteadOf(await this.#withCordons(cluster, progress));
       const decision = decide(situation);
       if (decision.kind === 'deny') return this.#result(decision, situation, found);
@@ -182,7 +184,11 @@ class Review {
     if ((await this.#recordFirstQuorum(cluster, view)) === 'again') return 'again';
     // A silence from before the ledger was read says nothing of its entries.
     if (asksAll && cluster.endReservations(answers, view)) return 'again';
-    if (!needsAllPods(cluster, view, answers.get(situation.target.name))) return heard;
+    const own = answers.get(situation.target.name);
+    return needsAllPods(cluster, view, own) ? this.#listAll() : heard;
+  }
+
+  #listAll(): 'again' {
     this.#readBy = 'list';
     return 'again';
   }

@@ -140,6 +140,11 @@ describe('all pods are listed', () => {
     expect(await outcome('etcd-0')).toBe('deny LeaderProtected, etcdguards, pods');
   });
 
+  test('before leadership is handed over', async () => {
+    putGuard({ spec: { policy: { leader: 'HandOff' } } });
+    expect(await outcome('etcd-0')).toBe('allow Spared, etcdguards, pods');
+  });
+
   test('before it is said that none can be spared', async () => {
     api.remove('Pod', 'etcd-2');
     expect(await outcome('etcd-1')).toBe('deny QuorumAtRisk, etcdguards, pods');
