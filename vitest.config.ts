@@ -27,7 +27,7 @@ const PROCESSES = {
   // Loading the harness anew takes seconds of processor time for each file.
   isolate: false,
   setupFiles: ['test/harness/between-files.ts'],
-  maxWorkers: 6,
+  maxWorkers: 4,
   sequence: { groupOrder: 1 },
 };
 const KUBERNETES = { ...PROCESSES, testTimeout: 120_000, hookTimeout: 120_000 };

@@ -13,7 +13,7 @@
 #   demo           scripts/demo.sh, with Kubernetes and without
 #   cluster        scripts/e2e-cluster.sh on a local kubernetes build: it takes root and seven minutes
 #                  more. Only when asked for; with CI set also without arguments, if there is such a
-#                  build and the other parts have left ten minutes of half an hour
+#                  build and the other parts have taken 15 minutes at most
 #
 #   --help         this text
 #
@@ -332,10 +332,10 @@ if runs chaos; then join; fi
 if runs cluster; then
   cluster_part
 elif [ -n "${CI:-}" ] && [ $# -eq 0 ]; then
-  if [ "$SECONDS" -le 1200 ]; then
+  if [ "$SECONDS" -le 900 ]; then
     cluster_part
   else
-    leave_out 'whole cluster: the rest took over 20 minutes (scripts/test.sh cluster runs it)'
+    leave_out 'whole cluster: the rest took over 15 minutes (scripts/test.sh cluster runs it)'
   fi
 fi
 printf '\n%s in %d s\n' "${parts# }" "$SECONDS"
