@@ -110,7 +110,7 @@ const DECISIONS: Explanations<Reason> = {
 const OTHERS: Explanations = {
   BadRequest: [
     'refused',
-    'A request to /validate was no valid AdmissionReview, or its client was not accepted. It was answered with an error, and counted; no pod is affected.',
+    'A request to /validate was not a valid AdmissionReview, or its client was not accepted. It was answered with an error, and counted; no pod is affected.',
     'Find the client: API servers send valid reviews. Health checks belong to /healthz on the other port.',
   ],
   DataInUse: [
@@ -140,7 +140,7 @@ const OTHERS: Explanations = {
   ],
   UnverifiableAllowed: [
     'allowed by policy (Event)',
-    'etcd could not be judged, and policy.unknown is Allow: the deletion was allowed without a check.',
+    'etcd could not be judged, and policy.unknown is Allow or AllowUntilSeen: the deletion was allowed without a check.',
     `Look now: ${guardCommand('status -A')}. Set policy.unknown to Deny if that is not what you want.`,
   ],
   QuorumAtRiskAllowed: [
