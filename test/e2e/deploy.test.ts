@@ -130,6 +130,9 @@ describeOnce('kustomizations, rendered', () => {
       { matchConditions: [{ name: 'takes-pods' }] },
       { name: 'claims.etcd-guard.io' },
       { name: 'advice.etcd-guard.io' },
+      { name: 'pods.auto.etcd-guard.io', matchConditions: [{ name: 'not-terminating-already' }] },
+      { name: 'statefulsets.auto.etcd-guard.io', matchConditions: [{ name: 'takes-pods' }] },
+      { name: 'claims.auto.etcd-guard.io' },
     ]);
     expect(only(objects, 'PodMonitor').metadata.namespace).toBe('etcd-guard');
     expect(only(objects, 'PrometheusRule').metadata.namespace).toBe('etcd-guard');

@@ -21,9 +21,13 @@ test('several guards of one pod come in the order of their names, however they a
 
 test('a guard that people made counts instead of one that was made by itself', () => {
   const byItself = guard('etcd', { 'etcd-guard.io/made-by': 'auto-protect' });
-  const namesOf = (...objects: Parameters<typeof selectingOf>[0]): readonly string[] =>
-    selectingOf(objects, { labels: { app: 'etcd' } }).map(({ object }) => object.metadata.name);
   expect(namesOf(byItself)).toEqual(['etcd']);
   expect(namesOf(byItself, guard('mine'))).toEqual(['mine']);
   expect(namesOf(byItself, guard('mine'), guard('yours'))).toEqual(['mine', 'yours']);
 });
+
+function namesOf(...objects: Parameters<typeof selectingOf>[0]): readonly string[] {
+  return selectingOf(objects, { labels: { app: 'etcd' } }).map(
+    ({ object }) => object.metadata.name,
+  );
+}
