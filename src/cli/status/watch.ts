@@ -11,6 +11,8 @@ import type { AllShown } from './shown.ts';
 
 /** Between two looks, so that programs get one document a second at most. */
 const PAUSE_MS = 1_000;
+/** On a screen a slow look counts towards the pause, down to this. */
+const LEAST_SCREEN_PAUSE_MS = 250;
 /** The timeout of a look. A member gets three quarters of a second of it: one that hangs holds up no picture. */
 const WATCH_TIMEOUT_MS = 2_500;
 /** A look that takes longer is told of while it goes on, as while an API server starts. */
@@ -41,10 +43,17 @@ type Refresh =
   | { readonly trouble: string; readonly shown?: never };
 
 /** Every second another look, until it is stopped. */
-async function* looks(look: Watching['look'], { stop }: Streams): AsyncGenerator<Refresh, void> {
+async function* looks(
+  look: Watching['look'],
+  { stop }: Streams,
+  leastPauseMs = PAUSE_MS,
+): AsyncGenerator<Refresh, void> {
+  let beganAtMs = performance.now();
   for (;;) {
-    await delay(PAUSE_MS, undefined, { signal: stop }).catch(() => undefined);
+    const pauseMs = Math.max(leastPauseMs, beganAtMs + PAUSE_MS - performance.now());
+    await delay(pauseMs, undefined, { signal: stop }).catch(() => undefined);
     if (stop.aborted) return;
+    beganAtMs = performance.now();
     const looking = lookWith(look);
     const slow = AbortSignal.timeout(SLOW_LOOK_MS);
     const inTime = await unlessAborted(looking, slow).catch(() => null);
@@ -79,7 +88,7 @@ async function watchScreen(
   ]);
   try {
     screen.draw();
-    for await (const looked of looks(look, streams)) {
+    for await (const looked of looks(look, streams, LEAST_SCREEN_PAUSE_MS)) {
       trouble = looked.trouble ?? null;
       if (looked.shown !== undefined) {
         last = { shown: looked.shown, at: new Date() };
