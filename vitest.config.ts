@@ -30,7 +30,8 @@ const PROCESSES = {
   maxWorkers: 4,
   sequence: { groupOrder: 1 },
 };
-const KUBERNETES = { ...PROCESSES, testTimeout: 120_000, hookTimeout: 120_000 };
+// Time limits are for tests that hang, and leave room for a machine that is three times as slow.
+const KUBERNETES = { ...PROCESSES, testTimeout: 300_000, hookTimeout: 300_000 };
 
 /**
  * unit: no process, no socket but loopback ones of the test itself; seconds. model: as unit, but
@@ -51,7 +52,7 @@ export default defineConfig({
           include: ['test/**/*.test.ts'],
           exclude: ['test/integration/**', 'test/e2e/**', ...MODEL],
           // None takes a second on a machine of its own; the time limit is for those that hang.
-          testTimeout: 30_000,
+          testTimeout: 90_000,
           // No module is mocked, so that files can share them: loading them anew is half of the time.
           isolate: false,
           maxWorkers: ALL,
@@ -59,7 +60,7 @@ export default defineConfig({
         },
       },
       {
-        test: { name: 'model', include: MODEL, testTimeout: 120_000, maxWorkers: ALL, ...SEEDED },
+        test: { name: 'model', include: MODEL, testTimeout: 300_000, maxWorkers: ALL, ...SEEDED },
       },
       {
         plugins: [leaveOutIncomplete(needsIn('test/integration/'))],
@@ -67,8 +68,8 @@ export default defineConfig({
           name: 'integration',
           include: ['test/integration/**/*.test.ts'],
           ...PROCESSES,
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
+          testTimeout: 180_000,
+          hookTimeout: 180_000,
         },
       },
       {

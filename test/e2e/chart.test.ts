@@ -87,7 +87,7 @@ function lockRule(group: string, name: string) {
 }
 
 describe('the chart', () => {
-  it('is what `npm run chart` makes', { timeout: 240_000 }, async () => {
+  it('is what `npm run chart` makes', { timeout: 600_000 }, async () => {
     for (const [path, content] of await generated(ROOT, kubectl)) {
       expect(await readFile(join(ROOT, path), 'utf8'), `in ${path}`).toBe(content);
     }

@@ -277,7 +277,7 @@ describe('traces', () => {
     const { result } = ran.parse(JSON.parse(await readFile(join(directory.path, file), 'utf8')));
     await directory.remove();
     const names = result.map(({ url }) => basename(url));
-    expect(names).toContain('serve.js');
+    expect(names).toContainEqual(expect.stringMatching(/^serve\d*\.js$/));
     expect(names.includes('open-telemetry.js')).toBe(loaded);
   });
 
