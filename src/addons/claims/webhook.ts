@@ -35,6 +35,9 @@ interface ClaimVerdict extends ClaimOutcome, Told {
   readonly clusters: GuardedClaim['clusters'];
 }
 
+/** `data-etcd-0`, as a StatefulSet names the claims of its pods. */
+const NAMED_AS_ETCD = /\betcd\b.*-\d+$/;
+
 /** Reviews of PersistentVolumeClaims that are to be deleted, by the EtcdGuards of a cluster. */
 export function serveCluster(context: ClaimsContext) {
   const reporting: ObjectReporting = {
@@ -58,7 +61,7 @@ export function serveCluster(context: ClaimsContext) {
       reportFailure(described(request), error, reporting);
       const why = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${message ?? OUR_FAILURE}`;
       // Databases beside etcd have claims as well, and are not to wait for the guard.
-      return isLabelledAsEtcd(request.labels)
+      return isLabelledAsEtcd(request.labels) || NAMED_AS_ETCD.test(request.name)
         ? denied(asked, { operation: 'delete', message: oneLine(why) })
         : allowed(asked, { warnings: [why] });
     },

@@ -282,11 +282,12 @@ it('an EtcdGuard that is not valid may be that of its etcd', async () => {
   expect(message).toContain('EtcdGuard etcd is not valid: ');
 });
 
-it('who can’t find out whose it is lets claims go, but for those that are labelled as etcd’s', async () => {
+it('who can’t find out whose it is lets claims go, but for those that are labelled or named as etcd’s', async () => {
   api.fault = ({ plural }) => (plural === 'etcdguards' ? new ApiError('timeout', 'late') : null);
-  const { is, warnings } = await answerTo('data-etcd-2');
+  expect((await answerTo('data-etcd-2')).is).not.toBe('allowed');
+  const claim = claimObject('data-db-2');
+  const { is, warnings } = await answerTo(api.put(claim));
   expect([is, warnings.length]).toEqual(['allowed', 1]);
-  const claim = claimObject('data-etcd-2');
   const labelled = { ...claim, metadata: { ...claim.metadata, labels: { app: 'etcd' } } };
   expect((await answerTo(api.put(labelled))).is).not.toBe('allowed');
 });
