@@ -202,23 +202,26 @@ describe('the status page in a browser', () => {
     await at.review(deleteReview(leader.name));
     await at.review(deleteReview(follower?.name ?? '', { dryRun: true }));
     const { page, complaints } = await open(at.url, { javaScriptEnabled: false });
+    // A click returns when the next page begins to load, and `count` waits for nothing.
+    const follow = (role: 'button' | 'link', name: string) =>
+      Promise.all([page.waitForEvent('load'), page.getByRole(role, { name }).click()]);
     // By its place: playwright passes over texts in a noscript.
     await page.locator('main > noscript > p > a').waitFor();
     expect(await page.getByRole('article').count()).toBe(2);
     await page.getByLabel('Namespace or name').fill('OTHER');
-    await page.getByRole('button', { name: 'Find' }).click();
+    await follow('button', 'Find');
     await page.getByRole('article', { name: 'default/other' }).waitFor();
     expect(await page.getByRole('article').count()).toBe(1);
-    await page.getByRole('link', { name: 'All guards' }).click();
+    await follow('link', 'All guards');
     await page.getByRole('combobox', { name: 'Decision' }).selectOption('deny');
-    await page.getByRole('button', { name: 'Show' }).click();
+    await follow('button', 'Show');
     // Two guards of the same pods: each refuses.
     await page.locator('.decisions').getByText('AmbiguousGuard').first().waitFor();
     await page.getByRole('combobox', { name: 'Dry run' }).selectOption('yes');
-    await page.getByRole('button', { name: 'Show' }).click();
+    await follow('button', 'Show');
     expect(await page.locator('.decisions tbody tr').count()).toBe(1);
     await page.getByRole('combobox', { name: 'Reason' }).selectOption('Spared');
-    await page.getByRole('button', { name: 'Show' }).click();
+    await follow('button', 'Show');
     await page.getByText('None of the last 2 is like that.').waitFor();
     expect(complaints).toEqual([]);
   });
