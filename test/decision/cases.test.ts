@@ -114,7 +114,8 @@ describe('the cases together', () => {
       const files = comments.filter((one) => new RegExp(`Row ${row}\\b`).test(one.comments));
       expect(files, `files with a comment that names row ${row}`).not.toEqual([]);
       const names = files.map(({ file }) => file.replace('.txt', '')).join(', ');
-      return `| \`${id}\` | ${row} | ${why} | ${names} |\n`;
+      const isWholeRow = RULES.every((other) => other.id === id || other.row !== row);
+      return `| \`${id}\` | ${row} | ${isWholeRow ? 'as its row' : why} | ${names} |\n`;
     });
     const text = DOCS.replace(RULE_ROWS, (_, head: string) => head + rows.join(''));
     if (process.env['UPDATE_DOCS']) writeFileSync(PAGE, text);

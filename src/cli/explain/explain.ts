@@ -3,6 +3,7 @@ import { editDistance } from '../../text/edit-distance.ts';
 import type { Streams } from '../streams.ts';
 import { table, wrap } from '../table.ts';
 import { EXPLAINED, EXPLANATIONS } from './reasons.ts';
+import { REPLACEMENT, STEPS_BELOW } from './replacement.ts';
 
 const WIDTH = 100;
 const NEAR = 3;
@@ -52,6 +53,9 @@ function page(
     ]),
     ...next.flatMap((step) => bullet(step, 4)),
   ];
+  if ([...cases.flat(), ...next].some((step) => step.includes(STEPS_BELOW))) {
+    lines.push('', 'To replace a member', ...REPLACEMENT.flatMap((step) => bullet(step, 4)));
+  }
   return `${lines.join('\n')}\n`;
 }
 

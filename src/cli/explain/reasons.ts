@@ -1,5 +1,6 @@
 import type { Reason } from '../../decision/situation.ts';
 import { guardCommand } from '../../decision/words/guard-command.ts';
+import { AUTO_PROTECT_REASONS } from './auto-protect.ts';
 import { REFUSALS } from './refusals.ts';
 import { GATE_STATES, LOCK_STATES, STATES } from './states.ts';
 
@@ -20,18 +21,18 @@ const DECISIONS: Explanations<Reason> = {
   NotGuarded: [
     'allowed',
     'No EtcdGuard in its namespace selects the pod, so it is not protected. Pods of Jobs are no members, and never protected.',
-    "If it is an etcd pod, look at the guard's spec.selector and the pod's labels: kubectl get etcdguards -o yaml, kubectl get pod POD --show-labels.",
+    "If it is an etcd pod, look at the guard's spec.selector and the pod's labels: `kubectl get etcdguards -o yaml`, `kubectl get pod POD --show-labels`.",
   ],
   AlreadyGoing: [
     'allowed',
     'The pod is being deleted already. Its last DELETE has to pass, or it would hang in Terminating. etcd was not asked.',
-    `Nothing. Wait for its replacement: ${guardCommand('wait POD -n NS --for=healthy')}.`,
+    `Nothing. Wait for its replacement: \`${guardCommand('wait POD -n NS --for=healthy')}\`.`,
   ],
   Suspended: [
     'allowed, with a warning and an Event',
     'The EtcdGuard has spec.suspend: true, or it has policy.shutdown: Allow and the StatefulSet is deleted or scaled to 0: this etcd is being shut down on purpose, and each of its pods may go. etcd was not asked.',
     'Nothing, if it is to be shut down.',
-    `To protect it again: kubectl patch etcdguard NAME --type=merge -p '{"spec":{"suspend":false}}'.`,
+    `To protect it again: \`kubectl patch etcdguard NAME --type=merge -p '{"spec":{"suspend":false}}'\`.`,
   ],
   NotRunningHere: [
     'allowed',
@@ -46,7 +47,7 @@ const DECISIONS: Explanations<Reason> = {
   BreakGlass: [
     'allowed, with a warning, an Event and a metric',
     'The pod has the annotation etcd-guard.io/break-glass with a reason, and that has not expired. etcd was not asked.',
-    'If that was not intended, remove it: kubectl annotate pod POD etcd-guard.io/break-glass-',
+    'If that was not intended, remove it: `kubectl annotate pod POD etcd-guard.io/break-glass-`.',
     'Next time set an end: etcd-guard.io/break-glass-until takes a time such as 2030-01-31T12:00:00Z.',
   ],
   ExemptCaller: [
@@ -73,7 +74,7 @@ const DECISIONS: Explanations<Reason> = {
   NotAMember: [
     'allowed',
     'The pod runs no member of the cluster: it answers as none, every member is known to run in another pod, or nothing in it hints at etcd and its EtcdGuard has never seen one.',
-    'If it should be a member, compare etcdctl member list, and read in its log why it never joined.',
+    'If it should be a member, compare `etcdctl member list`, and read in its log why it never joined.',
   ],
   Learner: [
     'allowed',
@@ -136,22 +137,22 @@ const OTHERS: Explanations = {
   ],
   LeadershipMoved: [
     'leadership was moved (Event)',
-    'The caller is in policy.handOff, so leadership was moved first, and the pod was then judged as a follower.',
+    'The caller is in policy.handOff, so leadership was moved first, and the pod was then judged as a follower. Or `etcd-guard handoff` has moved it.',
   ],
   UnverifiableAllowed: [
     'allowed by policy (Event)',
     'etcd could not be judged, and policy.unknown is Allow or AllowUntilSeen: the deletion was allowed without a check.',
-    `Look now: ${guardCommand('status -A')}. Set policy.unknown to Deny if that is not what you want.`,
+    `Look now: \`${guardCommand('status -A')}\`. Set policy.unknown to Deny if that is not what you want.`,
   ],
   QuorumAtRiskAllowed: [
     'allowed by policy (Event)',
     'The quorum needs the pod, but policy.quorum is Warn: the deletion was allowed.',
-    `Look now: ${guardCommand('status -A')}. Set policy.quorum to Enforce if that is not what you want.`,
+    `Look now: \`${guardCommand('status -A')}\`. Set policy.quorum to Enforce if that is not what you want.`,
   ],
   Locked: [
     'refused',
     'An ExclusiveLock covers the object, and the user is not among its exclusive actors. If several locks cover it, each has to allow the user.',
-    'Override (ends the lock for everybody): `kubectl delete exclusivelock LOCK -n NS`. If the lock refuses that, too, docs/locks.md has the commands.',
+    'Override (ends the lock for everybody): `kubectl delete exclusivelock LOCK -n NS`. If the lock refuses that, too, take the label etcd-guard.io/lock off the namespace meanwhile (docs/locks.md#removing-a-lock).',
   ],
   LockedAllowed: [
     'allowed with a warning (Event)',
@@ -161,7 +162,7 @@ const OTHERS: Explanations = {
   NotLocked: [
     'allowed',
     'No ExclusiveLock in force covers the object.',
-    "If one should, compare the object's labels with the lock's selector, resources and conditions: kubectl describe exclusivelock NAME.",
+    "If one should, compare the object's labels with the lock's selector, resources and conditions: `kubectl describe exclusivelock NAME`.",
   ],
   Exclusive: [
     'allowed',
@@ -170,7 +171,7 @@ const OTHERS: Explanations = {
   Essential: [
     'allowed',
     "The cluster can't work without this change, so it is allowed whether the object is locked or not.",
-    'Nothing. docs/locks.md lists what is always allowed.',
+    'Nothing. docs/locks.md#always-allowed lists these changes.',
   ],
   Warned: [
     'allowed, with a warning',
@@ -179,13 +180,14 @@ const OTHERS: Explanations = {
   ],
 };
 
-/** All that there are, in the order of the docs, and what conditions are those of. */
+/** All that there are, in the order of the docs, and who gives them. */
 const GROUPS: readonly (readonly [Explanations, saidBy?: string])[] = [
   [DECISIONS],
   [OTHERS],
   [STATES, 'status of an EtcdGuard'],
   [GATE_STATES, 'condition etcd-guard.io/InSync'],
   [LOCK_STATES, 'status of an ExclusiveLock'],
+  [AUTO_PROTECT_REASONS, 'auto-protect'],
 ];
 
 /** In that order; a reason that is given for several things, such as guards and locks, stands there for each. */

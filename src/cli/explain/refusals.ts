@@ -1,4 +1,5 @@
 import { guardCommand } from '../../decision/words/guard-command.ts';
+import { STEPS_BELOW } from './replacement.ts';
 
 /** How a refusal begins, with capitals and … for what differs; its cause; what to do. */
 export type RefusalCase = readonly [heading: string, cause: string, ...next: string[]];
@@ -38,8 +39,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
       '… MEMBER is down',
       "Another member's container has ended, or its pod waits for a cordoned node.",
       'Uncordon that node, or read why it ended: `kubectl logs MEMBER -n NS`.',
-      "Only if the log says that it can't rejoin (its data is lost or broken, or it was removed), replace it under its old name and URL: `etcdctl member remove ID`, then `etcdctl member add MEMBER --peer-urls=URL`. Of several, remove all first, then add and start them one by one.",
-      'A member that you replace has to start with an empty data directory. In a StatefulSet, set ETCD_INITIAL_CLUSTER_STATE=existing in the template, then delete its claim and its pod.',
+      `Only if the log says that it can't rejoin (its data is lost or broken, or it was removed), replace it (${STEPS_BELOW}).`,
     ],
     [
       '… MEMBER is not healthy',
@@ -122,8 +122,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
       'PersistentVolumeClaim CLAIM holds the data of POD',
       'A member that comes back empty under its old id ends at once, or votes and can lose acknowledged writes.',
       'If the message says that etcd needs this copy, or may, repair the other members first.',
-      'To replace a member of a healthy etcd, save a snapshot. Then: `etcdctl member remove ID`, `kubectl delete pvc/CLAIM pod/POD -n NS`, `etcdctl member add POD --peer-urls=URL`. The message has these filled in.',
-      'Its new pod needs --initial-cluster-state=existing. If it ran before the member was added, delete that pod once more.',
+      `If etcd is healthy, replace the member (${STEPS_BELOW}). The message has the commands filled in.`,
       'To remove the whole etcd, set spec.suspend first.',
     ],
   ],

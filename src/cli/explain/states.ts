@@ -1,5 +1,6 @@
 import { guardCommand } from '../../decision/words/guard-command.ts';
 import type { Explanations } from './reasons.ts';
+import { STEPS_BELOW } from './replacement.ts';
 
 /** With policy.unknown AllowUntilSeen. */
 const NOT_IN_FORCE =
@@ -10,28 +11,27 @@ export const TROUBLES: Explanations = {
   ClaimTerminating: [
     'the data of some members is lost when their pods end',
     'The PersistentVolumeClaim that they keep it on is being deleted, is lost or is gone. Everything goes on answering until then. Other members are not let go meanwhile, as nobody can rely on these.',
-    'Save a snapshot now: etcdctl snapshot save FILE.',
-    'Then replace these members, one after the other: etcdctl member remove ID; kubectl delete pod POD; etcdctl member add NAME --peer-urls=URL; wait until it is healthy. Its new pod needs --initial-cluster-state=existing.',
+    `Save a snapshot now, then replace these members (${STEPS_BELOW}).`,
   ],
   Suspended: [
     'nothing is protected, on purpose',
     'This etcd is being shut down (spec.suspend is true): each of its pods may be deleted.',
-    `Once it is to run again: kubectl patch etcdguard NAME --type=merge -p '{"spec":{"suspend":false}}'.`,
+    `Once it is to run again: \`kubectl patch etcdguard NAME --type=merge -p '{"spec":{"suspend":false}}'\`.`,
   ],
   NamespaceNotLabelled: [
     'nothing is protected',
     'The namespace lacks the label, so the API server does not call the guard for it. The other columns still show how etcd is, and how many members it could spare.',
-    "Run the command in the condition's message: kubectl describe etcdguard NAME.",
+    "Run the command in the condition's message: `kubectl describe etcdguard NAME`.",
   ],
   WebhookNotRegistered: [
     'nothing is protected',
     "The guard's webhook configuration is missing, so the API server does not call the guard in any namespace.",
-    'Install it again: kubectl apply -k deploy, or helm upgrade.',
+    'Install it again: `kubectl apply -k deploy`, or `helm upgrade`.',
   ],
   NoSignOfEtcd: [
     'nothing but evictions is judged',
     "These pods don't look like etcd, so the API server does not ask the guard before it deletes them.",
-    "Run the command in the condition's message, which gives them a label by which they are known: kubectl describe etcdguard NAME.",
+    "Run the command in the condition's message, which gives them a label by which they are known: `kubectl describe etcdguard NAME`.",
   ],
   Invalid: [
     'deletions of its pods are refused',
@@ -67,7 +67,7 @@ export const TROUBLES: Explanations = {
   NotInForceTLS: [
     NOT_IN_FORCE,
     'The members and the guard do not agree on TLS.',
-    `Name the CA, and the client certificate where etcd demands one, in spec.members.tls: ${guardCommand('init -n NS')} finds both.`,
+    `Name the CA, and the client certificate where etcd demands one, in spec.members.tls: \`${guardCommand('init -n NS')}\` finds both.`,
   ],
   NotInForceLogin: [
     NOT_IN_FORCE,
@@ -84,7 +84,7 @@ export const TROUBLES: Explanations = {
     NOT_IN_FORCE,
     'Members answer, but no quorum of them gives one member list and one leader.',
     'If each pod runs an etcd of its own, delete the EtcdGuard: there is no quorum to protect.',
-    'Else bring back the members that the message names.',
+    'Else see whether etcd itself has a leader, and bring back the members that the message names.',
   ],
   NotAsked: [
     "deletions can't be judged",
@@ -96,12 +96,12 @@ export const TROUBLES: Explanations = {
     "deletions can't be judged",
     'Too few members answer with the same member list.',
     "Bring back the members that don't answer; the message has each member's answer.",
-    `To see which members answer now: ${guardCommand('status -A')}. docs/decision.md says how etcd-guard decides.`,
+    `To see which members answer now: \`${guardCommand('status -A')}\`.`,
   ],
   SeveralMemberLists: [
     "deletions can't be judged",
     'The pods belong to two clusters, each with a quorum.',
-    `Narrow spec.selector to the pods of one cluster; ${guardCommand('status -n NS')} shows what each answers.`,
+    `Narrow spec.selector to the pods of one cluster; \`${guardCommand('status -n NS')}\` shows what each answers.`,
   ],
   NoLeader: [
     'the quorum is lost',
@@ -117,30 +117,30 @@ export const TROUBLES: Explanations = {
     'fewer may be deleted, or none',
     'A leader is confirmed, but not every voter is healthy.',
     'Check the members that the message names, with the cause for each.',
-    `One that can't rejoin is replaced: ${guardCommand('explain QuorumAtRisk')} has the steps.`,
+    `Replace one that can't rejoin (${STEPS_BELOW}).`,
   ],
   TooFewVoters: [
     'none may be deleted',
     'All voters are healthy, but there are only one or two: etcd stops as soon as one is lost. Perhaps the cluster has shrunk.',
-    'Add members until there are three, one at a time: etcdctl member add NAME --peer-urls=URL, then start it. The message names pods that run no member.',
+    'Add members until there are three, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it. The message names pods that run no member.',
   ],
   VotersLost: [
     'as many may be deleted as the expected voters can spare',
     'All is healthy, but members were removed from etcd, and it has fewer voters than are expected: spec.members.voters, or as many as it once had and its StatefulSet still has replicas. A healthy one may go only if a quorum of the expected ones is left.',
-    'Add the missing members, one at a time: etcdctl member add NAME --peer-urls=URL, then start it.',
+    'Add the missing members, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it.',
     'If there are to be fewer, lower the replicas of the StatefulSet, or spec.members.voters where that is set.',
   ],
   LearnerNotInSync: [
     'as many may be deleted as ever',
     'All voters are healthy, but a learner does not answer, or has not caught up with the leader. It has no vote until it is promoted, so the cluster has fewer voters than planned. That is normal for some minutes after it was added.',
-    'If it lasts, check the learner that the message names: whether it runs, its log, and its peer URL in etcdctl member list.',
-    'Once it has caught up, promote it: etcdctl member promote with its id from etcdctl member list.',
-    'If it is not needed any more: etcdctl member remove with its id.',
+    'If it lasts, check the learner that the message names: whether it runs, its log, and its peer URL in `etcdctl member list`.',
+    'Once it has caught up, promote it: `etcdctl member promote` with its id from `etcdctl member list`.',
+    'If it is not needed any more: `etcdctl member remove` with its id.',
   ],
   InjectionNotInstalled: [
     'new pods are made as they are',
     'The EtcdGuard has spec.inject, but the component injection is not installed. Protection does not depend on it.',
-    'Set injection.enabled=true of the chart, or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: kubectl rollout restart.',
+    'Set injection.enabled=true of the chart, or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: `kubectl rollout restart`.',
   ],
 };
 
@@ -183,7 +183,7 @@ const FIT = 'the pod is Ready once its containers are';
 const UNFIT = 'the pod is not Ready';
 const UNKNOWN = 'a new pod is not Ready yet, a Ready pod stays Ready';
 
-const READ_IT = 'Read the message: kubectl get pod POD -o yaml has it, under status.conditions.';
+const READ_IT = 'Read the message: `kubectl get pod POD -o yaml` has it, under status.conditions.';
 const BEFORE_A_QUORUM =
   'While a whole cluster starts: no pod can pass the gate before a quorum runs, so podManagementPolicy has to be Parallel, and the headless Service needs publishNotReadyAddresses: true.';
 
@@ -192,52 +192,52 @@ export const GATE_STATES: Explanations = {
   HealthyVoter: [
     FIT,
     'Its member is a healthy voter that has caught up with the leader.',
-    'Nothing. If the pod is still not Ready, check its probes: kubectl describe pod POD.',
+    'Nothing. If the pod is still not Ready, check its probes: `kubectl describe pod POD`.',
   ],
   Behind: [
     UNFIT,
     'Its member answers and follows the leader, but is spec.policy.maxRaftLag entries behind, or more. A rolling update waits for it.',
-    `Wait, and watch LAG fall: ${guardCommand('status -A --watch')}.`,
+    `Wait, and watch LAG fall: \`${guardCommand('status -A --watch')}\`.`,
     "If it does not fall, check the member's log, disk and network.",
     'If it keeps catching up and falling behind, because much is written, raise spec.policy.maxRaftLag.',
   ],
   Learner: [
     UNFIT,
     'Its member is a learner: it has no vote yet.',
-    'Once it has caught up, promote it: etcdctl member promote with its id from etcdctl member list.',
+    'Once it has caught up, promote it: `etcdctl member promote` with its id from `etcdctl member list`.',
   ],
   Unhealthy: [
     UNFIT,
     'Its member answers, but does not follow the confirmed leader, gives another member list, or has a CORRUPT alarm.',
     READ_IT,
     'If it follows no leader or another one, check its log, and the network between the members. After an election this ends within seconds.',
-    'Remove a CORRUPT member from etcd and add it again, with an empty data directory.',
+    `Replace a CORRUPT member (${STEPS_BELOW}).`,
   ],
   NotAMember: [
     UNFIT,
     'Its member answers, but the member list does not have it: it was removed, was never added, or has the data of another cluster.',
-    'Compare the id in the message with etcdctl member list.',
+    'Compare the id in the message with `etcdctl member list`.',
     'If it was removed on purpose, there is one pod too many: scale the StatefulSet down.',
-    'Otherwise add it again (etcdctl member add), and start it with an empty data directory.',
+    'Otherwise add it again (`etcdctl member add`), and start it with an empty data directory.',
   ],
   NoAnswer: [
     UNKNOWN,
     'Its member does not answer etcd-guard, or denies access; the message has the cause. That is normal while etcd starts.',
     READ_IT,
-    "If it lasts, read etcd's log: kubectl logs POD.",
-    `If no member answers etcd-guard, check spec.members of the EtcdGuard (port, TLS, user) and the network: ${guardCommand('status -A')}.`,
+    "If it lasts, read etcd's log: `kubectl logs POD`.",
+    `If no member answers etcd-guard, check spec.members of the EtcdGuard (port, TLS, user) and the network: \`${guardCommand('status -A')}\`.`,
   ],
   NoMemberList: [
     UNKNOWN,
     'Its member answers, but no quorum of voters agrees on a member list.',
     BEFORE_A_QUORUM,
-    `If it lasts, bring back the members that don't answer: ${guardCommand('status -A')}.`,
+    `If it lasts, bring back the members that don't answer: \`${guardCommand('status -A')}\`.`,
   ],
   NoLeader: [
     UNKNOWN,
     'Its member answers, but no quorum of voters agrees on a leader. During an election that is normal for some seconds.',
     BEFORE_A_QUORUM,
-    `If it lasts, bring back the members that don't answer: ${guardCommand('status -A')}.`,
+    `If it lasts, bring back the members that don't answer: \`${guardCommand('status -A')}\`.`,
   ],
 };
 
@@ -245,7 +245,7 @@ export const GATE_STATES: Explanations = {
 export const LOCK_STATES: Explanations = {
   InvalidSpec: [
     'the lock is enforced as far as it can be read, or has no effect',
-    "Part of the spec can't be read: it was written by a newer version, or admitted by an API server before 1.25. The readable part is enforced. Without a readable selector the lock has no effect, and InForce says InvalidSpec, too.",
+    "Part of the spec can't be read: it was written by a newer version, or admitted by an API server before 1.25. The readable part is enforced, and refusals name the rest. Without a readable selector the lock has no effect, and InForce says InvalidSpec, too.",
     'Correct the field that the message names.',
   ],
   ImpossibleSelector: [
@@ -275,12 +275,12 @@ export const LOCK_STATES: Explanations = {
   NamespaceNotLabelled: [
     'the lock has no effect',
     'The namespace lacks the label, so the API server does not call the webhook for locks.',
-    "Run the command in the condition's message: kubectl describe exclusivelock NAME.",
+    "Run the command in the condition's message: `kubectl describe exclusivelock NAME`.",
   ],
   ResourceNotAsked: [
     'some of its resources are not locked',
     'The webhook for locks does not cover every resource that the lock names.',
-    "Name it in the chart's value exclusiveLocks.resources, or in a patch of your kustomization (docs/locks.md). Or take it out of spec.resources.",
+    "Name it in the chart's value exclusiveLocks.resources, or in a patch of your kustomization (docs/locks.md#more-kinds). Or take it out of spec.resources.",
   ],
   WebhookNotRegistered: [
     'no lock has an effect',
@@ -295,7 +295,7 @@ export const LOCK_STATES: Explanations = {
   Enforced: ['changes by others are refused', 'The lock is in force.'],
   NotCounted: [
     'locked, but not counted',
-    'MATCHED leaves out resources that etcd-guard has no right to list, such as Secrets. While the lock is in force they are locked, too.',
+    'MATCHED leaves out resources that etcd-guard has no right to list, such as Secrets, since that includes reading them. While the lock is in force they are locked, too.',
     'Nothing. To count resources of your own, grant list for them.',
   ],
   Counted: ['MATCHED is right', 'It counts everything that the lock covers.'],

@@ -1,84 +1,12 @@
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { EVENT_TYPES } from '../../../src/webhook/admission/events.ts';
 import { explain } from '../../../src/cli/explain/explain.ts';
 import { EXPLAINED, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { REFUSALS } from '../../../src/cli/explain/refusals.ts';
-import { GATE_STATES, LOCK_STATES, STATES, TROUBLES } from '../../../src/cli/explain/states.ts';
+import { STATES } from '../../../src/cli/explain/states.ts';
 import { REASONS } from '../../../src/decision/situation.ts';
 import { said } from '../said.ts';
-
-const DOCS = new URL('../../../docs/reasons.md', import.meta.url);
-
-const INTRODUCTION = `# Reasons
-
-<!-- Made from src/cli/explain/reasons.ts by UPDATE_DOCS=1 npx vitest run --project unit test/cli/explain -->
-
-What each reason means that answers, Events, conditions, metrics and logs give, and what to do about it.
-On the command line: \`etcd-guard explain REASON\`. [decision.md](decision.md) has the rules themselves.
-
-In the column REASON of \`kubectl get etcdguards\`, the gravest first:
-${Object.keys(TROUBLES)
-  .map((one) => `[${one}](#${one.toLowerCase()})`)
-  .join(', ')}.`;
-
-function bullets(steps: readonly string[]): string {
-  return steps.map((step) => `- ${step}`).join('\n');
-}
-
-function page(): string {
-  const parts = EXPLAINED.flatMap((reason) => [
-    `## ${reason}`,
-    ...EXPLANATIONS.filter((one) => one.reason === reason).flatMap(
-      ({ outcome, means, cases, next }) => [
-        `_${outcome}_`,
-        means,
-        cases.length > 0
-          ? `- [What to do, by message](refused.md#${reason.toLowerCase()}).`
-          : bullets(next),
-      ],
-    ),
-  ]);
-  return `${[INTRODUCTION, ...parts].join('\n\n')}\n`;
-}
-
-it('docs/reasons.md says the same', async () => {
-  if (process.env['UPDATE_DOCS']) await writeFile(DOCS, page());
-  expect(await readFile(DOCS, 'utf8')).toBe(page());
-});
-
-const REFUSED = new URL('../../../docs/refused.md', import.meta.url);
-
-it('docs/refused.md says the same of each refusal', async () => {
-  const parts = Object.entries(REFUSALS).flatMap(([reason, cases]) => {
-    const { means = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
-    const each = cases.flatMap(([heading, cause, ...steps]) => [
-      `### ${heading}`,
-      cause,
-      bullets(steps),
-    ]);
-    const overrides = next.map((step) =>
-      step.replace(
-        'Override',
-        cases.length > 1 ? `**Override for any pod under ${reason}**` : '**Override**',
-      ),
-    );
-    return [`## ${reason}`, means, ...each, ...overrides];
-  });
-  const made = parts
-    .join('\n\n')
-    .replaceAll(
-      /see ([A-Z]\w+)/g,
-      (_, reason: string) =>
-        `see [${reason}](${reason in REFUSALS ? '' : 'reasons.md'}#${reason.toLowerCase()})`,
-    );
-  const text = (await readFile(REFUSED, 'utf8')).replace(
-    /(?<=-->\n\n).*(?=## While)/s,
-    () => `${made}\n\n`,
-  );
-  if (process.env['UPDATE_DOCS']) await writeFile(REFUSED, text);
-  expect(await readFile(REFUSED, 'utf8')).toContain(`-->\n\n${made}\n\n## While`);
-});
 
 it("has a heading for each refusal of the decision's cases", async () => {
   const folder = new URL('../../decision/cases/', import.meta.url);
@@ -96,16 +24,6 @@ it("has a heading for each refusal of the decision's cases", async () => {
       ),
   );
   expect(without.map(([all]) => all)).toEqual([]);
-});
-
-const LOCKS = new URL('../../../docs/locks.md', import.meta.url);
-
-it('docs/locks.md has a line for each reason why a lock holds less than it looks', async () => {
-  const [, table = ''] =
-    /^\| condition \| not True \|.*\n((?:\|.*\n)+)/m.exec(await readFile(LOCKS, 'utf8')) ?? [];
-  const rows = [...table.matchAll(/^\|[^|]*\| `(\w+)` \|/gm)].map(([, reason]) => reason);
-  const fine = new Set(['Accepted', 'Warns', 'Enforced', 'Counted']);
-  expect(new Set(rows)).toEqual(new Set(Object.keys(LOCK_STATES).filter((one) => !fine.has(one))));
 });
 
 it('knows every reason that a condition of an EtcdGuard can have, and no other', async () => {
@@ -129,17 +47,6 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
     );
   const reasons = new Set(Array.from(found, ({ groups }) => groups?.['reason']));
   expect(reasons).toEqual(new Set(Object.keys(STATES)));
-});
-
-const INJECTION = new URL('../../../docs/injection.md', import.meta.url);
-
-it('docs/injection.md has a line for each of them', async () => {
-  const [, table = ''] =
-    /^\| status \| reason \| the member \|\n\|---.*\n((?:\|.*\n)+)/m.exec(
-      await readFile(INJECTION, 'utf8'),
-    ) ?? [];
-  const rows = table.split('\n').flatMap((row) => row.split('|')[2]?.trim().split(', ') ?? []);
-  expect(rows.toSorted()).toEqual(Object.keys(GATE_STATES).toSorted());
 });
 
 describe('every reason', () => {
@@ -211,6 +118,21 @@ describe('every reason', () => {
         ),
       ).toBeLessThanOrEqual(40);
     }
+  });
+});
+
+describe('the steps that replace a member', () => {
+  // Refusals, warnings and conditions send people to these for them.
+  it.each(['QuorumAtRisk', 'DataInUse', 'ClaimTerminating'])('are printed with %s', (reason) => {
+    const { streams, out } = said();
+    explain({ command: 'explain', reason }, streams);
+    expect(out()).toMatch(/steps below[^]+\nTo replace a member\n[^]+member remove[^]+member add/);
+  });
+
+  it('are left out where no step asks for them', () => {
+    const { streams, out } = said();
+    explain({ command: 'explain', reason: 'LeaderProtected' }, streams);
+    expect(out()).not.toContain('member remove');
   });
 });
 

@@ -1,0 +1,76 @@
+import type { Explanations } from './reasons.ts';
+
+const LEFT_OUT = 'not protected';
+const BY_INIT = 'Protect it by `etcd-guard init`.';
+
+/** Every reason of auto-protect's Events, and of `etcdguard_unguarded_pods`. */
+export const AUTO_PROTECT_REASONS: Explanations = {
+  AutoProtected: ['protected', 'The EtcdGuard that was made for this etcd is in force.'],
+  OptedOut: [
+    LEFT_OUT,
+    'Its namespace, StatefulSet or pod template has the label `etcd-guard.io/protect=disabled`.',
+  ],
+  NotReady: [
+    LEFT_OUT,
+    'Not all replicas are Ready, or fewer than a quorum of them have joined.',
+    'Look at the pods.',
+  ],
+  NotReached: [
+    LEFT_OUT,
+    'It has an EtcdGuard, to which no quorum has answered yet.',
+    'See why: `kubectl describe etcdguard`.',
+    'Let the guard through the NetworkPolicies of that namespace.',
+  ],
+  NeedsSecrets: [
+    LEFT_OUT,
+    'Reaching it takes a Secret that the guard may not read.',
+    'Turn on `autoProtect.secrets`, or use `etcd-guard init`, which grants that Secret alone.',
+  ],
+  UnknownConnection: [
+    LEFT_OUT,
+    'No EtcdGuard that fits can be made from what its pods show.',
+    'The Event has the cause.',
+  ],
+  HostNetwork: [LEFT_OUT, 'Its pods have the addresses of nodes.', BY_INIT],
+  NoStatefulSet: [
+    LEFT_OUT,
+    'Its pods belong to a Deployment, an operator or nobody, or are synced by vcluster.',
+    BY_INIT,
+  ],
+  SeveralStatefulSets: [LEFT_OUT, 'It has members outside of this StatefulSet.', BY_INIT],
+  SharedLabels: [
+    LEFT_OUT,
+    'No selector tells its pods from others.',
+    'Give them a label of their own.',
+  ],
+  NameTaken: [
+    LEFT_OUT,
+    'An EtcdGuard of its name selects other pods.',
+    'Correct that one, or write one of another name.',
+  ],
+  SystemNamespace: [
+    LEFT_OUT,
+    'It runs in `kube-system` or `etcd-guard`.',
+    'Move it to a namespace of its own.',
+  ],
+  LabelRemoved: [
+    LEFT_OUT,
+    'The namespace has lost its label, which is not put back while its guards are there.',
+    'Set `etcd-guard.io/protect` to `auto` or `disabled`, in Git if the namespace comes from there.',
+  ],
+  TooManyGuards: [
+    LEFT_OUT,
+    'The namespace has as many EtcdGuards as `--auto-protect-limit` allows.',
+    'Raise that, or use `etcd-guard init`.',
+  ],
+  GuardDeleted: [
+    LEFT_OUT,
+    'Its EtcdGuard was deleted, and is about to come back.',
+    'To do without, label the StatefulSet `etcd-guard.io/protect=disabled`.',
+  ],
+  GuardRefused: [
+    LEFT_OUT,
+    "A quota, a policy or RBAC refuses the EtcdGuard or the namespace's label.",
+    'The Event has the cause.',
+  ],
+};

@@ -1,0 +1,115 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { expect, it } from 'vitest';
+import { AUTO_PROTECT_REASONS } from '../../../src/cli/explain/auto-protect.ts';
+import { EXPLAINED, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
+import { REFUSALS } from '../../../src/cli/explain/refusals.ts';
+import { REPLACEMENT, STEPS_BELOW } from '../../../src/cli/explain/replacement.ts';
+import { GATE_STATES, LOCK_STATES, TROUBLES } from '../../../src/cli/explain/states.ts';
+
+const DOCS = new URL('../../../docs/', import.meta.url);
+
+function read(page: string): Promise<string> {
+  return readFile(new URL(page, DOCS), 'utf8');
+}
+
+/** That part of the page; with UPDATE_DOCS, after `made` has taken its place. */
+async function partOf(page: string, part: RegExp, made: string): Promise<string | undefined> {
+  if (process.env['UPDATE_DOCS']) {
+    await writeFile(
+      new URL(page, DOCS),
+      (await read(page)).replace(part, () => made),
+    );
+  }
+  return part.exec(await read(page))?.[0];
+}
+
+/** The steps as a list, with links where the command line has words. */
+function bullets(steps: readonly string[]): string {
+  return steps.map((step) => `- ${linked(step)}`).join('\n');
+}
+
+function linked(text: string): string {
+  return text
+    .replaceAll(/docs\/(([\w-]+\.md)[#\w-]*)/g, '[$2]($1)')
+    .replaceAll(STEPS_BELOW, '[steps](claims.md#to-replace-a-member-with-its-volume)')
+    .replaceAll(
+      /see ([A-Z]\w+)/g,
+      (_, reason: string) =>
+        `see ${linkTo(reason, reason in REFUSALS ? 'refused.md' : 'reasons.md')}`,
+    );
+}
+
+function linkTo(reason: string, page: string): string {
+  return `[${reason}](${page}#${reason.toLowerCase()})`;
+}
+
+const TROUBLE_LINKS = Object.keys(TROUBLES).map((reason) => linkTo(reason, ''));
+
+const INTRODUCTION = `# Reasons
+
+<!-- Made from src/cli/explain by UPDATE_DOCS=1 npx vitest run --project unit test/cli/explain -->
+
+The reasons in answers, Events, conditions, metrics and logs: what each means, and what to do about it.
+On the command line: \`etcd-guard explain REASON\`.
+
+| seen in | reasons |
+|---|---|
+| REASON of \`kubectl get etcdguards\`, the gravest first | ${TROUBLE_LINKS.join(', ')} |
+| auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#what-it-leaves-out) |`;
+
+it('docs/reasons.md says what explain says, or links to it', async () => {
+  const here = EXPLAINED.filter((reason) => !(reason in AUTO_PROTECT_REASONS));
+  const parts = here.flatMap((reason) => [
+    `## ${reason}`,
+    ...EXPLANATIONS.filter((one) => one.reason === reason).flatMap(
+      ({ outcome, means, cases, next }) =>
+        cases.length > 0
+          ? [
+              `_${outcome}_`,
+              `[Cause and next step, by message](refused.md#${reason.toLowerCase()}).`,
+            ]
+          : [`_${outcome}_`, means, bullets(next)],
+    ),
+  ]);
+  const made = `${[INTRODUCTION, ...parts].join('\n\n')}\n`;
+  expect(await partOf('reasons.md', /.*/s, made)).toBe(made);
+});
+
+it('docs/refused.md says the same of each refusal', async () => {
+  const parts = Object.entries(REFUSALS).flatMap(([reason, cases]) => {
+    const { means = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
+    const each = cases.flatMap(([heading, cause, ...steps]) => [
+      `### ${heading}`,
+      linked(cause),
+      bullets(steps),
+    ]);
+    const title = cases.length > 1 ? `**Override for any pod under ${reason}**` : '**Override**';
+    const overrides = next.map((step) => linked(step).replace('Override', title));
+    return [`## ${reason}`, means, ...each, ...overrides];
+  });
+  const made = parts.join('\n\n');
+  expect(await partOf('refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
+});
+
+it('docs/auto-protect.md says the same of what is left out', async () => {
+  const made = EXPLANATIONS.filter(({ outcome }) => outcome === 'not protected (auto-protect)')
+    .map(({ reason, means, next }) => `| \`${reason}\` | ${means} | ${next.join(' ')} |\n`)
+    .join('');
+  const rows = /(?<=\| next step \|\n.+\n)(?:\|.+\n)+/;
+  expect(await partOf('auto-protect.md', rows, made)).toBe(made);
+});
+
+it('docs/claims.md replaces a member by the same commands, in the same order', async () => {
+  const commands = /snapshot save|member remove|delete pvc|member add/g;
+  const [, block = ''] = (await read('claims.md')).split('```');
+  expect(block.match(commands)).toHaveLength(4);
+  expect(block.match(commands)).toEqual(REPLACEMENT.join('\n').match(commands));
+});
+
+it.each([
+  ['locks.md', LOCK_STATES],
+  ['injection.md', GATE_STATES],
+])('docs/%s links to each reason of its conditions, and to no other', async (page, states) => {
+  const links = (await read(page)).match(/\w+(?=\]\(reasons\.md#)/g);
+  expect(new Set(links)).toEqual(new Set(Object.keys(states)));
+});
