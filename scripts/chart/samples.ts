@@ -1,9 +1,10 @@
 import { execa } from 'execa';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { parseAllDocuments, stringify } from 'yaml';
+import { stringify } from 'yaml';
 import { z } from 'zod';
 import type { Sample } from './conditions.ts';
+import { documentsIn } from './documents.ts';
 
 /** Overlays that the chart takes up, each in place of the plain folder. */
 const OVERLAYS = ['cert-manager', 'legacy'];
@@ -83,10 +84,7 @@ export async function renderWith(
 
 /** By kind and name; no two namespaces have the same ones. */
 export function objectsIn(text: string): Objects {
-  const all = parseAllDocuments(text)
-    .map((document): unknown => document.toJS())
-    .filter((document) => document !== null)
-    .map((document) => objectSchema.parse(document));
+  const all = documentsIn(text).map((document) => objectSchema.parse(document));
   return Object.fromEntries(all.map((one) => [`${one.kind}/${one.metadata.name}`, one]));
 }
 

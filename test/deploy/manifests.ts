@@ -2,8 +2,9 @@ import { execa } from 'execa';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
-import { parse, parseAllDocuments, stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { z } from 'zod';
+import { documentsIn } from '../../scripts/chart/documents.ts';
 import { temporaryDirectory } from '../harness/reaper.ts';
 
 /** The repository's own folder. */
@@ -70,10 +71,7 @@ export function kustomizations(): readonly Kustomization[] {
 
 /** The objects in a text of YAML documents. */
 export function objectsIn(text: string): readonly Manifest[] {
-  return parseAllDocuments(text)
-    .map((document): unknown => document.toJS())
-    .filter((document) => document !== null)
-    .map((document) => objectSchema.parse(document));
+  return documentsIn(text).map((document) => objectSchema.parse(document));
 }
 
 /** The objects of the resource files that a kustomization itself names, as they stand there. */

@@ -129,15 +129,14 @@ export async function faultsOf(
   const directory = await temporaryDirectory('schemas');
   const defined = new Map(definitions.map(definedBy));
   const modules = join(import.meta.dirname, '../../node_modules');
-  // One a line, so that the line says which.
-  const lines = objects.map((object, index) =>
-    [[typeOf(object, defined), object] as const, ...schemasIn(object)]
-      .map(([type, value], part) => {
-        const name = `object${index}part${part}`;
-        return `export const ${name}: ${type} = ${JSON.stringify(value)};`;
-      })
-      .join(' '),
+  // One a line, so that the line says which; each once, as misspellings of a definition share most of their schemas.
+  const parts = objects.map((object) =>
+    [[typeOf(object, defined), object] as const, ...schemasIn(object)].map(
+      ([type, value]) => `${type} = ${JSON.stringify(value)}`,
+    ),
   );
+  const distinct = [...new Set(parts.flat())];
+  const lines = distinct.map((part, index) => `export const part${index}: ${part};`);
   try {
     await symlink(modules, join(directory.path, 'node_modules'));
     await writeFile(join(directory.path, 'objects.ts'), lines.join('\n'));
@@ -150,10 +149,15 @@ export async function faultsOf(
     const faults = new Map(
       [...all.matchAll(/^\S*objects\.ts\((\d+),\d+\): error (.*)$/gm)]
         .toReversed()
-        .map(([, line, why = '']) => [Number(line) - 1, why] as const),
+        .map(([, line, why = '']) => [distinct[Number(line) - 1], why] as const),
     );
     if ((exitCode === 0) !== (faults.size === 0)) throw new Error(`tsc: ${all}`);
-    return faults;
+    return new Map(
+      parts.flatMap((own, index) => {
+        const why = own.map((part) => faults.get(part)).find((fault) => fault !== undefined);
+        return why === undefined ? [] : [[index, why] as const];
+      }),
+    );
   } finally {
     await directory.remove();
   }

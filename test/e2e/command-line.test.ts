@@ -22,6 +22,7 @@ import { budgetVersion } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
+const { PATH, NODE_COMPILE_CACHE } = process.env;
 const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 const NAMESPACE = 'shop';
 const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
@@ -166,7 +167,7 @@ describe('the command line against a cluster', () => {
       timeout: 60_000,
       stripFinalNewline: false,
       extendEnv: false,
-      env: { PATH: process.env['PATH'] ?? '', HOME: home.path, ...environment },
+      env: { PATH, NODE_COMPILE_CACHE, HOME: home.path, ...environment },
     });
     return { exitCode: result.exitCode ?? -1, stdout: result.stdout, stderr: result.stderr };
   }

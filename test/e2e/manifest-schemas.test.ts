@@ -202,7 +202,10 @@ describe('what is in deploy, by the schemas of its kinds', () => {
   it('has no patch that could miss its field without notice', async () => {
     expect(IN_PATCHES.length).toBeGreaterThan(25);
     const results = [...(await rendered(IN_PATCHES))];
-    const all = results.flatMap(([what, made]) => made.map((object) => ({ what, object })));
+    const faultless = new Set(objects.map((object) => JSON.stringify(object)));
+    const all = results
+      .flatMap(([what, made]) => made.map((object) => ({ what, object })))
+      .filter(({ object }) => !faultless.has(JSON.stringify(object)));
     const faults = await faultsOf(
       all.map(({ object }) => object),
       definitions,
