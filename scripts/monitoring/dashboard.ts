@@ -119,7 +119,7 @@ const ROWS: readonly Row[] = [
     panels: [
       {
         title: 'Denials by reason',
-        description: 'Dry runs are left out. docs/decision.md explains the reasons.',
+        description: 'Dry runs are left out. docs/reasons.md explains the reasons.',
         kind: 'timeseries',
         unit: 'none',
         width: 12,

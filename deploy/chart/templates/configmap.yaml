@@ -445,7 +445,7 @@ data:
           "id": 9,
           "type": "timeseries",
           "title": "Denials by reason",
-          "description": "Dry runs are left out. docs/decision.md explains the reasons.",
+          "description": "Dry runs are left out. docs/reasons.md explains the reasons.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
