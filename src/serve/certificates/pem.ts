@@ -1,4 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { subjectOf } from '../../webhook/server/certificate.ts';
 
 const BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
@@ -37,7 +38,7 @@ export function hasSigned(authority: X509Certificate, certificate: X509Certifica
 
 /** Whether a guard has made it, as far as a name can tell. */
 export function isOurs(authority: X509Certificate): boolean {
-  return authority.subject.startsWith(`CN=${AUTHORITY_NAME} `);
+  return subjectOf(authority).startsWith(`CN=${AUTHORITY_NAME} `);
 }
 
 /** Whether this key can sign for the authority as we do, which is ECDSA on P-256. */
@@ -49,7 +50,7 @@ export function isSigningKey(pem: string, authority: X509Certificate): boolean {
 
 /** How messages name an authority: its name and the beginning of its fingerprint. */
 export function nameOf(authority: X509Certificate): string {
-  return `${authority.subject.replaceAll('\n', ', ')} (${authority.fingerprint256.slice(0, 11)})`;
+  return `${subjectOf(authority).replaceAll('\n', ', ')} (${authority.fingerprint256.slice(0, 11)})`;
 }
 
 function attempt<T>(parse: () => T): T | null {

@@ -62,6 +62,11 @@ export function secureContextOf(certificate: ServingCertificate | null): SecureC
   };
 }
 
+/** A line for each attribute. Of an empty subject Node gives undefined, whatever its types say. */
+export function subjectOf({ subject = '' }: { readonly subject?: string }): string {
+  return subject;
+}
+
 function attempt<T>(failure: string, action: () => T): T {
   try {
     return action();

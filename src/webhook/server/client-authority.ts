@@ -2,6 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import { TLSSocket } from 'node:tls';
 import { messageOf } from '../../text/error.ts';
 import { checkAuthorities } from '../../sharing/server-identity.ts';
+import { subjectOf } from './certificate.ts';
 import { ServerError } from './error.ts';
 import { openFiles, type FollowedFiles } from './followed-files.ts';
 import type { HttpRefusal } from './refusal.ts';
@@ -82,9 +83,11 @@ function notAccepted(why: string): HttpRefusal {
 }
 
 /** The common name and the DNS names, each whole. */
-function namesOf({ subject, subjectAltName = '' }: X509Certificate): readonly string[] {
-  // A line for each attribute; line breaks in a value are escaped.
-  const common = subject.split('\n').filter((line) => line.startsWith('CN='));
+function namesOf(certificate: X509Certificate): readonly string[] {
+  const { subjectAltName = '' } = certificate;
+  // Line breaks in a value are escaped.
+  const attributes = subjectOf(certificate).split('\n');
+  const common = attributes.filter((line) => line.startsWith('CN='));
   // A value that holds a comma is quoted: what stands inside is no name of its own.
   const other = [
     ...subjectAltName.matchAll(/(?<=^|, )(?<type>[\w ]+):(?:"(?:[^"\\]|\\.)*"|(?<name>[^",]*))/g),

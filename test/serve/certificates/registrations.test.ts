@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { CertificatePlace } from '../../../src/serve/certificates/context.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
+import { certificateWithoutSubject } from '../../webhook/server/without-subject.ts';
 import {
   bundlesOf,
   CONFIGURATION,
@@ -77,4 +78,13 @@ describe('a second webhook configuration', () => {
     expect(world.api.calls.filter(({ name }) => name === LOCKS)).toEqual([]);
     expect(PLACE.others).toBeUndefined();
   });
+});
+
+test('a caBundle with a certificate that has no subject is replaced as any other', async () => {
+  const world = new World(OURS);
+  world.putBundles((await certificateWithoutSubject('etcd-guard.etcd-guard.svc')).cert);
+  const replica = world.replica();
+  await replica.live(SETTLE_MS);
+  expect(replica.served).toHaveLength(1);
+  expect(world.bundles).toEqual([world.stored['ca.crt']]);
 });

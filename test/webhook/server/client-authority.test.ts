@@ -12,6 +12,7 @@ import { readinessCheck } from '../../../src/webhook/server/readiness.ts';
 import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 import { ALLOWED, listen, REVIEW, send, startWebhook, type Answer } from './client.ts';
+import { certificateWithoutSubject } from './without-subject.ts';
 
 const NO_CERTIFICATE =
   'no client certificate was presented, and this server wants one (--client-ca)';
@@ -95,6 +96,15 @@ describe('a webhook with an authority for clients', () => {
   ])('lets in by %s', async (_what, names) => {
     const { port } = await webhook(names);
     expect((await review(port, apiserver)).status).toBe(200);
+  });
+
+  it.each([
+    ['api.example', 200],
+    ['another.example', 403],
+  ])('goes by the DNS name of a certificate without a subject: %s', async (name, status) => {
+    const certificate = await certificateWithoutSubject(name);
+    started = await startWebhook({ clients: { ca: certificate.cert, names: ['api.example'] } });
+    expect((await review(started.port, certificate)).status).toBe(status);
   });
 
   it.each([
