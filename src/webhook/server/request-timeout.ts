@@ -41,8 +41,8 @@ export class RequestTimeouts {
 
   /** The time that the caller surely waits, by the `timeout` in the URL; 10 s where it is unreadable or missing. */
   of(url: string): number {
-    const [path = '', query = ''] = url.split('?', 2);
-    const timeoutMs = timeoutIn(query);
+    const path = pathOf(url);
+    const timeoutMs = timeoutIn(url);
     const longestMs = Math.max(timeoutMs, this.#longestMs.get(path) ?? 0);
     this.#longestMs.set(path, longestMs);
     if (timeoutMs === longestMs) return timeoutMs;
@@ -50,7 +50,14 @@ export class RequestTimeouts {
   }
 }
 
-function timeoutIn(query: string): number {
+/** Gives the path of a request's target, which may be a whole URL; capitals and a last slash make no difference. */
+export function pathOf(target: string): string {
+  const [path = ''] = target.toLowerCase().split('?', 1);
+  return path.replace(/^https?:\/\/[^/]*/, '').replace(/\/$/, '');
+}
+
+function timeoutIn(url: string): number {
+  const [, query] = url.split('?', 2);
   const text = new URLSearchParams(query).get('timeout');
   const timeoutMs = text === null ? null : parseGoDuration(text);
   return timeoutMs === null ? DEFAULT_TIMEOUT_MS : Math.min(timeoutMs, MAX_TIMEOUT_MS);

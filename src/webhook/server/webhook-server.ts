@@ -18,7 +18,7 @@ import {
   type BadRequestKind,
   type HttpRefusal,
 } from './refusal.ts';
-import { RequestTimeouts } from './request-timeout.ts';
+import { pathOf, RequestTimeouts } from './request-timeout.ts';
 
 export interface WebhookOptions {
   /** By path; a path that is not here is not found. What one throws all the same becomes HTTP 500. */
@@ -246,12 +246,6 @@ async function answerTo(
 function isAnswerable(code: string): boolean {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return true;
   return code.startsWith('HPE_') && code !== 'HPE_INVALID_EOF_STATE';
-}
-
-/** Gives the path of a request's target, which may be a whole URL; capitals and a last slash make no difference. */
-function pathOf(target: string): string {
-  const [path = ''] = target.toLowerCase().split('?', 1);
-  return path.replace(/^https?:\/\/[^/]*/, '').replace(/\/$/, '');
 }
 
 /** What can be told before the body is read. */

@@ -48,6 +48,15 @@ describe('the time that a caller waits', () => {
     expect(heard).toEqual([10_000, 4_000, 1_000, 500, 10_000]);
   });
 
+  it.each(['/VALIDATE', '/validate/', 'https://localhost/validate'])(
+    'is remembered once for a path, also if it is spelt %s',
+    (path) => {
+      const timeouts = new RequestTimeouts();
+      expect(timeouts.of('/validate?timeout=10s')).toBe(10_000);
+      expect(timeouts.of(`${path}?timeout=5s`)).toBe(4_000);
+    },
+  );
+
   it('is known for each path by itself', () => {
     const timeouts = new RequestTimeouts();
     expect(timeouts.of('/validate?timeout=10s')).toBe(10_000);
