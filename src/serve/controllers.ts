@@ -59,10 +59,8 @@ export function startControllers(context: ControllersContext) {
     injects: capabilities.includes('injection'),
     followers: running.flatMap((one) => one.followerOf?.({ api, mayWrite, onFailed }) ?? []),
     onLooked({ namespace, name }, { view, voters, ...row }) {
-      const key = guardKey({ namespace, name });
-      warnings.over(key);
       if (!lease.held) return;
-      looked.set(key, { namespace, name, ...row });
+      looked.set(guardKey({ namespace, name }), { namespace, name, ...row });
       metrics.cluster({ namespace, name }, view, voters);
     },
     onFailed,

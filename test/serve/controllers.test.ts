@@ -1,0 +1,51 @@
+import { afterEach, expect, test, vi } from 'vitest';
+import { parseConfig } from '../../src/cli/options.ts';
+import { ApiError } from '../../src/cluster/api/api.ts';
+import { ClusterReader } from '../../src/cluster/guards/cluster-reader.ts';
+import { startControllers } from '../../src/serve/controllers.ts';
+import { openTraces } from '../../src/serve/traces.ts';
+import { createLogger } from '../../src/telemetry/logger.ts';
+import { Metrics } from '../../src/telemetry/metrics.ts';
+import { FakeEtcd } from '../fakes/etcd.ts';
+import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
+import { guardObject, webhookObject } from '../fakes/kubernetes-objects.ts';
+
+afterEach(() => {
+  vi.useRealTimers();
+});
+
+test('a status that can’t be written is warned of every ten minutes', async () => {
+  vi.useFakeTimers();
+  const config = parseConfig(['serve']);
+  if (config.command !== 'serve') throw new Error('wrong arguments');
+  const api = new FakeKubernetes(webhookObject(), guardObject());
+  api.fault = ({ verb, plural }) =>
+    verb === 'replace' && plural === 'etcdguards' ? new ApiError('forbidden', 'no') : null;
+  const lines: unknown[] = [];
+  const log = createLogger('warn', { write: (line) => void lines.push(JSON.parse(line)) });
+  const controllers = startControllers({
+    config,
+    api: Object.assign(api, { served: async () => null }),
+    reader: new ClusterReader({
+      api,
+      connect: () => new FakeEtcd([]),
+      nowMs: () => Date.now(),
+      viewed: () => undefined,
+    }),
+    log,
+    metrics: new Metrics('test'),
+    traces: await openTraces({}, { version: 'test', log }),
+    recordEvent: () => undefined,
+    mayWrite: () => true,
+    webhookConfiguration: 'etcd-guard',
+    environment: {},
+    namespace: null,
+    running: [],
+  });
+  const warning = { msg: "can't keep the status", about: 'default/etcd' };
+  await vi.advanceTimersByTimeAsync(9 * 60_000);
+  expect(lines).toMatchObject([warning]);
+  await vi.advanceTimersByTimeAsync(2 * 60_000);
+  expect(lines).toMatchObject([warning, warning]);
+  await controllers.stop();
+});
