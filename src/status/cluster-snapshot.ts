@@ -1,6 +1,6 @@
 import { showsQuorum } from '../decision/cluster-view.ts';
 import { selectorText } from '../cluster/guards/label-selector.ts';
-import type { GuardStatus } from '../cluster/guards/guard-resource.ts';
+import type { MemberStatus } from '../cluster/guards/guard-resource.ts';
 import { byName } from '../text/by-name.ts';
 import type { Look } from '../cluster/guards/cluster-reader.ts';
 import { type ConditionState, isFalse } from '../cluster/api/metav1.ts';
@@ -14,31 +14,37 @@ import {
   type ObservedMember,
 } from './cluster-status.ts';
 import { inForce } from './in-force.ts';
-import type { GuardSnapshot } from './observation.ts';
+import type { Answered, GuardSnapshot } from './observation.ts';
 import { acceptance, type ReadEtcdGuard } from './spec-acceptance.ts';
 
 /** The snapshot of an EtcdGuard in a cluster; its status is the one that is written to the object. */
 export function clusterSnapshot(read: ReadEtcdGuard): GuardSnapshot {
   const { object, cluster, reading, unprotected } = read;
-  const { pods, fault = 'its pods are not known' } = cluster;
-  const accepted = acceptance(read);
-  const selector = reading === null ? null : selectorText(reading.guard.spec.selector);
   return {
     object,
     cluster,
     pods: (reading?.live ?? []).toSorted((a, b) => byName(a.name, b.name)),
     unprotected,
-    accepted,
-    statusOf(answered, now) {
-      const seen = answered === null ? { fault, pods } : { ...answered, pods, selector };
-      const quorumSeenTime = seenSince(read, answered !== null && showsQuorum(answered.view), now);
-      const isSeen = quorumSeenTime !== null;
-      const InForce = inForce(cluster.guard.policy, isSeen, seen);
-      const besides = { InForce, Injects: injectsNothing(read), isSeen };
-      const known = withLastKnown(clusterStatus(seen, accepted, now, besides), read);
-      return { ...withTimes(known, read.recorded.conditions ?? []), quorumSeenTime };
-    },
+    accepted: acceptance(read),
+    statusOf: (answered, now) => guardStatus(read, answered, now),
   };
+}
+
+/** The status of an EtcdGuard, by what etcd has answered (null: it was not asked) and what was recorded before. */
+export function guardStatus(
+  read: ReadEtcdGuard,
+  answered: Answered | null,
+  now: string,
+): ClusterStatus {
+  const { guard, pods, fault = 'its pods are not known' } = read.cluster;
+  const selector = read.reading && selectorText(read.reading.guard.spec.selector);
+  const seen = answered === null ? { fault, pods } : { ...answered, pods, selector };
+  const quorumSeenTime = seenSince(read, answered !== null && showsQuorum(answered.view), now);
+  const isSeen = quorumSeenTime !== null;
+  const InForce = inForce(guard.policy, isSeen, seen);
+  const besides = { InForce, Injects: injectsNothing(read), isSeen };
+  const known = withLastKnown(clusterStatus(seen, acceptance(read), now, besides), read);
+  return { ...withTimes(known, read.recorded.conditions ?? []), quorumSeenTime };
 }
 
 /** When a quorum of its etcd was first seen; null: never. Earlier versions kept the number of voters alone. */
@@ -82,7 +88,7 @@ function isSameCluster({ object, recorded, reading }: ReadEtcdGuard): boolean {
   return members.some(({ pod }) => reading.live.some(({ name }) => name === pod));
 }
 
-function silent({ pod, name, id }: NonNullable<GuardStatus['members']>[number]): ObservedMember {
+function silent({ pod, name, id }: MemberStatus): ObservedMember {
   return { ...UNSEEN, pod: pod ?? null, name: name ?? null, id: id ?? null };
 }
 

@@ -40,7 +40,7 @@ export class ProtectedNamespaces {
   readonly #configuration: string;
   readonly #events: NamespaceEvents;
   readonly #namespaces: Informer<KnownNamespace>;
-  readonly #queue = new WorkQueue(() => this.#look());
+  readonly #queue = new WorkQueue(() => this.#readScope());
   #scope: Scope | null = null;
   #patience: NodeJS.Timeout | undefined;
   #settling = Promise.withResolvers<void>();
@@ -84,7 +84,7 @@ export class ProtectedNamespaces {
    */
   async settled(): Promise<void> {
     await this.#settling.promise;
-    if (this.#isMissing) await this.#look();
+    if (this.#isMissing) await this.#readScope();
   }
 
   /** Tells why deletions of these pods are not judged; null: they are, as far as is known. */
@@ -106,7 +106,7 @@ export class ProtectedNamespaces {
   }
 
   /** Reads the configuration; gives the milliseconds until that is due again. */
-  async #look(): Promise<number> {
+  async #readScope(): Promise<number> {
     try {
       const scope = await readScope(this.#api, this.#configuration);
       if (!isDeepStrictEqual(scope, this.#scope)) {

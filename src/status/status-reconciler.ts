@@ -8,7 +8,7 @@ import { reportable, type KubernetesObject } from '../cluster/api/api.ts';
 import { API_MS, type ClusterReader, type Look } from '../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../cluster/guards/guard-resource.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
-import { clusterSnapshot } from './cluster-snapshot.ts';
+import { guardStatus } from './cluster-snapshot.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import type { LookFollower, FollowerContext } from './look-follower.ts';
 import { askMembers, type Answered } from './observation.ts';
@@ -68,7 +68,7 @@ const TIMING: QueueTiming = { settleMs: 100, spacingMs: 1_000, concurrency: 8 };
 /** Writes what each guard's cluster looks like to its status, while this replica holds the Lease. */
 export class StatusReconciler {
   readonly #context: ReconcilerContext;
-  readonly #queue = new WorkQueue((key) => this.#refresh(key), TIMING);
+  readonly #queue = new WorkQueue((key) => this.#reconcile(key), TIMING);
   readonly #pods: PodWatches;
   readonly #namespaces: ProtectedNamespaces;
   /** By key, of all guards while this replica keeps their status. */
@@ -94,7 +94,7 @@ export class StatusReconciler {
     this.#namespaces.start();
     this.#pods.start();
     for (const namespace of this.#context.guards.namespaces) this.#followPods(namespace);
-    for (const guard of this.#context.guards.all) this.#stateOf(guardKey(guard));
+    for (const guard of this.#context.guards.all) this.#track(guardKey(guard));
     this.#namespaceChanged(null);
     this.#sweepLater();
   }
@@ -124,12 +124,10 @@ export class StatusReconciler {
     if (!this.#leading) return;
     const key = guardKey(guard);
     if (before?.generation !== guard.generation || before.uid !== guard.uid) {
-      this.#followPods(guard.namespace);
-      this.#rivalsChanged([guard, before]);
-      this.#sweepLater();
+      this.#specChanged(guard, before);
     }
     // Our own write is no change, and its event may come before its answer.
-    void this.#stateOf(key).ownVersion.then(
+    void this.#track(key).ownVersion.then(
       (own) => own === guard.resourceVersion || this.#changed(key),
     );
   }
@@ -139,21 +137,19 @@ export class StatusReconciler {
     this.#queue.forget(key);
     this.#states.delete(key);
     for (const follower of this.#context.followers) follower.forget(key);
-    if (!this.#leading) return;
-    this.#followPods(guard.namespace);
-    this.#rivalsChanged([guard]);
-    this.#sweepLater();
+    if (this.#leading) this.#specChanged(guard, null);
   }
 
-  /** Guards that may select the same pods as this one does or did: their status names it. */
-  #rivalsChanged(versions: readonly (KnownGuard | null)[]): void {
-    const selectors = versions.flatMap((one) => one?.selector ?? []);
-    const [guard] = versions;
-    for (const other of this.#context.guards.in(guard?.namespace ?? '')) {
+  /** Other pods may be guarded now, and the status of guards that select the same ones names this one. */
+  #specChanged(guard: KnownGuard, before: KnownGuard | null): void {
+    this.#followPods(guard.namespace);
+    const selectors = [guard, before].flatMap((one) => one?.selector ?? []);
+    for (const other of this.#context.guards.in(guard.namespace)) {
       const { selector } = other;
-      if (other.name === guard?.name || selector === null) continue;
+      if (other.name === guard.name || selector === null) continue;
       if (selectors.some((one) => mayOverlap(one, selector))) this.#changed(guardKey(other));
     }
+    this.#sweepLater();
   }
 
   /** What a review saw; a view that the last look did not give is a reason for another look. */
@@ -162,7 +158,8 @@ export class StatusReconciler {
     if (this.#states.get(key)?.lastGist !== gist(view)) this.#changed(key);
   }
 
-  #stateOf(key: string): GuardState {
+  /** Begins to remember a guard, unless it does already. */
+  #track(key: string): GuardState {
     const state = this.#states.get(key) ?? {
       changedAt: -Infinity,
       jitter: Math.random(),
@@ -217,17 +214,17 @@ export class StatusReconciler {
   }
 
   /** Gives the milliseconds until the next look; never rejects. */
-  async #refresh(key: string): Promise<number> {
+  async #reconcile(key: string): Promise<number> {
     const { reader, onFailed } = this.#context;
     const { namespace, name } = guardOf(key);
-    const state = this.#stateOf(key);
+    const state = this.#track(key);
     // What is not known yet must not be written as if all were well.
     await this.#namespaces.settled();
     try {
       const object = await reader.reads.get(guardsIn(namespace), name, API_MS);
       if (object !== null && this.#leading) {
         await this.#look(key, object, state);
-        return wantsFastLooks(object) ? SOON_MS : nextLookMs(state, this.#states);
+        return this.#nextLookMs(object, state);
       }
     } catch (error) {
       const failure = reportable(error, 'its status could not be kept');
@@ -238,67 +235,78 @@ export class StatusReconciler {
     return quietMs(this.#states.size);
   }
 
+  /** Reads the guard's pods, asks etcd, and writes what was found. */
   async #look(key: string, object: KubernetesObject, state: GuardState): Promise<void> {
-    const { reader, onLooked, roleLabels, followers } = this.#context;
-    const look = await reader.look(object, timeLeft(LOOK_MS, API_MS));
-    const isSoonAgain =
-      wantsFastLooks(object) || nextLookMs(state, this.#states) < UNTIL_NEXT_LOOK_MS;
-    const keepMs = isSoonAgain ? UNTIL_NEXT_LOOK_MS : 0;
-    const { view, answers } = await askMembers(look.cluster, LOOK_MS, { keepMs });
+    const { reader, guards, injects, onLooked } = this.#context;
+    const read = await reader.look(object, timeLeft(LOOK_MS, API_MS));
+    const { guard, fault } = read.cluster;
+    const keepMs = this.#nextLookMs(object, state) < UNTIL_NEXT_LOOK_MS ? UNTIL_NEXT_LOOK_MS : 0;
+    const answered = await askMembers(read.cluster, LOOK_MS, { keepMs });
     // Who has heard that the guard is gone must not hear of it again.
     if (this.#states.get(key) !== state) return;
-    state.lastGist = gist(view);
-    const status = this.#statusOf(look, { view, answers }, state);
-    const { cluster } = look;
-    onLooked(cluster.guard, {
-      view,
-      voters: status.voters,
-      reservations: cluster.reservations.length,
-      pods: cluster.pods.length,
-      suspended: cluster.guard.suspended === true,
-      losing: cluster.pods.filter(({ losing }) => losing !== undefined).length,
-      inForce: !status.conditions.some((one) => one.type === 'InForce' && one.status === 'False'),
-    });
-    await this.#write(look, status, state);
-    if (roleLabels) await labelRoles(look, view, this.#context);
-    const waiting = await Promise.all(followers.map((one) => one.follow(key, look, answers)));
-    // Looks follow at the age of the last change, so this keeps them WAITING_MS apart.
-    if (waiting.includes(true))
-      state.changedAt = Math.max(state.changedAt, performance.now() - WAITING_MS);
+    const unprotected = this.#namespaces.unprotected(guard.namespace, read.reading?.live ?? []);
+    const status = guardStatus(
+      { ...read, others: guards.in(guard.namespace), unprotected, injects },
+      fault === undefined ? answered : null,
+      new Date().toISOString(),
+    );
+    state.lastGist = gist(answered.view);
+    state.unasked = guard.suspended === true ? 0 : (unprotected?.pods?.length ?? 0);
+    onLooked(guard, clusterFigures(read, answered.view, status));
+    await this.#writeStatus(read, status, state);
+    await this.#writeToPods(read, answered, state);
   }
 
-  #statusOf(look: Look, answered: Answered, state: GuardState): ClusterStatus {
-    const { guards, injects } = this.#context;
-    const { fault, guard } = look.cluster;
-    const others = guards.in(guard.namespace);
-    const unprotected = this.#namespaces.unprotected(guard.namespace, look.reading?.live ?? []);
-    state.unasked = guard.suspended === true ? 0 : (unprotected?.pods?.length ?? 0);
-    const snapshot = clusterSnapshot({ ...look, others, unprotected, injects });
-    return snapshot.statusOf(fault === undefined ? answered : null, new Date().toISOString());
+  #nextLookMs({ metadata }: KubernetesObject, state: GuardState): number {
+    const isWatched = Date.now() < Date.parse(metadata.annotations?.[WATCH_UNTIL] ?? '');
+    return isWatched ? SOON_MS : nextLookMs(state, this.#states);
   }
 
   /** Writes the status, unless it says nothing new. */
-  async #write(look: Look, status: ClusterStatus, state: GuardState): Promise<void> {
+  async #writeStatus(read: Look, status: ClusterStatus, state: GuardState): Promise<void> {
     const { api, mayWrite } = this.#context;
     const sinceWrittenMs = performance.now() - state.writtenAt;
     const next = withStatus({
-      ...look,
+      ...read,
       status,
       holdWords: sinceWrittenMs < WORDS_MS,
       renewAfterMs: renewAfterMs(this.#states.size, sinceWrittenMs),
     });
     if (next === null || !mayWrite()) return;
     const options = { subresource: 'status', withinMs: API_MS } as const;
-    const writing = api.replace(guardsIn(look.cluster.guard.namespace), next.object, options);
+    const writing = api.replace(guardsIn(read.cluster.guard.namespace), next.object, options);
     state.ownVersion = writing.then(({ metadata }) => metadata.resourceVersion).catch(() => null);
     await writing;
     state.writtenAt = performance.now();
     if (next.news) state.changedAt = state.writtenAt;
   }
+
+  /** Keeps the role labels, and whatever add-ons write by a look. */
+  async #writeToPods(read: Look, { view, answers }: Answered, state: GuardState): Promise<void> {
+    const { roleLabels, followers } = this.#context;
+    if (roleLabels) await labelRoles(read, view, this.#context);
+    const key = guardKey(read.cluster.guard);
+    const waiting = await Promise.all(followers.map((one) => one.follow(key, read, answers)));
+    // Looks follow at the age of the last change, so this keeps them WAITING_MS apart.
+    if (waiting.includes(true))
+      state.changedAt = Math.max(state.changedAt, performance.now() - WAITING_MS);
+  }
 }
 
-function wantsFastLooks({ metadata: { annotations = {} } }: KubernetesObject): boolean {
-  return Date.now() < Date.parse(annotations[WATCH_UNTIL] ?? '');
+function clusterFigures(
+  { cluster }: Look,
+  view: ClusterView,
+  status: ClusterStatus,
+): ClusterFigures {
+  return {
+    view,
+    voters: status.voters,
+    reservations: cluster.reservations.length,
+    pods: cluster.pods.length,
+    suspended: cluster.guard.suspended === true,
+    losing: cluster.pods.filter(({ losing }) => losing !== undefined).length,
+    inForce: !status.conditions.some((one) => one.type === 'InForce' && one.status === 'False'),
+  };
 }
 
 /** What of a view shows at a glance: who leads, and who is healthy. */
