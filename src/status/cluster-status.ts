@@ -9,7 +9,7 @@ import {
 import type { PodFacts } from '../decision/situation.ts';
 import { whyNoList } from '../decision/words/wording.ts';
 import type { Answered } from './observation.ts';
-import { isFalse, isTrue, type ConditionState } from '../cluster/api/metav1.ts';
+import { isFalse, isTrue, isUnknown, type ConditionState } from '../cluster/api/metav1.ts';
 import type { EtcdGuard, MemberStatus } from '../cluster/guards/guard-resource.ts';
 import { STATUS_COLUMNS } from '../cluster/guards/guard-resource-schema.ts';
 import { dataKept } from './losing.ts';
@@ -24,10 +24,20 @@ type NullWhereUnknown<T> = {
 /** One row of `status.members` of an EtcdGuard: a member, or a pod that is no known member. */
 export type ObservedMember = NullWhereUnknown<MemberStatus>;
 
+/** In their order. Programs may count on the first three where they have always stood. */
+const CONDITIONS = [
+  'Reachable',
+  'Healthy',
+  'Accepted',
+  'Resilient',
+  'InForce',
+  'Injects',
+  'DataKept',
+] as const;
+
 /** metav1.Condition. */
 interface ObservedCondition extends ConditionState {
-  readonly type:
-    'Reachable' | 'Healthy' | 'Accepted' | 'Resilient' | 'InForce' | 'Injects' | 'DataKept';
+  readonly type: (typeof CONDITIONS)[number];
   readonly lastTransitionTime: string;
 }
 
@@ -114,17 +124,6 @@ export function clusterStatus(
   };
 }
 
-/** Programs may count on the first three where they have always stood. */
-const ORDER: readonly ObservedCondition['type'][] = [
-  'Reachable',
-  'Healthy',
-  'Accepted',
-  'Resilient',
-  'InForce',
-  'Injects',
-  'DataKept',
-];
-
 function conditionsOf(
   seen: HeardCluster | UnaskedCluster,
   { Accepted, ...besides }: Omit<Besides, 'isSeen'> & { readonly Accepted: Acceptance },
@@ -139,7 +138,7 @@ function conditionsOf(
       ? { Reachable: isFalse('NotAsked', seen.fault), Healthy: NOT_KNOWN, Resilient: NOT_KNOWN }
       : { Reachable: reachable(seen), Healthy: healthy(seen.view), Resilient: resilient(seen) }),
   };
-  return ORDER.flatMap((type) => {
+  return CONDITIONS.flatMap((type) => {
     const state = found[type];
     return state === null ? [] : [{ type, ...state, lastTransitionTime: now }];
   });
@@ -186,11 +185,7 @@ function gravest(all: readonly ObservedCondition[], isSeen: boolean): string | n
   return first?.reason ?? null;
 }
 
-const NOT_KNOWN: ConditionState = {
-  status: 'Unknown',
-  reason: 'NotReachable',
-  message: 'not known while Reachable is not True',
-};
+const NOT_KNOWN = isUnknown('NotReachable', 'not known while Reachable is not True');
 
 const NOT_COUNTED = {
   voters: null,

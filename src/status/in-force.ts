@@ -9,6 +9,8 @@ const CAUSES: readonly (readonly [RegExp, reason: string])[] = [
   [/^no answer|timed out|no route|does not resolve/, 'NotInForceNoAnswer'],
 ];
 
+const NEVER_SEEN = "no quorum of its etcd has ever been seen, so pods that can't be judged may go";
+
 /** An etcd that was asked, or why it was not. */
 type AnswersOrFault =
   { readonly answers: ReadonlyMap<string, Answer> } | { readonly fault: string };
@@ -24,21 +26,12 @@ export function inForce(
 ): ConditionState | null {
   if (unknown !== 'AllowUntilSeen') return null;
   if (isSeen) return isTrue('QuorumSeen', 'a quorum of its etcd has been seen');
-  const { reason, words } = 'fault' in asked ? notAsked(asked) : unreached(asked);
-  const message = `no quorum of its etcd has ever been seen, so pods that can't be judged may go: ${words}`;
-  return isFalse(reason, message);
-}
-
-function notAsked({ fault }: { readonly fault: string }) {
-  return { reason: 'NotInForceNotAsked', words: fault };
-}
-
-function unreached({ answers }: { readonly answers: ReadonlyMap<string, Answer> }) {
-  const causes = [...answers].flatMap(([pod, answer]) =>
+  if ('fault' in asked) return isFalse('NotInForceNotAsked', `${NEVER_SEEN}: ${asked.fault}`);
+  const causes = [...asked.answers].flatMap(([pod, answer]) =>
     answer.kind === 'status' ? [] : [{ pod, cause: answer.cause }],
   );
   const [, reason = 'NotInForceNoQuorum'] =
     CAUSES.find(([pattern]) => causes.some(({ cause }) => pattern.test(cause))) ?? [];
   const told = causes.map(({ pod, cause }) => `${pod}: ${cause}`).join('; ');
-  return { reason, words: told || 'its members answer, and form no quorum' };
+  return isFalse(reason, `${NEVER_SEEN}: ${told || 'its members answer, and form no quorum'}`);
 }

@@ -1,23 +1,16 @@
-import type { GuardName } from '../cluster/guards/guard-name.ts';
 import { isAutoMade } from '../cluster/guards/auto-made.ts';
-import {
-  matchesLabels,
-  type LabelSelector,
-  selectorText,
-} from '../cluster/guards/label-selector.ts';
+import { matchesLabels, selectorText } from '../cluster/guards/label-selector.ts';
 import type { ClusterReading, Look } from '../cluster/guards/cluster-reader.ts';
 import type { EtcdGuard } from '../cluster/guards/guard-resource.ts';
 import type { Unprotected } from '../cluster/guards/protection.ts';
 import { isFalse, isTrue, isUnknown, type ConditionState } from '../cluster/api/metav1.ts';
+import type { KnownGuard } from './watched-guards.ts';
 
 /** An EtcdGuard as it was read, and what stands around it. */
 export interface ReadEtcdGuard extends Look {
-  /** All guards of its namespace, or more; which pods they mean can't be read where the selector is null. */
-  readonly others: readonly (GuardName & {
-    readonly selector: LabelSelector | null;
-    readonly autoMade: boolean;
-  })[];
-  /** Why deletions in its namespace are not judged; null: the webhook is, or it is not known. */
+  /** All guards of its namespace, or more. */
+  readonly others: readonly KnownGuard[];
+  /** Why deletions in its namespace are not judged; null: they are, or it is not known. */
   readonly unprotected: Unprotected | null;
   /** Whether pods are given what the spec names; absent: not known, and as last written. */
   readonly injects?: boolean;
