@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fieldOf } from '../text/json.ts';
-import { decodePod, type PodSnapshot } from '../pods/pod.ts';
+import type { PodSnapshot } from '../pods/pod.ts';
 import { type LabelSelector, matchesLabels } from '../cluster/guards/label-selector.ts';
 import type {
   ApiError,
@@ -105,11 +105,10 @@ export class PodWatches {
   }
 }
 
-function knownPod(object: KubernetesObject): KnownPod | null {
-  const pod = decodePod(object);
-  if (pod === null) return null;
-  const { uid, namespace, labels, terminating, phase } = pod;
-  const runs = !terminating && phase !== 'Succeeded' && phase !== 'Failed';
+function knownPod({ metadata, status }: KubernetesObject): KnownPod {
+  const { uid, namespace = '', labels = {}, deletionTimestamp } = metadata;
+  const phase = fieldOf(status, 'phase');
+  const runs = deletionTimestamp === undefined && phase !== 'Succeeded' && phase !== 'Failed';
   return { uid, namespace, labels, runs };
 }
 
