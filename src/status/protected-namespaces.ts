@@ -42,7 +42,6 @@ export class ProtectedNamespaces {
   readonly #namespaces: Informer<KnownNamespace>;
   readonly #queue = new WorkQueue(() => this.#readScope());
   #scope: Scope | null = null;
-  #patience: NodeJS.Timeout | undefined;
   #settling = Promise.withResolvers<void>();
 
   constructor(api: KubernetesApi, configuration: string, events: NamespaceEvents) {
@@ -66,8 +65,7 @@ export class ProtectedNamespaces {
   start(): void {
     this.#scope = null;
     this.#settling = Promise.withResolvers<void>();
-    this.#patience = setTimeout(() => this.#settle(), SETTLE_MS);
-    this.#patience.unref();
+    setTimeout(this.#settling.resolve, SETTLE_MS).unref();
     this.#namespaces.start();
     this.#queue.changed('configuration');
   }
@@ -75,7 +73,7 @@ export class ProtectedNamespaces {
   stop(): void {
     this.#queue.clear();
     this.#namespaces.stop();
-    this.#settle();
+    this.#settling.resolve();
   }
 
   /**
@@ -121,17 +119,12 @@ export class ProtectedNamespaces {
   }
 
   #failed(error: ApiError): void {
-    this.#settle();
+    this.#settling.resolve();
     this.#events.onFailed(error);
   }
 
   #settleIfKnown(): void {
-    if (this.#scope !== null && this.#namespaces.complete) this.#settle();
-  }
-
-  #settle(): void {
-    clearTimeout(this.#patience);
-    this.#settling.resolve();
+    if (this.#scope !== null && this.#namespaces.complete) this.#settling.resolve();
   }
 }
 
