@@ -12,21 +12,22 @@ import { Warnings } from '../telemetry/warnings.ts';
 import type { Surroundings } from '../cli/streams.ts';
 import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
-interface ControllersContext extends AddOnContext, Pick<Surroundings, 'environment'> {
+interface ControllersContext
+  extends Omit<AddOnContext, 'mayWrite'>, Pick<Surroundings, 'environment'> {
   /** That of the pod in which this runs, where the Lease is; null: it runs in none. */
   readonly namespace: string | null;
   readonly running: readonly RunningAddOn[];
 }
 
-/** A replica that knows the guards, and keeps their status while it holds the Lease. */
-export type Controllers = ReturnType<typeof startControllers>;
-
 const LEASE_NAME = 'etcd-guard-status';
 /** The shipped namespace, for a replica that is run by hand. */
 const DEFAULT_NAMESPACE = 'etcd-guard';
 
-/** Begins at once. Nothing that goes wrong here keeps a review from being answered. */
-export function startControllers(context: ControllersContext) {
+/**
+ * Knows the guards once it is started, and keeps their status while it holds the Lease. Nothing that goes wrong here
+ * keeps a review from being answered.
+ */
+export function createControllers(context: ControllersContext) {
   const { api, reader, metrics, log, running, webhookConfiguration } = context;
   const { roleLabels, capabilities } = context.config;
   const warnings = new Warnings(log);
@@ -85,9 +86,11 @@ export function startControllers(context: ControllersContext) {
     onFailed: (error) =>
       warnings.warn('Lease', "can't get the Lease: status is not kept by this replica", error),
   });
-  guards.start();
-  lease.start();
   return {
+    start() {
+      guards.start();
+      lease.start();
+    },
     /** Takes in what a review saw. */
     reviewed: (guard: Guard, view: ClusterView) => reconciler.reviewed(guard, view),
     mayWrite,

@@ -24,7 +24,7 @@ import type { Logger } from '../telemetry/logger.ts';
 import type { Surroundings } from '../cli/streams.ts';
 import { loadHooks } from '../cli/hooks.ts';
 import type { Backend, Observers } from './backend.ts';
-import { startControllers, type Controllers } from './controllers.ts';
+import { createControllers } from './controllers.ts';
 import type { AddOn } from './add-on.ts';
 
 interface ClusterContext extends Observers, Pick<Surroundings, 'environment'> {
@@ -52,18 +52,19 @@ export async function openCluster(
       nodeFiles,
       readsAllSecrets: config.readsAllSecrets,
       nowMs: () => Date.now(),
-      viewed: (guard, view) => controllers?.reviewed(guard, view),
+      viewed: (guard, view) => controllers.reviewed(guard, view),
     });
   const reader = readerOf(api);
-  let controllers: Controllers | null = null;
   const source = new KubernetesSource(reader, 'name');
-  const known = (): readonly KnownGuard[] => controllers?.known() ?? [];
-  const status = statusFromCluster(api, readerOf, known, webhookConfiguration);
   const events = eventsOf(api, context.log);
   const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);
-  const mayWrite = (): boolean => controllers?.mayWrite() ?? false;
+  const mayWrite = (): boolean => controllers.mayWrite();
   const given = { ...context, api, reader, recordEvent, webhookConfiguration, mayWrite };
   const running = (await loadHooks(context.addOns, 'serveCluster')).map((serve) => serve(given));
+  const inPod = access?.kind === 'service-account' ? api.namespace : null;
+  const namespace = environment['POD_NAMESPACE'] || inPod;
+  const controllers = createControllers({ ...given, running, namespace });
+  const status = statusFromCluster(api, readerOf, controllers.known, webhookConfiguration);
   const advice = serveAdvice(running.flatMap(({ advise }) => advise ?? []));
   return {
     source,
@@ -77,17 +78,10 @@ export async function openCluster(
       namespace: environment['POD_NAMESPACE'] || api.namespace || 'etcd-guard',
       others: running.flatMap(({ registration }) => registration ?? []),
     },
-    start() {
-      const inPod = access?.kind === 'service-account' ? api.namespace : null;
-      controllers = startControllers({
-        ...given,
-        running,
-        namespace: environment['POD_NAMESPACE'] || inPod,
-      });
-    },
+    start: () => controllers.start(),
     async close() {
       await Promise.all(running.map(async (addOn) => addOn.close?.()));
-      await Promise.all([controllers?.stop(), events.close(LAST_EVENTS_MS)]);
+      await Promise.all([controllers.stop(), events.close(LAST_EVENTS_MS)]);
       reader.close();
       status.close();
       api.close();

@@ -2,7 +2,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { parseConfig } from '../../src/cli/options.ts';
 import { ApiError } from '../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../src/cluster/guards/cluster-reader.ts';
-import { startControllers } from '../../src/serve/controllers.ts';
+import { createControllers } from '../../src/serve/controllers.ts';
 import { openTraces } from '../../src/serve/traces.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
@@ -23,7 +23,7 @@ test('a status that can’t be written is warned of every ten minutes', async ()
     verb === 'replace' && plural === 'etcdguards' ? new ApiError('forbidden', 'no') : null;
   const lines: unknown[] = [];
   const log = createLogger('warn', { write: (line) => void lines.push(JSON.parse(line)) });
-  const controllers = startControllers({
+  const controllers = createControllers({
     config,
     api: Object.assign(api, { served: async () => null }),
     reader: new ClusterReader({
@@ -36,12 +36,12 @@ test('a status that can’t be written is warned of every ten minutes', async ()
     metrics: new Metrics('test'),
     traces: await openTraces({}, { version: 'test', log }),
     recordEvent: () => undefined,
-    mayWrite: () => true,
     webhookConfiguration: 'etcd-guard',
     environment: {},
     namespace: null,
     running: [],
   });
+  controllers.start();
   const warning = { msg: "can't keep the status", about: 'default/etcd' };
   await vi.advanceTimersByTimeAsync(9 * 60_000);
   expect(lines).toMatchObject([warning]);
