@@ -18,54 +18,35 @@ export function faultsIn(
     ...hiddenKeys(content),
     ...issues.flatMap((issue) => describe(issue, content, schema)),
   ];
-  return faults.length > 0 ? faults : misreadTexts(content);
+  return faults.length > 0 ? faults : misreadTexts(fieldOf(content, 'spec'), ['spec']);
 }
 
-/** Finds typographic quotes in the spec: YAML takes them for a part of the text, which no caller's name has. */
-function misreadTexts(content: unknown): readonly Fault[] {
-  const faults: Fault[] = [];
-  visit(content, (value, path) => {
-    if (path[0] !== 'spec' || typeof value !== 'string') return;
-    if (/^[\u2018-\u201F\u00AB\u00BB]|[\u00AD\u200B\u2060\uFEFF]/.test(value)) {
-      const message = 'has a typographic quote or an invisible character in it: type it by hand';
-      faults.push({ path: pathText(path), message });
-    }
-  });
-  return faults;
+const MISREAD = /^[\u2018-\u201F\u00AB\u00BB]|[\u00AD\u200B\u2060\uFEFF]/;
+
+/** Finds typographic quotes: YAML takes them for a part of the text, which no caller's name has. */
+function misreadTexts(value: unknown, path: readonly PropertyKey[], seen = new Set()): Fault[] {
+  if (typeof value === 'string' && MISREAD.test(value)) {
+    const message = 'has a typographic quote or an invisible character in it: type it by hand';
+    return [{ path: pathText(path), message }];
+  }
+  // YAML's aliases can make a cycle.
+  if (typeof value !== 'object' || value === null || seen.has(value)) return [];
+  seen.add(value);
+  return Object.entries(value).flatMap(([key, inner]) =>
+    misreadTexts(inner, [...path, Array.isArray(value) ? Number(key) : key], seen),
+  );
 }
 
-/** Every value, with where it is; of a cycle each part once. */
-function visit(
-  content: unknown,
-  see: (value: unknown, path: readonly PropertyKey[]) => void,
-): void {
-  const seen = new Set<unknown>();
-  const step = (value: unknown, path: readonly PropertyKey[]): void => {
-    see(value, path);
-    if (typeof value !== 'object' || value === null || seen.has(value)) return;
-    seen.add(value);
-    for (const [key, inner] of Object.entries(value)) {
-      step(inner, [...path, Array.isArray(value) ? Number(key) : key]);
-    }
-  };
-  step(content, []);
-}
+/** In the objects whose keys are free; in all others it is reported as any unknown field is. */
+const HIDDEN_KEYS = [
+  ['spec', 'selector', 'matchLabels', '__proto__'],
+  ['spec', 'members', 'addresses', '__proto__'],
+];
 
 /** The schema library passes over keys called `__proto__`; a selector without them selects more. */
 function hiddenKeys(content: unknown): readonly Fault[] {
-  const faults: Fault[] = [];
-  visit(content, (_value, path) => {
-    // At the top level and in other closed objects it is reported as any unknown field is.
-    if (path.at(-1) === '__proto__' && isOpen(path.slice(0, -1))) {
-      faults.push({ path: pathText(path), message: 'is not a usable name' });
-    }
-  });
-  return faults;
-}
-
-/** The objects whose keys are free. */
-function isOpen(path: readonly PropertyKey[]): boolean {
-  return ['spec.members.addresses', 'spec.selector.matchLabels'].includes(path.join('.'));
+  const hidden = HIDDEN_KEYS.filter((path) => valueAt(path, content) !== undefined);
+  return hidden.map((path) => ({ path: pathText(path), message: 'is not a usable name' }));
 }
 
 function describe(issue: z.core.$ZodIssue, content: unknown, schema: unknown): readonly Fault[] {
