@@ -138,6 +138,14 @@ export function onApiError<const T>(value: T, ...codes: readonly ApiError['code'
   };
 }
 
+/** Gives the result, or the ApiError in its place; the rest is thrown on. */
+export function orApiError<T>(request: Promise<T>): Promise<T | ApiError> {
+  return request.catch((error: unknown) => {
+    if (error instanceof ApiError) return error;
+    throw error;
+  });
+}
+
 /** Gives what is read; null: there is none, or no right to read it. */
 export function readable<T>(reading: Promise<T>): Promise<T | null> {
   return reading.catch(onApiError(null, 'forbidden', 'not-found'));

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { recordOf, stringOf, type Json } from '../../text/json.ts';
 import { utf8 } from '../../text/decode.ts';
-import { ApiError, mayPass, type KubernetesApi } from '../api/api.ts';
+import { ApiError, mayPass, orApiError, type KubernetesApi } from '../api/api.ts';
 import { errorCode } from '../../text/error.ts';
 
 /** One key of a Secret, a ConfigMap or the node's own files. */
@@ -47,18 +47,13 @@ export async function readSources(
   sources: readonly Source[],
   withinMs: number,
 ): Promise<Sources> {
+  const get = ({ kind, name }: Source): Promise<Json | null> =>
+    kind === 'NodeFiles'
+      ? nodeFiles()
+      : api.get({ prefix: '/api/v1', plural: PLURALS[kind], namespace }, name, withinMs);
   const distinct = new Map(sources.map((source) => [idOf(source), source]));
-  const read = new Map(
-    await Promise.all(
-      [...distinct].map(async ([id, { kind, name }]) => {
-        const object: Promise<Json | null> =
-          kind === 'NodeFiles'
-            ? nodeFiles()
-            : api.get({ prefix: '/api/v1', plural: PLURALS[kind], namespace }, name, withinMs);
-        return [id, await object.catch(apiErrorIn)] as const;
-      }),
-    ),
-  );
+  const reads = [...distinct].map(async ([id, one]) => [id, await orApiError(get(one))] as const);
+  const read = new Map(await Promise.all(reads));
   const objectOf = (source: Source): Json => {
     const object = read.get(idOf(source)) ?? null;
     if (object instanceof ApiError) {
@@ -81,11 +76,6 @@ export async function readSources(
 
 function idOf({ kind, name }: Source): string {
   return `${kind}/${name}`;
-}
-
-function apiErrorIn(error: unknown): ApiError {
-  if (error instanceof ApiError) return error;
-  throw error;
 }
 
 function listed(keys: readonly string[]): string {

@@ -9,6 +9,7 @@ import { policy } from './schema.ts';
 import {
   ApiError,
   mayPass,
+  orApiError,
   type KubernetesApi,
   type KubernetesObject,
   type Resource,
@@ -116,14 +117,11 @@ export class ClusterReader {
     const { guard = null, fault = '' } = decodeGuard(object);
     const decoded = { object, guard, fault, recorded: guard?.status ?? shownIn(object) };
     if (guard === null) return { ...decoded, cluster: unreadCluster(decoded), reading: null };
-    const reading = await this.read({ object, guard, readAtMs }, left);
-    if (!(reading instanceof ApiError))
-      return { ...decoded, cluster: this.cluster(reading), reading };
-    return {
-      ...decoded,
-      cluster: withoutPods({ object, guard, readAtMs }, reading),
-      reading: null,
-    };
+    const read = { object, guard, readAtMs };
+    const reading = await this.read(read, left);
+    return reading instanceof ApiError
+      ? { ...decoded, cluster: withoutPods(read, reading), reading: null }
+      : { ...decoded, cluster: this.cluster(reading), reading };
   }
 
   /**
@@ -139,7 +137,7 @@ export class ClusterReader {
     const { namespace, spec } = read.guard;
     const claims = new ClaimReads(this.reads, namespace);
     const [found, connection] = await Promise.all([
-      this.#podsOf(read.guard, names, left()),
+      orApiError(this.#podsOf(read.guard, names, left())),
       this.#connections.to(read.guard, left()),
       target !== null && fetchBeside(claims, target, { spec, names }, left()),
     ]);
@@ -210,18 +208,13 @@ export class ClusterReader {
     { namespace, spec }: EtcdGuard,
     names: ReadonlySet<string> | null,
     withinMs: number,
-  ): Promise<readonly LivePod[] | ApiError> {
+  ): Promise<readonly LivePod[]> {
     const pods = podsIn(namespace);
-    try {
-      const objects =
-        names === null
-          ? await this.reads.list(pods, { labelSelector: selectorText(spec.selector) }, withinMs)
-          : await Promise.all([...names].map((name) => this.reads.get(pods, name, withinMs)));
-      return objects.flatMap((object) => (object === null ? [] : (livePod(object) ?? [])));
-    } catch (error) {
-      if (error instanceof ApiError) return error;
-      throw error;
-    }
+    const objects =
+      names === null
+        ? await this.reads.list(pods, { labelSelector: selectorText(spec.selector) }, withinMs)
+        : await Promise.all([...names].map((name) => this.reads.get(pods, name, withinMs)));
+    return objects.flatMap((object) => (object === null ? [] : (livePod(object) ?? [])));
   }
 
   /** The names of those pods; each node is read once. */

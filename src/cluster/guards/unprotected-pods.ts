@@ -1,7 +1,7 @@
 import { isOfJob } from '../members/pod-facts.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
-import { ApiError, type KubernetesApi } from '../api/api.ts';
+import { onApiError, type KubernetesApi } from '../api/api.ts';
 import {
   looksForEtcdIn,
   NAMESPACES,
@@ -42,13 +42,9 @@ export async function unprotectedNow(
   scope: Promise<Scope>,
   pods: readonly PodSnapshot[],
 ): Promise<Unprotected | null> {
-  try {
-    const [asked, namespace] = await Promise.all([scope, reads.get(NAMESPACES, name, READ_MS)]);
-    if (namespace === null) return null;
-    const labelled = { name, labels: namespace.metadata.labels ?? {} };
-    return unprotectedIn(asked, labelled) ?? unaskedAmong(asked, labelled, pods);
-  } catch (error) {
-    if (error instanceof ApiError) return null;
-    throw error;
-  }
+  const reading = Promise.all([scope, reads.get(NAMESPACES, name, READ_MS)]);
+  const [asked, namespace] = await reading.catch(onApiError([null, null]));
+  if (namespace === null) return null;
+  const labelled = { name, labels: namespace.metadata.labels ?? {} };
+  return unprotectedIn(asked, labelled) ?? unaskedAmong(asked, labelled, pods);
 }

@@ -5,7 +5,7 @@ import { sourcesOfFile } from '../../pods/mounted-file.ts';
 import type { ContainerSnapshot, EtcdOptions, PodSnapshot } from '../../pods/pod.ts';
 import type { DataPlace } from '../../decision/situation.ts';
 import { dataPlaceOf, etcdContainers } from './data-place.ts';
-import { ApiError, type KubernetesObject } from '../api/api.ts';
+import { ApiError, orApiError, type KubernetesObject } from '../api/api.ts';
 
 /** Of the pod's namespace, by name. */
 type ReadConfigMap = (name: string) => Promise<KubernetesObject | null>;
@@ -41,16 +41,11 @@ async function contentOf(
   if (others.length > 0) return new Error('several objects on its volume may have it');
   if (source?.kind !== 'ConfigMap') return new Error('it is on no ConfigMap');
   const { name, key } = source;
-  try {
-    const object = await configMap(name);
-    if (object === null) return new Error(`there is no ConfigMap ${name}`);
-    const content = recordOf(object['data'])[key];
-    if (typeof content === 'string') return content;
-    return new Error(`ConfigMap ${name} does not have it`);
-  } catch (error) {
-    if (error instanceof ApiError) return error;
-    throw error;
-  }
+  const object = await orApiError(configMap(name));
+  if (object instanceof ApiError) return object;
+  if (object === null) return new Error(`there is no ConfigMap ${name}`);
+  const content = recordOf(object['data'])[key];
+  return typeof content === 'string' ? content : new Error(`ConfigMap ${name} does not have it`);
 }
 
 /** Reads the paths from a config file, with which etcd heeds neither flags nor variables. */

@@ -1,5 +1,10 @@
 import type { X509Certificate } from 'node:crypto';
-import { ApiError, type KubernetesObject, type Resource } from '../../cluster/api/api.ts';
+import {
+  ApiError,
+  orApiError,
+  type KubernetesObject,
+  type Resource,
+} from '../../cluster/api/api.ts';
 import { checkCertificate, type ServingCertificate } from '../../webhook/server/certificate.ts';
 import { recordOf, stringOf } from '../../text/json.ts';
 import { messageOf } from '../../text/error.ts';
@@ -135,14 +140,10 @@ export class SecretStore {
   /** Reads the Secret; null: it can't be read. */
   async read(): Promise<SecretReading | null> {
     const { api, place, problems } = this.#context;
-    try {
-      const object = await api.get(this.#resource, place.secret, WITHIN_MS);
-      return { object, stored: this.#decode(object) };
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      problems.report('secret', error.message);
-      return null;
-    }
+    const object = await orApiError(api.get(this.#resource, place.secret, WITHIN_MS));
+    if (!(object instanceof ApiError)) return { object, stored: this.#decode(object) };
+    problems.report('secret', object.message);
+    return null;
   }
 
   /** `lost`: others have written meanwhile. `failed`: said why, with these words after it. */
