@@ -17,7 +17,7 @@ import {
 import { askableBy } from './auto-made.ts';
 import { ClaimReads } from '../members/claims.ts';
 import { Connections } from '../connections/connections.ts';
-import { fetchBeside, losingPods } from '../members/data-fate.ts';
+import { losingPods } from '../members/data-fate.ts';
 import {
   activeReservations,
   reservationsOf,
@@ -32,6 +32,7 @@ import {
   explanationsOf,
   isCordoned,
   livePod,
+  memberPort,
   podFacts,
   withoutReusedIps,
   type LivePod,
@@ -139,7 +140,7 @@ export class ClusterReader {
     const [found, connection] = await Promise.all([
       orApiError(this.#podsOf(read.guard, names, left())),
       this.#connections.to(read.guard, left()),
-      target !== null && fetchBeside(claims, target, { spec, names }, left()),
+      target !== null && claims.fetchLike(target, memberPort(spec, target), names, left()),
     ]);
     if (found instanceof ApiError) return found;
     const { selector } = spec;

@@ -17,7 +17,7 @@ import {
   type ClusterReader,
   type NamedGuard,
 } from './cluster-reader.ts';
-import { claimNamesOf, readFates } from '../members/claims.ts';
+import { readFates } from '../members/claims.ts';
 import { dataPlaceNow } from '../members/data-fate.ts';
 import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
@@ -164,7 +164,7 @@ export class KubernetesSource implements GuardSource {
     const cluster = this.#reader.cluster(reading, { uid, name });
     const { spec } = guarding.guard;
     const { reads } = reading;
-    const fates = await readFates(reads, target, claimNamesOf(target, port), left);
+    const fates = await readFates(reads, target, port, left);
     const data = await dataPlaceNow(target, { spec, port, down, fates }, reads, left);
     return { target: { ...factsOfPod(target, port), down, data }, clusters: [cluster] };
   }

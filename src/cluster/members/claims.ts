@@ -34,12 +34,12 @@ function claimOf({ volume }: Mount): string | null {
 /** What is read to know the claims of one cluster's pods: nothing twice, and most of it beside the pods. */
 export class ClaimReads {
   readonly #api: ApiReader;
-  readonly #namespace: string;
+  readonly #claims: Resource;
   readonly #found = new Map<string, Promise<KubernetesObject | null>>();
 
   constructor(api: ApiReader, namespace: string) {
     this.#api = api;
-    this.#namespace = namespace;
+    this.#claims = claimsIn(namespace);
   }
 
   get(resource: Resource, name: string, withinMs: number): Promise<KubernetesObject | null> {
@@ -49,60 +49,62 @@ export class ClaimReads {
     return found;
   }
 
-  /** Claims of these names; more than one that is new by one LIST. Never rejects. */
+  /** Reads the claims of these names by one LIST, if more than one of them is new. Never rejects. */
   async fetch(names: readonly string[], withinMs: number): Promise<void> {
-    const { plural } = claimsIn(this.#namespace);
-    const missing = names.filter((name) => !this.#found.has(`${plural}/${name}`));
-    if (missing.length > 1) await this.fetchAll(withinMs);
-  }
-
-  /** Lists all claims; never rejects: what does not come so is read by itself. */
-  async fetchAll(withinMs: number): Promise<void> {
-    const claims = claimsIn(this.#namespace);
-    const objects = await this.#api.list(claims, {}, withinMs).catch(() => []);
-    for (const object of objects) {
-      this.#found.set(`${claims.plural}/${object.metadata.name}`, Promise.resolve(object));
-    }
+    const missing = names.filter((name) => !this.#found.has(`${this.#claims.plural}/${name}`));
+    if (missing.length > 1) await this.#fetchAll(withinMs);
   }
 
   /**
-   * Claims of these pods, if they are called like those of this one, as a StatefulSet does it: `data-etcd-0` beside
-   * `data-etcd-1`. Never rejects.
+   * Reads the claims of these pods before the pods are known, by guessing that they are called like the target's, as a
+   * StatefulSet does it: `data-etcd-0` beside `data-etcd-1`. Without names it lists all. Never rejects.
    */
   async fetchLike(
-    pod: Pick<PodSnapshot, 'name'>,
-    claims: readonly string[],
-    pods: Iterable<string>,
+    target: PodSnapshot,
+    memberPort: number,
+    pods: Iterable<string> | null,
     withinMs: number,
   ): Promise<void> {
-    const end = `-${pod.name}`;
+    const own = claimNamesOf(target, memberPort);
+    if (own.length === 0) return;
+    if (pods === null) return this.#fetchAll(withinMs);
+    const end = `-${target.name}`;
     const names = [...pods].flatMap((other) =>
-      claims.map((name) => (name.endsWith(end) ? `${name.slice(0, -end.length)}-${other}` : name)),
+      own.map((name) => (name.endsWith(end) ? `${name.slice(0, -end.length)}-${other}` : name)),
     );
-    const resource = claimsIn(this.#namespace);
-    await Promise.allSettled([...new Set(names)].map((name) => this.get(resource, name, withinMs)));
+    await Promise.allSettled(names.map((name) => this.get(this.#claims, name, withinMs)));
+  }
+
+  /** What does not come so is read by itself. */
+  async #fetchAll(withinMs: number): Promise<void> {
+    const objects = await this.#api.list(this.#claims, {}, withinMs).catch(() => []);
+    for (const object of objects) {
+      this.#found.set(`${this.#claims.plural}/${object.metadata.name}`, Promise.resolve(object));
+    }
   }
 }
 
 /** Reads the claims of one pod side by side. Never rejects because of the API server. */
 export async function readFates(
   reads: ApiGetter,
-  { namespace }: Pick<PodSnapshot, 'namespace'>,
-  names: readonly string[],
+  pod: PodSnapshot,
+  memberPort: number,
   left: () => number,
 ): Promise<Fates> {
-  const found = names.map(async (name): Promise<readonly [string, Fate]> => {
-    try {
-      const claim = await reads.get(claimsIn(namespace), name, left());
-      const why = await whyItGoes(claim, reads, left);
-      return [name, why === null ? null : { outlivesPod: false, type: `claim ${name}, ${why}` }];
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      // With a role from before claims were read, a volume is taken for what its pod says.
-      if (error.code === 'forbidden') return [name, null];
-      return [name, { outlivesPod: null, type: `claim ${name}, which can't be read` }];
-    }
-  });
+  const found = claimNamesOf(pod, memberPort).map(
+    async (name): Promise<readonly [string, Fate]> => {
+      try {
+        const claim = await reads.get(claimsIn(pod.namespace), name, left());
+        const why = await whyItGoes(claim, reads, left);
+        return [name, why === null ? null : { outlivesPod: false, type: `claim ${name}, ${why}` }];
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error;
+        // With a role from before claims were read, a volume is taken for what its pod says.
+        if (error.code === 'forbidden') return [name, null];
+        return [name, { outlivesPod: null, type: `claim ${name}, which can't be read` }];
+      }
+    },
+  );
   return new Map(await Promise.all(found));
 }
 

@@ -55,19 +55,6 @@ async function placeByClaims(
   return { kind: 'unknown', why: `it may be on ${claim?.type ?? 'a claim'}`, byClaim: true };
 }
 
-/** Reads the claims of a cluster while its pods are read: those of these pods, or all. Never rejects. */
-export async function fetchBeside(
-  claims: ClaimReads,
-  target: LivePod,
-  { spec, names }: { readonly spec: GuardSpec; readonly names: ReadonlySet<string> | null },
-  withinMs: number,
-): Promise<void> {
-  const own = claimNamesOf(target, memberPort(spec, target));
-  if (own.length === 0) return;
-  if (names === null) await claims.fetchAll(withinMs);
-  else await claims.fetchLike(target, own, names, withinMs);
-}
-
 /**
  * The pods that lose their data at their next end, whatever ends them, though it is on volumes that should outlive
  * them: why, by the pod's name.
@@ -83,7 +70,7 @@ export async function losingPods(
   await reads.fetch(claims, left());
   const found = pods.map(async (pod): Promise<readonly (readonly [string, string])[]> => {
     const port = memberPort(spec, pod);
-    const fates = await readFates(reads, pod, claimNamesOf(pod, port), left);
+    const fates = await readFates(reads, pod, port, left);
     if (areLasting(fates)) return [];
     const data = await dataPlaceNow(pod, { spec, port, down: null, fates }, reads, left);
     if (data.kind === 'stays' || data.byClaim !== true) return [];
