@@ -1,4 +1,4 @@
-import { asRecord, fieldOf, listOf, nonEmpty, stringOf } from '../../text/json.ts';
+import { fieldOf, listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
 import { lastingContainers } from '../../pods/containers.ts';
 import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
 import type { PodFacts } from '../../decision/situation.ts';
@@ -34,36 +34,30 @@ export interface LivePod extends PodSnapshot {
 export function livePod(object: KubernetesObject): LivePod | null {
   const pod = decodePod(object);
   if (pod === null) return null;
-  const containers = lastingContainers(asRecord(object['spec']));
+  const spec = recordOf(object['spec']);
   const { status } = object;
   const others = listOf(fieldOf(status, 'podIPs')).map((entry) => fieldOf(entry, 'ip'));
   const podIps = [fieldOf(status, 'podIP'), ...others].flatMap((ip) => nonEmpty(ip) ?? []);
+  const gates = listOf(spec['readinessGates']).map((gate) => fieldOf(gate, 'conditionType'));
   return {
     ...pod,
     podIps: [...new Set(podIps)],
-    namedPort: firstOf(containers, namedPortOf),
-    dnsNames: dnsNamesOf(object),
+    namedPort: namedPortOf(spec),
+    dnsNames: dnsNamesOf(spec, pod.namespace),
     status,
-    readinessGates: readinessGatesOf(object),
-    ...(fieldOf(object['spec'], 'hostNetwork') === true && { hostNetwork: true }),
+    readinessGates: gates.map(stringOf),
+    ...(spec['hostNetwork'] === true && { hostNetwork: true }),
   };
 }
 
-function dnsNamesOf(object: KubernetesObject): readonly string[] {
-  const { namespace = '' } = object.metadata;
-  const spec = fieldOf(object, 'spec');
-  const hostname = stringOf(fieldOf(spec, 'hostname'));
-  const subdomain = stringOf(fieldOf(spec, 'subdomain'));
+function dnsNamesOf(spec: Json, namespace: string): readonly string[] {
+  const hostname = stringOf(spec['hostname']);
+  const subdomain = stringOf(spec['subdomain']);
   if (hostname === '' || subdomain === '') return [];
   const name = `${hostname}.${subdomain}`;
   const inNamespace = `${name}.${namespace}`;
   const service = `${inNamespace}.svc`;
   return [`${service}.${CLUSTER_DOMAIN}`, service, inNamespace, name];
-}
-
-function readinessGatesOf(object: KubernetesObject): readonly string[] {
-  const gates = listOf(fieldOf(fieldOf(object, 'spec'), 'readinessGates'));
-  return gates.map((gate) => stringOf(fieldOf(gate, 'conditionType')));
 }
 
 /** Reads a condition of a pod or a node; null: its status has no such condition. */
@@ -82,7 +76,7 @@ export function memberPort(
   { members }: Pick<GuardSpec, 'members'>,
   { containers, namedPort }: LivePod,
 ): number {
-  const listensAt = firstOf(containers, ({ etcd }) => portIn(etcd.listenClientUrls ?? ''));
+  const [listensAt] = containers.flatMap(({ etcd }) => portsIn(etcd.listenClientUrls));
   return members.port ?? listensAt ?? namedPort ?? CLIENT_PORT;
 }
 
@@ -211,29 +205,19 @@ export function isCordoned(node: KubernetesObject): boolean {
   return fieldOf(fieldOf(node, 'spec'), 'unschedulable') === true;
 }
 
-/** Rather one that is not on loopback, where only the pod itself reaches it. */
-function portIn(urls: string): number | null {
-  const all = urls.split(',');
+/** First those that are not on loopback, where only the pod itself reaches it. */
+function portsIn(urls: string | null): readonly number[] {
+  const all = urls?.split(',') ?? [];
   const outside = all.filter((url) => !/\/\/(127\.|localhost\b|\[::1\])/.test(url));
-  for (const url of [...outside, ...all]) {
-    const port = Number(/:(?<port>\d{1,5})\/?$/.exec(url.trim())?.groups?.['port'] ?? 0);
-    if (port >= 1 && port <= 65_535) return port;
-  }
-  return null;
+  return [...outside, ...all]
+    .map((url) => Number(/:(\d{1,5})\/?$/.exec(url.trim())?.[1]))
+    .filter((port) => port >= 1 && port <= 65_535);
 }
 
-function namedPortOf(container: unknown): number | null {
-  const named = listOf(fieldOf(container, 'ports')).find(
-    (port) => fieldOf(port, 'name') === 'client',
-  );
-  const number = fieldOf(named, 'containerPort');
-  return typeof number === 'number' ? number : null;
-}
-
-function firstOf<A, T>(all: readonly A[], read: (one: A) => T | null): T | null {
-  for (const one of all) {
-    const found = read(one);
-    if (found !== null) return found;
-  }
-  return null;
+function namedPortOf(spec: Json): number | null {
+  const numbers = lastingContainers(spec)
+    .flatMap(({ ports }) => listOf(ports).map(recordOf))
+    .filter(({ name }) => name === 'client')
+    .map(({ containerPort }) => containerPort);
+  return numbers.find((port) => typeof port === 'number') ?? null;
 }
