@@ -13,10 +13,6 @@ function tooLarge(limit: number): HttpRefusal {
   return { kind: 'TooLarge', error: `the body is larger than ${limit} bytes` };
 }
 
-// Each Buffer.alloc(0) is a buffer of its own, for the garbage collector too.
-
-// Of what a sender only announces; room for more is made when it comes.
-
 type End = (body: Body) => void;
 
 /**

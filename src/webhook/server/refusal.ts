@@ -81,12 +81,8 @@ export function refusalOf(code: string): HttpRefusal {
 export function refuseRaw(socket: Socket, { kind, error }: HttpRefusal): void {
   const body = JSON.stringify({ error });
   const status = STATUSES[kind];
-  const head = [
-    `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`,
-    'Content-Type: application/json',
-    `Content-Length: ${Buffer.byteLength(body)}`,
-    'Connection: close',
-  ];
+  const headers = Object.entries(headersFor(body, true)).map((header) => header.join(': '));
+  const head = [`HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`, ...headers];
   // A sender who was too slow must not complete its request after all and have it judged.
   const lingerMs = kind === 'TooSlow' ? 0 : LINGER_MS;
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`, () => {
@@ -104,10 +100,6 @@ function headersFor(text: string, close: boolean): Record<string, string | numbe
   return close ? { ...headers, Connection: 'close' } : headers;
 }
 
-function announcesBody(request: IncomingMessage): boolean {
-  const { headers } = request;
-  return (
-    headers['transfer-encoding'] !== undefined ||
-    (headers['content-length'] !== undefined && headers['content-length'] !== '0')
-  );
+function announcesBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0';
 }
