@@ -62,7 +62,8 @@ export async function listAll(
   deadline: CallDeadline,
 ): Promise<Listed> {
   const objects: KubernetesObject[] = [];
-  const selected = selecting(options);
+  const { labelSelector, fieldSelector } = options;
+  const selected = { labelSelector, fieldSelector };
   const accept = options.metadataOnly === true ? METADATA_ONLY : undefined;
   let query: Query = {
     ...selected,
@@ -81,13 +82,6 @@ export async function listAll(
     if (page.next === '') return { objects, resourceVersion: page.resourceVersion };
     query = { ...query, continue: page.next };
   }
-}
-
-export function selecting({ labelSelector, fieldSelector }: ListOptions): Query {
-  return {
-    ...(labelSelector !== undefined && { labelSelector }),
-    ...(fieldSelector !== undefined && { fieldSelector }),
-  };
 }
 
 /** `next` is empty on the last page. */

@@ -5,7 +5,7 @@ import { onAbort } from '../../sharing/abort.ts';
 import { parseJson } from '../../text/json.ts';
 import { describeSubject, nonsense, refusal, statusOf, withoutSecrets } from './api-failure.ts';
 import { ApiError, reportable, type ListOptions, type Resource, type WatchEvents } from './api.ts';
-import { isObject, listAll, selecting } from './objects.ts';
+import { isObject, listAll } from './objects.ts';
 import { readAnswer, type Call, type Transport } from './transport.ts';
 
 /** Each pair is a range to choose from at random, so that replicas don't act in step. */
@@ -104,7 +104,7 @@ export class Watch {
         this.#stopped,
       );
       this.#from = resourceVersion;
-      this.#relistAt = performance.now() + within(timing.relistMs);
+      this.#relistAt = performance.now() + randomIn(timing.relistMs);
       this.#tell(() => this.#events.onListed(objects));
     } catch (error) {
       // If it can't be listed it may still be followed; the list is tried again a little later.
@@ -116,10 +116,11 @@ export class Watch {
   async #follow(resourceVersion: string): Promise<void> {
     const { resource, options, timing } = this.#watched;
     const untilRelist = (this.#relistAt - performance.now()) / 1_000;
-    const longest = Math.min(within(timing.watchSeconds), untilRelist);
+    const longest = Math.min(randomIn(timing.watchSeconds), untilRelist);
     const seconds = Math.max(1, Math.ceil(longest));
     const query = {
-      ...selecting(options),
+      labelSelector: options.labelSelector,
+      fieldSelector: options.fieldSelector,
       watch: 'true',
       allowWatchBookmarks: 'true',
       resourceVersion,
@@ -222,7 +223,7 @@ export class Watch {
     const [first, longest] = this.#watched.timing.backoffMs;
     const ms = Math.min(longest, first * 2 ** Math.min(this.#attempts - 1, 20));
     const signal = this.#stopped;
-    await delay(within([ms / 2, ms]), undefined, { signal }).catch(() => undefined);
+    await delay(randomIn([ms / 2, ms]), undefined, { signal }).catch(() => undefined);
   }
 }
 
@@ -244,7 +245,7 @@ async function* linesOf(response: IncomingMessage): AsyncGenerator<string> {
   }
 }
 
-function within([least, most]: readonly [number, number]): number {
+function randomIn([least, most]: readonly [number, number]): number {
   return least + Math.random() * (most - least);
 }
 
