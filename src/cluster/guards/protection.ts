@@ -6,7 +6,9 @@ import {
   type KubernetesApi,
   type KubernetesObject,
   type Resource,
+  ApiError,
   onApiError,
+  orApiError,
 } from '../api/api.ts';
 
 export const NAMESPACES: Resource = { prefix: '/api/v1', plural: 'namespaces', namespace: null };
@@ -123,10 +125,16 @@ export async function readScope(
 }
 
 /** Reads the scope without a name: of the standard configuration, and of all others with a webhook of ours. */
-export async function findScope(api: Pick<KubernetesApi, 'list'>): Promise<Scope> {
+export async function findScope(api: Pick<KubernetesApi, 'get' | 'list'>): Promise<Scope> {
   const configuration = 'etcd-guard';
-  const all = await api.list(WEBHOOK_CONFIGURATIONS, {}, READ_MS).catch(onApiError(null));
-  if (all === null) return { configuration, webhooks: [assumed('reviews')] };
+  const all = await orApiError(api.list(WEBHOOK_CONFIGURATIONS, {}, READ_MS));
+  if (all instanceof ApiError) {
+    const unread = { configuration, webhooks: [assumed('reviews')] };
+    // The guard's own account, which commands in its pod have, may read its configuration alone.
+    return all.code === 'forbidden'
+      ? readScope(api, configuration).catch(onApiError(unread))
+      : unread;
+  }
   const webhooks = all.flatMap((one) => {
     const found = scopeOf(one, configuration).webhooks;
     const isOurs = found.some(({ name }) => name.endsWith('.etcd-guard.io'));
@@ -175,7 +183,7 @@ export function unprotectedIn(scope: Scope, namespace: NamespaceLabels): Unprote
   const { configuration } = scope;
   const asked = askedAboutPods(scope);
   if (asked.length === 0) {
-    const message = `there is no ValidatingWebhookConfiguration ${configuration} for deletions of pods, so they are not checked: kubectl apply -k deploy`;
+    const message = `there is no ValidatingWebhookConfiguration ${configuration} for deletions of pods, so they are not checked: install it again, by helm upgrade or kubectl apply`;
     return { reason: 'WebhookNotRegistered', message };
   }
   const unmet = asked.map((one) => unmetBy(namespace.labels, one.namespaceSelector));

@@ -6,13 +6,17 @@ import {
   scopeOf,
   unprotectedIn,
 } from '../../../src/cluster/guards/protection.ts';
-import type { KubernetesObject } from '../../../src/cluster/api/api.ts';
+import { ApiError, type KubernetesObject } from '../../../src/cluster/api/api.ts';
 import { webhookObject } from '../../fakes/kubernetes-objects.ts';
 
 const SO = 'so the API server does not ask the guard about its pods';
 
 function configuration(content: object): KubernetesObject {
   return { metadata: { name: 'etcd-guard', uid: 'u', resourceVersion: '1' }, ...content };
+}
+
+function failing(code: ApiError['code']) {
+  return () => Promise.reject(new ApiError(code, code));
 }
 
 function whyNot(namespaceSelector: unknown, labels: Record<string, string>): string | null {
@@ -99,9 +103,27 @@ describe('a namespace', () => {
     const metadata = { name: 'mine', uid: 'u', resourceVersion: '1' };
     const contents = [{}, { webhooks: [{ name: 'pods.example.org' }] }, webhookObject()];
     const all = contents.map((content) => ({ ...configuration(content), metadata }));
-    const { webhooks } = await findScope({ list: async () => all });
+    const { webhooks } = await findScope({ list: async () => all, get: failing('timeout') });
     expect(webhooks.map(({ namespaceSelector }) => namespaceSelector)).toEqual([asShipped]);
   });
+
+  it.each([
+    ['is gone', async () => null, 'WebhookNotRegistered'],
+    [
+      'selects others',
+      async () => configuration({ webhooks: webhookObject({ matchLabels: { a: 'b' } }).webhooks }),
+      'NamespaceNotLabelled',
+    ],
+    ['may not be read either', failing('forbidden'), undefined],
+    ['does not come', failing('timeout'), undefined],
+  ])(
+    'goes by the standard configuration where none may be listed, and that %s',
+    async (_, get, reason) => {
+      const scope = await findScope({ list: failing('forbidden'), get });
+      const labels = { 'etcd-guard.io/protect': 'enabled' };
+      expect(unprotectedIn(scope, { name: 'shop', labels })?.reason).toBe(reason);
+    },
+  );
 
   // ExclusiveLocks are asked about deletions of pods too, and guard none.
   it.each([
