@@ -10,7 +10,7 @@ import {
 /** Tests that search at random for what nobody thought of. */
 const MODEL = [
   'test/decision/{naive,properties,simulation,unread-pods}.test.ts',
-  'test/addons/claims/naive.test.ts',
+  'test/addons/*/{naive,fuzz}.test.ts',
   'test/**/*-races.test.ts',
   'test/fuzz/**/*.test.ts',
   'test/model/*.test.ts',

@@ -2,37 +2,13 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { loadGuardFiles } from '../../src/addons/files/file-guards.ts';
 import { CredentialSource } from '../../src/cluster/api/credentials.ts';
 import { openBearerToken } from '../../src/webhook/server/bearer-token.ts';
 import { openCertificate } from '../../src/webhook/server/certificate.ts';
 import { openClientAuthority } from '../../src/webhook/server/client-authority.ts';
 import { CertificateAuthority, type Certificate } from '../harness/certificates.ts';
+import { SAVED } from './saved.ts';
 
-function bigEndian(text: string): Buffer {
-  return Buffer.from(text, 'utf16le').swap16();
-}
-
-/** How editors and shells save a text. */
-const SAVED: Readonly<Record<string, (text: string) => Buffer>> = {
-  'plain UTF-8': (text) => Buffer.from(text),
-  'UTF-8 with a byte-order mark': (text) => Buffer.from(`\uFEFF${text}`),
-  "PowerShell's >": (text) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
-  'UTF-16, big end first': (text) => bigEndian(`\uFEFF${text}`),
-  'UTF-16 without a mark': (text) => Buffer.from(text, 'utf16le'),
-  'UTF-16 without a mark, big end first': bigEndian,
-};
-
-const GUARD = `# für pässword
-apiVersion: etcd-guard.io/v1alpha1
-kind: EtcdGuard
-metadata: {name: etcd}
-spec:
-  members:
-    addresses: {etcd-0: 'h:1'}
-    tls: {caFile: DIR/ca.crt, certFile: DIR/tls.crt, keyFile: DIR/tls.key}
-    auth: {usernameFile: DIR/username, passwordFile: DIR/password}
-`;
 const KUBECONFIG = `
 clusters: [{name: c, cluster: {server: 'https://one', certificate-authority: ca.crt}}]
 users: [{name: u, user: {tokenFile: token, client-certificate: tls.crt, client-key: tls.key}}]
@@ -62,24 +38,13 @@ function lines(pem: unknown): readonly string[] {
 describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
   beforeAll(async () => {
     const files = {
-      'guards.yaml': GUARD.replaceAll('DIR', directory),
       'ca.crt': authority.cert,
       'tls.crt': pair.cert,
       'tls.key': pair.key,
-      username: 'root\n',
-      password: 'pässword €\n',
       token: 'a.token-of-some-length\n',
       config: KUBECONFIG,
     };
     for (const [name, text] of Object.entries(files)) await writeFile(at(name), save(text));
-  });
-
-  it('are guards, with certificates, name and password', async () => {
-    const { guards = [], problems } = await loadGuardFiles([at('guards.yaml')]);
-    expect(problems).toBeUndefined();
-    expect(guards[0]?.settings.auth).toEqual({ username: 'root', password: 'pässword €' });
-    expect(lines(guards[0]?.settings.tls?.ca)).toEqual(lines(authority.cert));
-    expect(lines(guards[0]?.settings.tls?.key)).toEqual(lines(pair.key));
   });
 
   it('are what is served with, who may ask, and a token', async () => {
@@ -104,14 +69,4 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
     };
     expect([ca, cert, key].map(lines)).toEqual([authority.cert, pair.cert, pair.key].map(lines));
   });
-});
-
-it('a password in another code page is not taken for another password', async () => {
-  const guards = join(directory, 'guards.yaml');
-  await writeFile(guards, GUARD.replaceAll('DIR', directory));
-  await writeFile(join(directory, 'password'), Buffer.from('pässword', 'latin1'));
-  const { problems = [] } = await loadGuardFiles([guards]);
-  expect(problems.map(({ path, message }) => `${path}: ${message}`)).toEqual([
-    'spec.members.auth.passwordFile: the file is not in UTF-8: save it so',
-  ]);
 });

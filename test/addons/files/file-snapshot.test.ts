@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { fileAcceptance, rivalsAmong } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
+import { loadedGuard, sourceOf } from './guards.ts';
 
 const { guards } = sourceOf(
   new FakeEtcd(['etcd-0']),

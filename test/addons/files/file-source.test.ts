@@ -4,7 +4,7 @@ import { viewOf } from '../../../src/decision/cluster-view.ts';
 import { FileSource } from '../../../src/addons/files/file-source.ts';
 import type { LoadedGuard } from '../../../src/addons/files/file-guards.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard } from '../../fakes/guards.ts';
+import { loadedGuard } from './guards.ts';
 import { deletion, eviction } from '../../fakes/requests.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];

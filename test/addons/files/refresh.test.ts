@@ -4,7 +4,7 @@ import type { FileGuard } from '../../../src/addons/files/file-source.ts';
 import { FileSource } from '../../../src/addons/files/file-source.ts';
 import { refreshClusters } from '../../../src/addons/files/refresh.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard } from '../../fakes/guards.ts';
+import { loadedGuard } from './guards.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 

@@ -5,14 +5,13 @@ import {
   type GuardSource,
   type NewReservation,
 } from '../../../src/webhook/admission/guard-source.ts';
-import { reviewRequest, type ReviewResult } from '../../../src/webhook/admission/review.ts';
+import { reviewRequest } from '../../../src/webhook/admission/review.ts';
 import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
 import type { Policy } from '../../../src/decision/situation.ts';
 import { FakeEtcd, type FakeMember, type MoveBehaviour } from '../../fakes/etcd.ts';
 import { endingAfterReserve, loadedGuard, sourceOf } from '../../fakes/guards.ts';
 import { deletion, eviction } from '../../fakes/requests.ts';
-
-const nowMs = (): number => performance.now();
+import { judge, nowMs, outcome, outcomeOf, settled } from './reviewing.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -28,33 +27,6 @@ function clusterOf(size: number, policy: Partial<Policy> = {}): Setup {
   return { etcd, source: sourceOf(etcd, loadedGuard({ pods, policy })) };
 }
 
-async function judge(source: GuardSource, request: GuardedRequest, timeoutMs = 10_000) {
-  const deadline = deadlineFor(timeoutMs, nowMs(), nowMs);
-  return reviewRequest(request, { guards: source, nowMs }, deadline);
-}
-
-/** Lets fake time pass, in small steps, until the promise settles. */
-async function settled<T>(promise: Promise<T>, withinMs = 60_000): Promise<T> {
-  const end = promise.then(
-    () => true,
-    () => true,
-  );
-  const untilMs = nowMs() + withinMs;
-  while (nowMs() < untilMs) {
-    const passed = vi.advanceTimersByTimeAsync(5).then(() => false);
-    if (await Promise.race([end, passed])) return promise;
-  }
-  throw new Error(`nothing settled within ${withinMs} ms`);
-}
-
-function outcome({ verdict }: ReviewResult): string {
-  return `${verdict.kind} ${verdict.reason}`;
-}
-
-async function outcomeOf(source: GuardSource, request: GuardedRequest): Promise<string> {
-  return outcome(await settled(judge(source, request)));
-}
-
 /** The outcome, and how often a member had the whole 2 s that it may take. */
 async function judgedBeside(
   { etcd, source }: Setup,
@@ -66,72 +38,6 @@ async function judgedBeside(
   const result = await settled(judge(source, request));
   return [outcome(result), Math.floor((nowMs() - startedAtMs) / 2_000)];
 }
-
-describe('a reservation that goes while it is relied on', () => {
-  it('is made anew when its pod comes back between the read and the answer', async () => {
-    const { etcd, source } = clusterOf(3);
-    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
-    etcd.stop('etcd-1');
-    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
-    etcd.start('etcd-1');
-    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
-    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
-  });
-
-  it('is not taken back by a failed hand-off once another review was allowed under it', async () => {
-    const { etcd, source } = clusterOf(3);
-    etcd.whenMoved = 'losesItsAnswer';
-    const first = judge(source, eviction('etcd-0'));
-    await vi.advanceTimersByTimeAsync(100);
-    const second = judge(source, eviction('etcd-0'));
-    expect(outcome(await settled(second))).toBe('allow Spared');
-    expect(outcome(await settled(first))).toBe('deny LeaderProtected');
-    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
-  });
-
-  it('survives a hand-off of the same pod that fails', async () => {
-    const { etcd, source } = clusterOf(3);
-    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
-    etcd.lead('etcd-1');
-    etcd.whenMoved = 'fails';
-    expect(await outcomeOf(source, eviction('etcd-1'))).toBe('deny LeaderProtected');
-    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
-  });
-
-  it('is not ended by a silence from before it was made', async () => {
-    const { etcd, source } = clusterOf(3);
-    etcd.member('etcd-1').reach = 'hangs';
-    const late = judge(source, deletion('etcd-2'));
-    await vi.advanceTimersByTimeAsync(100);
-    etcd.member('etcd-1').reach = 'answers';
-    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
-    expect(outcome(await settled(late))).toBe('deny QuorumAtRisk');
-    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
-    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
-  });
-
-  it('is not ended by a round that was cut short by its review’s deadline', async () => {
-    const { etcd, source } = clusterOf(3);
-    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
-    etcd.member('etcd-1').reach = 'hangs';
-    const deadline = deadlineFor(10_000, nowMs() - 9_490, nowMs);
-    await settled(
-      Promise.resolve(reviewRequest(deletion('etcd-2'), { guards: source, nowMs }, deadline)),
-    );
-    etcd.member('etcd-1').reach = 'answers';
-    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
-    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
-  });
-
-  it.each([-1, -600])('lasts with a grace period of %i', async (gracePeriodSeconds) => {
-    const { source } = clusterOf(3);
-    expect(await outcomeOf(source, deletion('etcd-1', { gracePeriodSeconds }))).toBe(
-      'allow Spared',
-    );
-    await vi.advanceTimersByTimeAsync(119_000);
-    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
-  });
-});
 
 describe('the order of a review', () => {
   it('is ledger, etcd, proof, reservation', async () => {
@@ -693,17 +599,6 @@ describe('beside members that hang, a review', () => {
       'allow Spared',
       0,
     ]);
-  });
-
-  it('does not end by their old silence a reservation that was made since', async () => {
-    const { etcd, source } = clusterOf(5);
-    etcd.member('etcd-4').reach = 'hangs';
-    const slow = judge(source, deletion('etcd-1'));
-    await vi.advanceTimersByTimeAsync(100);
-    etcd.member('etcd-4').reach = 'answers';
-    expect(await outcomeOf(source, deletion('etcd-4'))).toBe('allow Spared');
-    expect(outcome(await settled(slow))).toBe('allow Spared');
-    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
   });
 });
 

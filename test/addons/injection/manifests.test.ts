@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { parseConfig } from '../../src/cli/options.ts';
-import { serveInjection } from '../../src/addons/injection/cluster/webhook.ts';
-import { ASKING } from '../../src/addons/injection/inject.ts';
-import { guardSpec } from '../../src/cluster/guards/guard-resource-schema.ts';
-import { createLogger } from '../../src/telemetry/logger.ts';
-import { Metrics } from '../../src/telemetry/metrics.ts';
-import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
-import { PROTECTED } from '../harness/admission-webhook.ts';
-import { DEPLOY, kustomization, only, ownObjects } from './manifests.ts';
-import { workload } from './pods.ts';
+import { parseConfig } from '../../../src/cli/options.ts';
+import { serveInjection } from '../../../src/addons/injection/cluster/webhook.ts';
+import { ASKING } from '../../../src/addons/injection/inject.ts';
+import { guardSpec } from '../../../src/cluster/guards/guard-resource-schema.ts';
+import { createLogger } from '../../../src/telemetry/logger.ts';
+import { Metrics } from '../../../src/telemetry/metrics.ts';
+import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
+import { PROTECTED } from '../../harness/admission-webhook.ts';
+import { DEPLOY, kustomization, only, ownObjects } from '../../deploy/manifests.ts';
+import { workload } from '../../deploy/pods.ts';
 
 const PATH = 'webhook/components/injection';
 

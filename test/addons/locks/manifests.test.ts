@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { parseConfig } from '../../src/cli/options.ts';
-import { DEFAULT_RESOURCES } from '../../src/addons/locks/cluster/schema.ts';
-import { scopeOf } from '../../src/cluster/guards/protection.ts';
-import { whyNotHeld } from '../../src/addons/locks/cluster/status.ts';
-import { lock } from '../addons/locks/world.ts';
-import { DEPLOY, kustomization, only, ownObjects } from './manifests.ts';
+import { parseConfig } from '../../../src/cli/options.ts';
+import { DEFAULT_RESOURCES } from '../../../src/addons/locks/cluster/schema.ts';
+import { scopeOf } from '../../../src/cluster/guards/protection.ts';
+import { whyNotHeld } from '../../../src/addons/locks/cluster/status.ts';
+import { lock } from './world.ts';
+import { DEPLOY, kustomization, only, ownObjects } from '../../deploy/manifests.ts';
 
 const COMPONENT = 'webhook/components/exclusive-locks';
 const objects = ownObjects(kustomization(COMPONENT));

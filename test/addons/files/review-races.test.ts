@@ -5,9 +5,10 @@ import { reviewRequest } from '../../../src/webhook/admission/review.ts';
 import { quorumOf, viewOf } from '../../../src/decision/cluster-view.ts';
 import type { FileSource } from '../../../src/addons/files/file-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { endingAfterReserve, loadedGuard, sourceOf } from '../../fakes/guards.ts';
+import { endingAfterReserve } from '../../fakes/guards.ts';
 import { Interleaving, moves, type Moves } from '../../fakes/interleaving.ts';
 import { deletion, eviction } from '../../fakes/requests.ts';
+import { loadedGuard, sourceOf } from './guards.ts';
 
 const TIMEOUT_MS = 1_000;
 const RUNS = 400;

@@ -1,0 +1,69 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { loadGuardFiles } from '../../../src/addons/files/file-guards.ts';
+import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
+import { SAVED } from '../../text/saved.ts';
+
+const GUARD = `# für pässword
+apiVersion: etcd-guard.io/v1alpha1
+kind: EtcdGuard
+metadata: {name: etcd}
+spec:
+  members:
+    addresses: {etcd-0: 'h:1'}
+    tls: {caFile: DIR/ca.crt, certFile: DIR/tls.crt, keyFile: DIR/tls.key}
+    auth: {usernameFile: DIR/username, passwordFile: DIR/password}
+`;
+
+let directory: string;
+let authority: CertificateAuthority;
+let pair: Certificate;
+
+beforeAll(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'etcd-guard-'));
+  authority = await CertificateAuthority.create();
+  pair = await authority.issue({ commonName: 'client' });
+});
+afterAll(() => rm(directory, { recursive: true }));
+
+function at(name: string): string {
+  return join(directory, name);
+}
+
+function lines(pem: unknown): readonly string[] {
+  return String(pem).trim().split(/\r?\n/);
+}
+
+describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
+  beforeAll(async () => {
+    const files = {
+      'guards.yaml': GUARD.replaceAll('DIR', directory),
+      'ca.crt': authority.cert,
+      'tls.crt': pair.cert,
+      'tls.key': pair.key,
+      username: 'root\n',
+      password: 'pässword €\n',
+    };
+    for (const [name, text] of Object.entries(files)) await writeFile(at(name), save(text));
+  });
+
+  it('are guards, with certificates, name and password', async () => {
+    const { guards = [], problems } = await loadGuardFiles([at('guards.yaml')]);
+    expect(problems).toBeUndefined();
+    expect(guards[0]?.settings.auth).toEqual({ username: 'root', password: 'pässword €' });
+    expect(lines(guards[0]?.settings.tls?.ca)).toEqual(lines(authority.cert));
+    expect(lines(guards[0]?.settings.tls?.key)).toEqual(lines(pair.key));
+  });
+});
+
+it('a password in another code page is not taken for another password', async () => {
+  const guards = join(directory, 'guards.yaml');
+  await writeFile(guards, GUARD.replaceAll('DIR', directory));
+  await writeFile(join(directory, 'password'), Buffer.from('pässword', 'latin1'));
+  const { problems = [] } = await loadGuardFiles([guards]);
+  expect(problems.map(({ path, message }) => `${path}: ${message}`)).toEqual([
+    'spec.members.auth.passwordFile: the file is not in UTF-8: save it so',
+  ]);
+});

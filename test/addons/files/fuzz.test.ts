@@ -1,0 +1,114 @@
+import { expect, test } from 'vitest';
+import { parseAllDocuments, stringify } from 'yaml';
+import {
+  parseGuards,
+  problemText,
+  type GuardDocument,
+} from '../../../src/addons/files/document.ts';
+import { garble, junk, mutate, type Json } from '../../fuzz/mutate.ts';
+import { cases, FuzzError, must, Random, report, seedOf, Tally } from '../../fuzz/random.ts';
+import {
+  checkMeaning,
+  checkProblem,
+  FIXED,
+  leaves,
+  specOf,
+  WORDS,
+} from '../../fuzz/guard-meaning.ts';
+
+const DOCUMENTS = cases(8_000);
+/** What a whole file may take; a parser that goes wild takes minutes. */
+const SLOW_MS = 3_000;
+
+const DOCUMENT: Json = {
+  apiVersion: 'etcd-guard.io/v1alpha1',
+  kind: 'EtcdGuard',
+  metadata: { name: 'etcd', namespace: 'default' },
+  spec: {
+    selector: {
+      matchLabels: { app: 'etcd' },
+      matchExpressions: [{ key: 'tier', operator: 'NotIn', values: ['test'] }],
+    },
+    members: {
+      port: 2379,
+      addresses: { 'etcd-0': '127.0.0.1:2379', 'etcd-1': '[::1]', 'etcd-2': 'etcd-2.etcd' },
+      tls: { caFile: '/ca.crt', serverName: '{pod}.etcd' },
+      auth: { usernameFile: '/user', passwordFile: '/password' },
+    },
+    policy: {
+      leader: 'HandOff',
+      handOff: ['alice'],
+      exempt: ['bob'],
+      quorum: 'Warn',
+      unknown: 'Allow',
+      maxRaftLag: 5,
+    },
+  },
+};
+
+/** Each document that is accepted, against what the YAML library makes of it. */
+function checkFile(text: string): string {
+  const begunMs = performance.now();
+  const parsed = parseGuards('guards.yaml', text);
+  must(performance.now() - begunMs < SLOW_MS, `took ${performance.now() - begunMs} ms`);
+  if (parsed.problems !== undefined) {
+    must(parsed.problems.length > 0, 'neither guards nor problems');
+    for (const problem of parsed.problems) {
+      checkProblem(problem.path, problem.message);
+      must(problemText(problem).startsWith('guards.yaml: '), 'the file is not named');
+    }
+    return 'files with problems';
+  }
+  const documents = parseAllDocuments(text, { logLevel: 'error' });
+  for (const { guard, number } of parsed.guards) {
+    const content: unknown = 'empty' in documents ? null : documents[number - 1]?.toJS();
+    checkMeaning(specOf(content), guard.spec);
+    checkNames(content, guard.metadata);
+  }
+  return 'files with guards';
+}
+
+function checkNames(content: unknown, { name, namespace }: GuardDocument['metadata']): void {
+  const said = leaves(content);
+  must(said.get('/metadata/name') === name, 'another name');
+  must((said.get('/metadata/namespace') ?? 'default') === namespace, 'another namespace');
+  must(said.get('/kind') === 'EtcdGuard', 'another kind');
+}
+
+test.each(FIXED.filter(([file]) => !file.endsWith('.object.json')))(
+  'the kept file %s means what it says, or has problems that say so',
+  (_, text) => {
+    expect(checkFile(text)).toMatch(/^files with /);
+  },
+);
+
+/** Text once: writing YAML takes longer than reading it. */
+const TEXTS = [
+  stringify(DOCUMENT),
+  JSON.stringify(DOCUMENT, null, 2),
+  `${stringify(DOCUMENT)}---\n# nothing\n---\n${JSON.stringify(DOCUMENT)}\n`,
+];
+
+function madeText(random: Random): string {
+  if (random.oneIn(3)) return garble(random.pick(TEXTS), random);
+  const made = random.oneIn(40)
+    ? junk(random, 4)
+    : mutate(structuredClone(DOCUMENT), random, WORDS);
+  const text = JSON.stringify(made);
+  return random.oneIn(10) ? garble(text, random) : text;
+}
+
+test(`${DOCUMENTS} made files mean what they say, or have problems that say so`, () => {
+  const tally = new Tally();
+  for (let index = 0; index < DOCUMENTS; index += 1) {
+    const text = madeText(new Random(seedOf(index)));
+    try {
+      tally.add(checkFile(text));
+    } catch (error) {
+      throw new FuzzError(index, text, error);
+    }
+  }
+  report('guard files', tally.counts);
+  expect(tally.counts['files with guards']).toBeGreaterThan(DOCUMENTS / 100);
+  expect(tally.counts['files with problems']).toBeGreaterThan(DOCUMENTS / 100);
+}, 240_000);

@@ -1,0 +1,93 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
+import { reviewRequest } from '../../../src/webhook/admission/review.ts';
+import { FakeEtcd } from '../../fakes/etcd.ts';
+import { loadedGuard, sourceOf } from './guards.ts';
+import { deletion, eviction } from '../../fakes/requests.ts';
+import { judge, nowMs, outcome, outcomeOf, settled } from '../../webhook/admission/reviewing.ts';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+function clusterOf(size: number) {
+  const pods = Array.from({ length: size }, (_, index) => `etcd-${index}`);
+  const etcd = new FakeEtcd(pods);
+  return { etcd, source: sourceOf(etcd, loadedGuard({ pods })) };
+}
+
+describe('a reservation that goes while it is relied on', () => {
+  it('is made anew when its pod comes back between the read and the answer', async () => {
+    const { etcd, source } = clusterOf(3);
+    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
+    etcd.stop('etcd-1');
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
+    etcd.start('etcd-1');
+    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
+  });
+
+  it('is not taken back by a failed hand-off once another review was allowed under it', async () => {
+    const { etcd, source } = clusterOf(3);
+    etcd.whenMoved = 'losesItsAnswer';
+    const first = judge(source, eviction('etcd-0'));
+    await vi.advanceTimersByTimeAsync(100);
+    const second = judge(source, eviction('etcd-0'));
+    expect(outcome(await settled(second))).toBe('allow Spared');
+    expect(outcome(await settled(first))).toBe('deny LeaderProtected');
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
+  });
+
+  it('survives a hand-off of the same pod that fails', async () => {
+    const { etcd, source } = clusterOf(3);
+    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
+    etcd.lead('etcd-1');
+    etcd.whenMoved = 'fails';
+    expect(await outcomeOf(source, eviction('etcd-1'))).toBe('deny LeaderProtected');
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
+  });
+
+  it('is not ended by a silence from before it was made', async () => {
+    const { etcd, source } = clusterOf(3);
+    etcd.member('etcd-1').reach = 'hangs';
+    const late = judge(source, deletion('etcd-2'));
+    await vi.advanceTimersByTimeAsync(100);
+    etcd.member('etcd-1').reach = 'answers';
+    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
+    expect(outcome(await settled(late))).toBe('deny QuorumAtRisk');
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
+  });
+
+  it('is not ended by a round that was cut short by its review’s deadline', async () => {
+    const { etcd, source } = clusterOf(3);
+    expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
+    etcd.member('etcd-1').reach = 'hangs';
+    const deadline = deadlineFor(10_000, nowMs() - 9_490, nowMs);
+    await settled(
+      Promise.resolve(reviewRequest(deletion('etcd-2'), { guards: source, nowMs }, deadline)),
+    );
+    etcd.member('etcd-1').reach = 'answers';
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
+  });
+
+  it.each([-1, -600])('lasts with a grace period of %i', async (gracePeriodSeconds) => {
+    const { source } = clusterOf(3);
+    expect(await outcomeOf(source, deletion('etcd-1', { gracePeriodSeconds }))).toBe(
+      'allow Spared',
+    );
+    await vi.advanceTimersByTimeAsync(119_000);
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
+  });
+});
+
+it('a review beside members that hang does not end by their old silence a reservation that was made since', async () => {
+  const { etcd, source } = clusterOf(5);
+  etcd.member('etcd-4').reach = 'hangs';
+  const slow = judge(source, deletion('etcd-1'));
+  await vi.advanceTimersByTimeAsync(100);
+  etcd.member('etcd-4').reach = 'answers';
+  expect(await outcomeOf(source, deletion('etcd-4'))).toBe('allow Spared');
+  expect(outcome(await settled(slow))).toBe('allow Spared');
+  expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
+});
