@@ -13,7 +13,6 @@ import {
   object,
   status as refusal,
 } from '../cluster/api/fake-api-server.ts';
-import { ADD_ONS } from '../../src/addons/registry.ts';
 import { said } from './said.ts';
 
 const GUARD = { ...object('etcd', 1), spec: { selector: { matchLabels: { app: 'etcd' } } } };
@@ -54,7 +53,7 @@ describe('an API server that starts, and says when to come back', () => {
       const { streams, stop, out, err } = said();
       const watching = status(
         { command: 'status', ...asked(), allNamespaces: false, output, watch: true },
-        { streams, environment: {}, addOns: ADD_ONS },
+        { streams, environment: {}, addOns: [] },
       );
       await until('the first look', () => out() !== '');
       server.handle = STARTING;
@@ -71,7 +70,7 @@ describe('an API server that starts, and says when to come back', () => {
       const { streams, out, err } = said();
       const waiting = wait(
         { command: 'wait', ...asked(), pod: 'etcd-0', condition, timeoutMs: 500 },
-        { streams, environment: {}, addOns: ADD_ONS },
+        { streams, environment: {}, addOns: [] },
       );
       await until('it is told', () => err().includes('with HTTP 503: starting'), AT_ONCE);
       expect(await waiting).toBe(1);

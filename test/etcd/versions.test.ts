@@ -2,11 +2,10 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { deadlineFor } from '../../src/webhook/admission/deadline.ts';
 import { reviewRequest } from '../../src/webhook/admission/review.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
-import { parseGuards } from '../../src/addons/files/document.ts';
-import { FileSource } from '../../src/addons/files/file-source.ts';
 import { deletion } from '../fakes/requests.ts';
 import { bytes, number, RogueMember } from '../fuzz/rogue-member.ts';
 import { Observations, statusOf } from './asking.ts';
+import { loadedGuard, sourceOf } from '../fakes/guards.ts';
 
 const CLUSTER = 99n;
 const INDEX = 5_000n;
@@ -207,23 +206,8 @@ describe('a cluster in the middle of its own upgrade', () => {
       tell(rogue, { id: BigInt(nth + 1), leader: 1n, members }, release);
     }
     const addresses = Object.fromEntries(members.map(({ id, address }) => [`etcd-${id}`, address]));
-    const parsed = parseGuards(
-      'guards.json',
-      JSON.stringify({
-        apiVersion: 'etcd-guard.io/v1alpha1',
-        kind: 'EtcdGuard',
-        metadata: { name: 'etcd' },
-        spec: { members: { addresses } },
-      }),
-    );
-    const document = parsed.guards?.[0]?.guard;
-    if (document === undefined) throw new Error(JSON.stringify(parsed.problems));
-    const settings = { tls: null, auth: null };
-    const source = new FileSource([{ document, settings }], {
-      connect: (given) => connectEtcd(given, new Observations()),
-      activeMs: () => 0,
-      viewed: () => undefined,
-    });
+    const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
+    const source = sourceOf(etcd, loadedGuard({ addresses }));
     const judge = async (pod: string): Promise<string> => {
       const deadline = deadlineFor(10_000, nowMs(), nowMs);
       const { verdict } = await reviewRequest(deletion(pod), { guards: source, nowMs }, deadline);

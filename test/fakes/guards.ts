@@ -1,52 +1,99 @@
-import type { GuardSource, NewReservation } from '../../src/webhook/admission/guard-source.ts';
-import { FileSource } from '../../src/addons/files/file-source.ts';
-import type { LoadedGuard } from '../../src/addons/files/file-guards.ts';
-import { parseGuards, type GuardDocument } from '../../src/addons/files/document.ts';
-import type { Policy } from '../../src/decision/situation.ts';
-import type { ConnectionSettings, EtcdCluster } from '../../src/etcd/port.ts';
+import { matchesLabels, type LabelSelector } from '../../src/cluster/guards/label-selector.ts';
+import { policy as policySchema } from '../../src/cluster/guards/schema.ts';
+import { factsOfName, factsOfPod } from '../../src/cluster/members/pod-facts.ts';
+import type { Guard, PodFacts, Policy } from '../../src/decision/situation.ts';
+import type { EtcdCluster } from '../../src/etcd/port.ts';
+import { clusterStatus } from '../../src/status/cluster-status.ts';
+import { namedPod } from '../../src/status/dry-run.ts';
+import type { GuardSnapshot } from '../../src/status/observation.ts';
+import { accepted } from '../../src/status/spec-acceptance.ts';
+import type {
+  GuardedCluster,
+  GuardSource,
+  NewReservation,
+} from '../../src/webhook/admission/guard-source.ts';
+import type { Subject } from '../../src/webhook/admission/request.ts';
 import { addressOf } from './etcd.ts';
+import { FakeLedger } from './ledger.ts';
 
 /** What a guard for a test differs in. */
 export interface GuardOptions {
   readonly namespace?: string;
   readonly name?: string;
   readonly pods?: readonly string[];
-  readonly selector?: GuardDocument['spec']['selector'];
+  /** By pod, where the members are not those of a FakeEtcd. */
+  readonly addresses?: Readonly<Record<string, string>>;
+  /** Selects pods besides those that are named. */
+  readonly selector?: LabelSelector;
   readonly policy?: Partial<Policy>;
   readonly suspend?: boolean;
-  readonly auth?: ConnectionSettings['auth'];
 }
 
-/** A guard as it comes from a file, `default/etcd` unless told otherwise. */
-export function loadedGuard(options: GuardOptions): LoadedGuard {
-  const { namespace = 'default', name = 'etcd', pods = [], selector } = options;
-  const { policy = {}, suspend } = options;
-  const parsed = parseGuards(
-    'guards.json',
-    JSON.stringify({
-      apiVersion: 'etcd-guard.io/v1alpha1',
-      kind: 'EtcdGuard',
-      metadata: { namespace, name },
-      spec: {
-        selector,
-        suspend,
-        members: { addresses: Object.fromEntries(pods.map((pod) => [pod, addressOf(pod)])) },
-        policy,
+/** A guard with its pods, `default/etcd` unless told otherwise. */
+export function loadedGuard(options: GuardOptions) {
+  const { namespace = 'default', name = 'etcd', selector, policy = {}, suspend } = options;
+  const { addresses = {}, pods = Object.keys(addresses) } = options;
+  const guard: Guard = {
+    namespace,
+    name,
+    policy: policySchema.parse(policy),
+    ...(suspend && { suspended: true }),
+  };
+  return { guard, selector, pods: pods.map((pod) => podAt(pod, addresses[pod] ?? addressOf(pod))) };
+}
+
+type LoadedGuard = ReturnType<typeof loadedGuard>;
+
+function podAt(name: string, address: string): PodFacts {
+  return { name, address, hosts: [name], terminating: false, cordoned: false };
+}
+
+/** A GuardSource in memory, all of whose guards ask the given cluster. */
+export function sourceOf(etcd: EtcdCluster, ...loaded: readonly LoadedGuard[]) {
+  const guards = loaded.map((one) => fakeGuard(one, etcd));
+  return {
+    guards,
+    async read(subject: Subject) {
+      const { namespace, name, pod } = subject;
+      return {
+        target: pod === null ? factsOfName(namespace, name) : factsOfPod(pod, 2379),
+        clusters: guards.filter((one) => one.selects(subject)).map((one) => one.clusterFor(name)),
+      };
+    },
+    close: () => etcd.close(),
+  };
+}
+
+function fakeGuard({ guard, selector, pods }: LoadedGuard, etcd: EtcdCluster) {
+  const { namespace } = guard;
+  const ledger = new FakeLedger();
+  const clusterFor = (target: string): GuardedCluster => ({
+    guard,
+    etcd,
+    pods,
+    endpoints: pods.map(({ name, address }) => ({ pod: name, address })),
+    ...ledger.read(target),
+  });
+  return {
+    ledger,
+    clusterFor,
+    selects({ name, pod, namespace: place }: Subject): boolean {
+      const isLabelled =
+        pod !== null && selector !== undefined && matchesLabels(selector, pod.labels);
+      return place === namespace && (isLabelled || pods.some((one) => one.name === name));
+    },
+    snapshot: (): GuardSnapshot => ({
+      object: { metadata: { namespace, name: guard.name }, spec: { selector } },
+      cluster: clusterFor(''),
+      pods: pods.map(({ name }) => namedPod(namespace, name)),
+      unprotected: null,
+      accepted: accepted(pods.length),
+      statusOf(answered, now) {
+        const found = answered === null ? { fault: 'it was not asked' } : { ...answered, pods };
+        return clusterStatus(found, accepted(pods.length), now);
       },
     }),
-  );
-  const [first] = parsed.guards ?? [];
-  if (first === undefined) throw new Error(JSON.stringify(parsed.problems));
-  return { document: first.guard, settings: { tls: null, auth: options.auth ?? null } };
-}
-
-/** Guards in memory mode over the given cluster; time is `performance.now()`, real or faked. */
-export function sourceOf(etcd: EtcdCluster, ...guards: readonly LoadedGuard[]): FileSource {
-  return new FileSource(guards, {
-    connect: () => etcd,
-    activeMs: () => 0,
-    viewed: () => undefined,
-  });
+  };
 }
 
 /** As it is for a process that is killed when it has written its entry. */

@@ -2,14 +2,13 @@ import { expect, test } from 'vitest';
 import { deadlineFor } from '../../src/webhook/admission/deadline.ts';
 import { reviewRequest } from '../../src/webhook/admission/review.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
-import { parseGuards } from '../../src/addons/files/document.ts';
-import { FileSource } from '../../src/addons/files/file-source.ts';
 import { Observations } from '../etcd/asking.ts';
 import { deletion } from '../fakes/requests.ts';
 import { until } from '../harness/until.ts';
 import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
 import { RogueMember } from './rogue-member.ts';
 import { hasOwnLinesOnly } from './own-lines.ts';
+import { loadedGuard, sourceOf } from '../fakes/guards.ts';
 
 const CASES = cases(480);
 const AT_ONCE = 12;
@@ -22,29 +21,14 @@ const nowMs = (): number => performance.now();
 
 interface Place {
   readonly rogues: readonly RogueMember[];
-  readonly source: FileSource;
+  readonly source: ReturnType<typeof sourceOf>;
 }
 
 async function placeOf(): Promise<Place> {
   const rogues = await Promise.all([0, 1, 2].map(() => RogueMember.start()));
   const addresses = Object.fromEntries(rogues.map(({ address }, nth) => [`etcd-${nth}`, address]));
-  const parsed = parseGuards(
-    'guards.json',
-    JSON.stringify({
-      apiVersion: 'etcd-guard.io/v1alpha1',
-      kind: 'EtcdGuard',
-      metadata: { name: 'etcd' },
-      spec: { members: { addresses } },
-    }),
-  );
-  const document = parsed.guards?.[0]?.guard;
-  if (document === undefined) throw new Error(JSON.stringify(parsed.problems));
   const settings = { tls: null, auth: { username: 'root', password: 'secret' } };
-  const source = new FileSource([{ document, settings }], {
-    connect: (given) => connectEtcd(given, new Observations()),
-    activeMs: () => 0,
-    viewed: () => undefined,
-  });
+  const source = sourceOf(connectEtcd(settings, new Observations()), loadedGuard({ addresses }));
   return { rogues, source };
 }
 
@@ -88,7 +72,7 @@ async function play({ rogues, source }: Place, seed: number): Promise<string> {
 async function playAll(place: Place, indexes: readonly number[], tally: Tally): Promise<void> {
   for (const index of indexes) {
     // Reservations of one case are not the next one's.
-    for (const { ledger } of place.source.guards) ledger.observe(Infinity, () => 'silent');
+    for (const { ledger } of place.source.guards) ledger.clear();
     try {
       tally.add(await play(place, seedOf(index)));
     } catch (error) {

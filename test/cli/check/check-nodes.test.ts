@@ -2,7 +2,6 @@ import { expect, it } from 'vitest';
 import { checkNode, orderOf } from '../../../src/cli/check/check-nodes.ts';
 import type { EtcdPod } from '../../../src/cli/check/etcd-on-nodes.ts';
 import type { Guards } from '../../../src/cli/guards/guards.ts';
-import { fileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { namedPod } from '../../../src/status/dry-run.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
@@ -15,7 +14,7 @@ function setUp(count: number) {
     namespace: 'default',
     source,
     api: null,
-    find: async () => source.guards.map((one) => fileSnapshot(one, source.guards)),
+    find: async () => source.guards.map((one) => one.snapshot()),
     pod: async () => null,
     recordEvent: async () => null,
     close: () => source.close(),

@@ -1,10 +1,8 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { ofUnnamedPod } from '../../../src/cli/check/dry-run.ts';
-import { parseGuards } from '../../../src/addons/files/document.ts';
-import { FileSource } from '../../../src/addons/files/file-source.ts';
 import type { DryRun } from '../../../src/status/dry-run.ts';
-import { fileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
+import { loadedGuard, sourceOf, type GuardOptions } from '../../fakes/guards.ts';
 
 const NOT_GUARDED: DryRun = {
   decision: 'allow',
@@ -16,32 +14,8 @@ const NOT_GUARDED: DryRun = {
   via: 'direct',
 };
 
-let source: FileSource;
-afterEach(() => source.close());
-
-function guardsOf(
-  ...specs: readonly { namespace: string; pods: readonly string[]; selector?: object }[]
-) {
-  const documents = specs.map(({ namespace, pods, selector }) => ({
-    apiVersion: 'etcd-guard.io/v1alpha1',
-    kind: 'EtcdGuard',
-    metadata: { name: 'etcd', namespace },
-    spec: {
-      members: { addresses: Object.fromEntries(pods.map((pod) => [pod, '10.0.0.1'])) },
-      ...(selector !== undefined && { selector }),
-    },
-  }));
-  const text = documents.map((one) => JSON.stringify(one)).join('\n---\n');
-  const loaded = (parseGuards('guards.yaml', text).guards ?? []).map(({ guard }) => ({
-    document: guard,
-    settings: { tls: null, auth: null },
-  }));
-  source = new FileSource(loaded, {
-    connect: () => new FakeEtcd([]),
-    activeMs: () => 0,
-    viewed: () => undefined,
-  });
-  return source.guards.map((one) => fileSnapshot(one, source.guards));
+function guardsOf(...specs: readonly GuardOptions[]) {
+  return sourceOf(new FakeEtcd([]), ...specs.map(loadedGuard)).guards.map((one) => one.snapshot());
 }
 
 const ZZZ = { name: 'zzz', namespace: 'default' };

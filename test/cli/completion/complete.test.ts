@@ -1,12 +1,11 @@
 import { expect, it } from 'vitest';
 import { complete } from '../../../src/cli/completion/complete.ts';
 import { said } from '../said.ts';
-import { ADD_ONS } from '../../../src/addons/registry.ts';
 
 async function candidates(line: string): Promise<readonly string[]> {
   const { streams, out } = said();
   const words = line.split(' ');
-  await complete({ command: '__complete', words }, { streams, environment: {}, addOns: ADD_ONS });
+  await complete({ command: '__complete', words }, { streams, environment: {}, addOns: [] });
   return out().trimEnd().split('\n').slice(0, -1);
 }
 

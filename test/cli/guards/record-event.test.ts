@@ -5,7 +5,6 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { openGuards, type Guards } from '../../../src/cli/guards/guards.ts';
 import { answers, FakeApiServer, object, status } from '../../cluster/api/fake-api-server.ts';
-import { ADD_ONS } from '../../../src/addons/registry.ts';
 
 const MOVED: NewEvent = {
   about: [
@@ -31,10 +30,7 @@ beforeEach(async () => {
     kubeconfig: join(directory, 'kubeconfig'),
     context: null,
   } as const;
-  guards = await openGuards(
-    { guards: cluster, namespace: null },
-    { environment: {}, addOns: ADD_ONS },
-  );
+  guards = await openGuards({ guards: cluster, namespace: null }, { environment: {}, addOns: [] });
 });
 afterEach(async () => {
   guards.close();

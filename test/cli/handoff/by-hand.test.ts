@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { byHand, recordedWay } from '../../../src/cli/handoff/plan.ts';
-import { fileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 
@@ -8,7 +7,7 @@ function found(members: readonly object[]) {
   const { guards } = sourceOf(new FakeEtcd(['etcd-0']), loadedGuard({ pods: ['etcd-0'] }));
   const [guard] = guards;
   if (guard === undefined) throw new Error('there is one');
-  const one = fileSnapshot(guard, guards);
+  const one = guard.snapshot();
   return { ...one, object: { ...one.object, status: { members } } };
 }
 

@@ -6,11 +6,9 @@ import type { Guards } from '../../../src/cli/guards/guards.ts';
 import { moveLeadership } from '../../../src/cli/handoff/handoff.ts';
 import type { ConfigOf } from '../../../src/cli/options.ts';
 import type { GuardSnapshot } from '../../../src/status/observation.ts';
-import { fileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 import { said } from '../said.ts';
-import { ADD_ONS } from '../../../src/addons/registry.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
@@ -45,7 +43,7 @@ function setUp({
     namespace: 'default',
     source: cordoned === undefined ? source : onNodes(source, cordoned),
     api: null,
-    find: async () => source.guards.map((guard) => found(fileSnapshot(guard, source.guards))),
+    find: async () => source.guards.map((guard) => found(guard.snapshot())),
     pod: async () => null,
     async recordEvent(newEvent) {
       announced.push(newEvent);
@@ -75,7 +73,7 @@ function setUp({
       timeoutMs: 500,
       ...options,
     };
-    const around = { streams: { ...streams, ask }, environment: {}, addOns: ADD_ONS };
+    const around = { streams: { ...streams, ask }, environment: {}, addOns: [] };
     const code = await command(async () => opened, moveLeadership)(config, around);
     return { code, out: out(), err: err() };
   }

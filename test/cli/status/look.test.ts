@@ -16,7 +16,6 @@ import {
   status,
   type Received,
 } from '../../cluster/api/fake-api-server.ts';
-import { ADD_ONS } from '../../../src/addons/registry.ts';
 
 let directory: string;
 let server: FakeApiServer;
@@ -42,7 +41,7 @@ async function look(via: Via): Promise<readonly Shown[]> {
     kubeconfig: join(directory, 'kubeconfig'),
     context: null,
   } as const;
-  opened = await openGuards({ guards, namespace: null }, { environment: {}, addOns: ADD_ONS });
+  opened = await openGuards({ guards, namespace: null }, { environment: {}, addOns: [] });
   return (await lookAtAll(opened, { name: 'etcd', namespace: null, via })).guards;
 }
 

@@ -3,7 +3,6 @@ import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
 import type { Guards } from '../../../src/cli/guards/guards.ts';
 import { lookAtAll } from '../../../src/cli/status/look.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
-import { fileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 import { shownLock } from './shown-lock.ts';
@@ -25,7 +24,7 @@ function guardsWith(locks?: Guards['others']) {
     source,
     api: null,
     ...(locks && { others: locks }),
-    find: async () => source.guards.map((one) => fileSnapshot(one, source.guards)),
+    find: async () => source.guards.map((one) => one.snapshot()),
     pod: async () => null,
     recordEvent: async () => null,
     close: () => source.close(),

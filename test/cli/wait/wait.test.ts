@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { healthIn } from '../../../src/cli/wait/wait.ts';
-import { fileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 
@@ -13,7 +12,7 @@ function setUp(fault?: string) {
   const [guard] = guards;
   if (guard === undefined) throw new Error('there is one');
   const find = async () => {
-    const one = fileSnapshot(guard, guards);
+    const one = guard.snapshot();
     if (fault === undefined) return [one];
     return [{ ...one, cluster: { ...one.cluster, pods: [], endpoints: [], fault } }];
   };

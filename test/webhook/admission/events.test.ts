@@ -214,7 +214,7 @@ describe('of a review is announced', () => {
 
 it('a member that is known to be down is announced as nothing to worry about', () => {
   const about: readonly ObjectReference[] = [{ ...POD, kind: 'Pod' }];
-  const { policy } = loadedGuard({ pods: PODS }).document.spec;
+  const { policy } = loadedGuard({ pods: PODS }).guard;
   const verdict = { kind: 'allow', reason: 'KnownDown', message: 'It is down.' } as const;
   const result: ReviewResult = {
     verdict: { ...verdict, member: null, warnings: [], reserve: 'ifPossible' },

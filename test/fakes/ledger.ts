@@ -1,0 +1,67 @@
+import type { GuardedCluster, NewReservation } from '../../src/webhook/admission/guard-source.ts';
+
+type LedgerPort = Pick<
+  GuardedCluster,
+  'reservations' | 'reserve' | 'confirmReservation' | 'endReservations'
+>;
+
+interface Entry extends NewReservation {
+  readonly pod: string;
+  readonly madeAtMs: number;
+  readonly endsAtMs: number;
+  isConfirmed: boolean;
+}
+
+/** Reservations by compare-and-swap, which end by time alone: `performance.now()`, real or faked. */
+export class FakeLedger {
+  /** Replaced by each write. Of a pod's entries the last one counts. */
+  #entries: readonly Entry[] = [];
+
+  get size(): number {
+    return this.#active().size;
+  }
+
+  clear(): void {
+    this.#entries = [];
+  }
+
+  read(target: string): LedgerPort {
+    const version = this.#entries;
+    const active = this.#active();
+    return {
+      reservations: [...active.values()].map(({ pod, reason, handOffTo, madeAtMs, endsAtMs }) => ({
+        pod,
+        reason,
+        handOffTo,
+        own: pod === target,
+        ageMs: performance.now() - madeAtMs,
+        endsInMs: endsAtMs - performance.now(),
+      })),
+      reserve: async (entry) => (this.#entries === version ? this.#add(target, entry) : 'conflict'),
+      confirmReservation: async () => {
+        const own = active.get(target);
+        if (own === undefined || own !== this.#active().get(target)) return 'conflict';
+        own.isConfirmed = true;
+        return 'kept';
+      },
+      endReservations: () => false,
+    };
+  }
+
+  #add(pod: string, given: NewReservation) {
+    const madeAtMs = performance.now();
+    const endsAtMs = madeAtMs + (120 + (given.gracePeriodSeconds ?? 30)) * 1_000;
+    const entry: Entry = { ...given, pod, madeAtMs, endsAtMs, isConfirmed: false };
+    this.#entries = [...this.#entries, entry];
+    return {
+      release: async () => {
+        if (!entry.isConfirmed) this.#entries = this.#entries.filter((one) => one !== entry);
+      },
+    };
+  }
+
+  #active(): ReadonlyMap<string, Entry> {
+    const active = this.#entries.filter(({ endsAtMs }) => endsAtMs > performance.now());
+    return new Map(active.map((entry) => [entry.pod, entry]));
+  }
+}
