@@ -26,6 +26,12 @@ const PORTS_ONLY: Readonly<Record<string, RegExp>> = {
   etcd: /^etcd\/(port|connect)\.ts$/,
 };
 
+/** Tests of add-ons that stand with those on a real API server. */
+const END_TO_END: Readonly<Record<string, string>> = {
+  'e2e/control-plane-manifests.test.ts': 'addons/discovery',
+  'e2e/locks.test.ts': 'addons/locks',
+};
+
 function filesOf(folder: string): readonly string[] {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((f) =>
     f.endsWith('.ts'),
@@ -37,13 +43,14 @@ interface Import {
   readonly target: string;
 }
 
-function imports(): readonly Import[] {
-  return filesOf(SRC).flatMap((file) => {
-    const text = readFileSync(join(SRC, file), 'utf8');
+/** Files are named from that folder, what they import from src. */
+function imports(folder = SRC): readonly Import[] {
+  return filesOf(folder).flatMap((file) => {
+    const text = readFileSync(join(folder, file), 'utf8');
     const found = text.matchAll(/(?:from|import)\s*\(?\s*'(\.[^']+)'/g);
     return [...found].map(([, path]) => ({
       file,
-      target: relative(SRC, resolve(SRC, dirname(file), path ?? '')),
+      target: relative(SRC, resolve(folder, dirname(file), path ?? '')),
     }));
   });
 }
@@ -91,13 +98,21 @@ describe('the layout of src', () => {
     ).toEqual([]);
   });
 
-  test('the tests of the core need no add-on but guards from files, which are their guards in memory', () => {
-    const tests = import.meta.dirname;
-    const wrong = filesOf(tests)
-      .filter((file) => place(file) !== 'addons' && [...FLOORS, 'fakes'].includes(place(file)))
-      .filter((file) =>
-        /from '[^']*addons\/(?!files\/|registry)/.test(readFileSync(join(tests, file), 'utf8')),
-      );
+  test.each(['test', 'scripts', 'bench'])(
+    'in %s, only its own tests import an add-on, or its tests',
+    (folder) => {
+      const wrong = imports(join(SRC, '..', folder)).filter(({ file, target }) => {
+        const imported = addOn(target.replace('../test/', ''));
+        return imported !== null && imported !== (END_TO_END[file] ?? addOn(file));
+      });
+      expect(wrong).toEqual([]);
+    },
+  );
+
+  test('no test gets add-ons by way of the registry', () => {
+    const wrong = imports(import.meta.dirname).filter(
+      ({ target }) => target === 'addons/registry.ts',
+    );
     expect(wrong).toEqual([]);
   });
 

@@ -5,14 +5,18 @@ import {
   shownStatus,
   STATUS_COLUMNS,
 } from '../../src/cluster/guards/guard-resource-schema.ts';
-import { lockSpec, lockStatus } from '../../src/addons/locks/cluster/schema.ts';
+import { ADD_ONS } from '../../src/addons/registry.ts';
+import { loadHooks } from '../../src/cli/hooks.ts';
+import type { Checked } from './structure.ts';
+
+const ofAddOns = await loadHooks(ADD_ONS, 'crd');
 
 /** Each CRD below deploy/webhook, and what checks its objects here. */
-export const CRDS = {
+export const CRDS: Readonly<Record<string, Checked>> = {
   '10-crd.yaml': {
     spec: guardSpec,
     status: z.object({ ...shownStatus.shape, disruptedPods: ledger.optional() }),
     columns: STATUS_COLUMNS,
   },
-  'components/exclusive-locks/crd.yaml': { spec: lockSpec, status: lockStatus },
-} as const;
+  ...Object.fromEntries(ofAddOns.map(({ file, ...checked }) => [file, checked])),
+};

@@ -1,8 +1,5 @@
-import { CLAIM_METRICS } from '../../src/addons/claims/metrics.ts';
-import { AUTO_PROTECT_METRICS } from '../../src/addons/discovery/auto/metrics.ts';
-import { INJECTION_METRICS } from '../../src/addons/injection/cluster/metrics.ts';
-import { LOCK_METRICS } from '../../src/addons/locks/cluster/metrics.ts';
-import { STATEFULSET_METRICS } from '../../src/addons/statefulsets/metrics.ts';
+import { ADD_ONS } from '../../src/addons/registry.ts';
+import { loadHooks } from '../../src/cli/hooks.ts';
 import { METRICS, type MetricDescription } from '../../src/telemetry/metric-definitions.ts';
 import type { Alert } from './rules.ts';
 
@@ -16,7 +13,7 @@ export function between(text: string, name: string, content: string): string {
 
 /** A row for each metric of the guard's own. */
 export function metricsTable(): string {
-  const rows = all().map(({ name, type, labels, what, absent, from }) => [
+  const rows = ALL_METRICS.map(({ name, type, labels, what, absent, from }) => [
     `\`${name}\``,
     type,
     Object.keys(labels).join(', '),
@@ -30,7 +27,7 @@ export function metricsTable(): string {
 /** A row for each label, or for each set of values that a label has with different metrics. */
 export function labelsTable(): string {
   const users = new Map<string, string[]>();
-  for (const { name, labels } of all()) {
+  for (const { name, labels } of ALL_METRICS) {
     for (const [label, values] of Object.entries(labels)) {
       const row = [`\`${label}\``, valuesText(values)].join('\u0000');
       users.set(row, [...(users.get(row) ?? []), `\`${name}\``]);
@@ -54,18 +51,9 @@ export function alertsTable(alerts: readonly Alert[]): string {
 }
 
 /** What the guard and its add-ons count. */
-export const ALL_METRICS = {
-  ...METRICS,
-  ...STATEFULSET_METRICS,
-  ...CLAIM_METRICS,
-  ...LOCK_METRICS,
-  ...INJECTION_METRICS,
-  ...AUTO_PROTECT_METRICS,
-};
-
-function all(): readonly MetricDescription[] {
-  return Object.values(ALL_METRICS);
-}
+export const ALL_METRICS = [METRICS, ...(await loadHooks(ADD_ONS, 'metricDescriptions'))].flatMap(
+  (described) => Object.values<MetricDescription>(described),
+);
 
 function valuesText(values: readonly string[] | string): string {
   if (typeof values === 'string') return values;

@@ -21,7 +21,7 @@ export interface CommandHooks {
   ) => Promise<readonly ShownObject[]>;
 }
 
-/** For each hook that an add-on has, how to load the module that exports a function of that name. */
+/** For each hook that an add-on has, how to load the module that exports it by that name. */
 export type LazyHooks<Hooks> = {
   readonly [Name in keyof Hooks]?: () => Promise<Pick<Hooks, Name>>;
 };

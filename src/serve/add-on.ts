@@ -1,4 +1,5 @@
 import type { Handler } from 'express';
+import type { ZodType } from 'zod';
 import type { LazyHooks, CommandHooks } from '../cli/hooks.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import type { KubernetesApi } from '../cluster/api/api.ts';
@@ -11,6 +12,7 @@ import type { FollowerContext, LookFollower } from '../status/look-follower.ts';
 import type { StatusSource } from '../status/observation.ts';
 import type { Observers, Backend } from './backend.ts';
 import type { Registration } from './certificates/context.ts';
+import type { MetricDescription } from '../telemetry/metric-definitions.ts';
 
 /** An add-on is the hooks that it has, each loaded only by the command that calls it. */
 export type AddOn = LazyHooks<Hooks>;
@@ -23,6 +25,10 @@ interface Hooks extends CommandHooks {
   readonly serveFiles: (files: readonly string[], observers: Observers) => Promise<Backend>;
   /** Shows guards to people, on the metrics port. */
   readonly servePage: (context: PageContext) => RunningPage;
+  /** For `npm run docs:metrics`. */
+  readonly metricDescriptions: Readonly<Record<string, MetricDescription>>;
+  /** For `npm run crd`; the file is below deploy/webhook. */
+  readonly crd: { readonly file: string; readonly spec: ZodType; readonly status: ZodType };
 }
 
 /** What an add-on is given in a cluster. */

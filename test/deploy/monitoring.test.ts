@@ -22,13 +22,11 @@ const TARGET = ['job', 'instance'];
 
 type Labels = MetricDescription['labels'];
 
-const everyMetric = Object.values<MetricDescription>(ALL_METRICS);
-
 /** By the names of their samples: what the guard has, and what Prometheus adds. */
 const known: ReadonlyMap<string, Labels> = new Map([
   ['up', {}],
   ...(await defaultMetrics()).map((name) => [name, {}] as const),
-  ...everyMetric.flatMap(({ name, type, labels }) =>
+  ...ALL_METRICS.flatMap(({ name, type, labels }) =>
     type === 'histogram'
       ? ([
           [`${name}_bucket`, { ...labels, le: 'upper bound in seconds' }],

@@ -1,7 +1,7 @@
 import { REASONS } from '../../decision/situation.ts';
 import { DECISIONS, GUARD, type MetricDescription } from '../../telemetry/metric-definitions.ts';
 
-export const CLAIM_METRICS = {
+export const metricDescriptions = {
   claims: {
     name: 'etcdguard_claim_reviews_total',
     type: 'counter',

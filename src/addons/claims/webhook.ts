@@ -17,7 +17,7 @@ import {
   type ObjectRequest,
   type ObjectReporting,
 } from '../../webhook/admission/object-reviews.ts';
-import { CLAIM_METRICS } from './metrics.ts';
+import { metricDescriptions } from './metrics.ts';
 import { claimIn, type ClaimRequest } from './claim-request.ts';
 import { readClaim, type GuardedClaim } from './read-claim.ts';
 import { decideClaim, type ClaimOutcome, type ClaimSituation, type JudgedClaim } from './table.ts';
@@ -42,7 +42,7 @@ const NAMED_AS_ETCD = /\betcd\b.*-\d+$/;
 export function serveCluster(context: ClaimsContext) {
   const reporting: ObjectReporting = {
     recordEvent: context.recordEvent,
-    counter: context.metrics.add(CLAIM_METRICS).claims,
+    counter: context.metrics.add(metricDescriptions).claims,
     logVerdict: (fields) => context.log.info(fields, 'decided on a claim'),
     logFailure: (fields) => context.log.error(fields, 'could not judge a claim'),
   };

@@ -1,7 +1,7 @@
 import { REASONS } from '../../decision/situation.ts';
 import { DECISIONS, GUARD, type MetricDescription } from '../../telemetry/metric-definitions.ts';
 
-export const STATEFULSET_METRICS = {
+export const metricDescriptions = {
   shrinks: {
     name: 'etcdguard_statefulset_reviews_total',
     type: 'counter',

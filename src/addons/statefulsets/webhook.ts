@@ -22,7 +22,7 @@ import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
 import { selectingOf } from '../../cluster/guards/selecting-guards.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { Metrics } from '../../telemetry/metrics.ts';
-import { STATEFULSET_METRICS } from './metrics.ts';
+import { metricDescriptions } from './metrics.ts';
 import {
   factsOf,
   shrinkIn,
@@ -51,7 +51,7 @@ export function serveCluster(context: StatefulSetsContext) {
   const { reader, log } = context;
   const reporting: ObjectReporting = {
     recordEvent: context.recordEvent,
-    counter: context.metrics.add(STATEFULSET_METRICS).shrinks,
+    counter: context.metrics.add(metricDescriptions).shrinks,
     logVerdict: (fields) => log.info(fields, 'decided on a StatefulSet'),
     logFailure: (fields) => log.error(fields, 'could not judge a StatefulSet'),
   };

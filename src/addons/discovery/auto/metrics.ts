@@ -1,6 +1,6 @@
 import type { MetricDescription } from '../../../telemetry/metric-definitions.ts';
 
-export const AUTO_PROTECT_METRICS = {
+export const metricDescriptions = {
   idleGuards: {
     name: 'etcdguard_auto_protect_idle',
     type: 'gauge',

@@ -4,7 +4,7 @@ import { recordOf, type Json } from '../../../text/json.ts';
 import { tried } from '../trial.ts';
 import { AutoProtectController } from './controller.ts';
 import { isUnprotected, type Finding } from './findings.ts';
-import { AUTO_PROTECT_METRICS } from './metrics.ts';
+import { metricDescriptions } from './metrics.ts';
 
 /** Gives a member half a second: a NetworkPolicy may drop everything until the namespace has its label. */
 const ASK_MS = 1_700;
@@ -22,7 +22,7 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
   if (autoProtect === null) return {};
   let controller: AutoProtectController | null = null;
   const findings = (): readonly Finding[] => controller?.findings ?? [];
-  const { idleGuards } = metrics.add(AUTO_PROTECT_METRICS);
+  const { idleGuards } = metrics.add(metricDescriptions);
   metrics.atScrape(() => {
     idleGuards.reset();
     for (const { about, reason } of findings()) {

@@ -1,7 +1,7 @@
 import { seriesOf, type MetricDescription } from '../../../telemetry/metric-definitions.ts';
 import type { Metrics } from '../../../telemetry/metrics.ts';
 
-export const INJECTION_METRICS = {
+export const metricDescriptions = {
   injections: {
     name: 'etcdguard_injections_total',
     type: 'counter',
@@ -11,13 +11,13 @@ export const INJECTION_METRICS = {
   },
 } as const satisfies Readonly<Record<string, MetricDescription>>;
 
-type InjectionOutcome = (typeof INJECTION_METRICS.injections.labels.outcome)[number];
+type InjectionOutcome = (typeof metricDescriptions.injections.labels.outcome)[number];
 
 /** Begins to count what new pods are given; gives what it is told to. */
 export function countInjections(
   metrics: Pick<Metrics, 'add'>,
 ): (outcome: InjectionOutcome) => void {
-  const { injections } = metrics.add(INJECTION_METRICS);
-  for (const one of seriesOf(INJECTION_METRICS.injections)) injections.inc(one, 0);
+  const { injections } = metrics.add(metricDescriptions);
+  for (const one of seriesOf(metricDescriptions.injections)) injections.inc(one, 0);
   return (outcome) => injections.inc({ outcome });
 }

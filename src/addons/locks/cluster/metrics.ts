@@ -1,7 +1,7 @@
 import type { MetricDescription } from '../../../telemetry/metric-definitions.ts';
 import type { Metrics } from '../../../telemetry/metrics.ts';
 
-export const LOCK_METRICS = {
+export const metricDescriptions = {
   lockDenials: {
     name: 'etcdguard_lock_denials_total',
     type: 'counter',
@@ -28,7 +28,7 @@ const SERIES_MS = 86_400_000;
 
 /** Begins to count refusals; gives what they are told to. */
 export function countDenials(metrics: Pick<Metrics, 'add' | 'atScrape'>): (denial: Denial) => void {
-  const { lockDenials } = metrics.add(LOCK_METRICS);
+  const { lockDenials } = metrics.add(metricDescriptions);
   const last = new Map<string, { readonly labels: Denial; readonly at: number }>();
   metrics.atScrape(() => {
     const over = performance.now() - SERIES_MS;

@@ -114,3 +114,9 @@ export const lockStatus = z.object({
   conditions: z.array(condition).optional(),
   lastCheckTime: dateTime.optional(),
 });
+
+export const crd = {
+  file: 'components/exclusive-locks/crd.yaml',
+  spec: lockSpec,
+  status: lockStatus,
+};
