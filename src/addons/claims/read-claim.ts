@@ -11,7 +11,7 @@ import type { KubernetesObject } from '../../cluster/api/api.ts';
 import { keepsDataOn, podToCome } from './claim-users.ts';
 import type { ClaimRequest } from './claim-request.ts';
 
-type ClaimReader = Pick<ClusterReader, 'reads' | 'look' | 'cluster'>;
+export type ClaimReader = Pick<ClusterReader, 'reads' | 'look' | 'cluster'>;
 
 /** A claim that holds an etcd's data, as it was just read: ledger first, then pods and claims. */
 export interface GuardedClaim {
@@ -41,14 +41,10 @@ export async function readClaim(
   if (objects.length === 0 || (await isNamespaceTerminating(reader.reads, namespace, left())))
     return null;
   const found = await Promise.all(objects.map((object) => usersBy(object, request, reader, left)));
-  const users = prevailing(found.filter((one) => one !== null));
-  const [only, ...others] = users;
+  const [only, ...others] = prevailing(found.filter((one) => one !== null));
   if (only === undefined) return readToCome(request, objects, reader, left);
   if (others.length > 0) {
-    const [first, ...more] = users.map(unread);
-    return first === undefined
-      ? null
-      : { clusters: [first, ...more], pods: only.pods, lost: false };
+    return { clusters: [unread(only), ...others.map(unread)], pods: only.pods, lost: false };
   }
   const losing = new Map(only.cluster.pods.map((pod) => [pod.name, pod.losing]));
   const lost = only.pods.every((pod) => losing.get(pod) !== undefined);

@@ -5,6 +5,7 @@ import {
   viewOf,
   type ClusterView,
   type MemberView,
+  leads,
 } from '../../decision/cluster-view.ts';
 import type { MemberId } from '../../decision/member-id.ts';
 import { proofOf, proveAll } from '../../decision/proof.ts';
@@ -72,6 +73,8 @@ export interface ClaimOutcome {
   /** It may go only once the ledger has it. */
   readonly reserve: boolean;
 }
+
+export type ClaimDecision = ClaimOutcome & { readonly judged: JudgedClaim };
 
 interface Row {
   readonly reason: ClaimReason;
@@ -191,9 +194,7 @@ export const ROWS: readonly Row[] = [
 ];
 
 /** What becomes of the claim, or what has to be found out first; pure. */
-export function decideClaim(
-  situation: ClaimSituation,
-): (ClaimOutcome & { readonly judged: JudgedClaim }) | Ask | Prove {
+export function decideClaim(situation: ClaimSituation): ClaimDecision | Ask | Prove {
   const judged = judgedBy(situation);
   for (const { applies, kind, reason } of ROWS) {
     const found = applies(judged);
@@ -266,14 +267,8 @@ function laggardsOf({ view, members }: JudgedClaim): readonly MemberView[] {
 /** One whose pod is about to go works until then, and what it acknowledges would be lost. */
 function isInUse(member: MemberView, view: ClusterView | null): boolean {
   const { health, onlyLags, leavingBecause, why, lag } = member;
-  const leads = view?.leader.kind === 'confirmed' && view.leader.id === member.id;
-  const answers = lag !== null;
-  return (
-    leads ||
-    health === 'Healthy' ||
-    onlyLags ||
-    (answers && leavingBecause !== null && why === leavingBecause)
-  );
+  const answersUntilItGoes = lag !== null && leavingBecause !== null && why === leavingBecause;
+  return leads(view, member.id) || health === 'Healthy' || onlyLags || answersUntilItGoes;
 }
 
 function proveBy(c: JudgedClaim): Prove {

@@ -1,13 +1,12 @@
 import { oneLine } from '../../text/plain.ts';
 import { EVENT_TYPES, type RecordEvent } from '../../webhook/admission/events.ts';
 import { deadlineFor, inTime, type Deadline } from '../../webhook/admission/deadline.ts';
-import { faultOf, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
+import { faultOf, type GuardedCluster, causeOf } from '../../webhook/admission/guard-source.ts';
 import { allowed, denied } from '../../webhook/admission/response.ts';
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../webhook/admission/review-handler.ts';
 import { ReviewRounds } from '../../webhook/admission/review-rounds.ts';
 import type { Obstacle } from '../../decision/situation.ts';
 import { isLabelledAsEtcd } from '../../pods/signs.ts';
-import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { orRefuse } from '../../cluster/guards/kubernetes-source.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { Metrics } from '../../telemetry/metrics.ts';
@@ -19,13 +18,18 @@ import {
 } from '../../webhook/admission/object-reviews.ts';
 import { metricDescriptions } from './metrics.ts';
 import { claimIn, type ClaimRequest } from './claim-request.ts';
-import { readClaim, type GuardedClaim } from './read-claim.ts';
-import { decideClaim, type ClaimOutcome, type ClaimSituation, type JudgedClaim } from './table.ts';
+import { readClaim, type GuardedClaim, type ClaimReader } from './read-claim.ts';
+import {
+  decideClaim,
+  type ClaimOutcome,
+  type ClaimSituation,
+  type ClaimDecision,
+} from './table.ts';
 import { toldOf, type Told } from './words.ts';
 
 /** What judging claims needs from outside. */
 export interface ClaimsContext {
-  readonly reader: Pick<ClusterReader, 'reads' | 'look' | 'cluster'>;
+  readonly reader: ClaimReader;
   readonly recordEvent: RecordEvent;
   readonly metrics: Pick<Metrics, 'add'>;
   readonly log: Logger;
@@ -73,7 +77,7 @@ export function serveCluster(context: ClaimsContext) {
 /** Reads ledger, claims and etcd in that order, until a verdict stands; null: it is no etcd's. */
 async function judge(
   request: ClaimRequest,
-  reader: ClaimsContext['reader'],
+  reader: ClaimReader,
   deadline: Deadline,
 ): Promise<ClaimVerdict | null> {
   for (;;) {
@@ -82,14 +86,13 @@ async function judge(
     if (found === null) return null;
     // Anew after each conflict: data must not go by a silence that may be over.
     const rounds = new ReviewRounds(deadline);
-    const { outcome, judged } = await hear(situationOf(request, found), found.clusters[0], rounds);
-    const secured = outcome.reserve ? await reserve(found.clusters[0], request, deadline) : null;
-    if (secured === 'conflict') continue;
     const { clusters } = found;
-    if (secured === null) return { ...outcome, ...toldOf(outcome, judged), clusters };
-    const refused = decideClaim({ ...judged.situation, obstacle: secured });
-    if (!('judged' in refused)) throw new Error('nothing more can be found out');
-    return { ...refused, ...toldOf(refused, refused.judged), clusters };
+    const first = await hear(situationOf(request, found), clusters[0], rounds);
+    const obstacle = first.reserve ? await reserve(clusters[0], request, deadline) : null;
+    if (obstacle === 'conflict') continue;
+    const last = obstacle === null ? first : decideClaim({ ...first.judged.situation, obstacle });
+    if (!('judged' in last)) throw new Error('nothing more can be found out');
+    return { ...last, ...toldOf(last, last.judged), clusters };
   }
 }
 
@@ -111,19 +114,14 @@ function situationOf(
   };
 }
 
-interface Heard {
-  readonly outcome: ClaimOutcome;
-  readonly judged: JudgedClaim;
-}
-
 /** Does what the table asks for. */
 async function hear(
   situation: ClaimSituation,
   cluster: GuardedCluster,
   rounds: ReviewRounds,
-): Promise<Heard> {
+): Promise<ClaimDecision> {
   const decision = decideClaim(situation);
-  if ('judged' in decision) return { outcome: decision, judged: decision.judged };
+  if ('judged' in decision) return decision;
   const outOfTime: ClaimSituation = { ...situation, obstacle: { kind: 'OutOfTime' } };
   if (decision.kind === 'ask') {
     const answers = await rounds.ask(cluster);
@@ -145,8 +143,7 @@ async function reserve(
     const held = await inTime(deadline, writing, 'it was not written');
     return held === 'conflict' ? held : null;
   } catch (error) {
-    const cause = error instanceof Error ? error.message : 'it was not written';
-    return { kind: 'LedgerUnavailable', cause };
+    return { kind: 'LedgerUnavailable', cause: causeOf(error) };
   }
 }
 
