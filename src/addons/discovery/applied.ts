@@ -1,4 +1,4 @@
-import { asRecord, listOf, recordOf, stringOf, type Json } from '../../text/json.ts';
+import { asRecord, listOf, recordOf, stringOf, type Json, parseJson } from '../../text/json.ts';
 
 /** Where kubectl keeps what it has applied. */
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
@@ -11,11 +11,7 @@ export function lastApplied(live: Json | null): Json {
 /** Empty where the object has no such annotation, or something else in it. */
 export function annotatedJson(live: Json | null, key: string): Json {
   const annotations = recordOf(recordOf(live?.['metadata'])['annotations']);
-  try {
-    return recordOf(JSON.parse(stringOf(annotations[key])));
-  } catch {
-    return {};
-  }
+  return recordOf(parseJson(stringOf(annotations[key])));
 }
 
 /** The object as it was applied, with these additions: `kubectl apply` takes away what it is not given again. */

@@ -3,6 +3,7 @@ import { labelSelector } from '../../cluster/guards/schema.ts';
 import { fieldOf, type Json } from '../../text/json.ts';
 import type { FoundCluster } from './clusters.ts';
 import { ENOUGH_MEMBERS } from './policy.ts';
+import { quorumOf } from '../../decision/cluster-view.ts';
 
 /** What says how many pods there are to be: of these a budget can keep a share, of others a number. */
 const SCALED = /^(StatefulSet|ReplicaSet|ReplicationController)\//;
@@ -22,7 +23,7 @@ export function budgetFor(
   if (members.some(({ pod }) => others.some((one) => isFor(one, pod.labels)))) return null;
   const isScaled = members.every(({ owner }) => SCALED.test(owner ?? ''));
   // Either is the quorum; the share stays it whatever the number of members becomes.
-  const minAvailable = isScaled ? '51%' : Math.floor(size / 2) + 1;
+  const minAvailable = isScaled ? '51%' : quorumOf(size);
   return {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',

@@ -155,8 +155,12 @@ function requirementsFor(
   members: readonly Labels[],
   others: readonly Labels[],
 ): readonly LabelRequirement[] {
-  const everywhere = stableKeys(members).filter((key) => members.every((one) => has(one, key)));
-  const elsewhere = stableKeys(others).filter((key) => !members.some((one) => has(one, key)));
+  const everywhere = stableKeys(members).filter((key) =>
+    members.every((one) => Object.hasOwn(one, key)),
+  );
+  const elsewhere = stableKeys(others).filter(
+    (key) => !members.some((one) => Object.hasOwn(one, key)),
+  );
   return [
     ...everywhere.map((key): LabelRequirement => {
       const values = new Set(members.map((labels) => labels[key] ?? ''));
@@ -178,7 +182,7 @@ const TELLING =
 function commonLabels(members: readonly Labels[]): Labels {
   const [first = {}] = members;
   const common = stableKeys([first]).filter((key) =>
-    members.every((labels) => has(labels, key) && labels[key] === first[key]),
+    members.every((labels) => Object.hasOwn(labels, key) && labels[key] === first[key]),
   );
   return Object.fromEntries(common.map((key) => [key, first[key] ?? '']));
 }
@@ -189,10 +193,6 @@ const CHANGING =
 function stableKeys(all: readonly Labels[]): readonly string[] {
   const keys = new Set(all.flatMap((labels) => Object.keys(labels)));
   return [...keys].filter((key) => !CHANGING.test(key)).toSorted();
-}
-
-function has(labels: Labels, key: string): boolean {
-  return Object.hasOwn(labels, key);
 }
 
 export function etcdNames(pods: readonly Json[]): readonly string[] {

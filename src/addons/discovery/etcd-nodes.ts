@@ -1,5 +1,13 @@
 import { posix } from 'node:path';
-import { listOf, nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
+import {
+  listOf,
+  nonEmpty,
+  recordOf,
+  stringOf,
+  stringsOf,
+  type Json,
+  parseJson,
+} from '../../text/json.ts';
 import { labelsOf, type Member } from '../../cluster/members/member.ts';
 
 /** A node that runs a member of a control plane, as far as it can be read. */
@@ -91,22 +99,16 @@ export const RANCHER_FILES = 'server/tls/etcd';
 
 /** As the servers of k3s and RKE2 note how they were started. */
 function dataDirectoryOf(node: Json | null): string | null {
-  const args = listOf(parsed(ofRancher(node, (program) => `${program}.io/node-args`)));
+  const noted = (key: string) =>
+    parseJson(ofRancher(node, (program) => `${program}.io/${key}`) ?? '');
+  const args = listOf(noted('node-args'));
   const at = args.findLastIndex((arg) => arg === '--data-dir' || arg === '-d');
-  const environment = recordOf(parsed(ofRancher(node, (program) => `${program}.io/node-env`)));
+  const environment = recordOf(noted('node-env'));
   const told =
     (at === -1 ? null : nonEmpty(args[at + 1])) ??
     nonEmpty(environment['K3S_DATA_DIR']) ??
     nonEmpty(environment['RKE2_DATA_DIR']);
   return told?.startsWith('/') === true ? told : null;
-}
-
-function parsed(text: string | null): unknown {
-  try {
-    return JSON.parse(text ?? 'null');
-  } catch {
-    return null;
-  }
 }
 
 /** An annotation that k3s and RKE2 both have, each with its own name in the key. */

@@ -1,21 +1,13 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { asRecord, listOf, recordOf, stringsOf, stringOf, type Json } from '../../text/json.ts';
+import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
 
 /** What a guard wants its pods to be given; `terminationGracePeriodSeconds` is a floor. */
-export interface Injection {
-  readonly files: readonly InjectedFile[];
-  readonly readinessGate: boolean;
-  readonly terminationGracePeriodSeconds?: number | undefined;
-}
+export type Injection = NonNullable<GuardSpec['inject']>;
 
 /** A ConfigMap of the pod's namespace, and the directory that shows it in every container. */
-export interface InjectedFile {
-  readonly configMap: string;
-  readonly mountPath: string;
-  /** Init containers as well. */
-  readonly inInitContainers: boolean;
-}
+export type InjectedFile = Injection['files'][number];
 
 /** The label, and its value, by which a pod asks to be given what its guard names. */
 export const ASKING = { label: 'etcd-guard.io/inject', value: 'enabled' } as const;

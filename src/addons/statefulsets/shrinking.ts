@@ -10,6 +10,7 @@ import {
 import type { Caller, Guard, Reason } from '../../decision/situation.ts';
 import type { Verdict } from '../../decision/verdict.ts';
 import { names, ONE_GUARD_ONLY, suspendCommand, whyNoList } from '../../decision/words/wording.ts';
+import { guardKey } from '../../cluster/guards/guard-name.ts';
 
 /** A request that takes pods of a StatefulSet away for good. */
 export interface Shrinking {
@@ -53,7 +54,7 @@ export function judgeEarly(s: Shrinking): ShrinkingVerdict | null {
     return warned(s, 'ExemptCaller', 'unchecked: policy.exempt names the caller');
   }
   if (s.guards.length === 1) return null;
-  const all = names(s.guards.map(nameOf));
+  const all = names(s.guards.map(guardKey));
   const why = `${asked(s)} is refused: ${s.guards.length} EtcdGuards select its pods (${all}).`;
   return refused('AmbiguousGuard', { why: [why], next: [ONE_GUARD_ONLY] });
 }
@@ -66,7 +67,7 @@ export function judgeByCluster(
   s: Shrinking,
   { going, view, fault }: SeenCluster,
 ): ShrinkingVerdict {
-  const cluster = `etcd cluster ${nameOf(s.guards[0])}`;
+  const cluster = `etcd cluster ${guardKey(s.guards[0])}`;
   if (fault === null && going.length === 0) {
     return allowed('NotRunningHere', `${asked(s)} takes no pod.`);
   }
@@ -184,8 +185,4 @@ function asked({ operation, name, from, to, firstOrdinals }: Shrinking): string 
 
 function ordinals(first: number, replicas: number): string {
   return replicas === 1 ? `${first}` : `${first}-${first + replicas - 1}`;
-}
-
-function nameOf({ namespace, name }: Guard): string {
-  return `${namespace}/${name}`;
 }

@@ -4,14 +4,10 @@ import { needsSecrets } from '../connection.ts';
 import type { Material } from '../material.ts';
 import { mayRunEtcd, narrowed } from '../../../cluster/members/member.ts';
 import { readConfigMaps, readSecrets, withSecrets } from '../read-material.ts';
-import {
-  readable,
-  type KubernetesObject,
-  type Resource,
-  type ApiReader,
-} from '../../../cluster/api/api.ts';
+import { readable, type KubernetesObject, type ApiReader } from '../../../cluster/api/api.ts';
 import { decodeGuard, guardsIn, type EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
 import { NAMESPACES } from '../../../cluster/guards/protection.ts';
+import { podsIn } from '../../../cluster/guards/cluster-reader.ts';
 
 const READ_MS = 10_000;
 /** All pods of a large cluster. */
@@ -31,7 +27,7 @@ export async function etcdNamespaces(
   api: ApiReader,
   namespace: string | null,
 ): Promise<readonly EtcdNamespace[]> {
-  const pods = await api.list(resourceOf('pods', namespace), { narrowed }, LIST_MS);
+  const pods = await api.list(podsIn(namespace), { narrowed }, LIST_MS);
   const byNamespace = Map.groupBy(pods, ({ metadata }) => metadata.namespace ?? '');
   const found: EtcdNamespace[] = [];
   for (const [name, all] of [...byNamespace].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
@@ -66,8 +62,4 @@ async function etcdNamespace(
       nowMs: Date.now(),
     },
   };
-}
-
-function resourceOf(plural: string, namespace: string | null): Resource {
-  return { prefix: '/api/v1', plural, namespace };
 }
