@@ -39,6 +39,12 @@ function decoded(secret: KubernetesObject): Data {
   );
 }
 
+/** null: there is no right to list them, or it is Kubernetes 1.20, which has them by another name. */
+export function readBudgets(api: Pick<KubernetesApi, 'list'>, namespace: string) {
+  const resource = { prefix: '/apis/policy/v1', plural: 'poddisruptionbudgets', namespace };
+  return readable(api.list(resource, {}, READ_MS));
+}
+
 /** A Secret may have the config file that no ConfigMap has. */
 export function withSecrets(
   configMaps: ReadonlyMap<string, Data>,

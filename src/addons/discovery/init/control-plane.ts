@@ -2,10 +2,12 @@ import type { Json } from '../../../text/json.ts';
 import { controlPlaneOf, type ControlPlane } from '../control-plane.ts';
 import { guardOnControlPlane, standInBudget, standInObjects } from '../stand-ins.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
-import { readable, type KubernetesApi, type Resource } from '../../../cluster/api/api.ts';
+import { readable, type Resource, type ApiReader } from '../../../cluster/api/api.ts';
 import { NODES } from '../../../cluster/guards/cluster-reader.ts';
 import { NAMESPACES } from '../../../cluster/guards/protection.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
+import { readBudgets } from '../read-material.ts';
+import { ENOUGH_MEMBERS } from '../policy.ts';
 
 const READ_MS = 10_000;
 /** Where control planes have their static pods, if they have any. */
@@ -18,13 +20,6 @@ const DEPLOYMENTS: Resource = {
   namespace: GUARD,
 };
 
-/** Kubernetes 1.20 has them by another name. */
-const BUDGETS: Resource = {
-  prefix: '/apis/policy/v1',
-  plural: 'poddisruptionbudgets',
-  namespace: CONTROL_PLANE_NAMESPACE,
-};
-
 /** What is said of an etcd or several, and what protects them. */
 export interface Proposed {
   readonly report: string;
@@ -33,7 +28,7 @@ export interface Proposed {
 
 /** null: it is not asked for, or none that is known. */
 export async function controlPlaneProposal(
-  api: Pick<KubernetesApi, 'get' | 'list'>,
+  api: ApiReader,
   found: readonly EtcdNamespace[],
   place: string | null,
 ): Promise<Proposed | null> {
@@ -54,13 +49,7 @@ export function besidesControlPlane(found: readonly EtcdNamespace[]): readonly E
   });
 }
 
-/** With fewer it can spare none, and would never be drained. */
-const ENOUGH_MEMBERS = 3;
-
-async function proposalFor(
-  plane: ControlPlane,
-  api: Pick<KubernetesApi, 'get' | 'list'>,
-): Promise<Proposed> {
+async function proposalFor(plane: ControlPlane, api: ApiReader): Promise<Proposed> {
   const { distribution, nodes, addresses, obstacles } = plane;
   const title = `control plane: etcd of ${distribution} on ${nodes.join(', ')}`;
   const say = (...notes: readonly string[]): string =>
@@ -87,7 +76,7 @@ async function proposalFor(
       ? ['its etcd has to listen on the address of the node: see docs/control-plane.md']
       : []),
   ];
-  const budgets = await readable(api.list(BUDGETS, {}, READ_MS));
+  const budgets = await readBudgets(api, CONTROL_PLANE_NAMESPACE);
   const objects = [
     ...standInObjects(plane),
     ...(budgets === null ? [] : [standInBudget(plane)]),

@@ -5,11 +5,12 @@ import { labelsOf } from '../../../cluster/members/member.ts';
 import { policyFor, sizeOf } from '../policy.ts';
 import { reach, type Try } from '../reach.ts';
 import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
-import type { KubernetesApi } from '../../../cluster/api/api.ts';
+import type { ApiReader } from '../../../cluster/api/api.ts';
 import type { Json } from '../../../text/json.ts';
-import { missingBudget } from './missing-budget.ts';
 import { ownersOf } from './owners.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
+import { readBudgets } from '../read-material.ts';
+import { budgetFor } from '../budget.ts';
 
 /** What protects an etcd, besides the label of its namespace. */
 export interface Protection {
@@ -19,7 +20,7 @@ export interface Protection {
 }
 
 export interface Looking {
-  readonly api: Pick<KubernetesApi, 'get' | 'list'>;
+  readonly api: ApiReader;
   readonly trial: Try;
 }
 
@@ -44,7 +45,8 @@ export async function protectionOf(
   const owners = await ownersOf(api, cluster);
   const surroundings = { ...owners, voters: tried.kind === 'reached' ? tried.voters : 0 };
   const policy = policyFor(cluster, surroundings);
-  const budget = await missingBudget(api, cluster, sizeOf(cluster, surroundings));
+  const budgets = await readBudgets(api, namespace.name);
+  const budget = budgets && budgetFor(cluster, sizeOf(cluster, surroundings), budgets);
   return {
     objects: [
       ...(budget === null ? [] : [budget]),
