@@ -1,20 +1,17 @@
 import { listOf, recordOf } from '../../text/json.ts';
 import { authenticationOf } from './authentication.ts';
-import { clientUrl, speaksTls } from './client-url.ts';
+import { clientUrl, speaksTls, CLIENT_PORT } from './client-url.ts';
 import type { Material } from './material.ts';
 import type { Member } from '../../cluster/members/member.ts';
 import { joined, NOTHING, type Part } from './part.ts';
 import { mountedTls, tlsOf } from './tls.ts';
-
-/** The port of etcd and of a guard where none is given. */
-const CLIENT_PORT = 2379;
 
 /**
  * `spec.members`, by one member: they are alike in all. What its pods tell comes first; what else may be true stands
  * behind it, for one that refuses that.
  */
 export function connectionsTo(member: Member, material: Material): readonly Part[] {
-  const port = Number(clientUrl(member)?.port || CLIENT_PORT);
+  const port = clientUrl(member)?.port ?? CLIENT_PORT;
   const told = port === CLIENT_PORT ? NOTHING : { ...NOTHING, spec: { port } };
   const authentication = authenticationOf(member, material);
   const by = (tls: Part): Part => joined(told, tls, authentication);

@@ -9,6 +9,7 @@ import {
   parseJson,
 } from '../../text/json.ts';
 import { labelsOf, type Member } from '../../cluster/members/member.ts';
+import { CLIENT_PORT, LOOPBACK, urlsIn, type ClientUrl } from './client-url.ts';
 
 /** A node that runs a member of a control plane, as far as it can be read. */
 export interface EtcdNode {
@@ -19,14 +20,12 @@ export interface EtcdNode {
   readonly member: Member | null;
 }
 
-const CLIENT_PORT = 2379;
-
 /** host:port where its member is reached, unless that is at the node's own address and the usual port. */
 export function otherAddress(one: EtcdNode): string | null {
   const own = ownHost(one);
   const hosts = urlsForOthers(one).map((url) => ({
     host: ANY_ADDRESS.test(url.hostname) ? own : url.hostname,
-    port: Number(url.port || CLIENT_PORT),
+    port: url.port,
   }));
   const { host = null, port } = hosts.find((url) => url.host === own) ?? hosts[0] ?? {};
   if (host === null || (host === own && port === CLIENT_PORT)) return null;
@@ -38,13 +37,12 @@ export function isOnLoopbackAlone(one: EtcdNode): boolean {
   return clientUrls(one).length > 0 && urlsForOthers(one).length === 0;
 }
 
-const LOOPBACK = /^(localhost|127\..*|\[::1\])$/;
 const ANY_ADDRESS = /^(0\.0\.0\.0|\[::\])$/;
 
 /** By which kubeadm's API servers reach the etcd of other nodes. */
 export const ADVERTISED = 'kubeadm.kubernetes.io/etcd.advertise-client-urls';
 
-function urlsForOthers(one: EtcdNode): readonly URL[] {
+function urlsForOthers(one: EtcdNode): readonly ClientUrl[] {
   const told = urlsIn(one.member?.pod.annotations[ADVERTISED]);
   const advertised = new Set(told.map(({ host }) => host));
   return clientUrls(one).filter(
@@ -53,20 +51,10 @@ function urlsForOthers(one: EtcdNode): readonly URL[] {
 }
 
 /** At which its member listens; none: it does not tell. */
-function clientUrls({ node, member }: EtcdNode): readonly URL[] {
+function clientUrls({ node, member }: EtcdNode): readonly ClientUrl[] {
   const noted = ofRancher(node, (program) => `etcd.${program}.cattle.io/node-address`);
   const told = urlsIn(member?.settings.text('listen-client-urls'));
   return told.length > 0 || noted === null ? told : urlsIn(`https://${inUrl(noted)}`);
-}
-
-/** Without sockets of the file system, which have no host. */
-function urlsIn(list: string | null | undefined): readonly URL[] {
-  return (list ?? '')
-    .split(',')
-    .map((url) => url.trim())
-    .filter((url) => URL.canParse(url))
-    .map((url) => new URL(url))
-    .filter(({ hostname }) => hostname !== '');
 }
 
 /** The address of pods on its network, as a URL has it; null: it is not known. */

@@ -164,6 +164,7 @@ volumes:
   );
 
   it.each([
+    ['http://0.0.0.0:80', { port: 80 }],
     ['http://$(POD_IP):4001', { port: 4001 }],
     ['unix:///run/etcd.sock,http://0.0.0.0:4001', { port: 4001 }],
     ['http://127.0.0.1:8001,http://[::]:4001', { port: 4001 }],
