@@ -7,11 +7,11 @@ import { html, trusted, type Html } from './html.ts';
 import type { LastLook } from './looks.ts';
 import { DECISION_REASONS, writeQuery, type GuardPage, type PageQuery } from './query.ts';
 import { SCRIPT } from './script.ts';
-import type { StatusPageOptions } from './status-page.ts';
 import { STYLE } from './style.ts';
+import type { PageContext } from '../../serve/add-on.ts';
 
 /** What stands on every page, whatever it shows. */
-interface PageFrame extends Pick<StatusPageOptions, 'version' | 'replica'> {
+interface PageFrame extends Pick<PageContext, 'version' | 'replica'> {
   readonly query: PageQuery;
   /** null: it answers reviews; else why not. */
   readonly unready: string | null;

@@ -100,8 +100,8 @@ function node(row: PodRow, { x, y }: Place): Html {
   </g>`;
 }
 
-function verdictLabel({ verdict, isPod }: PodRow) {
-  if (!isPod || verdict === null) return { kind: '', text: 'no known pod' };
+function verdictLabel({ verdict }: PodRow) {
+  if (verdict === null) return { kind: '', text: 'no known pod' };
   if (verdict.terminating) return { kind: 'asks', text: 'terminating' };
   if (verdict.reserved) return { kind: 'asks', text: 'reserved' };
   return verdict.decision === 'allow'
@@ -116,10 +116,8 @@ function apart(learners: readonly PodRow[], y: number): Html {
     ${learners.map((row, index) => node(row, { x: Math.round(step * (index + 1)), y: y + 66 }))}`;
 }
 
-/** The end tells pods of one StatefulSet apart. Isolated, so that no text turns what is around it. */
+/** The end tells pods of one StatefulSet apart. */
 function label(name: string): string {
   const letters = Array.from(name);
-  const shown =
-    letters.length <= LONGEST_LABEL ? name : `…${letters.slice(1 - LONGEST_LABEL).join('')}`;
-  return `\u2068${shown}\u2069`;
+  return letters.length <= LONGEST_LABEL ? name : `…${letters.slice(1 - LONGEST_LABEL).join('')}`;
 }

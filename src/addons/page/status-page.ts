@@ -21,10 +21,6 @@ import {
 import { GUARDS_A_PAGE, guardPage, inOrder, readQuery, wrongIn, type PageQuery } from './query.ts';
 import { ICON } from './style.ts';
 
-export interface StatusPageOptions extends PageContext {
-  readonly decisions: DecisionLog;
-}
-
 /** A page is shown with what was seen this lately. */
 const YOUNG_MS = 1_000;
 /** How long a page waits for members that are slow to answer; what is still missing comes live. */
@@ -43,19 +39,20 @@ const HEADERS: Readonly<Record<string, string>> = {
 };
 
 export function servePage(context: PageContext): RunningPage {
-  return new StatusPage({ ...context, decisions: new DecisionLog() });
+  return new StatusPage(context);
 }
 
 /** The status page, its JSON and its events; costs nothing without clients. */
-export class StatusPage {
+class StatusPage {
   readonly routes = Router();
-  readonly #options: StatusPageOptions;
+  readonly #context: PageContext;
   readonly #looks: Looks;
+  readonly #decisions = new DecisionLog();
   readonly #ordered = new ExpiringCache<readonly ListedGuard[]>(ORDER_MS);
 
-  constructor(options: StatusPageOptions) {
-    this.#options = options;
-    this.#looks = new Looks(options.source);
+  constructor(context: PageContext) {
+    this.#context = context;
+    this.#looks = new Looks(context.source);
     const streams = new EventStreams((query) => this.#watched(query));
     this.routes.use((_request, response, next) => {
       response.set(HEADERS);
@@ -80,7 +77,7 @@ export class StatusPage {
   }
 
   onDecided(decided: Decided): void {
-    this.#options.decisions.add(decided);
+    this.#decisions.add(decided);
   }
 
   /** No more guards are looked at. */
@@ -89,7 +86,7 @@ export class StatusPage {
   }
 
   async #document(query: PageQuery): Promise<string> {
-    const { version, replica, unready } = this.#options;
+    const { version, replica, unready } = this.#context;
     await this.#look(query);
     return pageDocument({ version, replica, query, unready: await unready() }, this.#parts(query));
   }
@@ -107,7 +104,7 @@ export class StatusPage {
 
   /** Gives what the page shows, for programs. */
   async #status(query: PageQuery): Promise<object> {
-    const { version, replica, decisions } = this.#options;
+    const { version, replica } = this.#context;
     await this.#look(query);
     const { guards, ...numbers } = guardPage(this.#guards(), query);
     return {
@@ -118,7 +115,7 @@ export class StatusPage {
       perPage: GUARDS_A_PAGE,
       items: guards.map((guard) => statusItem(guard, this.#looks.get(guard))),
       nodes: this.#nodesOf(guards),
-      decisions: chosenDecisions(decisions.entries, query),
+      decisions: chosenDecisions(this.#decisions.entries, query),
     };
   }
 
@@ -144,7 +141,7 @@ export class StatusPage {
 
   #parts(query: PageQuery): LiveParts {
     const page = guardPage(this.#guards(), query);
-    const { entries } = this.#options.decisions;
+    const { entries } = this.#decisions;
     return {
       summary: guardSummary(page),
       guards: guardList(page, query, (guard) => this.#looks.get(guard)),
@@ -154,7 +151,7 @@ export class StatusPage {
   }
 
   #guards(): readonly ListedGuard[] {
-    return this.#ordered.get('all', () => inOrder(this.#options.source.known()));
+    return this.#ordered.get('all', () => inOrder(this.#context.source.known()));
   }
 }
 

@@ -3,18 +3,17 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { guardKey, type GuardName } from '../../../src/cluster/guards/guard-name.ts';
 import type { Observation, ListedGuard } from '../../../src/status/observation.ts';
-import { DecisionLog } from '../../../src/addons/page/decisions.ts';
 import { standingOf } from '../../../src/status/weaknesses.ts';
-import { StatusPage } from '../../../src/addons/page/status-page.ts';
+import { servePage } from '../../../src/addons/page/status-page.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
 import { until } from '../../harness/until.ts';
 import { listen, send, type Answer } from '../../webhook/server/client.ts';
 import { guardLook } from './guard-look.ts';
+import type { RunningPage } from '../../../src/serve/add-on.ts';
 
 let guards: Map<string, Observation>;
 let looked: string[];
-let decisions: DecisionLog;
-let page: StatusPage;
+let page: RunningPage;
 let server: Server;
 let port: number;
 
@@ -25,8 +24,7 @@ function put(look: Observation): void {
 beforeEach(async () => {
   guards = new Map();
   looked = [];
-  decisions = new DecisionLog();
-  page = new StatusPage({
+  page = servePage({
     source: {
       looksPerSecond: 20,
       known: (): readonly ListedGuard[] =>
@@ -40,7 +38,6 @@ beforeEach(async () => {
         return guards.get(guardKey(guard)) ?? null;
       },
     },
-    decisions,
     version: '1.2.3',
     replica: 'etcd-guard-x',
     unready: async () => null,
@@ -114,7 +111,7 @@ describe('the page', () => {
   });
 
   it('shows what others have chosen as text', async () => {
-    decisions.add({
+    page.onDecided({
       operation: 'delete',
       namespace: 'default',
       pod: '<img src=x onerror=alert(1)>',
@@ -165,7 +162,7 @@ describe('/api/status', () => {
 
   it('has the same as the page', async () => {
     put(guardLook());
-    decisions.add({
+    page.onDecided({
       operation: 'eviction',
       namespace: 'default',
       pod: 'etcd-0',
@@ -280,7 +277,7 @@ class Follower {
 }
 
 function add(pod: string, decision: 'allow' | 'deny'): void {
-  decisions.add({
+  page.onDecided({
     operation: 'delete',
     namespace: 'default',
     pod,
