@@ -1,14 +1,12 @@
 import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
-import { knownGuard } from '../../status/watched-guards.ts';
 import { memberIn } from '../../cluster/members/member.ts';
-import { matchesLabels } from '../../cluster/guards/label-selector.ts';
 import { isOfJob } from '../../cluster/members/pod-facts.ts';
 import { type KubernetesApi, type KubernetesObject, onApiError } from '../../cluster/api/api.ts';
 import { NODES, podsIn } from '../../cluster/guards/cluster-reader.ts';
-import { decodeGuard, guardsIn, shownIn } from '../../cluster/guards/guard-resource.ts';
+import { guardsIn, shownIn } from '../../cluster/guards/guard-resource.ts';
 import { byName } from '../../text/by-name.ts';
 import { CommandError } from '../command.ts';
-import { isGuarding } from '../guards/guards.ts';
+import { selectingOf } from '../../cluster/guards/selecting-guards.ts';
 
 const READ_MS = 10_000;
 
@@ -42,8 +40,7 @@ export async function findingEtcd(
   api: Pick<KubernetesApi, 'get' | 'list'>,
   namespace: string | null,
 ): Promise<(node: string) => Promise<NodeContents>> {
-  const objects = await api.list(guardsIn(namespace), {}, READ_MS);
-  const guards = objects.filter((object) => isGuarding({ object })).map(selecting);
+  const guards = await api.list(guardsIn(namespace), {}, READ_MS);
   return async (name) => {
     const labels = await labelsOfNode(name, api);
     const there = { fieldSelector: `spec.nodeName=${name}` };
@@ -59,32 +56,22 @@ export async function findingEtcd(
   };
 }
 
-function selecting(object: KubernetesObject) {
-  const { namespace, name, selector } = knownGuard(object);
-  const membersRunOnNodes = decodeGuard(object).guard?.spec.members.runOn === 'Nodes';
-  return { namespace, name, selector, membersRunOnNodes, leader: shownIn(object).leader };
-}
-
 /** Finds a pod's guard; nothing for a pod that has nothing to do with etcd. */
 function etcdPodOf(
   object: KubernetesObject,
-  guards: readonly ReturnType<typeof selecting>[],
+  guards: readonly KubernetesObject[],
 ): readonly EtcdPod[] {
   const pod = decodePod(object);
-  if (pod === null) return [];
-  const guard = guards.find(
-    ({ namespace, selector }) =>
-      namespace === pod.namespace && selector !== null && matchesLabels(selector, pod.labels),
-  );
-  if (isOfJob(pod) || (guard === undefined && memberIn(object, new Map()) === null)) return [];
-  return [
-    {
-      pod,
-      guard: guard?.name ?? null,
-      standIn: guard?.membersRunOnNodes === true,
-      recordedLeader: guard?.leader === pod.name,
-    },
-  ];
+  if (pod === null || isOfJob(pod)) return [];
+  const near = guards.filter(({ metadata }) => metadata.namespace === pod.namespace);
+  const [first] = selectingOf(near, pod);
+  if (first === undefined) {
+    const runsEtcd = memberIn(object, new Map()) !== null;
+    return runsEtcd ? [{ pod, guard: null, standIn: false, recordedLeader: false }] : [];
+  }
+  const standIn = first.guard?.spec.members.runOn === 'Nodes';
+  const recordedLeader = shownIn(first.object).leader === pod.name;
+  return [{ pod, guard: first.object.metadata.name, standIn, recordedLeader }];
 }
 
 /** `default/etcd-0` */

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { findingEtcd, titleOf } from '../../../src/cli/check/etcd-on-nodes.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
+import { AUTO_MADE } from '../../../src/cluster/guards/auto-made.ts';
 
 const MIRROR = { 'kubernetes.io/config.mirror': 'x' };
 
@@ -46,6 +47,12 @@ describe('what of etcd is on a node', () => {
       pods,
       hasHiddenMember: false,
     });
+  });
+
+  it('is of the guard that reviews go by: that of people, not one that was made by itself', async () => {
+    const made = { ...GUARD, metadata: { ...GUARD.metadata, name: 'auto', labels: AUTO_MADE } };
+    const find = await findingEtcd(new FakeKubernetes(NODE, STAND_IN, made, GUARD), null);
+    expect((await find('cp-1')).pods).toMatchObject([{ guard: 'etcd' }]);
   });
 
   it('may be a member that runs in no pod', async () => {
