@@ -66,17 +66,12 @@ export class FileSource implements GuardSource {
     this.#byNamespace = Map.groupBy(next.values(), ({ guard }) => guard.namespace);
   }
 
-  async read(subject: Subject): Promise<GuardedTarget> {
-    const { namespace, name, pod } = subject;
-    const selecting = this.#selecting(subject);
+  async read({ namespace, name, pod }: Subject): Promise<GuardedTarget> {
+    const inNamespace = this.#byNamespace.get(namespace) ?? [];
+    const selecting = inNamespace.filter((guard) => selects(guard, name, pod));
     const port = selecting[0]?.loaded.document.spec.members.port ?? null;
     const target = pod === null ? factsOfName(namespace, name) : factsOfPod(pod, port);
     return { target, clusters: selecting.map((guard) => guard.clusterFor(name)) };
-  }
-
-  #selecting({ namespace, name, pod }: Subject): readonly FileGuard[] {
-    const inNamespace = this.#byNamespace.get(namespace) ?? [];
-    return inNamespace.filter((guard) => selects(guard, name, pod));
   }
 
   close(): void {

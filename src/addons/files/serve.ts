@@ -1,8 +1,7 @@
-import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { Guard } from '../../decision/situation.ts';
 import { problemText } from './document.ts';
 import { followGuardFiles, type LoadedGuard } from './file-guards.ts';
-import { FileSource, type FileSourceContext } from './file-source.ts';
+import { FileSource } from './file-source.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { refreshClusters } from './refresh.ts';
 import { fileSnapshot, rivalsAmong } from './file-snapshot.ts';
@@ -15,12 +14,22 @@ import { loadGuards } from './commands.ts';
 /** Guards from files, which are followed; throws a CommandError that names every problem. */
 export async function serveFiles(files: readonly string[], context: Observers): Promise<Backend> {
   const guards = await loadGuards(files);
-  const source = guardSource(guards, context, (guard, view) => status.saw(guard, view));
-  const status = statusFromFiles(source);
+  const { metrics, traces } = context;
+  /** How each guard's cluster stood at the last look: no more, since there may be thousands. */
+  const standings = new WeakMap<Guard, Standing>();
+  const source = new FileSource(guards, {
+    connect: (settings) => traces.connect(settings, metrics),
+    activeMs: activeOfThisProcess,
+    viewed(guard, view) {
+      metrics.cluster(guard, view);
+      standings.set(guard, standingOf(view));
+    },
+  });
+  addToMetrics(source, context);
   const running: { stop(): void }[] = [];
   return {
     source,
-    status,
+    status: statusFromFiles(source, standings),
     // Events need an API to be kept in; the log says the same.
     recordEvent: () => undefined,
     start() {
@@ -33,19 +42,7 @@ export async function serveFiles(files: readonly string[], context: Observers): 
   };
 }
 
-function guardSource(
-  guards: readonly LoadedGuard[],
-  { metrics, traces }: Observers,
-  viewed: FileSourceContext['viewed'],
-): FileSource {
-  const source = new FileSource(guards, {
-    connect: (settings) => traces.connect(settings, metrics),
-    activeMs: activeOfThisProcess,
-    viewed(guard, view) {
-      metrics.cluster(guard, view);
-      viewed(guard, view);
-    },
-  });
+function addToMetrics(source: FileSource, { metrics }: Observers): void {
   metrics.readAtScrape(() =>
     source.guards.map(({ guard, ledger, loaded }) => ({
       namespace: guard.namespace,
@@ -59,7 +56,6 @@ function guardSource(
   );
   for (const { guard } of source.guards) metrics.addGuard(guard);
   metrics.keepsStatus(true);
-  return source;
 }
 
 function followGuards(
@@ -88,15 +84,10 @@ function followGuards(
   });
 }
 
-/** The status page's view of guards from files; `saw` takes in what was seen of one besides. */
-function statusFromFiles(
-  source: FileSource,
-): StatusSource & { saw(guard: Guard, view: ClusterView): void } {
-  /** How each guard's cluster stood at the last look: no more, since there may be thousands. */
-  const standings = new WeakMap<Guard, Standing>();
+/** The status page's view of guards from files. */
+function statusFromFiles(source: FileSource, standings: WeakMap<Guard, Standing>): StatusSource {
   return {
     looksPerSecond: 20,
-    saw: (guard, view) => void standings.set(guard, standingOf(view)),
     known() {
       const rivals = rivalsAmong(source.guards);
       return source.guards.map((one) => ({
