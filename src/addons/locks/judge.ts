@@ -45,7 +45,7 @@ export interface LockVerdict {
   /** Why it is denied; null: it is not. */
   readonly message: string | null;
   readonly warnings: readonly string[];
-  /** The lock that denies, or else the first that holds; of several, the first by name. */
+  /** The lock that denies, or else warns, or else holds; of several, the first by name. */
   readonly lock: Lock | null;
   /** Those that it was held against. */
   readonly locks: readonly Lock[];
@@ -65,13 +65,14 @@ export function judgeChange(
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   if (holding.length === 0) return allow('NotLocked');
   const against = holding.filter((lock) => !lock.exclusive.some((actor) => isActor(actor, change)));
-  if (against.length === 0) return allow('Exclusive', holding);
+  const [first] = against;
+  if (first === undefined) return allow('Exclusive', holding);
   if (isEssential(change)) return allow('Essential', holding);
   const warnings = against
     .filter(({ enforcement }) => enforcement === 'Warn')
     .map((lock) => `would be ${sentence(lock, change)}`);
   const denying = against.find(({ enforcement }) => enforcement === 'Deny');
-  if (denying === undefined) return { ...allow('Warned', holding), warnings };
+  if (denying === undefined) return { ...allow('Warned', holding), warnings, lock: first };
   const message = refusalText({ why: [sentence(denying, change)], next: advice(denying) });
   return { ...allow('Locked', holding), kind: 'deny', message, warnings, lock: denying };
 }

@@ -159,6 +159,14 @@ describe('several locks', () => {
     expect(judged({ by: 'bob' }, both)).toMatchObject({ kind: 'allow', reason: 'Exclusive' });
   });
 
+  test('a warning is told of on the lock that warns, not on one that lets the actor pass', () => {
+    const locks = [
+      lock({ name: 'a', exclusive: [{ kind: 'User', name: 'bob' }] }),
+      lock({ name: 'b', enforcement: 'Warn' }),
+    ];
+    expect(judged({ by: 'bob' }, locks)).toMatchObject({ reason: 'Warned', lock: { name: 'b' } });
+  });
+
   test('one that denies counts more than one that warns, whose warning is told as well', () => {
     const locks = [lock({ name: 'a', enforcement: 'Warn' }), lock({ name: 'b' })];
     expect(judged({}, locks)).toMatchObject({
