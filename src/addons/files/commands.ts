@@ -5,7 +5,7 @@ import { namedPod } from '../../status/dry-run.ts';
 import { CommandError } from '../../cli/command.ts';
 import { FileSource } from './file-source.ts';
 import { fileSnapshot } from './file-snapshot.ts';
-import { type LoadedGuard, loadGuardFiles } from './file-guards.ts';
+import { type LoadedGuard, loadGuardFiles, type Fingerprints } from './file-guards.ts';
 import { problemText } from './document.ts';
 
 /** The guards of these files; throws a CommandError that names every problem. */
@@ -35,8 +35,11 @@ export async function openFiles(
 }
 
 /** Throws a CommandError that names every problem. */
-export async function loadGuards(files: readonly string[]): Promise<readonly LoadedGuard[]> {
-  const { guards, problems } = await loadGuardFiles(files);
+export async function loadGuards(
+  files: readonly string[],
+  read?: Fingerprints,
+): Promise<readonly LoadedGuard[]> {
+  const { guards, problems } = await loadGuardFiles(files, read);
   if (problems !== undefined) throw new CommandError(problems.map(problemText));
   return guards;
 }

@@ -13,11 +13,18 @@ export interface LoadedGuard {
   readonly settings: ConnectionSettings;
 }
 
+/** By path, the fingerprint of each file before it was read: what changes during a load is seen afterwards. */
+export type Fingerprints = Map<string, string>;
+
 /** Reads and checks all files together: a guard may not appear twice, in whichever files. */
-export async function loadGuardFiles(files: readonly string[]): Promise<Checked<LoadedGuard>> {
+export async function loadGuardFiles(
+  files: readonly string[],
+  read: Fingerprints = new Map(),
+): Promise<Checked<LoadedGuard>> {
   const problems: Problem[] = [];
   const guards: LoadedGuard[] = [];
   const seen = new Map<string, string>();
+  await addFingerprints(files, read);
   for (const file of files) {
     const parsed = await parseFile(file);
     if (parsed.problems !== undefined) {
@@ -33,6 +40,7 @@ export async function loadGuardFiles(files: readonly string[]): Promise<Checked<
         problems.push({ ...at, path: 'metadata.name', message });
       }
       seen.set(key, `${file} document ${at.document}`);
+      await addFingerprints(filesOf(document), read);
       const connection = await readConnection(document.spec.members, at);
       if ('problems' in connection) problems.push(...connection.problems);
       else guards.push({ document, settings: connection.settings });
@@ -64,31 +72,22 @@ const POLL_MS = 1_000;
  */
 export function followGuardFiles(
   files: readonly string[],
-  initial: readonly LoadedGuard[],
+  initial: Fingerprints,
   events: GuardFileEvents,
 ): Repeating {
-  let named = [...files, ...initial.flatMap(filesOf)];
-  let seen = fingerprint(named);
+  let read = initial;
   let complaint = '';
   let stopped = false;
 
   async function look(): Promise<void> {
-    const now = fingerprint(named);
-    if (complaint === '' && (await now) === (await seen)) return;
-    // Taken before the load: what changes during it is seen the next time.
-    seen = now;
-    const { guards, problems } = await loadGuardFiles(files);
+    if (complaint === '' && !(await hasChanged(read))) return;
+    read = new Map();
+    const { guards, problems } = await loadGuardFiles(files, read);
     if (stopped) return;
     const before = complaint;
     complaint = problems === undefined ? '' : JSON.stringify(problems);
-    if (problems !== undefined) {
-      if (complaint !== before) events.onBroken(problems);
-      return;
-    }
-    const next = [...files, ...guards.flatMap(filesOf)];
-    if (next.join() !== named.join()) seen = fingerprint(next);
-    named = next;
-    events.onLoaded(guards);
+    if (problems === undefined) events.onLoaded(guards);
+    else if (complaint !== before) events.onBroken(problems);
   }
 
   const looking = repeatedly(look, POLL_MS);
@@ -100,22 +99,26 @@ export function followGuardFiles(
   };
 }
 
-function filesOf({ document }: LoadedGuard): readonly string[] {
+function filesOf(document: GuardDocument): readonly string[] {
   const { tls, auth } = document.spec.members;
   return [tls?.caFile, tls?.certFile, tls?.keyFile, auth?.usernameFile, auth?.passwordFile].filter(
     (file) => file !== undefined,
   );
 }
 
+async function addFingerprints(files: readonly string[], read: Fingerprints): Promise<void> {
+  for (const file of files) read.set(file, read.get(file) ?? (await fingerprint(file)));
+}
+
+async function hasChanged(read: Fingerprints): Promise<boolean> {
+  const changes = [...read].map(async ([file, before]) => (await fingerprint(file)) !== before);
+  return (await Promise.all(changes)).includes(true);
+}
+
 /** Changes with content, but not with access; a missing file has one too. */
-async function fingerprint(files: readonly string[]): Promise<string> {
-  const marks = await Promise.all(
-    files.map((file) =>
-      stat(file).then(
-        ({ ino, size, mtimeMs }) => `${ino}:${size}:${mtimeMs}`,
-        () => 'missing',
-      ),
-    ),
+function fingerprint(file: string): Promise<string> {
+  return stat(file).then(
+    ({ ino, size, mtimeMs }) => `${ino}:${size}:${mtimeMs}`,
+    () => 'missing',
   );
-  return marks.join(' ');
 }

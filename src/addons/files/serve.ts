@@ -1,6 +1,6 @@
 import type { Guard } from '../../decision/situation.ts';
 import { problemText } from './document.ts';
-import { followGuardFiles, type LoadedGuard } from './file-guards.ts';
+import { followGuardFiles, type Fingerprints } from './file-guards.ts';
 import { FileSource } from './file-source.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { refreshClusters } from './refresh.ts';
@@ -13,7 +13,8 @@ import { loadGuards } from './commands.ts';
 
 /** Guards from files, which are followed; throws a CommandError that names every problem. */
 export async function serveFiles(files: readonly string[], context: Observers): Promise<Backend> {
-  const guards = await loadGuards(files);
+  const read: Fingerprints = new Map();
+  const guards = await loadGuards(files, read);
   const { metrics, traces } = context;
   /** How each guard's cluster stood at the last look: no more, since there may be thousands. */
   const standings = new WeakMap<Guard, Standing>();
@@ -33,7 +34,7 @@ export async function serveFiles(files: readonly string[], context: Observers): 
     // Events need an API to be kept in; the log says the same.
     recordEvent: () => undefined,
     start() {
-      running.push(refreshClusters(source), followGuards(files, guards, { ...context, source }));
+      running.push(refreshClusters(source), followGuards(files, read, { ...context, source }));
     },
     close() {
       for (const one of running) one.stop();
@@ -60,7 +61,7 @@ function addToMetrics(source: FileSource, { metrics }: Observers): void {
 
 function followGuards(
   files: readonly string[],
-  initial: readonly LoadedGuard[],
+  initial: Fingerprints,
   { source, metrics, log }: Observers & { readonly source: FileSource },
 ): { stop(): void } {
   return followGuardFiles(files, initial, {

@@ -3,7 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { problemText } from '../../../src/addons/files/document.ts';
-import { loadGuardFiles } from '../../../src/addons/files/file-guards.ts';
+import {
+  loadGuardFiles,
+  followGuardFiles,
+  type Fingerprints,
+} from '../../../src/addons/files/file-guards.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 
 let folder: string;
@@ -162,4 +166,16 @@ describe('the connection settings', () => {
     const tls = await loadOne(await file('tls-only.yaml', guard('a', { tls: {} })));
     expect(tls.settings).not.toEqual(plain.settings);
   });
+});
+
+it('a file that changes between its load and the start of the server is loaded again', async () => {
+  const files = [await file('early.yaml', guard('first'))];
+  const read: Fingerprints = new Map();
+  await loadGuardFiles(files, read);
+  await file('early.yaml', guard('second'));
+  const { promise, resolve: onLoaded, reject: onBroken } = Promise.withResolvers();
+  const following = followGuardFiles(files, read, { onLoaded, onBroken });
+  expect(await promise.finally(() => following.stop())).toMatchObject([
+    { document: { metadata: { name: 'second' } } },
+  ]);
 });
