@@ -17,7 +17,6 @@ import { mountsIn, type Mount } from './volumes.ts';
 export interface ContainerSnapshot {
   readonly name: string;
   readonly ports: readonly number[];
-  readonly portNames: readonly string[];
   readonly etcd: EtcdOptions;
   /** It may be a member of an etcd. */
   readonly looksLikeEtcd: boolean;
@@ -112,7 +111,6 @@ function containerOf(container: Json, pod: Json): ContainerSnapshot {
   return {
     name: stringOf(container['name']),
     ports: ports.map((port) => port['containerPort']).filter((port) => typeof port === 'number'),
-    portNames: ports.map(({ name }) => stringOf(name)).filter((name) => name !== ''),
     looksLikeEtcd: hasSignOfEtcd(container),
     etcd: {
       listenClientUrls: text('listen-client-urls'),

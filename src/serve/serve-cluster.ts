@@ -125,11 +125,11 @@ function statusFromCluster(
     async look({ namespace, name }) {
       const object = await reader.reads.get(guardsIn(namespace), name, API_MS);
       if (object === null || object.metadata.deletionTimestamp !== undefined) return null;
-      const look = await reader.look(object, timeLeft(LOOK_MS, API_MS));
+      const resolved = await reader.resolve(object, timeLeft(LOOK_MS, API_MS));
       const scope = readScope(slow, webhookConfiguration);
-      const pods = look.reading?.live ?? [];
+      const pods = resolved.reading?.live ?? [];
       const unprotected = await unprotectedNow(reader.reads, namespace, scope, pods);
-      const read = { ...look, others: known(), unprotected };
+      const read = { ...resolved, others: known(), unprotected };
       return observe(clusterSnapshot(read), { source });
     },
     close: () => reader.close(),

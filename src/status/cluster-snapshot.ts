@@ -2,7 +2,7 @@ import { showsQuorum } from '../decision/cluster-view.ts';
 import { selectorText } from '../cluster/guards/label-selector.ts';
 import type { MemberStatus } from '../cluster/guards/guard-resource.ts';
 import { byName } from '../text/by-name.ts';
-import type { Look } from '../cluster/guards/cluster-reader.ts';
+import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import { type ConditionState, isFalse } from '../cluster/api/metav1.ts';
 import { recordOf } from '../text/json.ts';
 import { NOTHING_INJECTED } from '../webhook/admission/components.ts';
@@ -48,7 +48,11 @@ export function guardStatus(
 }
 
 /** When a quorum of its etcd was first seen; null: never. Earlier versions kept the number of voters alone. */
-function seenSince({ guard, recorded }: Look, isSeen: boolean, now: string): string | null {
+function seenSince(
+  { guard, recorded }: ResolvedGuard,
+  isSeen: boolean,
+  now: string,
+): string | null {
   const { quorumSeenTime, voters, lastCheckTime = now } = recorded;
   if (quorumSeenTime !== undefined) return quorumSeenTime;
   if (voters !== undefined) return lastCheckTime;

@@ -9,12 +9,12 @@ import {
   type GuardStatus,
   type MemberStatus,
 } from '../cluster/guards/guard-resource.ts';
-import type { Look } from '../cluster/guards/cluster-reader.ts';
+import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import { oneLine, shortLine } from '../text/plain.ts';
 import { isOld } from './intervals.ts';
 
-interface StatusUpdate extends Pick<Look, 'object' | 'recorded'> {
+interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
   /** What tells which reservations have ended; null: not known, and all stay. */
   readonly reading: Pick<LedgerReading, 'guard' | 'pods' | 'readAtMs'> | null;
   readonly status: ClusterStatus;

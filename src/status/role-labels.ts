@@ -1,7 +1,7 @@
 import { leads, type ClusterView } from '../decision/cluster-view.ts';
 import { matchesLabels } from '../cluster/guards/label-selector.ts';
 import { reportable } from '../cluster/api/api.ts';
-import { API_MS, podsIn, type Look } from '../cluster/guards/cluster-reader.ts';
+import { API_MS, podsIn, type ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import { livePod, type LivePod } from '../cluster/members/live-pod.ts';
 import type { KnownGuard } from './watched-guards.ts';
 import type { FollowerContext } from './look-follower.ts';
@@ -17,7 +17,7 @@ type Role = 'leader' | 'follower' | 'learner';
  * label before the former one loses it, so that at no time neither has it.
  */
 export async function labelRoles(
-  { cluster, reading }: Look,
+  { cluster, reading }: ResolvedGuard,
   seen: ClusterView,
   writing: FollowerContext,
 ): Promise<void> {

@@ -1,13 +1,13 @@
 import { isAutoMade } from '../cluster/guards/auto-made.ts';
 import { matchesLabels, selectorText } from '../cluster/guards/label-selector.ts';
-import type { ClusterReading, Look } from '../cluster/guards/cluster-reader.ts';
+import type { ClusterReading, ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import type { EtcdGuard } from '../cluster/guards/guard-resource.ts';
 import type { Unprotected } from '../cluster/guards/protection.ts';
 import { isFalse, isTrue, isUnknown, type ConditionState } from '../cluster/api/metav1.ts';
 import type { KnownGuard } from './watched-guards.ts';
 
 /** An EtcdGuard as it was read, and what stands around it. */
-export interface ReadEtcdGuard extends Look {
+export interface ReadEtcdGuard extends ResolvedGuard {
   /** All guards of its namespace, or more. */
   readonly others: readonly KnownGuard[];
   /** Why deletions in its namespace are not judged; null: they are, or it is not known. */

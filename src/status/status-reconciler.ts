@@ -5,7 +5,11 @@ import { UNTIL_NEXT_LOOK_MS } from '../etcd/port.ts';
 import { guardKey, guardOf, type GuardName } from '../cluster/guards/guard-name.ts';
 import { matchesLabels, mayOverlap } from '../cluster/guards/label-selector.ts';
 import { reportable, type KubernetesObject } from '../cluster/api/api.ts';
-import { API_MS, type ClusterReader, type Look } from '../cluster/guards/cluster-reader.ts';
+import {
+  API_MS,
+  type ClusterReader,
+  type ResolvedGuard,
+} from '../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../cluster/guards/guard-resource.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
 import { guardStatus } from './cluster-snapshot.ts';
@@ -238,7 +242,7 @@ export class StatusReconciler {
   /** Reads the guard's pods, asks etcd, and writes what was found. */
   async #look(key: string, object: KubernetesObject, state: GuardState): Promise<void> {
     const { reader, guards, injects, onLooked } = this.#context;
-    const read = await reader.look(object, timeLeft(LOOK_MS, API_MS));
+    const read = await reader.resolve(object, timeLeft(LOOK_MS, API_MS));
     const { guard, fault } = read.cluster;
     const keepMs = this.#nextLookMs(object, state) < UNTIL_NEXT_LOOK_MS ? UNTIL_NEXT_LOOK_MS : 0;
     const answered = await askMembers(read.cluster, LOOK_MS, { keepMs });
@@ -263,7 +267,7 @@ export class StatusReconciler {
   }
 
   /** Writes the status, unless it says nothing new. */
-  async #writeStatus(read: Look, status: ClusterStatus, state: GuardState): Promise<void> {
+  async #writeStatus(read: ResolvedGuard, status: ClusterStatus, state: GuardState): Promise<void> {
     const { api, mayWrite } = this.#context;
     const sinceWrittenMs = performance.now() - state.writtenAt;
     const next = withStatus({
@@ -282,7 +286,11 @@ export class StatusReconciler {
   }
 
   /** Keeps the role labels, and whatever add-ons write by a look. */
-  async #writeToPods(read: Look, { view, answers }: Answered, state: GuardState): Promise<void> {
+  async #writeToPods(
+    read: ResolvedGuard,
+    { view, answers }: Answered,
+    state: GuardState,
+  ): Promise<void> {
     const { roleLabels, followers } = this.#context;
     if (roleLabels) await labelRoles(read, view, this.#context);
     const key = guardKey(read.cluster.guard);
@@ -294,7 +302,7 @@ export class StatusReconciler {
 }
 
 function clusterFigures(
-  { cluster }: Look,
+  { cluster }: ResolvedGuard,
   view: ClusterView,
   status: ClusterStatus,
 ): ClusterFigures {

@@ -169,7 +169,7 @@ function entry(pod: string) {
 async function reserve(pod: string): Promise<unknown> {
   const object = await api.get(guardsIn('default'), 'etcd', 1_000);
   if (object === null) throw new Error('no guard');
-  const { reading } = await reader.look(object, () => 1_000);
+  const { reading } = await reader.resolve(object, () => 1_000);
   if (reading === null) throw new Error('not read');
   const cluster = reader.cluster(reading, { uid: `uid-of-${pod}`, name: pod });
   return cluster.reserve({

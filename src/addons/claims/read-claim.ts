@@ -11,7 +11,7 @@ import type { KubernetesObject } from '../../cluster/api/api.ts';
 import { keepsDataOn, podToCome } from './claim-users.ts';
 import type { ClaimRequest } from './claim-request.ts';
 
-export type ClaimReader = Pick<ClusterReader, 'reads' | 'look' | 'cluster'>;
+export type ClaimReader = Pick<ClusterReader, 'reads' | 'resolve' | 'cluster'>;
 
 /** A claim that holds an etcd's data, as it was just read: ledger first, then pods and claims. */
 export interface GuardedClaim {
@@ -69,7 +69,7 @@ async function usersBy(
   }
   // What stands for a member has none of its data.
   if (guard.spec.members.runOn === 'Nodes') return null;
-  const { cluster, reading } = await reader.look(object, left);
+  const { cluster, reading } = await reader.resolve(object, left);
   if (reading === null) {
     throw new GuardSourceError(`etcd-guard can't find out who uses it: ${cluster.fault ?? ''}`);
   }
@@ -107,7 +107,7 @@ async function readToCome(
     const clusters = [unreadCluster(only), ...others.map(unreadCluster)] as const;
     return { clusters, pods, lost: false };
   }
-  const { cluster, reading } = await reader.look(only.object, left);
+  const { cluster, reading } = await reader.resolve(only.object, left);
   const read = reading === null ? cluster : reader.cluster(reading, targetOf(request, pod.name));
   return { clusters: [withPod(read, pod, only.guard)], pods, lost: false };
 }

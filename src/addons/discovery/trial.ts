@@ -29,7 +29,7 @@ export async function tried(reader: ClusterReader, guard: Json, askMs = ASK_MS):
     uid: randomUUID(),
     resourceVersion: '0',
   };
-  const { cluster } = await reader.look({ ...guard, metadata }, () => READ_MS);
+  const { cluster } = await reader.resolve({ ...guard, metadata }, () => READ_MS);
   if (cluster.fault !== undefined) {
     return { kind: 'unheard', words: `it can't be tried from here: ${cluster.fault}` };
   }

@@ -33,7 +33,7 @@ import {
 
 /** What judging StatefulSets needs from outside. */
 export interface StatefulSetsContext {
-  readonly reader: Pick<ClusterReader, 'reads' | 'look'>;
+  readonly reader: Pick<ClusterReader, 'reads' | 'resolve'>;
   readonly recordEvent: RecordEvent;
   readonly metrics: Pick<Metrics, 'add'>;
   readonly log: Logger;
@@ -98,7 +98,7 @@ async function readStatefulSet(
   if (others.length > 0) {
     return { facts, clusters: [unreadCluster(only), ...others.map(unreadCluster)] };
   }
-  const { cluster } = await reader.look(only.object, left);
+  const { cluster } = await reader.resolve(only.object, left);
   return { facts, clusters: [cluster] };
 }
 

@@ -116,10 +116,10 @@ async function findGuards(
   const reads = withSharedReads(api, Infinity);
   const read = async (object: KubernetesObject): Promise<GuardSnapshot> => {
     const { namespace = '' } = object.metadata;
-    const look = await reader.look(object, timeLeft(READ_MS, READ_MS));
-    const pods = look.reading?.live ?? [];
+    const resolved = await reader.resolve(object, timeLeft(READ_MS, READ_MS));
+    const pods = resolved.reading?.live ?? [];
     const unprotected = await unprotectedNow(reads, namespace, findScope(reads), pods);
-    return clusterSnapshot({ ...look, others, unprotected });
+    return clusterSnapshot({ ...resolved, others, unprotected });
   };
   const slots = new Semaphore(AT_ONCE);
   const chosen = objects.filter(({ metadata }) => wanted === null || metadata.name === wanted);

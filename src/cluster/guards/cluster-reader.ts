@@ -74,7 +74,7 @@ export interface ClusterReading extends LedgerReading {
 const NOBODY: ReadTarget = { uid: '', name: '' };
 
 /** A guard as it stands, with no pod about to go. */
-export interface Look extends NamedGuard {
+export interface ResolvedGuard extends NamedGuard {
   /** Its status as last written. */
   readonly recorded: EtcdGuard['status'];
   /** Its `fault` says why it can't be asked. */
@@ -112,8 +112,8 @@ export class ClusterReader {
     this.#connections.close();
   }
 
-  /** Reads one guard, given as it was just read; never rejects because of what it finds. */
-  async look(object: KubernetesObject, left: () => number): Promise<Look> {
+  /** Reads the pods and Secrets of a guard that was just read, and asks no etcd; never rejects because of what it finds. */
+  async resolve(object: KubernetesObject, left: () => number): Promise<ResolvedGuard> {
     const readAtMs = this.#context.nowMs();
     const { guard = null, fault = '' } = decodeGuard(object);
     const decoded = { object, guard, fault, recorded: guard?.status ?? shownIn(object) };

@@ -53,7 +53,6 @@ const SNAPSHOT = {
     {
       name: 'etcd',
       ports: [2379, 2380],
-      portNames: ['client'],
       looksLikeEtcd: true,
       etcd: {
         listenClientUrls: null,

@@ -3,7 +3,7 @@ import type { Answer } from '../../../decision/situation.ts';
 import { whyNoList } from '../../../decision/words/wording.ts';
 import { ApiError } from '../../../cluster/api/api.ts';
 import { isFalse, isTrue, isUnknown, type ConditionState } from '../../../cluster/api/metav1.ts';
-import { API_MS, podsIn, type Look } from '../../../cluster/guards/cluster-reader.ts';
+import { API_MS, podsIn, type ResolvedGuard } from '../../../cluster/guards/cluster-reader.ts';
 import { conditionOf, type LivePod } from '../../../cluster/members/live-pod.ts';
 import type { FollowerContext, LookFollower } from '../../../status/look-follower.ts';
 import { oneLine } from '../../../text/plain.ts';
@@ -38,7 +38,7 @@ export class ReadinessGates implements LookFollower {
   /** Writes what has changed; true while some pod waits, so that it should be looked at again soon. */
   async follow(
     guard: string,
-    { cluster, reading }: Look,
+    { cluster, reading }: ResolvedGuard,
     answers: ReadonlyMap<string, Answer>,
   ): Promise<boolean> {
     const before = this.#unfitSince.get(guard);

@@ -65,7 +65,7 @@ async function look(): Promise<boolean> {
     viewed: () => undefined,
   });
   try {
-    const seen = await reader.look(api.at('EtcdGuard', 'etcd'), () => 1_000);
+    const seen = await reader.resolve(api.at('EtcdGuard', 'etcd'), () => 1_000);
     return await gates.follow('default/etcd', seen, await etcd.ask(seen.cluster.endpoints, 0));
   } finally {
     reader.close();
