@@ -3,6 +3,7 @@ import type { GuardSource } from '../../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { GuardsConfig } from '../options.ts';
 import type { KubernetesConnection } from '../../cluster/api/client-node-api.ts';
+import { isAutoMade } from '../../cluster/guards/auto-made.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import type { Surroundings } from '../streams.ts';
 import type { ShownObject } from '../status/shown.ts';
@@ -50,4 +51,14 @@ export async function openGuards(
 /** Tells whether a guard counts: one that is being deleted protects nothing. */
 export function isGuarding({ object }: Pick<GuardSnapshot, 'object'>): boolean {
   return object.metadata.deletionTimestamp === undefined;
+}
+
+/** Leaves out those that are being deleted, and auto-made ones all of whose pods people have guarded. */
+export function guardsThatCount(found: readonly GuardSnapshot[]): readonly GuardSnapshot[] {
+  const guarding = found.filter(isGuarding);
+  const byPeople = guarding.filter(({ object }) => !isAutoMade(object.metadata));
+  const taken = new Set(byPeople.flatMap(({ pods }) => pods.map(({ name }) => name)));
+  const isTakenOver = ({ pods }: GuardSnapshot): boolean =>
+    pods.length > 0 && pods.every(({ name }) => taken.has(name));
+  return guarding.filter((one) => byPeople.includes(one) || !isTakenOver(one));
 }

@@ -4,7 +4,7 @@ import type { ConfigOf } from '../options.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { oneLine } from '../../text/plain.ts';
 import { command, CommandError, explained } from '../command.ts';
-import { isGuarding, openGuards, type Guards } from '../guards/guards.ts';
+import { guardsThatCount, openGuards, type Guards } from '../guards/guards.ts';
 import type { Streams } from '../streams.ts';
 import { move } from './move.ts';
 import {
@@ -67,7 +67,7 @@ export async function moveLeadership(
 /** The guard that is named, or whose pod is, or the only one. */
 async function choose({ pod, guard }: ConfigOf<'handoff'>, guards: Guards): Promise<ChosenCluster> {
   const { namespace } = guards;
-  const all = (await guards.find(namespace)).filter(isGuarding);
+  const all = guardsThatCount(await guards.find(namespace));
   const named = all.filter(({ cluster }) => guard === null || cluster.guard.name === guard);
   const having = named.filter(
     // One that can't be read may have any pod.

@@ -8,7 +8,7 @@ import { oneLine } from '../../text/plain.ts';
 import { unfolded } from '../../text/refusal.ts';
 import { askAboutNamed, outcomeOf, verdictWords } from '../check/dry-run.ts';
 import { command, explained } from '../command.ts';
-import { isGuarding, openGuards, type Guards } from '../guards/guards.ts';
+import { guardsThatCount, openGuards, type Guards } from '../guards/guards.ts';
 
 export interface WaitState {
   readonly reached: boolean;
@@ -73,7 +73,7 @@ export async function healthIn(
   guards: Pick<Guards, 'namespace' | 'find'>,
   pod: string,
 ): Promise<WaitState> {
-  const all = (await guards.find(guards.namespace)).filter(isGuarding);
+  const all = guardsThatCount(await guards.find(guards.namespace));
   const found = all.filter(({ cluster }) => cluster.pods.some(({ name }) => name === pod));
   const [only] = found;
   const where = `in namespace ${guards.namespace}`;

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { healthIn } from '../../../src/cli/wait/wait.ts';
+import { AUTO_MADE } from '../../../src/cluster/guards/auto-made.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 
@@ -32,6 +33,17 @@ describe('waiting for a healthy member', () => {
       reached: true,
       words: 'etcd-1 is healthy; 3/3 voters are',
     });
+  });
+
+  it.each([
+    [[AUTO_MADE], true],
+    [[AUTO_MADE, {}], true],
+    [[{}, {}], false],
+  ])('under guards with the labels %j is over: %s', async (all, isOver) => {
+    const found = await setUp().clusters.find();
+    const find = async () =>
+      found.flatMap((one) => all.map((labels) => ({ ...one, object: { metadata: { labels } } })));
+    expect((await healthIn({ namespace: 'default', find }, 'etcd-1')).reached).toBe(isOver);
   });
 
   it('says that no guard has the pod', async () => {
