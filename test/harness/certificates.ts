@@ -80,7 +80,7 @@ export class CertificateAuthority {
     const certificate = await X509CertificateGenerator.create({
       serialNumber: serialNumber(),
       subject: [
-        { CN: [request.commonName] },
+        ...(request.commonName === '' ? [] : [{ CN: [request.commonName] }]),
         ...organizations.map((organization) => ({ O: [organization] })),
       ],
       issuer: this.#certificate.subject,

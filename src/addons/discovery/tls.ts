@@ -3,6 +3,7 @@ import { filledFrom, type KeySource } from '../../pods/mounted-file.ts';
 import { mountsIn } from '../../pods/volumes.ts';
 import { nonEmpty, recordOf } from '../../text/json.ts';
 import { oneLine } from '../../text/plain.ts';
+import { subjectOf } from '../../webhook/server/certificate.ts';
 import { speaksTls } from './client-url.ts';
 import { tlsOfEtcdctl, type EtcdctlSettings } from './etcdctl.ts';
 import {
@@ -110,7 +111,7 @@ function clientOf(member: Member, material: Material): Part {
 }
 
 function noteOn({ cert, certificate }: KeyPair): string {
-  const subject = certificate.subject.replaceAll('\n', ', ');
+  const subject = subjectOf(certificate).replaceAll('\n', ', ') || 'without a subject';
   const until = dayOf(certificate.validTo);
   return `client certificate ${subject} from Secret ${cert.name}, valid until ${until}`;
 }

@@ -85,7 +85,7 @@ describe('a guard reaches', () => {
     });
   });
 
-  it('config-file-and-two-secrets, which a sidecar has', () => {
+  it('config-file-and-two-secrets, which a sidecar has', async () => {
     const spec = `
 containers:
   - name: etcd
@@ -115,6 +115,16 @@ volumes:
       expect.stringMatching(
         /^client certificate CN=client from Secret client, valid until \d{4}-\d\d-\d\d$/,
       ),
+    ]);
+    // As cert-manager makes them of dnsNames alone.
+    const nameless = pair(await ca.issue({ commonName: '', names: ['client.example'] }));
+    const { notes } = connection(
+      spec,
+      { ...secrets, client: nameless },
+      { config: { 'etcd.yaml': CONFIG } },
+    );
+    expect(notes).toEqual([
+      expect.stringContaining('certificate without a subject from Secret client'),
     ]);
   });
 
