@@ -127,7 +127,7 @@ describe('the sentences for the main cases', () => {
       message:
         'etcd-0 follows in etcd cluster default/etcd, and 2 healthy voters would be left without it (member 8211f1d0f64f3269, term 7; 3/3 voters healthy, quorum 2).',
       warnings: [
-        "Don't delete another member of etcd cluster default/etcd until etcd-0 is healthy again: it is down to 2 healthy voters, the minimum.",
+        "Don't delete another member of etcd cluster default/etcd until etcd-0 is healthy again: 2 healthy voters remain, the minimum.",
       ],
       reserve: 'required',
     });

@@ -172,7 +172,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       const startedMs = Date.now();
       expect(await etcd.remove(first.name, '--timeout=30s')).toMatchObject({
         exitCode: 0,
-        stderr: `Warning: Don't delete another member of etcd cluster default/etcd until ${first.name} is healthy again: it is down to 2 healthy voters, the minimum.`,
+        stderr: `Warning: Don't delete another member of etcd cluster default/etcd until ${first.name} is healthy again: 2 healthy voters remain, the minimum.`,
       });
       const entry = await until('its reservation', () => written.get(metadata.uid ?? ''));
       expect(entry).toMatchObject({ pod: first.name, by: 'kubernetes-admin', reason: 'Spared' });

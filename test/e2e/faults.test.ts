@@ -501,7 +501,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       const gone = await etcd.remove(first.name);
       expect(gone).toMatchObject({ exitCode: 0 });
       expect(gone.stderr.split('\n')).toStrictEqual([
-        `Warning: Don't delete another member of etcd cluster default/scratch until ${first.name} is healthy again: it is down to 2 healthy voters, the minimum.`,
+        `Warning: Don't delete another member of etcd cluster default/scratch until ${first.name} is healthy again: 2 healthy voters remain, the minimum.`,
         `Warning: ${first.name} keeps its data on an emptyDir: it goes with the pod.`,
       ]);
       // It comes back without the data that made it this member, and etcd refuses to start so.

@@ -302,7 +302,7 @@ describe('behind a real API server', () => {
       const allowed = await remove(first.name, '--timeout=30s');
       expect(allowed).toMatchObject({
         exitCode: 0,
-        stderr: `Warning: Don't delete another member of etcd cluster default/etcd until ${first.name} is healthy again: it is down to 2 healthy voters, the minimum.`,
+        stderr: `Warning: Don't delete another member of etcd cluster default/etcd until ${first.name} is healthy again: 2 healthy voters remain, the minimum.`,
       });
       expect(allowed.stdout).toMatch(new RegExp(`^pod "${first.name}" deleted`));
       // kubectl waited for the kubelet's own DELETE, which the guard lets pass.

@@ -81,7 +81,7 @@ describe('the built program and a real etcd', () => {
         uid: expect.any(String),
         allowed: true,
         warnings: [
-          `Don't delete another member of etcd cluster default/etcd until ${first.name} is healthy again: it is down to 2 healthy voters, the minimum.`,
+          `Don't delete another member of etcd cluster default/etcd until ${first.name} is healthy again: 2 healthy voters remain, the minimum.`,
           `${first.name} keeps its data in its container, on no volume: it goes with the pod.`,
         ],
         auditAnnotations: {

@@ -443,7 +443,7 @@ describe('of a real cluster', () => {
           reason: 'Spared',
           message: `${name} follows in etcd cluster default/etcd, and 2 healthy voters would be left without it (member ${id}, term ${term}; 3/3 voters healthy, quorum 2).`,
           warnings: [
-            `Don't delete another member of etcd cluster default/etcd until ${name} is healthy again: it is down to 2 healthy voters, the minimum.`,
+            `Don't delete another member of etcd cluster default/etcd until ${name} is healthy again: 2 healthy voters remain, the minimum.`,
           ],
           leader: leader.id,
           term,

@@ -15,7 +15,7 @@ export const words: Words = {
   warnings: (c) =>
     c.remainingHealthyVoters.length === neededWithout(c)
       ? [
-          `Don't delete another member of ${cluster(c)} until ${pod(c)} is healthy again: it is down to ${healthyVoters(c.remainingHealthyVoters.length)}, the minimum${forExpected(c)}.`,
+          `Don't delete another member of ${cluster(c)} until ${pod(c)} is healthy again: ${healthyVoters(c.remainingHealthyVoters.length)} remain, the minimum${forExpected(c)}.`,
         ]
       : [],
 };
