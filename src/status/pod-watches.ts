@@ -10,9 +10,9 @@ import type {
   Resource,
 } from '../cluster/api/api.ts';
 import { Informer } from '../cluster/api/informer.ts';
-import { podsIn } from '../cluster/guards/cluster-reader.ts';
 import type { ProtectedNamespaces } from './protected-namespaces.ts';
 import type { WatchedGuards } from './watched-guards.ts';
+import { podsIn } from '../cluster/api/resources.ts';
 
 export interface KnownPod extends Pick<PodSnapshot, 'namespace' | 'labels' | 'uid'> {
   /** Neither terminating nor ended. */

@@ -7,7 +7,6 @@ import {
 } from '../cluster/api/api.ts';
 import { Informer } from '../cluster/api/informer.ts';
 import {
-  NAMESPACES,
   readScope,
   unprotectedIn,
   type NamespaceLabels,
@@ -17,6 +16,7 @@ import {
 import { unaskedAmong } from '../cluster/guards/unprotected-pods.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import { WorkQueue } from '../sharing/work-queue.ts';
+import { NAMESPACES } from '../cluster/api/resources.ts';
 
 interface NamespaceEvents {
   /** The webhook may be asked there now, or no longer; null: perhaps anywhere. */

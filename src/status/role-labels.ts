@@ -1,10 +1,11 @@
 import { leads, type ClusterView } from '../decision/cluster-view.ts';
 import { matchesLabels } from '../cluster/guards/label-selector.ts';
 import { reportable } from '../cluster/api/api.ts';
-import { API_MS, podsIn, type ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
+import { API_MS, type ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import { livePod, type LivePod } from '../cluster/members/live-pod.ts';
 import type { KnownGuard } from './watched-guards.ts';
 import type { FollowerContext } from './look-follower.ts';
+import { podsIn } from '../cluster/api/resources.ts';
 
 /** On the pods of members, for policies that can't ask etcd. */
 export const ROLE_LABEL = 'etcd-guard.io/role';

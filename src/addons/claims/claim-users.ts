@@ -2,10 +2,10 @@ import type { DataPlace } from '../../decision/situation.ts';
 import type { KubernetesObject, ApiGetter } from '../../cluster/api/api.ts';
 import { claimNamesOf } from '../../cluster/members/claims.ts';
 import { dataPlaceNow } from '../../cluster/members/data-fate.ts';
-import { statefulSetsIn } from '../../cluster/members/former-voters.ts';
 import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
 import { livePod, memberPort, type LivePod } from '../../cluster/members/live-pod.ts';
 import { listOf, recordOf, stringOf } from '../../text/json.ts';
+import { statefulSetsIn } from '../../cluster/api/resources.ts';
 
 /** Whether a pod keeps its etcd's data on that claim, or may. */
 export async function keepsDataOn(

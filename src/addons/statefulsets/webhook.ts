@@ -15,7 +15,6 @@ import { judgeByCluster, judgeEarly, type ShrinkingVerdict } from './shrinking.t
 import type { Answer, PodFacts } from '../../decision/situation.ts';
 import { names } from '../../decision/words/wording.ts';
 import { API_MS, unreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
-import { statefulSetsIn } from '../../cluster/members/former-voters.ts';
 import { guardsIn } from '../../cluster/guards/guard-resource.ts';
 import { orRefuse } from '../../cluster/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
@@ -30,6 +29,7 @@ import {
   type ShrinkRequest,
   type StatefulSetFacts,
 } from './shrink-request.ts';
+import { statefulSetsIn } from '../../cluster/api/resources.ts';
 
 /** What judging StatefulSets needs from outside. */
 export interface StatefulSetsContext {

@@ -2,11 +2,11 @@ import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
 import { memberIn } from '../../cluster/members/member.ts';
 import { isOfJob } from '../../cluster/members/pod-facts.ts';
 import { type KubernetesApi, type KubernetesObject, onApiError } from '../../cluster/api/api.ts';
-import { NODES, podsIn } from '../../cluster/guards/cluster-reader.ts';
 import { guardsIn, shownIn } from '../../cluster/guards/guard-resource.ts';
 import { byName } from '../../text/by-name.ts';
 import { CommandError } from '../command.ts';
 import { selectingOf } from '../../cluster/guards/selecting-guards.ts';
+import { podsIn, NODES } from '../../cluster/api/resources.ts';
 
 const READ_MS = 10_000;
 

@@ -2,12 +2,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Arguments, COMMANDS, guardsConfig } from '../options.ts';
 import type { Command, Completable, ConfigOf } from '../options.ts';
 import { matchesLabels } from '../../cluster/guards/label-selector.ts';
-import { podsIn } from '../../cluster/guards/cluster-reader.ts';
 import { decodeGuard, guardsIn } from '../../cluster/guards/guard-resource.ts';
 import { EXPLAINED } from '../explain/reasons.ts';
 import { openGuards, type Guards } from '../guards/guards.ts';
 import type { Surroundings } from '../streams.ts';
 import { loadHooks } from '../hooks.ts';
+import { podsIn } from '../../cluster/api/resources.ts';
 
 /** What kubectl and cobra's scripts understand behind the last candidate. */
 const FILES = ':0';

@@ -10,7 +10,7 @@ import { connectKubernetes, type KubernetesConnection } from '../../cluster/api/
 import { findClusterAccess, type ClusterAccess } from '../../cluster/api/kube-config.ts';
 import { withSharedReads } from '../../cluster/api/shared-reads.ts';
 import { Events } from '../../cluster/events/events.ts';
-import { ClusterReader, podsIn } from '../../cluster/guards/cluster-reader.ts';
+import { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../../cluster/guards/guard-resource.ts';
 import { KubernetesSource } from '../../cluster/guards/kubernetes-source.ts';
 import { findScope } from '../../cluster/guards/protection.ts';
@@ -23,6 +23,7 @@ import { connectForCommand } from '../connect.ts';
 import type { Surroundings } from '../streams.ts';
 import { loadHooks } from '../hooks.ts';
 import { isGuarding, type Guards } from './guards.ts';
+import { podsIn } from '../../cluster/api/resources.ts';
 
 export interface ClusterGuards extends Guards {
   readonly api: KubernetesConnection;

@@ -1,11 +1,11 @@
 import type { ConfigOf } from '../options.ts';
-import { NAMESPACES } from '../../cluster/guards/protection.ts';
 import { command } from '../command.ts';
 import { openGuards, type Guards } from '../guards/guards.ts';
 import { printed } from './output.ts';
 import { lookAtAll, type StatusQuery } from './look.ts';
 import type { AllShown } from './shown.ts';
 import { watch } from './watch.ts';
+import { NAMESPACES } from '../../cluster/api/resources.ts';
 
 /** `etcd-guard status` */
 export const status = command(openGuards, async (config: ConfigOf<'status'>, guards, streams) => {

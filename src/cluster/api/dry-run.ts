@@ -10,8 +10,8 @@ import {
   type ApiReply,
   type ApiAction,
 } from './api-failure.ts';
-import type { Resource } from './api.ts';
 import type { Call } from './transport.ts';
+import { podsIn } from './resources.ts';
 
 export interface DryRunRequest {
   readonly namespace: string;
@@ -45,7 +45,7 @@ type Send = (call: Call) => Promise<ApiReply>;
 
 /** What is asked, in the words of RBAC. */
 export function dryRunSubject({ namespace, name, operation }: DryRunRequest): ApiAction {
-  const resource: Resource = { prefix: '/api/v1', plural: 'pods', namespace };
+  const resource = podsIn(namespace);
   return operation === 'delete'
     ? { verb: 'delete', resource, name }
     : { verb: 'create', resource, name, subresource: 'eviction' };

@@ -3,6 +3,7 @@ import { recordOf, stringOf, type Json } from '../../text/json.ts';
 import { utf8 } from '../../text/decode.ts';
 import { ApiError, mayPass, orApiError, type KubernetesApi } from '../api/api.ts';
 import { errorCode } from '../../text/error.ts';
+import { configMapsIn, secretsIn } from '../api/resources.ts';
 
 /** One key of a Secret, a ConfigMap or the node's own files. */
 export interface Source {
@@ -33,7 +34,7 @@ export class Unusable extends Error {
   }
 }
 
-const PLURALS = { Secret: 'secrets', ConfigMap: 'configmaps' } as const;
+const RESOURCES = { Secret: secretsIn, ConfigMap: configMapsIn };
 
 export interface SourceReaders {
   readonly api: Pick<KubernetesApi, 'get'>;
@@ -48,9 +49,7 @@ export async function readSources(
   withinMs: number,
 ): Promise<Sources> {
   const get = ({ kind, name }: Source): Promise<Json | null> =>
-    kind === 'NodeFiles'
-      ? nodeFiles()
-      : api.get({ prefix: '/api/v1', plural: PLURALS[kind], namespace }, name, withinMs);
+    kind === 'NodeFiles' ? nodeFiles() : api.get(RESOURCES[kind](namespace), name, withinMs);
   const distinct = new Map(sources.map((source) => [idOf(source), source]));
   const reads = [...distinct].map(async ([id, one]) => [id, await orApiError(get(one))] as const);
   const read = new Map(await Promise.all(reads));

@@ -3,9 +3,7 @@ import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { Json } from '../../text/json.ts';
 import { unfolded } from '../../text/refusal.ts';
-import type { Resource } from '../api/api.ts';
-import { podsIn } from '../guards/cluster-reader.ts';
-import { guardsIn } from '../guards/guard-resource.ts';
+import { API_VERSION } from '../guards/guard-resource.ts';
 
 /** All that one Event tells: the same object, reason and type. */
 export interface Series {
@@ -29,13 +27,9 @@ const LONGEST_NAME = 200;
 
 /** The apiVersion of kinds that are named without it. */
 const API_VERSIONS: Readonly<Record<string, string>> = {
-  Pod: apiVersionOf(podsIn('')),
-  EtcdGuard: apiVersionOf(guardsIn(null)),
+  Pod: 'v1',
+  EtcdGuard: API_VERSION,
 };
-
-export function eventsIn(namespace: string): Resource {
-  return { ...podsIn(namespace), plural: 'events' };
-}
 
 /** A name that no other Event on this object has. */
 export function newEventName({ name }: ObjectReference): string {
@@ -78,10 +72,6 @@ export function eventPatch({ newEvent, lastMs, count }: Series): Json {
     lastTimestamp: timestamp(lastMs),
     count,
   };
-}
-
-function apiVersionOf({ prefix }: Resource): string {
-  return prefix.replace(/^\/apis?\//, '');
 }
 
 /** metav1.Time knows no fractions of a second. */

@@ -3,7 +3,8 @@ import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import { WorkQueue } from '../../sharing/work-queue.ts';
 import { ApiError, mayPass, type KubernetesApi, onApiError } from '../api/api.ts';
-import { eventObject, eventPatch, eventsIn, newEventName, type Series } from './event-object.ts';
+import { eventObject, eventPatch, newEventName, type Series } from './event-object.ts';
+import { eventsIn } from '../api/resources.ts';
 
 /** Hears of Events that do not come about. */
 interface EventsObserver {

@@ -12,7 +12,6 @@ import {
   orApiError,
   type KubernetesApi,
   type KubernetesObject,
-  type Resource,
 } from '../api/api.ts';
 import { askableBy } from './auto-made.ts';
 import { ClaimReads } from '../members/claims.ts';
@@ -39,6 +38,7 @@ import {
 } from '../members/live-pod.ts';
 import type { ReadNodeFiles } from '../connections/connection-sources.ts';
 import { explainingSilence } from '../members/stopped-member.ts';
+import { podsIn, NODES } from '../api/resources.ts';
 
 export interface ClusterReaderContext {
   readonly api: Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
@@ -57,8 +57,6 @@ export interface ClusterReaderContext {
 export const API_MS = 3_000;
 /** The same for a Node, without which every decision can be made. */
 const NODE_MS = 1_000;
-
-export const NODES: Resource = { prefix: '/api/v1', plural: 'nodes', namespace: null };
 
 /** A guard, its pods and how to reach their members: read in this order. */
 export interface ClusterReading extends LedgerReading {
@@ -281,11 +279,6 @@ export function withoutPods({ object, guard }: ReadGuard, error: ApiError): Guar
 /** Who does not know the pods must not write: all entries would look ended. */
 function refuseToWrite(): Promise<never> {
   return Promise.reject(new GuardSourceError('its pods were not read'));
-}
-
-/** Pods of one namespace, or of all (null: for lists and watches only). */
-export function podsIn(namespace: string | null): Resource {
-  return { prefix: '/api/v1', plural: 'pods', namespace };
 }
 
 function decisionGuard({ namespace, name, spec, seen }: EtcdGuard): Guard {

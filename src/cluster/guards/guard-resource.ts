@@ -5,7 +5,7 @@ import type { LabelSelector } from './label-selector.ts';
 import type { KubernetesObject, Resource } from '../api/api.ts';
 import { guardSpec, ledger, shownStatus } from './guard-resource-schema.ts';
 
-const API_VERSION = 'etcd-guard.io/v1alpha1';
+export const API_VERSION = 'etcd-guard.io/v1alpha1';
 const KIND = 'EtcdGuard';
 
 /** EtcdGuards of one namespace, or of all (null: for lists and watches only). */

@@ -11,7 +11,6 @@ import { factsOfName, factsOfPod, isOfJob } from '../members/pod-facts.ts';
 import { ApiError, type KubernetesObject } from '../api/api.ts';
 import {
   API_MS,
-  podsIn,
   unreadCluster,
   withoutPods,
   type ClusterReader,
@@ -35,6 +34,7 @@ import {
 import { isShutDown } from '../members/shutdown.ts';
 import type { ReadGuard } from './resource-ledger.ts';
 import { isSuspended, selectingOf } from './selecting-guards.ts';
+import { podsIn } from '../api/resources.ts';
 
 /** How much of the time allowed one read may take: who reads has to say what was not read. */
 const SHARE = 0.9;

@@ -10,8 +10,8 @@ import {
   onApiError,
   orApiError,
 } from '../api/api.ts';
+import { NAMESPACES } from '../api/resources.ts';
 
-export const NAMESPACES: Resource = { prefix: '/api/v1', plural: 'namespaces', namespace: null };
 const WEBHOOK_CONFIGURATIONS: Resource = {
   prefix: '/apis/admissionregistration.k8s.io/v1',
   plural: 'validatingwebhookconfigurations',

@@ -4,12 +4,12 @@ import { looksLikeMember } from '../../pods/signs.ts';
 import { onApiError, type KubernetesApi } from '../api/api.ts';
 import {
   looksForEtcdIn,
-  NAMESPACES,
   unprotectedIn,
   type NamespaceLabels,
   type Scope,
   type Unprotected,
 } from './protection.ts';
+import { NAMESPACES } from '../api/resources.ts';
 
 const READ_MS = 3_000;
 

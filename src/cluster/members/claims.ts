@@ -9,17 +9,13 @@ import {
   type ApiReader,
   type ApiGetter,
 } from '../api/api.ts';
-import { statefulSetsIn } from './former-voters.ts';
+import { claimsIn, statefulSetsIn } from '../api/resources.ts';
 
 /** What is to be known of a claim's volume instead of what its pod says; null: the pod is right. */
 type Fate = Pick<Mount['volume'], 'outlivesPod' | 'type'> | null;
 
 /** By the claim's name. */
 export type Fates = ReadonlyMap<string, Fate>;
-
-export function claimsIn(namespace: string): Resource {
-  return { prefix: '/api/v1', plural: 'persistentvolumeclaims', namespace };
-}
 
 /** The claims that etcd sees in that pod, by name: most have one. */
 export function claimNamesOf(pod: PodSnapshot, memberPort: number): readonly string[] {

@@ -4,7 +4,6 @@ import type { DataPlace, DownCause } from '../../decision/situation.ts';
 import {
   areLasting,
   claimNamesOf,
-  claimsIn,
   readFates,
   withFates,
   type ClaimReads,
@@ -14,6 +13,7 @@ import { dataPlaceByConfig } from './config-file.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { memberPort, type LivePod } from './live-pod.ts';
 import { activeReservations, type ReadGuard } from '../guards/resource-ledger.ts';
+import { claimsIn, configMapsIn } from '../api/resources.ts';
 
 /** What is known of a pod before its data is looked for. */
 interface PodState {
@@ -33,9 +33,10 @@ export async function dataPlaceNow(
 ): Promise<DataPlace> {
   // What stands for a member has none of its data.
   if (members.runOn === 'Nodes') return { kind: 'stays' };
-  const configMaps = { prefix: '/api/v1', plural: 'configmaps', namespace: pod.namespace };
   const byConfig = (one: LivePod): Promise<DataPlace> =>
-    dataPlaceByConfig(one, port, (config) => reads.get(configMaps, config, left()));
+    dataPlaceByConfig(one, port, (config) =>
+      reads.get(configMapsIn(pod.namespace), config, left()),
+    );
   if (!areLasting(fates)) return placeByClaims(pod, fates, byConfig);
   // Else nothing depends on a config file but what is said of an only voter that goes by policy.
   return down === null && policy.quorum !== 'Warn' ? dataPlaceOf(pod, port) : byConfig(pod);

@@ -1,8 +1,9 @@
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { fieldOf } from '../../text/json.ts';
-import type { Resource, ApiGetter } from '../api/api.ts';
+import type { ApiGetter } from '../api/api.ts';
 import type { EtcdGuard } from '../guards/guard-resource.ts';
 import type { LivePod } from './live-pod.ts';
+import { statefulSetsIn } from '../api/resources.ts';
 
 /** The longest that one StatefulSet may take: without it the member list alone counts. */
 const STATEFUL_SET_MS = 1_000;
@@ -43,8 +44,4 @@ async function replicasOwning(
     }),
   );
   return counts.includes(null) ? 0 : counts.reduce<number>((sum, count) => sum + (count ?? 0), 0);
-}
-
-export function statefulSetsIn(namespace: string | null): Resource {
-  return { prefix: '/apis/apps/v1', plural: 'statefulsets', namespace };
 }

@@ -1,7 +1,7 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { fieldOf, listOf } from '../../text/json.ts';
 import type { KubernetesApi } from '../api/api.ts';
-import { statefulSetsIn } from './former-voters.ts';
+import { statefulSetsIn } from '../api/resources.ts';
 
 /** Whether the pod's StatefulSet is scaled to 0, or deleted with its pods. One that can't be read stays. */
 export async function isShutDown(

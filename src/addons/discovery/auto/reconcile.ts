@@ -1,14 +1,11 @@
 import { ApiError, type KubernetesApi, type KubernetesObject } from '../../../cluster/api/api.ts';
 import { isAutoMade } from '../../../cluster/guards/auto-made.ts';
-import { podsIn } from '../../../cluster/guards/cluster-reader.ts';
 import {
   decodeGuard,
   guardsIn,
   type DecodedGuard,
 } from '../../../cluster/guards/guard-resource.ts';
 import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
-import { NAMESPACES } from '../../../cluster/guards/protection.ts';
-import { statefulSetsIn } from '../../../cluster/members/former-voters.ts';
 import type { Semaphore } from '../../../sharing/semaphore.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { fieldOf, type Json } from '../../../text/json.ts';
@@ -28,6 +25,7 @@ import {
   templateOf,
   type StatefulEtcd,
 } from './stateful-etcd.ts';
+import { podsIn, NAMESPACES, statefulSetsIn } from '../../../cluster/api/resources.ts';
 
 export interface ReconcileContext {
   readonly api: KubernetesApi;

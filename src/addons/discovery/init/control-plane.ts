@@ -3,11 +3,10 @@ import { controlPlaneOf, type ControlPlane } from '../control-plane.ts';
 import { guardOnControlPlane, standInBudget, standInObjects } from '../stand-ins.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
 import { readable, type Resource, type ApiReader } from '../../../cluster/api/api.ts';
-import { NODES } from '../../../cluster/guards/cluster-reader.ts';
-import { NAMESPACES } from '../../../cluster/guards/protection.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
 import { readBudgets } from '../read-material.ts';
 import { ENOUGH_MEMBERS } from '../policy.ts';
+import { NODES, NAMESPACES } from '../../../cluster/api/resources.ts';
 
 const READ_MS = 10_000;
 /** Where control planes have their static pods, if they have any. */

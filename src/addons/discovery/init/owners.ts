@@ -2,8 +2,8 @@ import type { FoundCluster } from '../clusters.ts';
 import { operatedBy, operatorAccounts, type Grants } from '../operators.ts';
 import type { Neighbours } from '../policy.ts';
 import { readable, type Resource, type ApiReader } from '../../../cluster/api/api.ts';
-import { statefulSetsIn } from '../../../cluster/members/former-voters.ts';
 import { recordOf, stringOf, type Json } from '../../../text/json.ts';
+import { statefulSetsIn } from '../../../cluster/api/resources.ts';
 
 const READ_MS = 10_000;
 

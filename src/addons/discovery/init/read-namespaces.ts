@@ -6,8 +6,7 @@ import { mayRunEtcd, narrowed } from '../../../cluster/members/member.ts';
 import { readConfigMaps, readSecrets, withSecrets } from '../read-material.ts';
 import { readable, type KubernetesObject, type ApiReader } from '../../../cluster/api/api.ts';
 import { decodeGuard, guardsIn, type EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
-import { NAMESPACES } from '../../../cluster/guards/protection.ts';
-import { podsIn } from '../../../cluster/guards/cluster-reader.ts';
+import { podsIn, NAMESPACES } from '../../../cluster/api/resources.ts';
 
 const READ_MS = 10_000;
 /** All pods of a large cluster. */

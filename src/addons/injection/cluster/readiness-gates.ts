@@ -3,12 +3,13 @@ import type { Answer } from '../../../decision/situation.ts';
 import { whyNoList } from '../../../decision/words/wording.ts';
 import { ApiError } from '../../../cluster/api/api.ts';
 import { isFalse, isTrue, isUnknown, type ConditionState } from '../../../cluster/api/metav1.ts';
-import { API_MS, podsIn, type ResolvedGuard } from '../../../cluster/guards/cluster-reader.ts';
+import { API_MS, type ResolvedGuard } from '../../../cluster/guards/cluster-reader.ts';
 import { conditionOf, type LivePod } from '../../../cluster/members/live-pod.ts';
 import type { FollowerContext, LookFollower } from '../../../status/look-follower.ts';
 import { oneLine } from '../../../text/plain.ts';
 import { upperFirst } from '../../../text/sentence.ts';
 import { IN_SYNC } from '../inject.ts';
+import { podsIn } from '../../../cluster/api/resources.ts';
 
 /**
  * A pod that is ready stays so until its member has been unfit for this long: unready it is taken out of

@@ -8,12 +8,7 @@ import {
 } from '../../../cluster/api/api.ts';
 import type { ResourceDiscovery } from '../../../cluster/api/discovery.ts';
 import { Informer } from '../../../cluster/api/informer.ts';
-import {
-  NAMESPACES,
-  readScope,
-  type NamespaceLabels,
-  type Scope,
-} from '../../../cluster/guards/protection.ts';
+import { readScope, type NamespaceLabels, type Scope } from '../../../cluster/guards/protection.ts';
 import { WorkQueue, type QueueTiming } from '../../../sharing/work-queue.ts';
 import { isOld, renewAfterMs } from '../../../status/intervals.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
@@ -22,6 +17,7 @@ import { API_MS } from '../../../cluster/guards/cluster-reader.ts';
 import { LockCounting } from './counting.ts';
 import { decodeLock, keyOf, locksIn, type LockObject, type LockStatus } from './resource.ts';
 import { isCovered, lockStatusOf, whyNotHeld, type LockFindings } from './status.ts';
+import { NAMESPACES } from '../../../cluster/api/resources.ts';
 
 /** What keeping the status of locks needs from outside. */
 interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {

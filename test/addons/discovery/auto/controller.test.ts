@@ -3,7 +3,6 @@ import { AutoProtectController } from '../../../../src/addons/discovery/auto/con
 import type { Trial } from '../../../../src/addons/discovery/trial.ts';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
 import { guardsIn } from '../../../../src/cluster/guards/guard-resource.ts';
-import { NAMESPACES } from '../../../../src/cluster/guards/protection.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import type { Json } from '../../../../src/text/json.ts';
 import type { NewEvent } from '../../../../src/webhook/admission/events.ts';
@@ -15,6 +14,7 @@ import {
   secretObject,
   statefulSetObject,
 } from '../../../fakes/kubernetes-objects.ts';
+import { NAMESPACES } from '../../../../src/cluster/api/resources.ts';
 
 const PROTECT = 'etcd-guard.io/protect';
 const LISTENS = '--listen-client-urls=http://0.0.0.0:2379';

@@ -1,0 +1,17 @@
+import type { Resource } from './api.ts';
+
+/* Kinds that are built into Kubernetes. A namespace of null stands for all, in lists and watches only. */
+
+export const NODES: Resource = { prefix: '/api/v1', plural: 'nodes', namespace: null };
+export const NAMESPACES: Resource = { prefix: '/api/v1', plural: 'namespaces', namespace: null };
+
+export const podsIn = namespaced('/api/v1', 'pods');
+export const claimsIn = namespaced('/api/v1', 'persistentvolumeclaims');
+export const configMapsIn = namespaced('/api/v1', 'configmaps');
+export const secretsIn = namespaced('/api/v1', 'secrets');
+export const eventsIn = namespaced('/api/v1', 'events');
+export const statefulSetsIn = namespaced('/apis/apps/v1', 'statefulsets');
+
+function namespaced(prefix: string, plural: string) {
+  return (namespace: string | null): Resource => ({ prefix, plural, namespace });
+}
