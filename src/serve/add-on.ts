@@ -67,7 +67,7 @@ export interface PageContext {
   /** Which replica answers: its pod's name, or the host's. */
   readonly replica: string;
   /** Gives the reason why this replica answers no reviews; null: it does. */
-  readonly unready: () => Promise<string | null>;
+  readonly unready: () => string | null;
 }
 
 export interface RunningPage {

@@ -9,7 +9,6 @@ import { ServerError } from '../webhook/server/error.ts';
 import { startServers, type RunningServers } from '../webhook/server/lifecycle.ts';
 import { parseListenAddress } from '../webhook/server/listen.ts';
 import { createObservabilityServer } from '../webhook/server/observability-server.ts';
-import { readinessCheck } from '../webhook/server/readiness.ts';
 import { WebhookServer } from '../webhook/server/webhook-server.ts';
 import type { LogStream } from '../telemetry/log-output.ts';
 import { Metrics } from '../telemetry/metrics.ts';
@@ -74,8 +73,8 @@ async function run(config: ServeConfig, backend: Backend, around: ServeContext):
     ...around,
     webhook,
   });
-  const unready = readinessCheck(webhook);
-  metrics.readyAtScrape(async () => (await unready()) === null);
+  const unready = (): string | null => webhook.unready;
+  metrics.readyAtScrape(() => unready() === null);
   const replica = environment['POD_NAME'] || hostname();
   const page = servePage?.({ source: backend.status, version, replica, unready });
   const observability = createObservabilityServer({

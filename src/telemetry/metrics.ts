@@ -154,9 +154,9 @@ export class Metrics implements EtcdRequestObserver {
     });
   }
 
-  /** Whether this replica takes reviews, asked when it is scraped; must not reject. */
-  readyAtScrape(ready: () => Promise<boolean>): void {
-    this.#beforeScrape.push(async () => this.#metrics.ready.set((await ready()) ? 1 : 0));
+  /** Whether this replica takes reviews, asked when it is scraped. */
+  readyAtScrape(ready: () => boolean): void {
+    this.#beforeScrape.push(() => this.#metrics.ready.set(ready() ? 1 : 0));
   }
 
   /** Creates the series of a guard, so that the first refusal is an increase and not a new series. */

@@ -92,7 +92,7 @@ describe('the metrics', () => {
       { ...GUARD, reservations: 1, pods: 3, suspended: true, inForce: true, losing: 1 },
     ]);
     metrics.unguardedAtScrape(() => [['default', 1]]);
-    metrics.readyAtScrape(async () => true);
+    metrics.readyAtScrape(() => true);
     const types = (await lines('# TYPE etcdguard_')).map((line) => line.replace('# TYPE ', ''));
     const described = Object.values(METRICS).map(({ name, type }) => `${name} ${type}`);
     expect(types.toSorted()).toEqual(described.toSorted());

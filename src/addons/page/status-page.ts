@@ -88,7 +88,7 @@ class StatusPage {
   async #document(query: PageQuery): Promise<string> {
     const { version, replica, unready } = this.#context;
     await this.#look(query);
-    return pageDocument({ version, replica, query, unready: await unready() }, this.#parts(query));
+    return pageDocument({ version, replica, query, unready: unready() }, this.#parts(query));
   }
 
   async #answerProgram(given: URLSearchParams): Promise<{ status: number; body: object }> {

@@ -12,7 +12,7 @@ interface ObservabilityOptions {
     exposition(accept: string): Promise<{ readonly contentType: string; readonly body: string }>;
   };
   /** The reason why reviews can't be taken; null: they can. */
-  readonly unready: () => Promise<string | null>;
+  readonly unready: () => string | null;
   readonly version: string;
   /** The status page and what belongs to it; without it `/` only names what else there is. */
   readonly page?: express.Handler | undefined;
@@ -56,8 +56,8 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
   app.get('/healthz', (_request, response) => {
     response.type('text').send('ok\n');
   });
-  app.get('/readyz', async (_request, response) => {
-    const why = await options.unready();
+  app.get('/readyz', (_request, response) => {
+    const why = options.unready();
     if (why === null) response.type('text').send('ok\n');
     else response.status(503).type('text').send(`not ready: ${why}\n`);
   });
@@ -76,10 +76,9 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
     response.end(body);
   });
   if (options.page) app.use(options.page);
-  app.get('/', async (_request, response) => {
-    const why = await options.unready();
+  app.get('/', (_request, response) => {
     response.setHeader('Content-Security-Policy', CONTENT_SECURITY_POLICY);
-    response.type('html').send(signpost(options.version, why));
+    response.type('html').send(signpost(options.version, options.unready()));
   });
   app.use((_request, response) => {
     response.status(404).json({ error: 'not found' });
@@ -110,7 +109,7 @@ function signpost(version: string, unready: string | null): string {
 <p>Keeps etcd pods from being deleted while they lead or are needed for the quorum. Now: ${htmlText(state)}.</p>
 <dl>
 <dt><a href="metrics">/metrics</a></dt><dd>for Prometheus</dd>
-<dt><a href="readyz">/readyz</a></dt><dd>whether the webhook takes connections with its current certificate</dd>
+<dt><a href="readyz">/readyz</a></dt><dd>whether the webhook takes reviews</dd>
 <dt><a href="healthz">/healthz</a></dt><dd>whether this process lives</dd>
 </dl>
 </body>

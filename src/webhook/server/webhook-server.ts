@@ -107,14 +107,11 @@ export class WebhookServer {
     this.connections = trackConnections(this.server, this.#limits.connections);
   }
 
-  /** The certificate that new connections get; null: none yet, and so no connection. */
-  get certificate(): ServingCertificate | null {
-    return this.#certificate;
-  }
-
-  /** True once responses ask for their connection to be closed. */
-  get draining(): boolean {
-    return this.#draining;
+  /** The reason why it takes no reviews, for /readyz; null: it does. */
+  get unready(): string | null {
+    if (this.#draining) return 'shutting down';
+    if (!this.server.listening) return 'not listening yet';
+    return this.#certificate === null ? 'no certificate to serve yet; the log says why' : null;
   }
 
   /** Serves another certificate to new connections; those that are open keep theirs. */

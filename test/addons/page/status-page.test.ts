@@ -40,11 +40,11 @@ beforeEach(async () => {
     },
     version: '1.2.3',
     replica: 'etcd-guard-x',
-    unready: async () => null,
+    unready: () => null,
   });
   server = createObservabilityServer({
     metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-    unready: async () => null,
+    unready: () => null,
     version: '1.2.3',
     page: page.routes,
   });

@@ -80,7 +80,7 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
     const { value: admits } = await openBearerToken(file);
     server = createObservabilityServer({
       metrics: { exposition: async () => ({ contentType: 'text/plain', body: 'up 1\n' }) },
-      unready: async () => null,
+      unready: () => null,
       version: '1',
       admits,
       ...(protocol === 'https' && { certificate: await selfSignedCertificate(new Date()) }),

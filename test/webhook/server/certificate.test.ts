@@ -134,7 +134,6 @@ describe('a certificate that is followed', () => {
       const next = await selfSignedCertificate(new Date());
       await write(next);
       await expect.poll(() => servedBy(port)).toBe(next.leaf.fingerprint256);
-      expect(webhook.certificate?.cert).toBe(next.cert);
     }
     stop.abort();
     await load;

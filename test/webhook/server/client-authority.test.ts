@@ -8,7 +8,6 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import { ClientGate, openClientAuthority } from '../../../src/webhook/server/client-authority.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
 import type { BadRequestKind } from '../../../src/webhook/server/refusal.ts';
-import { readinessCheck } from '../../../src/webhook/server/readiness.ts';
 import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 import { ALLOWED, listen, REVIEW, send, startWebhook, type Answer } from './client.ts';
@@ -145,11 +144,6 @@ describe('a webhook with an authority for clients', () => {
     expect([...sockets]).toEqual([kept]);
     expect(await resumed(port, session)).toEqual({ reused: true, status: 401 });
     agent.destroy();
-  });
-
-  it('is ready without a certificate of its own', async () => {
-    const { webhook: server } = await webhook();
-    expect(await readinessCheck(server)()).toBeNull();
   });
 
   it('lets nobody resume a session that another authority let in, nor keep a connection', async () => {

@@ -5,7 +5,6 @@ import { describe, expect, it } from 'vitest';
 import type { Reply } from '../../../src/webhook/admission/response.ts';
 import { startServers, type RunningServers } from '../../../src/webhook/server/lifecycle.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
-import { readinessCheck } from '../../../src/webhook/server/readiness.ts';
 import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import type { WebhookServer } from '../../../src/webhook/server/webhook-server.ts';
 import { freePort } from '../../harness/loopback.ts';
@@ -26,7 +25,7 @@ async function start(handle: () => Promise<Reply> = async () => OK): Promise<Sta
   const webhook = await createWebhook({ handle });
   const observability = createObservabilityServer({
     metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-    unready: readinessCheck(webhook, 0),
+    unready: () => webhook.unready,
     version: '0',
   });
   const running = await startServers({ webhook, observability, listen: ANY, metricsListen: ANY });
@@ -82,7 +81,7 @@ describe('startServers', () => {
     const webhook = await createWebhook();
     const observability = createObservabilityServer({
       metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-      unready: readinessCheck(webhook),
+      unready: () => webhook.unready,
       version: '0',
     });
     const metricsListen = { host: '127.0.0.1', port: taken.httpPort };
@@ -176,7 +175,7 @@ describe('shutdown', () => {
     const webhook = await createWebhook();
     const observability = createObservabilityServer({
       metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-      unready: readinessCheck(webhook),
+      unready: () => webhook.unready,
       version: '0',
       certificate,
     });

@@ -1,10 +1,10 @@
-import { connect, createServer as createTcpServer, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import type { Server } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
-import { readinessCheck } from '../../../src/webhook/server/readiness.ts';
+import { WebhookServer } from '../../../src/webhook/server/webhook-server.ts';
 import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
-import { createWebhook, listen, send, startWebhook, type Answer } from './client.ts';
+import { listen, send, type Answer } from './client.ts';
 
 const NO_STORE = {
   'x-content-type-options': 'nosniff',
@@ -27,7 +27,7 @@ describe('the plain HTTP side', () => {
           return { contentType: 'text/plain; version=0.0.4', body: `${metrics}# ${accept}` };
         },
       },
-      unready: async () => unready,
+      unready: () => unready,
       version: '1.2.3',
       onFailed: (error) => failures.push(error),
     });
@@ -125,51 +125,14 @@ describe('the plain HTTP side', () => {
   });
 });
 
-describe('readiness', () => {
-  it('comes with a handshake that shows the current certificate, and goes with shutdown', async () => {
-    const { webhook, close } = await startWebhook();
-    let handshakes = 0;
-    webhook.server.on('secureConnection', () => {
-      handshakes += 1;
-    });
-    const readiness = readinessCheck(webhook, 0);
-    expect(await readiness()).toBeNull();
-    await expect.poll(() => handshakes).toBe(1);
-    webhook.useCertificate(await selfSignedCertificate(new Date()));
-    expect(await readiness()).toBeNull();
-    const stale = await selfSignedCertificate(new Date());
-    webhook.server.setSecureContext({ cert: stale.cert, key: stale.key });
-    expect(await readiness()).toBe(
-      'the HTTPS port serves another certificate than the current one',
-    );
-    webhook.drain();
-    expect(await readiness()).toBe('shutting down');
-    await close();
-  });
-
-  it('asks its own port at most once a second, however many probes come', async () => {
-    const { webhook, close } = await startWebhook();
-    let connections = 0;
-    webhook.server.on('connection', () => {
-      connections += 1;
-    });
-    const readiness = readinessCheck(webhook, 60_000);
-    const answers = await Promise.all(Array.from({ length: 20 }, () => readiness()));
-    expect(new Set(answers)).toEqual(new Set([null]));
-    expect(connections).toBe(1);
-    await close();
-  });
-
-  it('is not there before the port is, nor when something else answers on it', async () => {
-    const webhook = await createWebhook();
-    const readiness = readinessCheck(webhook, 0);
-    expect(await readiness()).toBe('not listening yet');
-    const impostor = createTcpServer((socket) => socket.destroy());
-    const port = await listen(impostor);
-    await listen(webhook.server);
-    webhook.server.address = () => ({ address: '127.0.0.1', family: 'IPv4', port });
-    expect(await readiness()).toMatch(/^no TLS handshake with the HTTPS port: /);
-    impostor.close();
-    webhook.server.close();
-  });
+it('the webhook is ready with its port and a certificate, until it shuts down', async () => {
+  const webhook = new WebhookServer({ handlers: new Map() });
+  expect(webhook.unready).toBe('not listening yet');
+  await listen(webhook.server);
+  expect(webhook.unready).toBe('no certificate to serve yet; the log says why');
+  webhook.useCertificate(await selfSignedCertificate(new Date()));
+  expect(webhook.unready).toBeNull();
+  webhook.drain();
+  expect(webhook.unready).toBe('shutting down');
+  webhook.server.close();
 });
