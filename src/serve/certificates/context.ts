@@ -1,6 +1,5 @@
 import type { KubernetesApi } from '../../cluster/api/api.ts';
 import type { ServingCertificate } from '../../webhook/server/certificate.ts';
-import type { Lifetimes } from './validity.ts';
 
 /** A webhook configuration that has the API server ask us. */
 export interface Registration {
@@ -34,7 +33,6 @@ export interface RotatorOptions {
   /** Wall clock and monotonic clock, in milliseconds. */
   readonly nowMs: () => number;
   readonly monotonicMs: () => number;
-  readonly lifetimes?: Lifetimes;
 }
 
 /** The same for the parts of the rotator. */

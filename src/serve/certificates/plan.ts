@@ -5,9 +5,9 @@ import type { CertificateLog } from './context.ts';
 import { issueServing, newAuthority } from './issue.ts';
 import { has, isSame, nameOf } from './pem.ts';
 import type { Serving, Stored } from './secret-store.ts';
-import { dueBecause, hasExpired, succeeding, type Lifetimes } from './validity.ts';
+import { AUTHORITY_MS, dueBecause, hasExpired, SERVING_MS, succeeding } from './validity.ts';
 
-export interface RotationState {
+interface RotationState {
   /** What the Secret holds. */
   readonly stored: Stored;
   /** What this replica serves; null: nothing yet. */
@@ -16,7 +16,6 @@ export interface RotationState {
   readonly remembered: Stored | null;
   /** Names under which callers ask for us. */
   readonly names: readonly string[];
-  readonly lifetimes: Lifetimes;
   readonly nowMs: number;
   readonly trust: Pick<CallerTrust, 'isSettled' | 'trusted' | 'isPowerless'>;
 }
@@ -40,14 +39,14 @@ const HAND_OVER_MS = 3_600_000;
  * last certificate that it signed has expired.
  */
 export async function nextChange(situation: RotationState): Promise<SecretChange | null> {
-  const { stored, lifetimes, nowMs } = situation;
+  const { stored, nowMs } = situation;
   const { authorities, key } = stored;
   const [signer] = authorities;
   if (signer === undefined) return beginAnew(situation);
   const adoption = adoptionOf(situation);
   if (adoption !== null) return adoption;
   if (key === null) return addAuthority('its key is missing', situation);
-  const fault = dueBecause(signer, lifetimes.authorityMs, nowMs);
+  const fault = dueBecause(signer, AUTHORITY_MS, nowMs);
   if (fault !== null) return addAuthority(fault, situation);
   const why = servingFault(situation, signer);
   if (why === null) return retirement(situation, signer);
@@ -60,7 +59,7 @@ export async function nextChange(situation: RotationState): Promise<SecretChange
  * trust now, another replica may serve from.
  */
 async function beginAnew(situation: RotationState): Promise<SecretChange> {
-  const { trust, nowMs, remembered, lifetimes } = situation;
+  const { trust, nowMs, remembered } = situation;
   const { next, tell }: SecretChange =
     remembered === null
       ? await addAuthority('there is none', situation)
@@ -73,7 +72,7 @@ async function beginAnew(situation: RotationState): Promise<SecretChange> {
     (one) => !hasExpired(one, nowMs) && !has(remembered?.authorities ?? [], one),
   );
   // What they have signed last is not known, but no guard signs for longer than that.
-  const until = new Date(nowMs + lifetimes.servingMs);
+  const until = new Date(nowMs + SERVING_MS);
   return { next: others.length === 0 ? next : trusting(next, others, until), tell };
 }
 
@@ -81,20 +80,14 @@ async function beginAnew(situation: RotationState): Promise<SecretChange> {
  * What this replica serves from, and, before the first certificate, what others may serve from: the
  * Secret has to know it, or the next caBundle would leave it out.
  */
-function adoptionOf({
-  stored,
-  served,
-  trust,
-  lifetimes,
-  nowMs,
-}: RotationState): SecretChange | null {
+function adoptionOf({ stored, served, trust, nowMs }: RotationState): SecretChange | null {
   const isLost = (one: X509Certificate): boolean => !has(stored.authorities, one);
   if (served !== null && !hasExpired(served.leaf, nowMs) && isLost(served.issuer)) {
     return adopt([served.issuer], served.leaf.validToDate, stored);
   }
   if (stored.serving !== null) return null;
   const missing = trust.trusted.filter((one) => isLost(one) && !hasExpired(one, nowMs));
-  const until = new Date(nowMs + lifetimes.servingMs);
+  const until = new Date(nowMs + SERVING_MS);
   return missing.length === 0 ? null : adopt(missing, until, stored);
 }
 
@@ -120,7 +113,7 @@ function trusting(stored: Stored, others: readonly X509Certificate[], until: Dat
 }
 
 function servingFault(
-  { stored, names, lifetimes, nowMs }: RotationState,
+  { stored, names, nowMs }: RotationState,
   signer: X509Certificate,
 ): string | null {
   const { serving } = stored;
@@ -128,7 +121,7 @@ function servingFault(
   if (!isSame(serving.issuer, signer)) return 'its authority is being replaced';
   const lacking = names.find((name) => !isFor(serving.leaf, name));
   if (lacking !== undefined) return `it is not for ${lacking}`;
-  return dueBecause(serving.leaf, lifetimes.servingMs, nowMs);
+  return dueBecause(serving.leaf, SERVING_MS, nowMs);
 }
 
 function isFor(leaf: X509Certificate, name: string): boolean {
@@ -166,12 +159,9 @@ function retirement(
 }
 
 /** Puts a new authority in front of the others. */
-async function addAuthority(
-  why: string,
-  { stored, lifetimes, nowMs }: RotationState,
-): Promise<SecretChange> {
+async function addAuthority(why: string, { stored, nowMs }: RotationState): Promise<SecretChange> {
   const [previous] = stored.authorities;
-  const made = await newAuthority(succeeding(previous, lifetimes.authorityMs, nowMs));
+  const made = await newAuthority(succeeding(previous, AUTHORITY_MS, nowMs));
   const certificate = new X509Certificate(made.cert);
   const notAfter = certificate.validToDate;
   return {
@@ -189,14 +179,14 @@ async function addAuthority(
 async function issue(
   why: string,
   signer: Parameters<typeof issueServing>[0],
-  { stored, names, lifetimes, nowMs }: RotationState,
+  { stored, names, nowMs }: RotationState,
 ): Promise<SecretChange> {
   const { serving, retireAfter, authorities } = stored;
   const previous = serving?.leaf;
-  const validity = succeeding(previous, lifetimes.servingMs, nowMs);
+  const validity = succeeding(previous, SERVING_MS, nowMs);
   const issued = await issueServing(signer, names, validity);
   const isReplaced = new Date(nowMs + HAND_OVER_MS);
-  const left = later(previous?.validToDate ?? new Date(nowMs + lifetimes.servingMs), isReplaced);
+  const left = later(previous?.validToDate ?? new Date(nowMs + SERVING_MS), isReplaced);
   const isOfAnother = serving === null || !isSame(serving.issuer, signer.certificate);
   const notAfter = issued.leaf.validToDate;
   return {

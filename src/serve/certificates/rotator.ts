@@ -4,7 +4,7 @@ import { ProblemLog, type RotatorContext, type RotatorOptions } from './context.
 import { nextChange } from './plan.ts';
 import { isSame, nameOf } from './pem.ts';
 import { SecretStore, type SecretReading, type Serving, type Stored } from './secret-store.ts';
-import { hasExpired, LIFETIMES } from './validity.ts';
+import { hasExpired } from './validity.ts';
 
 const POLL_MS = 5_000;
 /** While there is nothing to serve. */
@@ -95,13 +95,12 @@ export class CertificateRotator {
 
   /** Makes the next change to the Secret, if one is due and may be made. */
   async #advance(reading: SecretReading, stored: Stored): Promise<'nothing' | 'again' | 'done'> {
-    const { lifetimes = LIFETIMES, nowMs, log } = this.#context;
+    const { nowMs, log } = this.#context;
     const change = await nextChange({
       stored,
       served: this.#served,
       remembered: this.#remembered,
       names: this.#names(stored),
-      lifetimes,
       nowMs: nowMs(),
       trust: this.#trust,
     });

@@ -3,16 +3,11 @@ import type { X509Certificate } from 'node:crypto';
 /** When a certificate is valid, as it says so itself. */
 export type Validity = Pick<X509Certificate, 'validFromDate' | 'validToDate'>;
 
-/** How long what we make is valid; a third of it before the end it is made anew. */
-export interface Lifetimes {
-  readonly authorityMs: number;
-  readonly servingMs: number;
-}
-
 const DAY_MS = 86_400_000;
 
-/** Ten years for the authority, 90 days for what it signs. */
-export const LIFETIMES: Lifetimes = { authorityMs: 3_652 * DAY_MS, servingMs: 90 * DAY_MS };
+/** How long an authority is valid, and what it signs; a third of it before the end each is made anew. */
+export const AUTHORITY_MS = 3_652 * DAY_MS;
+export const SERVING_MS = 90 * DAY_MS;
 
 /** The validity begins this much earlier, for callers whose clock is behind ours. */
 const SKEW_MS = 3_600_000;

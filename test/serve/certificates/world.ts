@@ -1,7 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import type { CertificatePlace } from '../../../src/serve/certificates/context.ts';
 import { CertificateRotator } from '../../../src/serve/certificates/rotator.ts';
-import type { Lifetimes } from '../../../src/serve/certificates/validity.ts';
 import type { KubernetesApi, KubernetesObject } from '../../../src/cluster/api/api.ts';
 import type { ServingCertificate } from '../../../src/webhook/server/certificate.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
@@ -117,7 +116,6 @@ export interface ReplicaOptions {
   readonly api?: KubernetesApi;
   /** What its clock is ahead of the world's. */
   readonly aheadMs?: number;
-  readonly lifetimes?: Lifetimes;
   readonly place?: Partial<CertificatePlace>;
 }
 
@@ -129,7 +127,7 @@ export class Replica {
   readonly #world: World;
   readonly #rotator: CertificateRotator;
 
-  constructor(world: World, { aheadMs = 0, lifetimes, place, api = world.api }: ReplicaOptions) {
+  constructor(world: World, { aheadMs = 0, place, api = world.api }: ReplicaOptions) {
     this.#world = world;
     this.aheadMs = aheadMs;
     const line =
@@ -145,7 +143,6 @@ export class Replica {
       onUnusable: () => (this.unusable += 1),
       nowMs: () => world.nowMs + this.aheadMs,
       monotonicMs: () => world.nowMs,
-      ...(lifetimes && { lifetimes }),
     });
   }
 
