@@ -24,12 +24,12 @@ export async function openTraces(
   environment: Readonly<Record<string, string | undefined>>,
   { version, log }: { readonly version: string; readonly log: Logger },
 ): Promise<Traces> {
-  const { on, sampler, ratio, problems } = wantedTraces(environment);
+  const { on, share, problems } = wantedTraces(environment);
   for (const problem of problems) log.warn({ problem }, 'traces');
   if (!on) return OFF;
   const { Tracing } = await import('../telemetry/tracing/open-telemetry.ts');
   const onFailed = (problem: string): void => log.warn({ problem }, 'could not send traces');
-  const tracing = new Tracing({ version, sampler, ratio, onFailed });
+  const tracing = new Tracing({ version, share, onFailed });
   return {
     connect: (settings, observer) =>
       tracedEtcd(connectEtcd(settings, tracedRequests(observer, tracing)), tracing),

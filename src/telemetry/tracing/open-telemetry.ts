@@ -18,7 +18,6 @@ import {
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
 import { messageOf } from '../../text/error.ts';
-import type { TraceSettings } from './wanted.ts';
 
 export type Attributes = Readonly<Record<string, string | number | boolean>>;
 
@@ -29,7 +28,9 @@ export interface SpanResult {
 }
 
 /** How traces are kept; the exporter and the resource read the other standard variables themselves. */
-export interface OpenTelemetryOptions extends Pick<TraceSettings, 'sampler' | 'ratio'> {
+interface OpenTelemetryOptions {
+  /** Of reviews that are traced. */
+  readonly share: number;
   readonly version: string;
   readonly onFailed: (message: string) => void;
 }
@@ -47,7 +48,7 @@ export class Tracing {
   readonly #tracer: Tracer;
   readonly #active = new AsyncLocalStorage<Span>();
 
-  constructor({ version, sampler, ratio, onFailed }: OpenTelemetryOptions) {
+  constructor({ version, share, onFailed }: OpenTelemetryOptions) {
     diag.setLogger(
       { error: onFailed, warn: ignore, info: ignore, debug: ignore, verbose: ignore },
       { logLevel: DiagLogLevel.ERROR, suppressOverrideMessage: true },
@@ -55,7 +56,7 @@ export class Tracing {
     const ours = { 'service.name': 'etcd-guard', 'service.version': version };
     this.#provider = new TracerProvider({
       resource: resourceFromAttributes(ours).merge(detectResources({ detectors: [envDetector] })),
-      sampler: new TraceIdRatioBasedSampler(shareOf(sampler, ratio)),
+      sampler: new TraceIdRatioBasedSampler(share),
       spanProcessors: [new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })],
     });
     this.#tracer = this.#provider.getTracer('etcd-guard', version);
@@ -114,10 +115,4 @@ export class Tracing {
 function finish(span: Span, { attributes, failed }: SpanResult): void {
   span.setAttributes(attributes);
   if (failed) span.setStatus({ code: SpanStatusCode.ERROR });
-}
-
-/** Gives the share of reviews that are traced. Each begins its own trace, so there is no parent to go by. */
-function shareOf(sampler: string, ratio: number): number {
-  if (sampler.endsWith('traceidratio')) return ratio;
-  return sampler.endsWith('always_off') ? 0 : 1;
 }

@@ -1,16 +1,14 @@
 /** What the standard variables ask for; `problems` are sentences for the log. */
-export interface TraceSettings {
+interface TraceSettings {
   readonly on: boolean;
-  /** OTEL_TRACES_SAMPLER and OTEL_TRACES_SAMPLER_ARG. */
-  readonly sampler: string;
-  readonly ratio: number;
+  /** Of reviews that are traced, from 0 to 1. */
+  readonly share: number;
   readonly problems: readonly string[];
 }
 
-const OFF: TraceSettings = { on: false, sampler: 'parentbased_always_on', ratio: 1, problems: [] };
-const SAMPLERS: ReadonlySet<string> = new Set(
-  ['always_on', 'always_off', 'traceidratio'].flatMap((name) => [name, `parentbased_${name}`]),
-);
+const OFF: TraceSettings = { on: false, share: 0, problems: [] };
+/** Each review begins its own trace, so there is no parent to go by. */
+const SAMPLER = /^(?:parentbased_)?(always_on|always_off|traceidratio)$/;
 const PROTOCOLS: ReadonlySet<string> = new Set(['', 'http/json', 'http/protobuf']);
 const ENDPOINTS = ['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_EXPORTER_OTLP_ENDPOINT'];
 
@@ -34,7 +32,7 @@ export function wantedTraces(
   const isWanted = exporter === '' ? endpoint !== undefined : exporter.toLowerCase() === 'otlp';
   if (!isWanted) return OFF;
   const problems = transportProblems(given, endpoint);
-  return { on: true, ...samplingIn(given, problems), problems };
+  return { on: true, share: shareIn(given, problems), problems };
 }
 
 function transportProblems(given: ReadVariable, endpoint: string | undefined): string[] {
@@ -57,16 +55,16 @@ function isHttp(text: string): boolean {
   return ['http:', 'https:'].includes(URL.parse(text)?.protocol ?? '');
 }
 
-function samplingIn(
-  given: ReadVariable,
-  problems: string[],
-): Pick<TraceSettings, 'sampler' | 'ratio'> {
-  let { sampler, ratio } = OFF;
-  const named = given('OTEL_TRACES_SAMPLER') || sampler;
-  if (SAMPLERS.has(named.toLowerCase())) sampler = named.toLowerCase();
-  else problems.push(`OTEL_TRACES_SAMPLER '${named}' is not known: every review is traced`);
+function shareIn(given: ReadVariable, problems: string[]): number {
+  const named = given('OTEL_TRACES_SAMPLER') || 'always_on';
+  const [, sampler] = SAMPLER.exec(named.toLowerCase()) ?? [];
+  if (sampler === undefined) {
+    problems.push(`OTEL_TRACES_SAMPLER '${named}' is not known: every review is traced`);
+  }
   const part = given('OTEL_TRACES_SAMPLER_ARG') || '1';
-  if (Number(part) >= 0 && Number(part) <= 1) ratio = Number(part);
-  else problems.push(`OTEL_TRACES_SAMPLER_ARG '${part}' is not between 0 and 1: it counts as 1`);
-  return { sampler, ratio };
+  const isShare = Number(part) >= 0 && Number(part) <= 1;
+  if (!isShare)
+    problems.push(`OTEL_TRACES_SAMPLER_ARG '${part}' is not between 0 and 1: it counts as 1`);
+  if (sampler === 'always_off') return 0;
+  return sampler === 'traceidratio' && isShare ? Number(part) : 1;
 }

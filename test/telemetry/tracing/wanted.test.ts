@@ -19,19 +19,19 @@ describe('traces', () => {
   ])('%s: %o → %s', (_, environment, on) => {
     expect(wantedTraces(environment)).toEqual({
       on,
-      sampler: 'parentbased_always_on',
-      ratio: 1,
+      share: on ? 1 : 0,
       problems: [],
     });
   });
 
-  it('are sampled as asked', () => {
-    const environment = {
-      ...OTLP,
-      OTEL_TRACES_SAMPLER: 'traceidratio',
-      OTEL_TRACES_SAMPLER_ARG: '0.25',
-    };
-    expect(wantedTraces(environment)).toMatchObject({ sampler: 'traceidratio', ratio: 0.25 });
+  it.each([
+    ['traceidratio', 0.25],
+    ['ParentBased_TraceIdRatio', 0.25],
+    ['always_on', 1],
+    ['parentbased_always_off', 0],
+  ])('are sampled by %s', (sampler, share) => {
+    const environment = { ...OTLP, OTEL_TRACES_SAMPLER: sampler, OTEL_TRACES_SAMPLER_ARG: '0.25' };
+    expect(wantedTraces(environment)).toEqual({ on: true, share, problems: [] });
   });
 
   it('go on by default values where something can’t be used, which is told', () => {
@@ -43,8 +43,7 @@ describe('traces', () => {
     };
     expect(wantedTraces(environment)).toEqual({
       on: true,
-      sampler: 'parentbased_always_on',
-      ratio: 1,
+      share: 1,
       problems: [
         "traces are sent by HTTP, not by OTEL_EXPORTER_OTLP_PROTOCOL 'grpc'",
         "OTEL_TRACES_SAMPLER 'sometimes' is not known: every review is traced",
