@@ -9,7 +9,7 @@ import { ADD_ONS } from './addons/registry.ts';
 import { messageOf } from './text/error.ts';
 
 const EXIT_USAGE = 2;
-/** Exit codes for our own failures. `check` gives 1 for denied, so that a failure to ask is "can't be judged". */
+/** Exit codes of a command that rejects. `check` gives 1 for denied, so that a failure to ask is "can't be judged". */
 const EXIT_INTERNAL = { serve: 1, other: 3 };
 /** What shells give for a program that a signal has ended. */
 const EXIT_BY_SIGNAL = { SIGINT: 130, SIGTERM: 143 } as const;

@@ -5,7 +5,6 @@ import { PATHS } from '../webhook/admission/review-handler.ts';
 import type { Surroundings } from '../cli/streams.ts';
 import { exitFor } from '../cli/command.ts';
 import type { ServeConfig } from '../cli/options.ts';
-import { ServerError } from '../webhook/server/error.ts';
 import { startServers, type RunningServers } from '../webhook/server/lifecycle.ts';
 import { parseListenAddress } from '../webhook/server/listen.ts';
 import { createObservabilityServer } from '../webhook/server/observability-server.ts';
@@ -23,13 +22,13 @@ import { followCertificate } from './serving-certificate.ts';
 import type { AddOn } from './add-on.ts';
 
 /** What `serve` is given besides its command line. */
-export interface ServeSurroundings extends Surroundings {
+interface ServeSurroundings extends Surroundings {
   readonly version: string;
   readonly stdout: LogStream;
   readonly addOns: readonly AddOn[];
 }
 
-/** `etcd-guard serve`: runs until it is asked to stop; resolves with the exit code. */
+/** `etcd-guard serve`: runs until it is asked to stop; resolves with the exit code, or rejects if it can't start. */
 export async function serve(
   config: ServeConfig,
   { streams, version, stdout, environment, addOns }: ServeSurroundings,
@@ -42,9 +41,7 @@ export async function serve(
     await run(config, await openBackend(config, around), around);
     return 0;
   } catch (error) {
-    if (!(error instanceof ServerError)) return exitFor(error, streams);
-    streams.err(`etcd-guard: ${error.message}\n`);
-    return 1;
+    return exitFor(error, streams);
   } finally {
     await close();
   }
