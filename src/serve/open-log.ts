@@ -1,16 +1,8 @@
 import type { Streams } from '../cli/streams.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import { LogOutput, type LogStream } from '../telemetry/log-output.ts';
-import {
-  createLogger,
-  prettyLog,
-  type DestinationStream,
-  type Logger,
-} from '../telemetry/logger.ts';
+import { createLogger, prettyLine, type Logger } from '../telemetry/logger.ts';
 import type { Metrics } from '../telemetry/metrics.ts';
-
-/** Makes a destination for JSON lines of one for lines as they are printed. */
-type Format = (to: DestinationStream) => DestinationStream;
 
 const LAST_LINES_MS = 1_500;
 
@@ -26,21 +18,21 @@ export function openLog(
 ): { readonly log: Logger; readonly close: () => Promise<void> } {
   const isPretty = (config.logFormat ?? (terminal === null ? 'json' : 'pretty')) === 'pretty';
   const color = terminal?.color ?? false;
-  const format: Format = (to) => (isPretty ? prettyLog((line) => to.write(line), { color }) : to);
+  const print = isPretty ? (line: string) => prettyLine(line, color) : undefined;
   const output = new LogOutput(stdout, {
-    notice: (dropped) => noticeOf(dropped, format),
+    notice: (dropped) => noticeOf(dropped, print),
     onDropped: (lines) => metrics.logLinesDropped(lines),
   });
   return {
-    log: createLogger(config.logLevel, format(output)),
+    log: createLogger(config.logLevel, output, print),
     close: () => output.end(LAST_LINES_MS),
   };
 }
 
 /** Whatever the level of the log: nothing else says that lines are missing. */
-function noticeOf(dropped: number, format: Format): string {
+function noticeOf(dropped: number, print?: (line: string) => string): string {
   let text = '';
-  const log = createLogger('warn', format({ write: (line) => void (text = line) }));
+  const log = createLogger('warn', { write: (line) => void (text = line) }, print);
   log.warn({ dropped }, 'lines are missing here: stdout was not read in time');
   return text;
 }

@@ -1,4 +1,5 @@
 import { pino, type DestinationStream, type Logger } from 'pino';
+import { recordOf } from '../text/json.ts';
 import { printableJson, oneLine } from '../text/plain.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
@@ -6,17 +7,21 @@ export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 type LogLevel = (typeof LOG_LEVELS)[number];
 
 /**
- * Lines of JSON; errors are logged by code and message, never with a stack. Where they go is always
- * told: pino's own way to stdout retries for ever at exit once the reader has gone.
+ * Lines of JSON, or what `print` makes of them; errors are logged by code and message, never with a stack. Where they
+ * go is always told: pino's own way to stdout retries for ever at exit once the reader has gone.
  */
-export function createLogger(level: LogLevel, to: DestinationStream): Logger {
+export function createLogger(
+  level: LogLevel,
+  to: DestinationStream,
+  print = printableJson,
+): Logger {
   const options = {
     level,
     base: null,
     timestamp: () => `,"time":"${new Date().toISOString()}"`,
     formatters: { level: (label: string) => ({ level: label }) },
     serializers: { err: describeError },
-    hooks: { streamWrite: printableJson },
+    hooks: { streamWrite: print },
   };
   return pino(options, to);
 }
@@ -27,7 +32,7 @@ function describeError(error: unknown): unknown {
   return { name: error.name, message: error.message, ...code };
 }
 
-export type { DestinationStream, Logger } from 'pino';
+export type { Logger } from 'pino';
 
 const RESET = '\u001B[0m';
 const COLORS: Readonly<Record<string, string>> = {
@@ -37,22 +42,18 @@ const COLORS: Readonly<Record<string, string>> = {
   error: '\u001B[31m',
 };
 
-/** Takes JSON lines of the log, and writes each as a line for people; the fields stay `name=value`. */
-export function prettyLog(
-  write: (text: string) => void,
-  { color }: { readonly color: boolean },
-): DestinationStream {
-  return { write: (line) => write(`${prettyLine(line, color)}\n`) };
-}
-
-function prettyLine(line: string, color: boolean): string {
-  const fields: unknown = JSON.parse(line);
-  if (typeof fields !== 'object' || fields === null) return line.trimEnd();
-  const { level, time, msg, ...rest } = { level: '', time: '', msg: '', ...fields };
+/** Makes a line for people of one of JSON; the fields stay `name=value`. */
+export function prettyLine(line: string, color: boolean): string {
+  const { level, time, msg, ...rest } = {
+    level: '',
+    time: '',
+    msg: '',
+    ...recordOf(JSON.parse(line)),
+  };
   const name = level.toUpperCase().padEnd(5);
   const shown = color ? `${COLORS[level] ?? ''}${name}${RESET}` : name;
   const more = Object.entries(rest).map(([field, value]) => `${field}=${valueText(value)}`);
-  return [time.slice(11, 23), shown, oneLine(msg), ...more].join(' ').trimEnd();
+  return `${[time.slice(11, 23), shown, oneLine(msg), ...more].join(' ').trimEnd()}\n`;
 }
 
 /** Prints a value, without quotes where that is unambiguous. */

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { createLogger, prettyLog } from '../../src/telemetry/logger.ts';
+import { createLogger, prettyLine } from '../../src/telemetry/logger.ts';
 
 function logged(color: boolean, work: (log: ReturnType<typeof createLogger>) => void): string {
   let text = '';
-  const to = prettyLog((line) => (text += line), { color });
-  work(createLogger('debug', to));
+  const to = { write: (line: string) => void (text += line) };
+  work(createLogger('debug', to, (line) => prettyLine(line, color)));
   return text;
 }
 

@@ -3,7 +3,7 @@ import { allowed, denied, errored, unusable } from '../../src/webhook/admission/
 import { withStatus } from '../../src/status/next-status.ts';
 import { clusterStatus } from '../../src/status/cluster-status.ts';
 import { accepted } from '../../src/status/spec-acceptance.ts';
-import { createLogger, prettyLog } from '../../src/telemetry/logger.ts';
+import { createLogger, prettyLine } from '../../src/telemetry/logger.ts';
 import { guardObject } from '../fakes/kubernetes-objects.ts';
 import { eventOf, OBEYED, SHOWN, textsIn, WRITTEN } from './written.ts';
 
@@ -12,7 +12,11 @@ const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'u' } as const;
 function logged(pretty: boolean): string {
   let text = '';
   const write = (line: string): void => void (text += line);
-  const log = createLogger('info', pretty ? prettyLog(write, { color: false }) : { write });
+  const log = createLogger(
+    'info',
+    { write },
+    pretty ? (line) => prettyLine(line, false) : undefined,
+  );
   log.info({ user: WRITTEN, err: new Error(WRITTEN) }, WRITTEN);
   return text.trimEnd();
 }
