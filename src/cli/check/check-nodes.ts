@@ -112,11 +112,11 @@ function nodesReport(nodes: readonly CheckedNode[], order: Order): object {
 }
 
 /** What the drain of a node means for one etcd pod on it. */
-export interface CheckedPod extends EtcdPod {
+interface CheckedPod extends EtcdPod {
   readonly finding: DryRun;
 }
 
-export interface CheckedNode {
+interface CheckedNode {
   readonly node: string;
   /** In the order in which they had better go: a leader last. */
   readonly pods: readonly CheckedPod[];

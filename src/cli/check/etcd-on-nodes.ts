@@ -4,11 +4,10 @@ import { isOfJob } from '../../cluster/members/pod-facts.ts';
 import { type KubernetesApi, type KubernetesObject, onApiError } from '../../cluster/api/api.ts';
 import { guardsIn, shownIn } from '../../cluster/guards/guard-resource.ts';
 import { byName } from '../../text/by-name.ts';
-import { CommandError } from '../command.ts';
 import { selectingOf } from '../../cluster/guards/selecting-guards.ts';
 import { podsIn, NODES } from '../../cluster/api/resources.ts';
-
-const READ_MS = 10_000;
+import { CommandError } from '../command.ts';
+import { READ_MS } from '../guards/guards.ts';
 
 /** What k3s and RKE2 call nodes that run a member. */
 const ETCD_ROLE = 'node-role.kubernetes.io/etcd';

@@ -8,6 +8,7 @@ import { knownGuard } from '../../status/watched-guards.ts';
 import { ApiError, type KubernetesApi, type KubernetesObject } from '../../cluster/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../cluster/api/client-node-api.ts';
 import { findClusterAccess, type ClusterAccess } from '../../cluster/api/kube-config.ts';
+import { podsIn } from '../../cluster/api/resources.ts';
 import { withSharedReads } from '../../cluster/api/shared-reads.ts';
 import { Events } from '../../cluster/events/events.ts';
 import { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
@@ -22,15 +23,13 @@ import { explained, CommandError } from '../command.ts';
 import { connectForCommand } from '../connect.ts';
 import type { Surroundings } from '../streams.ts';
 import { loadHooks } from '../hooks.ts';
-import { isGuarding, type Guards } from './guards.ts';
-import { podsIn } from '../../cluster/api/resources.ts';
+import { isGuarding, READ_MS, type Guards } from './guards.ts';
 
-export interface ClusterGuards extends Guards {
+interface ClusterGuards extends Guards {
   readonly api: KubernetesConnection;
   readonly reader: ClusterReader;
 }
 
-const READ_MS = 10_000;
 /** Longer than one write may take, so that its failure is heard of. */
 const EVENT_MS = 6_000;
 const AT_ONCE = 8;

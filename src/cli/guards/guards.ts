@@ -9,6 +9,9 @@ import type { Surroundings } from '../streams.ts';
 import type { ShownObject } from '../status/shown.ts';
 import { requireHook } from '../hooks.ts';
 
+/** How long a command waits for one read of the API server. */
+export const READ_MS = 10_000;
+
 /** What commands ask of the API server. */
 export type CommandApi = Pick<KubernetesConnection, 'get' | 'list' | 'dryRun' | 'failFast'>;
 

@@ -4,9 +4,9 @@ import type { ConfigOf } from '../options.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { oneLine } from '../../text/plain.ts';
 import { command, CommandError, explained } from '../command.ts';
-import { guardsThatCount, openGuards, type Guards } from '../guards/guards.ts';
+import { guardsThatCount, openGuards, READ_MS, type Guards } from '../guards/guards.ts';
 import type { Streams } from '../streams.ts';
-import { move } from './move.ts';
+import { ASK_MS, move } from './move.ts';
 import {
   planFor,
   recordedWay,
@@ -15,9 +15,6 @@ import {
   type Plan,
   type WantedMove,
 } from './plan.ts';
-
-const ASK_MS = 2_000;
-const READ_MS = 10_000;
 
 /** `etcd-guard handoff` */
 export const handOff = command(openGuards, moveLeadership);

@@ -5,7 +5,8 @@ import { CommandError } from '../command.ts';
 import type { Move } from './plan.ts';
 
 const CONFIRM_EVERY_MS = 50;
-const ASK_MS = 2_000;
+/** How long members have to answer. */
+export const ASK_MS = 2_000;
 /** Every conflict is another reservation; they come one after another, not without end. */
 const ATTEMPTS = 10;
 

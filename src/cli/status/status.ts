@@ -1,6 +1,6 @@
 import type { ConfigOf } from '../options.ts';
 import { command } from '../command.ts';
-import { openGuards, type Guards } from '../guards/guards.ts';
+import { openGuards, READ_MS, type Guards } from '../guards/guards.ts';
 import { printed } from './output.ts';
 import { lookAtAll, type StatusQuery } from './look.ts';
 import type { AllShown } from './shown.ts';
@@ -32,8 +32,6 @@ async function nothingFound({ name, namespace }: StatusQuery, guards: Guards): P
   const where = namespace === null ? 'in any namespace' : `in namespace ${namespace} (-A for all)`;
   return name === null ? `no EtcdGuard ${where}` : `no EtcdGuard '${name}' ${where}`;
 }
-
-const READ_MS = 10_000;
 
 /** false too if that can't be told, as with guards from files. */
 async function isMissing(namespace: string | null, { api }: Guards): Promise<boolean> {

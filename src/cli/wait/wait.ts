@@ -10,7 +10,7 @@ import { askAboutNamed, outcomeOf, verdictWords } from '../check/dry-run.ts';
 import { command, explained } from '../command.ts';
 import { guardsThatCount, openGuards, type Guards } from '../guards/guards.ts';
 
-export interface WaitState {
+interface WaitState {
   readonly reached: boolean;
   readonly words: string;
 }

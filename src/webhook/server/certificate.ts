@@ -33,11 +33,11 @@ export function checkCertificate(
   key: string,
   files: CertificateFiles = { certFile: 'the certificate', keyFile: 'the key' },
 ): ServingCertificate {
-  const leaf = attempt(
+  const leaf = orInvalid(
     `${files.certFile} is not a PEM certificate`,
     () => new X509Certificate(cert),
   );
-  const privateKey = attempt(`${files.keyFile} is not an unencrypted PEM private key`, () =>
+  const privateKey = orInvalid(`${files.keyFile} is not an unencrypted PEM private key`, () =>
     createPrivateKey(key),
   );
   if (!leaf.checkPrivateKey(privateKey)) {
@@ -46,7 +46,7 @@ export function checkCertificate(
       `the key in ${files.keyFile} does not belong to the certificate in ${files.certFile}`,
     );
   }
-  attempt(`${files.certFile} and ${files.keyFile} can't be served`, () =>
+  orInvalid(`${files.certFile} and ${files.keyFile} can't be served`, () =>
     createSecureContext({ cert, key }),
   );
   return { cert, key, leaf };
@@ -67,7 +67,8 @@ export function subjectOf({ subject = '' }: { readonly subject?: string }): stri
   return subject;
 }
 
-function attempt<T>(failure: string, action: () => T): T {
+/** Makes a ServerError that begins with `failure` of whatever the action throws. */
+export function orInvalid<T>(failure: string, action: () => T): T {
   try {
     return action();
   } catch (error) {

@@ -1,22 +1,15 @@
 import type { X509Certificate } from 'node:crypto';
 import { TLSSocket } from 'node:tls';
-import { messageOf } from '../../text/error.ts';
 import { checkAuthorities } from '../../sharing/server-identity.ts';
-import { subjectOf } from './certificate.ts';
-import { ServerError } from './error.ts';
+import { orInvalid, subjectOf } from './certificate.ts';
 import { openFiles, type FollowedFiles } from './followed-files.ts';
 import type { HttpRefusal } from './refusal.ts';
 
 /** The authorities whose certificates callers have to present, in PEM; throws a ServerError that names the file. */
 export function openClientAuthority(file: string): Promise<FollowedFiles<string>> {
   return openFiles([file], ([ca = '']) => {
-    try {
-      checkAuthorities(ca);
-      return ca;
-    } catch (error) {
-      const message = `${file} can't be used as an authority for clients: ${messageOf(error)}`;
-      throw new ServerError('certificate-invalid', message, error);
-    }
+    orInvalid(`${file} can't be used as an authority for clients`, () => checkAuthorities(ca));
+    return ca;
   });
 }
 
