@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { SETTINGS } from '../../src/addons/discovery/control-plane.ts';
-import { guardOnControlPlane } from '../../src/addons/discovery/stand-ins.ts';
+import { SETTINGS } from '../../src/addons/discovery/init/distributions.ts';
+import { guardOnControlPlane } from '../../src/addons/discovery/init/stand-ins.ts';
 import { only, renderTogether } from '../deploy/manifests.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
 

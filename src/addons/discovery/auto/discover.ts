@@ -9,7 +9,7 @@ import type { Material } from '../material.ts';
 import { memberIn, type Member } from '../../../cluster/members/member.ts';
 import { initialHosts } from '../peers.ts';
 import { reach, type Reached, type Try } from '../reach.ts';
-import { readConfigMaps, withSecrets } from '../read-material.ts';
+import { readConfigMaps, withSecrets } from '../reads.ts';
 import type { ReconcileResult } from './findings.ts';
 import { revisionOf, type Discovered } from './made-guard.ts';
 import type { StatefulEtcd } from './stateful-etcd.ts';

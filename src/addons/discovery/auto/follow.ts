@@ -3,7 +3,7 @@ import type { KubernetesObject } from '../../../cluster/api/api.ts';
 import type { EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
 import { livePod, memberPort } from '../../../cluster/members/live-pod.ts';
 import { fieldOf, recordOf, type Json } from '../../../text/json.ts';
-import { ENOUGH_MEMBERS } from '../policy.ts';
+import { ENOUGH_MEMBERS } from '../init/policy.ts';
 import { UNTRIED } from '../reach.ts';
 import { discover, type DiscoveryInput } from './discover.ts';
 import { isOutdated, type Discovered } from './made-guard.ts';

@@ -1,4 +1,5 @@
 import { ApiError, type KubernetesApi, type KubernetesObject } from '../../../cluster/api/api.ts';
+import { NAMESPACES, podsIn, statefulSetsIn } from '../../../cluster/api/resources.ts';
 import { isAutoMade } from '../../../cluster/guards/auto-made.ts';
 import {
   decodeGuard,
@@ -10,9 +11,9 @@ import type { Semaphore } from '../../../sharing/semaphore.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { fieldOf, type Json } from '../../../text/json.ts';
 import { labelsOf, mayRunEtcd, memberIn, narrowed } from '../../../cluster/members/member.ts';
-import { ENOUGH_MEMBERS } from '../policy.ts';
+import { ENOUGH_MEMBERS } from '../init/policy.ts';
 import type { Try } from '../reach.ts';
-import { readConfigMaps, readSecrets } from '../read-material.ts';
+import { readConfigMaps, readSecrets } from '../reads.ts';
 import type { Backoff } from './backoff.ts';
 import { discover, type DiscoveryInput } from './discover.ts';
 import { PROTECT, type Finding, type ReconcileResult } from './findings.ts';
@@ -25,7 +26,6 @@ import {
   templateOf,
   type StatefulEtcd,
 } from './stateful-etcd.ts';
-import { podsIn, NAMESPACES, statefulSetsIn } from '../../../cluster/api/resources.ts';
 
 export interface ReconcileContext {
   readonly api: KubernetesApi;

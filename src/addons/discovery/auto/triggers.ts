@@ -6,11 +6,11 @@ import type {
   Resource,
 } from '../../../cluster/api/api.ts';
 import { Informer } from '../../../cluster/api/informer.ts';
+import { NAMESPACES, podsIn, statefulSetsIn } from '../../../cluster/api/resources.ts';
 import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
 import { fieldOf, recordOf } from '../../../text/json.ts';
 import { mayRunEtcd } from '../../../cluster/members/member.ts';
 import { templateOf } from './stateful-etcd.ts';
-import { podsIn, NAMESPACES, statefulSetsIn } from '../../../cluster/api/resources.ts';
 
 /** Tells of each namespace with an etcd or a guard in which something that matters has changed. Nothing is decided by it. */
 export function watchTriggers(

@@ -1,12 +1,12 @@
 import type { Json } from '../../../text/json.ts';
-import { controlPlaneOf, type ControlPlane } from '../control-plane.ts';
-import { guardOnControlPlane, standInBudget, standInObjects } from '../stand-ins.ts';
+import { controlPlaneOf, type ControlPlane } from './distributions.ts';
+import { guardOnControlPlane, standInBudget, standInObjects } from './stand-ins.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
 import { readable, type Resource, type ApiReader } from '../../../cluster/api/api.ts';
+import { NAMESPACES, NODES } from '../../../cluster/api/resources.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
-import { readBudgets } from '../read-material.ts';
-import { ENOUGH_MEMBERS } from '../policy.ts';
-import { NODES, NAMESPACES } from '../../../cluster/api/resources.ts';
+import { readBudgets } from '../reads.ts';
+import { ENOUGH_MEMBERS } from './policy.ts';
 
 const READ_MS = 10_000;
 /** Where control planes have their static pods, if they have any. */

@@ -1,9 +1,9 @@
 import type { FoundCluster } from '../clusters.ts';
 import { operatedBy, operatorAccounts, type Grants } from '../operators.ts';
-import type { Neighbours } from '../policy.ts';
+import type { Neighbours } from './policy.ts';
 import { readable, type Resource, type ApiReader } from '../../../cluster/api/api.ts';
-import { recordOf, stringOf, type Json } from '../../../text/json.ts';
 import { statefulSetsIn } from '../../../cluster/api/resources.ts';
+import { recordOf, stringOf, type Json } from '../../../text/json.ts';
 
 const READ_MS = 10_000;
 

@@ -2,15 +2,15 @@ import type { FoundCluster } from '../clusters.ts';
 import { isLocal } from '../client-url.ts';
 import { guardObjects } from '../guard-objects.ts';
 import { labelsOf } from '../../../cluster/members/member.ts';
-import { policyFor, sizeOf } from '../policy.ts';
+import { policyFor, sizeOf } from './policy.ts';
 import { reach, type Try } from '../reach.ts';
 import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
 import type { ApiReader } from '../../../cluster/api/api.ts';
 import type { Json } from '../../../text/json.ts';
 import { ownersOf } from './owners.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
-import { readBudgets } from '../read-material.ts';
-import { budgetFor } from '../budget.ts';
+import { readBudgets } from '../reads.ts';
+import { budgetFor } from './budget.ts';
 
 /** What protects an etcd, besides the label of its namespace. */
 export interface Protection {

@@ -3,10 +3,10 @@ import { clustersIn, type FoundCluster } from '../clusters.ts';
 import { needsSecrets } from '../connection.ts';
 import type { Material } from '../material.ts';
 import { mayRunEtcd, narrowed } from '../../../cluster/members/member.ts';
-import { readConfigMaps, readSecrets, withSecrets } from '../read-material.ts';
+import { readConfigMaps, readSecrets, withSecrets } from '../reads.ts';
 import { readable, type KubernetesObject, type ApiReader } from '../../../cluster/api/api.ts';
+import { NAMESPACES, podsIn } from '../../../cluster/api/resources.ts';
 import { decodeGuard, guardsIn, type EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
-import { podsIn, NAMESPACES } from '../../../cluster/api/resources.ts';
 
 const READ_MS = 10_000;
 /** All pods of a large cluster. */

@@ -1,4 +1,4 @@
-import { recordOf, stringOf, type Json } from '../../text/json.ts';
+import { recordOf, stringOf, type Json } from '../../../text/json.ts';
 import {
   ADVERTISED,
   directoryOf,
@@ -9,7 +9,7 @@ import {
   RANCHER_FILES,
   type EtcdNode,
 } from './etcd-nodes.ts';
-import { labelsOf, type Member } from '../../cluster/members/member.ts';
+import { labelsOf, type Member } from '../../../cluster/members/member.ts';
 
 /** What set up a control plane, by which it is known where the node has its certificates. */
 type Distribution = 'kubeadm' | 'k3s' | 'RKE2' | 'k0s';

@@ -1,6 +1,6 @@
-import type { Json } from '../../text/json.ts';
-import type { FoundCluster } from './clusters.ts';
-import { initialMembers } from './peers.ts';
+import type { Json } from '../../../text/json.ts';
+import type { FoundCluster } from '../clusters.ts';
+import { initialMembers } from '../peers.ts';
 
 /** With fewer members none can be spared: each drain of their nodes would be refused, for good. */
 export const ENOUGH_MEMBERS = 3;

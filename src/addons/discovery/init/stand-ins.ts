@@ -1,7 +1,7 @@
-import { listOf, recordOf, stringOf, type Json } from '../../text/json.ts';
-import { CONTROL_PLANE_NAMESPACE } from '../../cluster/guards/guard-name.ts';
-import { appliedWith } from './applied.ts';
-import type { ControlPlane, EtcdOnNode } from './control-plane.ts';
+import { listOf, recordOf, stringOf, type Json } from '../../../text/json.ts';
+import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
+import { appliedWith } from '../applied.ts';
+import type { ControlPlane, EtcdOnNode } from './distributions.ts';
 
 const NAME = 'etcd-stand-in';
 const LABELS = { 'app.kubernetes.io/name': NAME };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { SETTINGS } from '../../../src/addons/discovery/control-plane.ts';
-import { standInObjects } from '../../../src/addons/discovery/stand-ins.ts';
-import { kustomization, ownObjects } from '../../deploy/manifests.ts';
+import { SETTINGS } from '../../../../src/addons/discovery/init/distributions.ts';
+import { standInObjects } from '../../../../src/addons/discovery/init/stand-ins.ts';
+import { kustomization, ownObjects } from '../../../deploy/manifests.ts';
 
 it('deploy/control-plane is what init prints for kubeadm', () => {
   const plane = {

@@ -7,9 +7,9 @@ import {
   stringsOf,
   type Json,
   parseJson,
-} from '../../text/json.ts';
-import { labelsOf, type Member } from '../../cluster/members/member.ts';
-import { CLIENT_PORT, LOOPBACK, urlsIn, type ClientUrl } from './client-url.ts';
+} from '../../../text/json.ts';
+import { labelsOf, type Member } from '../../../cluster/members/member.ts';
+import { CLIENT_PORT, LOOPBACK, urlsIn, type ClientUrl } from '../client-url.ts';
 
 /** A node that runs a member of a control plane, as far as it can be read. */
 export interface EtcdNode {

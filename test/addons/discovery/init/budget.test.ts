@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { budgetFor } from '../../../src/addons/discovery/budget.ts';
-import { clustersIn } from '../../../src/addons/discovery/clusters.ts';
-import { PLAIN_FLAGS, podsOf, type PodsOptions } from './pods.ts';
+import { budgetFor } from '../../../../src/addons/discovery/init/budget.ts';
+import { clustersIn } from '../../../../src/addons/discovery/clusters.ts';
+import { PLAIN_FLAGS, podsOf, type PodsOptions } from '../pods.ts';
 
 const NO_JOB = { key: 'job-name', operator: 'DoesNotExist' };
 const SELECTOR = { matchLabels: { app: 'etcd' }, matchExpressions: [NO_JOB] };

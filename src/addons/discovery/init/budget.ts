@@ -1,9 +1,9 @@
-import { matchesLabels } from '../../cluster/guards/label-selector.ts';
-import { labelSelector } from '../../cluster/guards/schema.ts';
-import { fieldOf, type Json } from '../../text/json.ts';
-import type { FoundCluster } from './clusters.ts';
+import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
+import { labelSelector } from '../../../cluster/guards/schema.ts';
+import { fieldOf, type Json } from '../../../text/json.ts';
+import type { FoundCluster } from '../clusters.ts';
 import { ENOUGH_MEMBERS } from './policy.ts';
-import { quorumOf } from '../../decision/cluster-view.ts';
+import { quorumOf } from '../../../decision/cluster-view.ts';
 
 /** What says how many pods there are to be: of these a budget can keep a share, of others a number. */
 const SCALED = /^(StatefulSet|ReplicaSet|ReplicationController)\//;
