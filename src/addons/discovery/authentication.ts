@@ -4,7 +4,7 @@ import { mountsIn } from '../../pods/volumes.ts';
 import { listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
 import type { Material } from './material.ts';
 import type { Member } from '../../cluster/members/member.ts';
-import { keyOf, missing, NOTHING, type Part } from './part.ts';
+import { keyOf, missing, told, type Part } from './part.ts';
 
 /** Who may do everything, and whom a guard logs in as if nothing is said. */
 const ROOT = 'root';
@@ -18,31 +18,22 @@ export function authenticationOf({ object }: Member, material: Material): Part {
     variablesOf(container, object, material),
   );
   const password = variables.find(({ name }) => PASSWORD.test(name));
-  if (password === undefined) return NOTHING;
-  const { name, secret } = password;
-  if (secret === null) {
+  if (password === undefined) return told();
+  if (password.secret === null) {
     return missing(
-      `it asks for a password, which stands in the pods themselves (${name}): put it into a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
+      `it asks for a password, which stands in the pods themselves (${password.name}): put it into a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
     );
   }
-  const user = userIn(variables.find((variable) => USER.test(variable.name)));
-  return {
-    spec: { auth: { password: keyOf(secret), ...user.spec } },
-    sources: [secret, ...user.sources],
-    notes: [`user ${user.called}, password from Secret ${secret.name}`],
-    missing: null,
-  };
+  const { called, ...user } = userIn(variables.find(({ name }) => USER.test(name)));
+  const note = `user ${called}, password from Secret ${password.secret.name}`;
+  return told({ auth: { password: keyOf(password.secret), ...user } }, note);
 }
 
-function userIn(variable: Variable | undefined) {
-  const { secret = null, value = '' } = variable ?? {};
-  if (secret !== null) {
-    const called = `from Secret ${secret.name}`;
-    return { spec: { username: keyOf(secret) }, sources: [secret], called };
-  }
+function userIn({ secret = null, value = '' }: Partial<Variable> = {}) {
+  if (secret !== null) return { called: `from Secret ${secret.name}`, username: keyOf(secret) };
   // etcdctl takes `root:PASSWORD` too.
   const called = nonEmpty(value.split(':')[0]) ?? ROOT;
-  return { spec: called === ROOT ? {} : { user: called }, sources: [], called };
+  return { called, ...(called !== ROOT && { user: called }) };
 }
 
 interface Variable {

@@ -12,49 +12,49 @@ import { initialHosts, peerHosts } from './peers.ts';
 export interface FoundCluster {
   /** That of what owns its pods. */
   readonly name: string;
+  readonly namespace: string;
   /** By the pods' names. */
-  readonly members: readonly Member[];
+  readonly members: readonly [Member, ...Member[]];
   /** null: by their labels they can't be told from other pods. */
   readonly selector: LabelSelector | null;
 }
 
 /** All etcd clusters of one namespace, by name; `pods` are all that it has. */
 export function clustersIn(pods: readonly Json[], configMaps: ConfigMaps): readonly FoundCluster[] {
-  const found = pods.flatMap((pod) => memberIn(pod, configMaps) ?? []);
+  const found = membersIn(pods, configMaps);
   // What has ended stays for a while beside the pod that replaces it, with the same labels.
   const ended = found.filter(({ pod }) => pod.phase === 'Failed' || pod.phase === 'Succeeded');
-  const groups = groupMembers(found.filter((one) => !ended.includes(one))).map((group) => {
-    const own = new Set([...group, ...ended].map(({ object }) => object));
+  const groups = groupMembers(found.filter((one) => !ended.includes(one)));
+  const byOwner = Map.groupBy(groups, ([first]) => nameOf(first));
+  const clusters = groups.map((members) => {
+    const [first] = members;
+    const own = new Set([...members, ...ended].map(({ object }) => object));
     const others = pods.filter((pod) => !own.has(pod)).map(labelsOf);
-    const selector = selectorOf(
-      group.map(({ pod }) => pod.labels),
-      others,
-    );
-    return { name: nameOf(group), members: group, selector };
+    const labels = members.map(({ pod }) => pod.labels);
+    // Its owner, or another one of that name, may have several.
+    const name = byOwner.get(nameOf(first))?.length === 1 ? nameOf(first) : first.pod.name;
+    return { name, namespace: first.pod.namespace, members, selector: selectorOf(labels, others) };
   });
-  const byNames = Map.groupBy(groups, ({ name }) => name);
-  return groups
-    .map((one) => (byNames.get(one.name)?.length === 1 ? one : { ...one, name: firstPodOf(one) }))
-    .toSorted((a, b) => byName(a.name, b.name));
+  return clusters.toSorted((a, b) => byName(a.name, b.name));
 }
 
-/** Names an etcd where its owner, or another one of that name, has several. */
-function firstPodOf({ members, name }: FoundCluster): string {
-  return members[0]?.pod.name ?? name;
+/** Those of the pods that run a member of any etcd. */
+export function membersIn(pods: readonly Json[], configMaps: ConfigMaps): readonly Member[] {
+  return pods.flatMap((pod) => memberIn(pod, configMaps) ?? []);
 }
 
 /**
  * Those that one thing owns belong together, and so do those that name each other as peers: one cluster may
  * have several StatefulSets, or a Deployment for each member.
  */
-function groupMembers(members: readonly Member[]): readonly (readonly Member[])[] {
-  const groups: Member[][] = [];
+function groupMembers(members: readonly Member[]): readonly FoundCluster['members'][] {
+  const groups: [Member, ...Member[]][] = [];
   for (const member of members) {
     const near = groups.filter((group) => group.some((other) => belongTogether(member, other)));
     for (const group of near) groups.splice(groups.indexOf(group), 1);
-    groups.push([...near.flat(), member]);
+    groups.push([member, ...near.flat()]);
   }
-  return groups.map((group) => group.toSorted((a, b) => byName(a.pod.name, b.pod.name)));
+  return groups.map((group) => group.sort((a, b) => byName(a.pod.name, b.pod.name)));
 }
 
 function belongTogether(one: Member, other: Member): boolean {
@@ -90,9 +90,7 @@ function isSameHost(one: string, other: string): boolean {
   return one === other || one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
 }
 
-function nameOf([first]: readonly Member[]): string {
-  if (first === undefined) return '';
-  const { pod, owner } = first;
+function nameOf({ pod, owner }: Member): string {
   // The kubelet puts the Node's name behind that of a static pod.
   if (pod.mirror) return withoutEnd(pod.name, pod.nodeName);
   if (owner === null) return pod.name.replace(/-\d+$/, '');
@@ -151,23 +149,15 @@ function withExpressions(
   return { ...(matchLabels && { matchLabels }), matchExpressions: expressions };
 }
 
-function requirementsFor(
-  members: readonly Labels[],
-  others: readonly Labels[],
-): readonly LabelRequirement[] {
-  const everywhere = stableKeys(members).filter((key) =>
-    members.every((one) => Object.hasOwn(one, key)),
-  );
-  const elsewhere = stableKeys(others).filter(
-    (key) => !members.some((one) => Object.hasOwn(one, key)),
-  );
-  return [
-    ...everywhere.map((key): LabelRequirement => {
-      const values = new Set(members.map((labels) => labels[key] ?? ''));
-      return { key, operator: 'In', values: [...values].toSorted() };
-    }),
-    ...elsewhere.map(doesNotExist),
-  ];
+function requirementsFor(members: readonly Labels[], others: readonly Labels[]) {
+  const valuesOf = (key: string) => members.flatMap((labels) => labels[key] ?? []);
+  const everywhere = stableKeys(members).filter((key) => valuesOf(key).length === members.length);
+  const elsewhere = stableKeys(others).filter((key) => valuesOf(key).length === 0);
+  return [...everywhere.map((key) => isIn(key, valuesOf(key))), ...elsewhere.map(doesNotExist)];
+}
+
+function isIn(key: string, values: readonly string[]): LabelRequirement {
+  return { key, operator: 'In', values: [...new Set(values)].toSorted() };
 }
 
 function doesNotExist(key: string): LabelRequirement {
@@ -179,11 +169,8 @@ const TELLING =
   /(^|\/)(app|k8s-app|name|instance|component|component-name|part-of|release|cluster|controller)$|etcd/;
 
 /** What all members have alike, and keep when they are upgraded, moved or replaced. */
-function commonLabels(members: readonly Labels[]): Labels {
-  const [first = {}] = members;
-  const common = stableKeys([first]).filter((key) =>
-    members.every((labels) => Object.hasOwn(labels, key) && labels[key] === first[key]),
-  );
+function commonLabels([first = {}, ...rest]: readonly Labels[]): Labels {
+  const common = stableKeys([first]).filter((key) => rest.every((one) => one[key] === first[key]));
   return Object.fromEntries(common.map((key) => [key, first[key] ?? '']));
 }
 

@@ -1,22 +1,18 @@
 import { lastingContainers } from '../../pods/containers.ts';
-import { etcdOptionsOf, type ToldOptions } from '../../pods/etcd-options.ts';
+import { etcdOptionsOf } from '../../pods/etcd-options.ts';
 import { listOf, recordOf, stringOf, type Json } from '../../text/json.ts';
+import type { FileUser } from './material.ts';
 
-/** What a container tells its etcdctl, by which the pod itself reaches its member. */
-export interface EtcdctlSettings extends ToldOptions {
-  readonly container: Json;
-}
-
-/** That of the first container by which it speaks TLS; null: none says so. `pod` is the whole object. */
-export function tlsOfEtcdctl(pod: Json): EtcdctlSettings | null {
-  const all = lastingContainers(recordOf(pod['spec'])).map((container) => ({
-    container,
-    ...etcdOptionsOf({ ...container, command: probesOf(container), args: [] }, pod, 'ETCDCTL'),
-  }));
+/** The first etcdctl by which a pod itself reaches its member over TLS, with what it is told; null: it has none. */
+export function tlsOfEtcdctl(object: Json): FileUser | null {
+  const all = lastingContainers(recordOf(object['spec'])).map((container) => {
+    const probing = { ...container, command: probesOf(container), args: [] };
+    return { container, object, settings: etcdOptionsOf(probing, object, 'ETCDCTL') };
+  });
   return all.find(speaksTls) ?? null;
 }
 
-function speaksTls({ text, isOn }: ToldOptions): boolean {
+function speaksTls({ settings: { text, isOn } }: FileUser): boolean {
   return (
     text('cacert') !== null ||
     isOn('insecure-skip-tls-verify') ||
@@ -24,13 +20,10 @@ function speaksTls({ text, isOn }: ToldOptions): boolean {
   );
 }
 
-const PROBES = ['startupProbe', 'livenessProbe', 'readinessProbe'];
-
 /** The words of its probes that run etcdctl. */
 function probesOf(container: Json): readonly string[] {
-  const commands = PROBES.map((probe) => recordOf(recordOf(container[probe])['exec'])['command']);
-  return commands
-    .map((command) => listOf(command).map(stringOf))
+  return ['startupProbe', 'livenessProbe', 'readinessProbe']
+    .map((probe) => listOf(recordOf(recordOf(container[probe])['exec'])['command']).map(stringOf))
     .filter((words) => words.some((word) => word.includes('etcdctl')))
     .flat();
 }

@@ -2,6 +2,9 @@ import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { nonEmpty, recordOf } from '../../text/json.ts';
 import { startsEtcd, type Member } from '../../cluster/members/member.ts';
 
+/** With fewer members none can be spared: each drain of their nodes would be refused, for good. */
+export const ENOUGH_MEMBERS = 3;
+
 /** What is known of the hosts by which other members reach this one, in lower case. */
 export function peerHosts({ pod, object, settings }: Member): readonly string[] {
   const { hostname, subdomain } = recordOf(object['spec']);

@@ -1,15 +1,13 @@
-import type { Json } from '../../text/json.ts';
-import type { FoundCluster } from './clusters.ts';
-import { connectionsTo } from './connection.ts';
-import { guardObjects } from './guard-objects.ts';
-import type { Material } from './material.ts';
 import type { Member } from '../../cluster/members/member.ts';
-import { missing, type Part } from './part.ts';
+import { listOf, recordOf } from '../../text/json.ts';
+import { authenticationOf } from './authentication.ts';
+import { CLIENT_PORT, clientUrl, speaksTls } from './client-url.ts';
+import type { FoundCluster } from './clusters.ts';
+import type { Material } from './material.ts';
+import { joined, told, type Part } from './part.ts';
 import { beginsAlone } from './peers.ts';
-import type { Trial } from './trial.ts';
-
-/** Asks the members of an etcd as its EtcdGuard says, before there is one. */
-export type Try = (guard: Json) => Promise<Trial>;
+import { mountedTls, tlsOf, type TlsPart } from './tls.ts';
+import { UNTRIED, type Trial, type Try } from './trial.ts';
 
 /** How an etcd is reached. */
 export interface Reached {
@@ -20,39 +18,47 @@ export interface Reached {
   readonly doubt: string | null;
 }
 
+/** Whether the content of Secrets says more than the pod does. */
+export function needsSecrets(member: Member): boolean {
+  const isFromSecret = listOf(member.container['envFrom']).some(
+    (entry) => recordOf(entry)['secretRef'] !== undefined,
+  );
+  return clientUrl(member) === null || speaksTls(member) || isFromSecret;
+}
+
 /** Goes by what the pods tell and, where their members answer from here, by what these say. */
-export async function reach(
-  cluster: FoundCluster,
-  namespace: { readonly name: string; readonly material: Material },
-  trial: Try,
-): Promise<Reached> {
-  const { connection, tried } = await connect(cluster, namespace, trial);
-  return { connection, tried, doubt: connection.missing ?? doubtOf(cluster.members, tried) };
-}
-
-/** If its members refuse what their pods tell, they are asked in other ways. */
-async function connect(
-  cluster: FoundCluster,
-  { name, material }: { readonly name: string; readonly material: Material },
-  trial: Try,
-): Promise<Pick<Reached, 'connection' | 'tried'>> {
-  const ask = (connection: Part): Promise<Trial> =>
-    trial(guardObjects(cluster, name, connection).at(-1) ?? {});
-  const [connection = missing('it has no pods'), ...others] = cluster.members
-    .slice(0, 1)
-    .flatMap((member) => connectionsTo(member, material));
-  if (connection.missing !== null) return { connection, tried: UNTRIED };
-  const tried = await ask(connection);
-  if (tried.kind !== 'refused') return { connection, tried };
-  for (const other of others.filter((one) => one.missing === null)) {
-    const again = await ask(other);
-    if (again.kind === 'reached' || again.kind === 'apart')
-      return { connection: other, tried: again };
+export async function reach(etcd: FoundCluster, material: Material, trial: Try): Promise<Reached> {
+  const ask = async (connection: Part): Promise<Reached> => {
+    if (connection.missing !== null)
+      return { connection, tried: UNTRIED, doubt: connection.missing };
+    const tried = await trial(etcd, connection.spec);
+    return { connection, tried, doubt: doubtOf(etcd.members, tried) };
+  };
+  // They are alike in all.
+  const [member] = etcd.members;
+  const first = await ask(connectionTo(member, material));
+  if (first.tried.kind !== 'refused') return first;
+  // They refuse what their pods tell, and are asked in other ways.
+  for (const tls of [null, mountedTls(member, material)]) {
+    const again = await ask(connectionTo(member, material, tls));
+    if (again.tried.kind === 'reached' || again.tried.kind === 'apart') return again;
   }
-  return { connection, tried };
+  return first;
 }
 
-export const UNTRIED: Trial = { kind: 'unheard', words: '' };
+/** `spec.members`, by what the pod of a member tells; `tls` is null for plain HTTP. */
+export function connectionTo(
+  member: Member,
+  material: Material,
+  tls: TlsPart | null = speaksTls(member) ? tlsOf(member, material) : null,
+): Part {
+  const port = clientUrl(member)?.port ?? CLIENT_PORT;
+  return joined(
+    told(port === CLIENT_PORT ? {} : { port }),
+    tls === null ? told() : { ...tls, spec: { tls: tls.spec } },
+    authenticationOf(member, material),
+  );
+}
 
 const NOT_ONE =
   'none of them can stand in for another, so an EtcdGuard would refuse every deletion';

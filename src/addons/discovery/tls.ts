@@ -1,124 +1,90 @@
 import type { X509Certificate } from 'node:crypto';
+import type { Member } from '../../cluster/members/member.ts';
 import { filledFrom, type KeySource } from '../../pods/mounted-file.ts';
 import { mountsIn } from '../../pods/volumes.ts';
 import { nonEmpty, recordOf } from '../../text/json.ts';
 import { oneLine } from '../../text/plain.ts';
 import { subjectOf } from '../../webhook/server/certificate.ts';
-import { speaksTls } from './client-url.ts';
-import { tlsOfEtcdctl, type EtcdctlSettings } from './etcdctl.ts';
 import {
-  clientCertificate,
-  dayOf,
-  isSignedBy,
-  type KeyPair,
-  type Material,
+  canSign,
   certificatesAt,
-  everyKey,
-  fileOf,
-  hasKeyOfCa,
-  mayBeThere,
-  referenceTo,
-} from './material.ts';
-import type { Member } from '../../cluster/members/member.ts';
-import { joined, keyOf, missing, NOTHING, type Part } from './part.ts';
+  clientCertificate,
+  isSignedBy,
+  lastDayOf,
+  type KeyPair,
+} from './certificates.ts';
+import { tlsOfEtcdctl } from './etcdctl.ts';
+import { everyKey, fileOf, mayBeThere, type FileUser, type Material } from './material.ts';
+import { joined, keyOf, missing, told, type Members, type Part } from './part.ts';
 
-/** `spec.members.tls`, if it speaks TLS. */
-export function tlsOf(member: Member, material: Material): Part {
-  if (!speaksTls(member)) return NOTHING;
-  const part = certificatesFor(member, material);
-  return { ...part, spec: { tls: part.spec } };
-}
+/** A part of `spec.members.tls`. */
+export type TlsPart = Part<NonNullable<Members['tls']>>;
 
-function certificatesFor(member: Member, material: Material): Part {
+const SELF_SIGNED: TlsPart = told(
+  { insecureSkipVerify: true },
+  'each member signs its own certificate, so the guard has nothing to check it by',
+);
+
+/** `spec.members.tls` of one that speaks TLS, by what its pod tells. */
+export function tlsOf(member: Member, material: Material): TlsPart {
   const { text, isOn } = member.settings;
   if (text('cert-file') === null) {
     const etcdctl = isOn('auto-tls') ? null : tlsOfEtcdctl(member.object);
     // Who signs for itself asks for no client certificate, whatever else it is told.
-    return etcdctl === null ? SELF_SIGNED : sameAs(etcdctl, member, material);
+    return etcdctl === null ? SELF_SIGNED : sameAs(etcdctl, material);
   }
   // etcd asks for a certificate as soon as it is told whom to trust.
   const isAsked = isOn('client-cert-auth') || text('trusted-ca-file') !== null;
-  return joined(authorityOf(member, material), isAsked ? clientOf(member, material) : NOTHING);
+  return joined(authorityOf(member, material), isAsked ? clientOf(member, material) : told());
 }
 
 /** `spec.members.tls` of one whose pods don't tell what it has: by the certificates that they are given. */
-export function mountedTls(member: Member, material: Material): Part {
-  const { container, object } = member;
-  const mounted = mountsIn(container, object).flatMap(({ volume }) =>
-    filledFrom(volume.definition),
-  );
-  const names = new Set(mounted.map(({ kind, name }) => `${kind}/${name}`));
+export function mountedTls({ container, object }: Member, material: Material): TlsPart {
+  const given = mountsIn(container, object).flatMap(({ volume }) => filledFrom(volume.definition));
   const ca = everyKey(material)
-    .filter(({ kind, name }) => names.has(`${kind}/${name}`))
+    .filter(({ kind, name }) => given.some((one) => one.kind === kind && one.name === name))
     .find((source) => certificatesAt(source, material).some((one) => one.ca));
   if (ca === undefined) return missing('its pods are given no CA');
-  const { secrets, nowMs } = material;
-  const authorities = certificatesAt(ca, material);
-  const { best } = clientCertificate(secrets ?? new Map(), {
-    authorities,
-    names: [],
-    own: [],
-    nowMs,
-  });
-  const client = best === undefined ? NOTHING : shown(best, noteOn(best));
-  const part = joined(checkedBy(ca, material), client);
-  return { ...part, spec: { tls: part.spec } };
+  const { best } = clientCertificate(material, { authorities: certificatesAt(ca, material) });
+  return joined(checkedBy(ca, material), best === undefined ? told() : shownPair(best));
 }
 
-const SELF_SIGNED: Part = {
-  ...NOTHING,
-  spec: { insecureSkipVerify: true },
-  notes: ['each member signs its own certificate, so the guard has nothing to check it by'],
-};
-
 /** What etcdctl uses in the pod, where nothing tells what etcd itself has. */
-function sameAs(etcdctl: EtcdctlSettings, { object }: Member, material: Material): Part {
-  const { text, isOn, container } = etcdctl;
-  const [ca, cert, key] = ['cacert', 'cert', 'key'].map((option) =>
-    fileOf(option, { settings: etcdctl, container, object }, material),
-  );
+function sameAs(etcdctl: FileUser, material: Material): TlsPart {
+  const { text, isOn } = etcdctl.settings;
+  const [ca, cert, key] = ['cacert', 'cert', 'key'].map((one) => fileOf(one, etcdctl, material));
   const server = isOn('insecure-skip-tls-verify') ? SELF_SIGNED : ca && checkedBy(ca, material);
   const file = text('cert');
   const note = `client certificate from Secret ${cert?.name}, which etcdctl in its pods has`;
-  const client = cert && key?.kind === 'Secret' ? shown({ cert, key }, note) : notStored(file);
-  return joined(server ?? notStored(text('cacert')), file === null ? NOTHING : client);
+  const client = cert && key?.kind === 'Secret' ? shown(cert, key, note) : notStored(file);
+  return joined(server ?? notStored(text('cacert')), file === null ? told() : client);
 }
 
-function notStored(file: string | null): Part {
+function notStored(file: string | null): TlsPart {
   const by = file === null ? "the system's CAs" : oneLine(file);
   return missing(
     `etcdctl in its pods reaches it by ${by}, and no Secret or ConfigMap has that: put it into one, and write the EtcdGuard by hand (docs/etcdguard.md)`,
   );
 }
 
-function clientOf(member: Member, material: Material): Part {
-  const { secrets, nowMs } = material;
-  const authorities = certificatesAt(fileOf('trusted-ca-file', member, material), material);
-  if (secrets === null || authorities.length === 0) return uncheckedClient(member, material);
-  const own = ['cert-file', 'peer-cert-file'].flatMap((option) =>
-    certificatesAt(fileOf(option, member, material), material).slice(0, 1),
-  );
+function clientOf(member: Member, material: Material): TlsPart {
+  const inFile = (option: string) => certificatesAt(fileOf(option, member, material), material);
+  const authorities = inFile('trusted-ca-file');
+  if (material.secrets === null) return uncheckedClient(member, material, 'Secrets');
+  if (authorities.length === 0) return uncheckedClient(member, material, 'the CA that they trust');
+  const own = ['cert-file', 'peer-cert-file'].flatMap((option) => inFile(option).slice(0, 1));
   const names = member.settings.text('client-cert-allowed-hostname')?.split(',') ?? [];
-  const { best, unfit } = clientCertificate(secrets, { authorities, names, own, nowMs });
-  if (best === undefined) {
-    const why = unfit.length === 0 ? '' : ` (${unfit.join(', ')})`;
-    const named = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
-    return missing(
-      `it asks for a client certificate${named}, and no Secret of the namespace has one${why}: sign one with its CA, store it by kubectl create secret tls, and run init again`,
-    );
-  }
-  return shown(best, noteOn(best));
-}
-
-function noteOn({ cert, certificate }: KeyPair): string {
-  const subject = subjectOf(certificate).replaceAll('\n', ', ') || 'without a subject';
-  const until = dayOf(certificate.validTo);
-  return `client certificate ${subject} from Secret ${cert.name}, valid until ${until}`;
+  const { best, unfit } = clientCertificate(material, { authorities, names, own });
+  if (best !== undefined) return shownPair(best);
+  const why = unfit.length === 0 ? '' : ` (${unfit.join(', ')})`;
+  const named = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
+  return missing(
+    `it asks for a client certificate${named}, and no Secret of the namespace has one${why}: sign one with its CA, store it by kubectl create secret tls, and run init again`,
+  );
 }
 
 /** The members' own: most take it from clients, too. */
-function uncheckedClient(member: Member, material: Material): Part {
-  const hidden = material.secrets === null ? 'Secrets' : 'the CA that they trust';
+function uncheckedClient(member: Member, material: Material, hidden: string): TlsPart {
   const cert = fileOf('cert-file', member, material);
   const key = fileOf('key-file', member, material);
   if (cert === null || key?.kind !== 'Secret') {
@@ -126,73 +92,66 @@ function uncheckedClient(member: Member, material: Material): Part {
       'it asks for a client certificate, and its own is in no Secret: write its EtcdGuard by hand (docs/etcdguard.md)',
     );
   }
-  return shown(
-    { cert, key },
-    `client certificate from Secret ${cert.name}, the members' own, since ${hidden} can't be read from here: it may be for servers only`,
-  );
+  const note = `client certificate from Secret ${cert.name}, the members' own, since ${hidden} can't be read from here: it may be for servers only`;
+  return shown(cert, key, note);
 }
 
-function shown(
-  { cert, key }: { readonly cert: KeySource; readonly key: KeySource },
-  note: string,
-): Part {
-  const spec = { cert: referenceTo(cert), keySecret: keyOf(key) };
-  return { ...NOTHING, spec, sources: [cert, key], notes: [note] };
+function shownPair({ cert, key, certificate }: KeyPair): TlsPart {
+  const subject = subjectOf(certificate).replaceAll('\n', ', ') || 'without a subject';
+  const note = `client certificate ${subject} from Secret ${cert.name}, valid until ${lastDayOf(certificate)}`;
+  return shown(cert, key, note);
+}
+
+function shown(cert: KeySource, key: KeySource, note: string): TlsPart {
+  return told({ cert: referenceTo(cert), keySecret: keyOf(key) }, note);
+}
+
+function referenceTo(source: KeySource) {
+  return source.kind === 'Secret' ? { secret: keyOf(source) } : { configMap: keyOf(source) };
 }
 
 /** Finds the CA by which a guard checks a member's certificate, and the name in it. */
-function authorityOf(member: Member, material: Material): Part {
+function authorityOf(member: Member, material: Material): TlsPart {
   const own = fileOf('cert-file', member, material);
   const [certificate] = certificatesAt(own, material);
   const ca = sourceOfCa(member, own, material);
-  if (ca === null) {
+  if (ca === undefined) {
     return missing(
       "it can't be told who signed its certificate: put the certificate of that CA into a Secret of the namespace, and run init again",
     );
   }
-  const serverName = certificate === undefined ? null : otherName(certificate, member);
-  return joined(checkedBy(ca, material), {
-    ...NOTHING,
-    spec: serverName === null ? {} : { serverName },
-  });
+  const serverName = certificate && otherName(certificate, member);
+  return joined(checkedBy(ca, material), told(serverName === undefined ? {} : { serverName }));
 }
 
-function checkedBy(ca: KeySource, material: Material): Part {
+function checkedBy(ca: KeySource, material: Material): TlsPart {
   const note = `Secret ${ca.name} has the private key of the CA, too, which the guard then may read: put the certificate alone into another Secret, and run init again`;
-  const notes = hasKeyOfCa(ca, material) ? [note] : [];
-  return { ...NOTHING, spec: { ca: referenceTo(ca) }, sources: [ca], notes };
+  return told({ ca: referenceTo(ca) }, ...(canSign(ca, material) ? [note] : []));
 }
 
 /** Mostly those whom it trusts itself; the same may lie elsewhere, without its private key beside it. */
-function sourceOfCa(member: Member, own: KeySource | null, material: Material): KeySource | null {
-  const [certificate, ...intermediates] = certificatesAt(own, material);
-  const trusted = fileOf('trusted-ca-file', member, material);
-  const beside = own === null ? null : { ...own, key: 'ca.crt' };
-  const likely = [trusted, beside]
+function sourceOfCa(member: Member, own: KeySource | null, material: Material) {
+  const chain = certificatesAt(own, material);
+  const likely = [fileOf('trusted-ca-file', member, material), own && { ...own, key: 'ca.crt' }]
     .filter((source) => source !== null)
     .filter((source) => mayBeThere(source, material));
-  if (certificate === undefined) return likely[0] ?? null;
-  const signed = { certificate, intermediates };
+  if (chain.length === 0) return likely[0];
   const signing = [...likely, ...everyKey(material)].filter((source) =>
-    isSignedBy(signed, certificatesAt(source, material)),
+    isSignedBy(chain, certificatesAt(source, material)),
   );
-  return signing.find((source) => !hasKeyOfCa(source, material)) ?? signing[0] ?? null;
+  return signing.find((source) => !canSign(source, material)) ?? signing[0];
 }
 
 /** A name in the certificate, if it has none by which a guard knows the pod. */
-function otherName(certificate: X509Certificate, { pod, object }: Member): string | null {
+function otherName(certificate: X509Certificate, { pod, object }: Member): string | undefined {
   const { hostname, subdomain } = recordOf(object['spec']);
   const name = `${nonEmpty(hostname) ?? pod.name}.${nonEmpty(subdomain) ?? ''}`;
   const service = `${name}.${pod.namespace}.svc`;
   const known = [name, `${name}.${pod.namespace}`, service, `${service}.cluster.local`];
   const ip = nonEmpty(recordOf(object['status'])['podIP']);
-  const isKnown =
-    known.some((one) => certificate.checkHost(one) !== undefined) ||
-    (ip !== null && certificate.checkIP(ip) !== undefined);
-  if (isKnown) return null;
-  const names = (certificate.subjectAltName ?? '').matchAll(/DNS:(?<name>[-.*\w]+)/g);
-  const other = Array.from(names, ({ groups }) => groups?.['name'] ?? '').find(
-    (one) => one !== 'localhost',
-  );
-  return other?.replace(/^\*/, '{pod}').replace(pod.name, '{pod}') ?? null;
+  if (known.some((one) => certificate.checkHost(one) !== undefined)) return undefined;
+  if (ip !== null && certificate.checkIP(ip) !== undefined) return undefined;
+  const names = certificate.subjectAltName?.match(/(?<=DNS:)[-.*\w]+/g);
+  const other = names?.find((one) => one !== 'localhost');
+  return other?.replace(/^\*/, '{pod}').replace(pod.name, '{pod}');
 }

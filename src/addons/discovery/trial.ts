@@ -4,7 +4,8 @@ import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, StatusAnswer } from '../../decision/situation.ts';
 import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { askMembers, unheardWords } from '../../status/observation.ts';
-import { recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
+import type { FoundCluster } from './clusters.ts';
+import type { Members } from './part.ts';
 
 /** What asking the members brings, in the way of an EtcdGuard that is not there yet. */
 export type Trial =
@@ -12,29 +13,29 @@ export type Trial =
   /** `apart`: the pods are no members of one etcd. `refused`: they answer, but never to a guard with these settings. */
   | { readonly kind: 'apart' | 'refused' | 'unheard'; readonly words: string };
 
+export const UNTRIED: Trial = { kind: 'unheard', words: '' };
+
+/** Asks the members of an etcd as an EtcdGuard with these `spec.members` would. */
+export type Try = (etcd: FoundCluster, members: Members) => Promise<Trial>;
+
 const READ_MS = 5_000;
-/** Gives a member two seconds: who is not on the network of the pods waits for them in vain. */
-const ASK_MS = 7_000;
 
 /** Of a transport, a certificate or a user; whatever else a member refuses with may pass. */
 const FOR_GOOD = /\b(TLS|gRPC|user)\b/;
 
-export async function tried(reader: ClusterReader, guard: Json, askMs = ASK_MS): Promise<Trial> {
-  const { name, namespace, labels } = recordOf(guard['metadata']);
-  const metadata = {
-    name: stringOf(name),
-    namespace: stringOf(namespace),
-    labels: stringsOf(labels),
+/** Tries as an EtcdGuard with these labels; a member has as long as in a review of `askMs`. */
+export function trialBy(reader: ClusterReader, askMs: number, labels = {}): Try {
+  return async ({ name, namespace, selector }, members) => {
     // Connections are kept by uid: trials that run at once must not close each other's.
-    uid: randomUUID(),
-    resourceVersion: '0',
+    const metadata = { name, namespace, labels, uid: randomUUID(), resourceVersion: '0' };
+    const guard = { metadata, spec: { selector, members } };
+    const { cluster } = await reader.resolve(guard, () => READ_MS);
+    if (cluster.fault !== undefined) {
+      return { kind: 'unheard', words: `it can't be tried from here: ${cluster.fault}` };
+    }
+    const { view, answers } = await askMembers(cluster, askMs).finally(() => cluster.etcd.close());
+    return trialOf(view, answers, cluster.endpoints);
   };
-  const { cluster } = await reader.resolve({ ...guard, metadata }, () => READ_MS);
-  if (cluster.fault !== undefined) {
-    return { kind: 'unheard', words: `it can't be tried from here: ${cluster.fault}` };
-  }
-  const { view, answers } = await askMembers(cluster, askMs).finally(() => cluster.etcd.close());
-  return trialOf(view, answers, cluster.endpoints);
 }
 
 export function trialOf(
@@ -61,10 +62,7 @@ export function trialOf(
  * Whether each is the only member of its etcd. Their ids tell nothing: etcds that are told of no peers all have
  * the same.
  */
-function areApart(
-  answers: ReadonlyMap<string, Answer>,
-  endpoints: readonly MemberEndpoint[],
-): boolean {
+function areApart(answers: ReadonlyMap<string, Answer>, endpoints: readonly MemberEndpoint[]) {
   const byAddress = new Map<string | null, StatusAnswer>();
   for (const { pod, address } of endpoints) {
     const answer = answers.get(pod);

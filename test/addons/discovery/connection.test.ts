@@ -1,27 +1,21 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { clustersIn } from '../../../src/addons/discovery/clusters.ts';
-import { connectionsTo } from '../../../src/addons/discovery/connection.ts';
 import type { Data } from '../../../src/addons/discovery/material.ts';
+import { namedBy } from '../../../src/addons/discovery/part.ts';
+import { connectionTo } from '../../../src/addons/discovery/reach.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 import { PLAIN_FLAGS, podsOf } from './pods.ts';
 
 type Objects = Readonly<Record<string, Data>>;
 
 /** Of the first member of the one cluster that there is. */
-function connection(
-  spec: string,
-  secrets: Objects | null,
-  configMaps: Objects = {},
-  nowMs = Date.now(),
-) {
+function connection(spec: string, secrets: Objects | null, configMaps: Objects = {}) {
   const maps = new Map(Object.entries(configMaps));
   const [cluster, ...others] = clustersIn(podsOf(spec), maps);
   const [member] = cluster?.members ?? [];
   if (member === undefined || others.length > 0) throw new Error('not one cluster');
   const found = secrets === null ? null : new Map(Object.entries(secrets));
-  const [told] = connectionsTo(member, { secrets: found, configMaps: maps, nowMs });
-  if (told === undefined) throw new Error('no connection');
-  return told;
+  return connectionTo(member, { secrets: found, configMaps: maps });
 }
 
 let ca: CertificateAuthority;
@@ -77,12 +71,7 @@ client-transport-security:
 
 describe('a guard reaches', () => {
   it('plain-http without any setting', () => {
-    expect(connection(PLAIN_FLAGS, {})).toStrictEqual({
-      spec: {},
-      sources: [],
-      notes: [],
-      missing: null,
-    });
+    expect(connection(PLAIN_FLAGS, {})).toStrictEqual({ spec: {}, notes: [], missing: null });
   });
 
   it('config-file-and-two-secrets, which a sidecar has', async () => {
@@ -155,11 +144,7 @@ volumes:
         cert: secret('server', 'server.crt'),
       },
     });
-    expect(found.sources.map(({ kind, name }) => `${kind} ${name}`)).toStrictEqual([
-      'ConfigMap trust',
-      'Secret server',
-      'Secret server',
-    ]);
+    expect(namedBy(found.spec)).toStrictEqual({ secrets: ['server'], configmaps: ['trust'] });
   });
 
   it.each(['--auto-tls', '--auto-tls, --client-cert-auth, --trusted-ca-file=/ca.crt'])(

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { operatedBy, operatorAccounts } from '../../../src/addons/discovery/operators.ts';
+import { operatorAccounts } from '../../../src/addons/discovery/init/accounts.ts';
+import { operatedBy } from '../../../src/addons/discovery/operators.ts';
+import { Reads } from '../../../src/addons/discovery/reads.ts';
 
 function owned(apiVersion: string, kind: string) {
   const reference = { apiVersion, kind, name: 'kv', controller: true };
@@ -30,28 +32,29 @@ describe('an operator is the account that', () => {
     ['and not one that only deletes pods', [deleting], false],
     ['nor one that only keeps the status', [status], false],
     ['nor an administrator', [everything], false],
-  ])('%s', (_title, rules, isOne) => {
+  ])('%s', async (_title, rules, isOne) => {
     const [first, ...rest] = rules;
-    const bindings = [
-      {
-        metadata: { name: 'a' },
-        roleRef: { kind: 'ClusterRole', name: 'a' },
+    const stored: Readonly<Record<string, object>> = {
+      clusterroles: { rules: [first] },
+      roles: { rules: rest },
+      clusterrolebindings: {
+        roleRef: { kind: 'ClusterRole', name: 'kv' },
         subjects: [
           { kind: 'ServiceAccount', namespace: 'ops', name: 'kv' },
           { kind: 'User', name: 'alice' },
         ],
       },
-      {
-        metadata: { name: 'b', namespace: 'ops' },
-        roleRef: { kind: 'Role', name: 'b' },
+      rolebindings: {
+        roleRef: { kind: 'Role', name: 'kv' },
         subjects: [{ kind: 'ServiceAccount', name: 'kv' }],
       },
-    ];
-    const roles = new Map([
-      ['ClusterRole/a', { rules: [first] }],
-      ['Role/b', { rules: rest }],
-    ]);
+    };
+    const metadata = { name: 'kv', namespace: 'ops', uid: 'uid', resourceVersion: '1' };
+    const reads = new Reads({
+      get: async () => null,
+      list: async ({ plural }) => [{ metadata, ...stored[plural] }],
+    });
     const accounts = isOne ? ['system:serviceaccount:ops:kv'] : [];
-    expect(operatorAccounts('example.com', { roles, bindings })).toStrictEqual(accounts);
+    expect(await operatorAccounts(reads, 'ops', 'example.com')).toStrictEqual(accounts);
   });
 });

@@ -1,35 +1,36 @@
-import type { KubernetesApi } from '../../../cluster/api/api.ts';
 import type { LabelSelector } from '../../../cluster/guards/label-selector.ts';
-import { livePod, memberPort } from '../../../cluster/members/live-pod.ts';
+import type { Member } from '../../../cluster/members/member.ts';
 import { quorumOf } from '../../../decision/cluster-view.ts';
 import type { Json } from '../../../text/json.ts';
 import { isLocal } from '../client-url.ts';
-import { needsSecrets } from '../connection.ts';
-import type { Material } from '../material.ts';
-import { memberIn, type Member } from '../../../cluster/members/member.ts';
+import { membersIn } from '../clusters.ts';
+import { filesOf, readConfigMaps, type Material } from '../material.ts';
+import { namedBy } from '../part.ts';
 import { initialHosts } from '../peers.ts';
-import { reach, type Reached, type Try } from '../reach.ts';
-import { readConfigMaps, withSecrets } from '../reads.ts';
+import { needsSecrets, reach, type Reached } from '../reach.ts';
+import type { Reads } from '../reads.ts';
+import type { Try } from '../trial.ts';
 import type { ReconcileResult } from './findings.ts';
 import { revisionOf, type Discovered } from './made-guard.ts';
-import type { StatefulEtcd } from './stateful-etcd.ts';
+import { shownPorts, type StatefulEtcd } from './stateful-etcd.ts';
 
 /** What discovery reads and asks, in one namespace. */
 export interface DiscoveryInput {
-  readonly api: Pick<KubernetesApi, 'get'>;
+  readonly reads: Reads;
   readonly trial: Try;
   readonly secrets: () => Promise<Material['secrets']>;
   /** All StatefulSets of the namespace that may run etcd. */
   readonly neighbours: readonly StatefulEtcd[];
 }
 
-export interface FoundConnection {
+interface FoundConnection {
   readonly fields: Discovered;
   /** By the members' own word; null: they did not answer. */
   readonly voters: number | null;
 }
 
-const BY_HAND = 'Write its EtcdGuard by hand (docs/etcdguard.md).';
+const UNSHOWN =
+  "its pods don't show how to reach it. Write its EtcdGuard by hand (docs/etcdguard.md).";
 const LOCAL = 'it listens on loopback or a Unix socket alone. Have it listen on the IP of its pod.';
 
 /** Finds out how these pods of a StatefulSet are reached, as `init` does, or why that is of no use. */
@@ -39,14 +40,16 @@ export async function discover(
   sources: DiscoveryInput,
 ): Promise<FoundConnection | ReconcileResult> {
   const { name, namespace = '' } = etcd.object.metadata;
-  const configMaps = await readConfigMaps(sources.api, namespace, pods);
-  const told = pods.flatMap((pod) => memberIn(pod, configMaps) ?? []);
+  const configMaps = await readConfigMaps(sources.reads, namespace, pods);
+  const told = membersIn(pods, configMaps);
   const secrets = told.some(needsSecrets) ? await sources.secrets() : new Map();
-  const members = pods.flatMap((pod) => memberIn(pod, withSecrets(configMaps, secrets)) ?? []);
+  const material = { configMaps, secrets };
+  const [first, ...rest] = membersIn(pods, filesOf(material));
+  if (first === undefined) return { reason: 'UnknownConnection', why: UNSHOWN };
+  const members = [first, ...rest] as const;
   if (members.some(isLocal)) return { reason: 'UnknownConnection', why: LOCAL };
   if (hasPeersAmong(sources.neighbours, etcd, members)) return { reason: 'SeveralStatefulSets' };
-  const place = { name: namespace, material: { configMaps, secrets, nowMs: Date.now() } };
-  const reached = await reach({ name, members, selector }, place, sources.trial);
+  const reached = await reach({ name, namespace, members, selector }, material, sources.trial);
   if (await lacksSecrets(reached, told, sources)) return { reason: 'NeedsSecrets' };
   if (reached.doubt === null) return connectionOf(etcd, reached);
   return { reason: 'UnknownConnection', why: publicWords(reached.doubt, told) };
@@ -70,16 +73,14 @@ async function lacksSecrets(
   { secrets }: DiscoveryInput,
 ): Promise<boolean> {
   if (tried.kind === 'reached' || tried.kind === 'apart') return false;
-  const namesOne = connection.sources.some(({ kind }) => kind === 'Secret');
+  const namesOne = namedBy(connection.spec).secrets.length > 0;
   return (namesOne || (doubt !== null && told.some(needsSecrets))) && (await secrets()) === null;
 }
 
 /** Doubts quote settings. Those that pods and ConfigMaps don't show are from a Secret, and not for Events. */
 function publicWords(doubt: string, told: readonly Member[]): string {
   const isShown = told.every(({ settings }) => settings.text('listen-client-urls') !== null);
-  return isShown
-    ? `${doubt.replace(', and run init again', '')}.`
-    : `its pods don't show how to reach it. ${BY_HAND}`;
+  return isShown ? `${doubt.replace(', and run init again', '')}.` : UNSHOWN;
 }
 
 function connectionOf(
@@ -92,9 +93,7 @@ function connectionOf(
   if (voters !== null && voters < quorumOf(etcd.replicas)) return { reason: 'NotReady' };
   const { port, tls, auth } = connection.spec;
   // Left to each pod, a port can change in a rollout.
-  const isShown = etcd.pods
-    .map(livePod)
-    .some((pod) => pod && memberPort({ members: {} }, pod) === port);
+  const isShown = shownPorts(etcd).some((one) => one === port);
   const revision = revisionOf(etcd.object);
   return { fields: { port: isShown ? undefined : port, tls, auth, revision }, voters };
 }

@@ -1,13 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubernetesObject } from '../../../cluster/api/api.ts';
 import type { EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
-import { livePod, memberPort } from '../../../cluster/members/live-pod.ts';
-import { fieldOf, recordOf, type Json } from '../../../text/json.ts';
-import { ENOUGH_MEMBERS } from '../init/policy.ts';
-import { UNTRIED } from '../reach.ts';
+import type { Members } from '../part.ts';
+import { ENOUGH_MEMBERS } from '../peers.ts';
+import { UNTRIED, type Try } from '../trial.ts';
 import { discover, type DiscoveryInput } from './discover.ts';
 import { isOutdated, type Discovered } from './made-guard.ts';
-import { fits, podsToCome, selectorFor, type StatefulEtcd } from './stateful-etcd.ts';
+import { fits, podsToCome, selectorFor, shownPorts, type StatefulEtcd } from './stateful-etcd.ts';
 
 /** Finds what of a guard no longer suits its etcd. What works stays, whatever this version would write instead. */
 export async function changesAt(
@@ -20,15 +19,12 @@ export async function changesAt(
   const quorum = quorumPolicy(etcd, guard);
   if (!fits(selector, etcd)) return { quorum, selector: selectorFor(etcd) ?? selector };
   if (!isCutOff(guard)) return { quorum };
-  const sparing = {
-    ...sources,
-    trial: (other: Json) =>
-      isKnownSilent(other, guard, etcd) ? Promise.resolve(UNTRIED) : sources.trial(other),
-  };
+  const trial: Try = async (cluster, members) =>
+    isKnownSilent(members, guard, etcd) ? UNTRIED : sources.trial(cluster, members);
   // By the template first: a guard whose Secret is gone holds up the very rollout that brings the new one.
   const found = [
-    await discover(etcd, { pods: podsToCome(etcd), selector }, sparing),
-    await discover(etcd, { pods: etcd.pods, selector }, sparing),
+    await discover(etcd, { pods: podsToCome(etcd), selector }, { ...sources, trial }),
+    await discover(etcd, { pods: etcd.pods, selector }, { ...sources, trial }),
   ].filter((one) => 'fields' in one);
   const untried = isOutdated(object, etcd.object) ? found.at(-1) : undefined;
   return { quorum, ...(found.find(({ voters }) => voters !== null) ?? untried)?.fields };
@@ -38,17 +34,14 @@ export async function changesAt(
  * Whether a trial would only repeat what the guard does at each look. In an outage of many etcds, new connections to all of
  * them would take the time that reviews need.
  */
-function isKnownSilent(other: Json, { spec, status }: EtcdGuard, { pods }: StatefulEtcd): boolean {
+function isKnownSilent(other: Members, { spec, status }: EtcdGuard, etcd: StatefulEtcd): boolean {
   // These members answer, and their refusal leads to other ways.
   if (/^NotInForce(TLS|Login|NoQuorum)/.test(status.reason ?? '')) return false;
-  const { port, tls, auth } = recordOf(fieldOf(other['spec'], 'members'));
-  const ports = [
-    spec.members.port,
-    ...pods.map(livePod).map((pod) => pod && memberPort(spec, pod)),
-  ];
+  const portsOf = ({ port }: Members) => (port === undefined ? shownPorts(etcd) : [port]);
+  const { members } = spec;
   return (
-    ports.some((one) => one === port) &&
-    isDeepStrictEqual([tls, auth], [spec.members.tls, spec.members.auth])
+    portsOf(other).some((port) => portsOf(members).includes(port)) &&
+    isDeepStrictEqual([other.tls, other.auth], [members.tls, members.auth])
   );
 }
 

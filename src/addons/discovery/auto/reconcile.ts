@@ -11,9 +11,10 @@ import type { Semaphore } from '../../../sharing/semaphore.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { fieldOf, type Json } from '../../../text/json.ts';
 import { labelsOf, mayRunEtcd, memberIn, narrowed } from '../../../cluster/members/member.ts';
-import { ENOUGH_MEMBERS } from '../init/policy.ts';
-import type { Try } from '../reach.ts';
-import { readConfigMaps, readSecrets } from '../reads.ts';
+import { readConfigMaps, readSecrets } from '../material.ts';
+import { ENOUGH_MEMBERS } from '../peers.ts';
+import { Reads } from '../reads.ts';
+import type { Try } from '../trial.ts';
 import type { Backoff } from './backoff.ts';
 import { discover, type DiscoveryInput } from './discover.ts';
 import { PROTECT, type Finding, type ReconcileResult } from './findings.ts';
@@ -85,10 +86,12 @@ class Reconciliation {
     this.#context = context;
     const candidates = contents.sets.filter((set) => mayRunEtcd(templateOf(set)));
     let secrets: ReturnType<DiscoveryInput['secrets']> | undefined;
+    const reads = new Reads(context.api);
     this.#sources = {
-      ...context,
+      reads,
+      trial: context.trial,
       secrets: async () =>
-        context.readsAllSecrets ? (secrets ??= readSecrets(context.api, this.#name)) : null,
+        context.readsAllSecrets ? (secrets ??= readSecrets(reads, this.#name)) : null,
       neighbours: candidates.map((set) => statefulEtcd(set, contents)),
     };
   }
@@ -154,7 +157,7 @@ class Reconciliation {
 
   async #runsEtcd({ pods: [pod] }: StatefulEtcd): Promise<boolean> {
     if (pod === undefined) return false;
-    return memberIn(pod, await readConfigMaps(this.#context.api, this.#name, [pod])) !== null;
+    return memberIn(pod, await readConfigMaps(this.#sources.reads, this.#name, [pod])) !== null;
   }
 
   /** The label is written before the first guard. Putting it back would be a fight with whoever prunes it. */

@@ -1,7 +1,6 @@
 import { AUTO_MADE } from '../../../cluster/guards/auto-made.ts';
 import type { AddOnContext, RunningAddOn } from '../../../serve/add-on.ts';
-import { recordOf, type Json } from '../../../text/json.ts';
-import { tried } from '../trial.ts';
+import { trialBy } from '../trial.ts';
 import { AutoProtectController } from './controller.ts';
 import { isUnprotected, type Finding } from './findings.ts';
 import { metricDescriptions } from './metrics.ts';
@@ -34,11 +33,8 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
       .filter(({ reason }) => isUnprotected(reason))
       .map(({ about, pods, reason }) => [about.namespace, pods, reason] as const),
   );
-  const trial = (guard: Json) => {
-    // With the label, since such a guard asks no pod on the host network.
-    const metadata = { ...recordOf(guard['metadata']), labels: AUTO_MADE };
-    return tried(reader, { ...guard, metadata }, ASK_MS);
-  };
+  // With the label, since such a guard asks no pod on the host network.
+  const trial = trialBy(reader, ASK_MS, AUTO_MADE);
   return {
     onStartedLeading() {
       controller = new AutoProtectController({

@@ -1,7 +1,7 @@
 import type { KubernetesObject } from '../../../cluster/api/api.ts';
 import { matchesLabels, type LabelSelector } from '../../../cluster/guards/label-selector.ts';
 import { labelSelector } from '../../../cluster/guards/schema.ts';
-import { conditionOf } from '../../../cluster/members/live-pod.ts';
+import { conditionOf, livePod, memberPort } from '../../../cluster/members/live-pod.ts';
 import { fieldOf, listOf, recordOf, type Json } from '../../../text/json.ts';
 import { NO_JOB, selectorOf } from '../clusters.ts';
 import { labelsOf } from '../../../cluster/members/member.ts';
@@ -56,6 +56,11 @@ export function isOwnedBy({ metadata }: KubernetesObject, uid: string): boolean 
 export function isComplete({ pods, replicas }: StatefulEtcd): boolean {
   const ready = pods.filter((pod) => conditionOf(pod, 'Ready')?.status === 'True');
   return pods.length === replicas && ready.length === replicas;
+}
+
+/** The ports at which a guard that names none asks its pods. */
+export function shownPorts({ pods }: StatefulEtcd): readonly number[] {
+  return pods.flatMap((pod) => livePod(pod) ?? []).map((pod) => memberPort({ members: {} }, pod));
 }
 
 /** Its pods as they will be once they are replaced. */

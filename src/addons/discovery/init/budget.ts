@@ -1,9 +1,15 @@
 import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
 import { labelSelector } from '../../../cluster/guards/schema.ts';
+import { quorumOf } from '../../../decision/cluster-view.ts';
 import { fieldOf, type Json } from '../../../text/json.ts';
 import type { FoundCluster } from '../clusters.ts';
-import { ENOUGH_MEMBERS } from './policy.ts';
-import { quorumOf } from '../../../decision/cluster-view.ts';
+import { ENOUGH_MEMBERS } from '../peers.ts';
+import type { Reads } from '../reads.ts';
+
+/** null: there is no right to list them, or it is Kubernetes 1.20, which has them by another name. */
+export function readBudgets(reads: Reads, namespace: string) {
+  return reads.list({ prefix: '/apis/policy/v1', plural: 'poddisruptionbudgets', namespace });
+}
 
 /** What says how many pods there are to be: of these a budget can keep a share, of others a number. */
 const SCALED = /^(StatefulSet|ReplicaSet|ReplicationController)\//;
@@ -13,7 +19,7 @@ const SCALED = /^(StatefulSet|ReplicaSet|ReplicationController)\//;
  * has another, or is so small that a budget could only stop every drain. `budgets` are all of its namespace.
  */
 export function budgetFor(
-  { name, members, selector }: FoundCluster,
+  { name, namespace, members, selector }: FoundCluster,
   size: number,
   budgets: readonly Json[],
 ): Json | null {
@@ -27,7 +33,7 @@ export function budgetFor(
   return {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
-    metadata: { name: own, namespace: members[0]?.pod.namespace },
+    metadata: { name: own, namespace },
     spec: { selector, minAvailable },
   };
 }

@@ -1,15 +1,14 @@
-import { recordOf, stringOf, type Json } from '../../../text/json.ts';
+import type { KubernetesObject } from '../../../cluster/api/api.ts';
+import type { Member } from '../../../cluster/members/member.ts';
+import { fieldOf, stringOf } from '../../../text/json.ts';
 import {
   ADVERTISED,
   directoryOf,
   isOnLoopbackAlone,
-  lacksLabel,
-  nameOf,
   otherAddress,
   RANCHER_FILES,
   type EtcdNode,
 } from './etcd-nodes.ts';
-import { labelsOf, type Member } from '../../../cluster/members/member.ts';
 
 /** What set up a control plane, by which it is known where the node has its certificates. */
 type Distribution = 'kubeadm' | 'k3s' | 'RKE2' | 'k0s';
@@ -40,10 +39,9 @@ export interface EtcdOnNode {
 }
 
 const CONTROL_PLANE_LABEL = 'node-role.kubernetes.io/control-plane';
-const ETCD_LABEL = 'node-role.kubernetes.io/etcd';
 
 const OF_RANCHER = {
-  nodeLabel: ETCD_LABEL,
+  nodeLabel: 'node-role.kubernetes.io/etcd',
   // It ends with the CA. server-ca.crt has nothing else, but is the user etcd's alone with RKE2's profile cis.
   ca: 'client.crt',
   cert: 'client.crt',
@@ -70,32 +68,27 @@ export const SETTINGS: Readonly<Record<Distribution, EtcdOnNode>> = {
   },
 };
 
-/** What their kubelets call their version: `v1.34.1+k3s1`. */
-const BY_VERSION: readonly (readonly [RegExp, Distribution])[] = [
-  [/\+k3s/, 'k3s'],
-  [/\+rke2/, 'RKE2'],
-  [/\+k0s/, 'k0s'],
-];
-
 /** By the etcd members of kube-system and the cluster's nodes, which may be unknown; null: it is none of these. */
 export function controlPlaneOf(
   members: readonly Member[],
-  nodes: readonly Json[],
+  nodes: readonly KubernetesObject[],
 ): ControlPlane | null {
   const staticPods = members.filter(({ pod }) => pod.mirror && pod.nodeName !== null);
-  const [first] = staticPods;
-  const distribution = distributionOf(nodes) ?? (first === undefined ? null : managerOf(first));
+  const distribution = distributionOf(nodes, staticPods[0]);
   if (distribution === null) return null;
   const settings = SETTINGS[distribution];
-  const found = etcdNodes(staticPods, nodes, settings.nodeLabel);
+  const found = etcdNodes(staticPods, nodes, settings).toSorted((a, b) =>
+    a.name < b.name ? -1 : 1,
+  );
   if (found.length === 0) return null;
   const directories = Map.groupBy(found, (one) => directoryOf(one) ?? settings.directory);
   const [directory = settings.directory] = directories.keys();
+  const addresses = found.map((one) => [one.name, otherAddress(one)]);
   return {
     distribution,
     nodes: found.map(({ name }) => name),
     settings: { ...settings, directory },
-    addresses: addressesOf(found),
+    addresses: Object.fromEntries(addresses.filter(([, address]) => address !== null)),
     obstacles: [
       ...(directories.size > 1 ? [severalPlaces(directories)] : []),
       ...found.flatMap((one) => obstaclesOn(one, settings)),
@@ -103,30 +96,20 @@ export function controlPlaneOf(
   };
 }
 
-/** Those of its static pods, or else those with the label; by name. */
+/** Those of its static pods, or else those with the label. */
 function etcdNodes(
   staticPods: readonly Member[],
-  nodes: readonly Json[],
-  label: string,
+  nodes: readonly KubernetesObject[],
+  { nodeLabel }: EtcdOnNode,
 ): readonly EtcdNode[] {
-  const byName = new Map(nodes.map((node) => [nameOf(node), node]));
-  const found =
-    staticPods.length === 0
-      ? nodes
-          .filter((node) => Object.hasOwn(labelsOf(node), label))
-          .map((node) => ({ name: nameOf(node), node, member: null }))
-      : staticPods.map((member) => {
-          const name = member.pod.nodeName ?? '';
-          return { name, node: byName.get(name) ?? null, member };
-        });
-  return found.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-}
-
-function addressesOf(nodes: readonly EtcdNode[]): ControlPlane['addresses'] {
-  const all = nodes.map((one) => [one.name, otherAddress(one)] as const);
-  return Object.fromEntries(
-    all.flatMap(([name, address]) => (address === null ? [] : [[name, address]])),
-  );
+  if (staticPods.length === 0) {
+    const labelled = nodes.filter(({ metadata }) => metadata.labels?.[nodeLabel] !== undefined);
+    return labelled.map((node) => ({ name: node.metadata.name, node, member: null }));
+  }
+  return staticPods.map((member) => {
+    const name = member.pod.nodeName ?? '';
+    return { name, node: nodes.find(({ metadata }) => metadata.name === name) ?? null, member };
+  });
 }
 
 function severalPlaces(directories: ReadonlyMap<string, readonly EtcdNode[]>): string {
@@ -137,30 +120,29 @@ function severalPlaces(directories: ReadonlyMap<string, readonly EtcdNode[]>): s
 }
 
 function obstaclesOn(one: EtcdNode, { nodeLabel }: EtcdOnNode): readonly string[] {
+  const { name, node } = one;
+  const lacksLabel = node !== null && node.metadata.labels?.[nodeLabel] === undefined;
   return [
-    ...(isOnLoopbackAlone(one)
-      ? [
-          `on ${one.name} it listens on loopback alone, where no other node reaches it: add the node's address to --listen-client-urls`,
-        ]
-      : []),
-    ...(lacksLabel(one, nodeLabel)
-      ? [`${one.name} lacks the label of such nodes: kubectl label node ${one.name} ${nodeLabel}=`]
-      : []),
-  ];
+    isOnLoopbackAlone(one) &&
+      `on ${name} it listens on loopback alone, where no other node reaches it: add the node's address to --listen-client-urls`,
+    lacksLabel && `${name} lacks the label of such nodes: kubectl label node ${name} ${nodeLabel}=`,
+  ].filter((obstacle) => obstacle !== false);
 }
 
-function distributionOf(nodes: readonly Json[]): Distribution | null {
-  const versions = nodes.map((node) =>
-    stringOf(recordOf(recordOf(node['status'])['nodeInfo'])['kubeletVersion']),
+/** By what kubelets call their version, as `v1.34.1+k3s1`, or else by what only its static pods have. */
+function distributionOf(
+  nodes: readonly KubernetesObject[],
+  staticPod?: Member,
+): Distribution | null {
+  const versions = nodes.map(({ status }) =>
+    fieldOf(fieldOf(status, 'nodeInfo'), 'kubeletVersion'),
   );
-  const found = BY_VERSION.find(([pattern]) => versions.some((version) => pattern.test(version)));
-  return found?.[1] ?? null;
-}
-
-/** By what only its static pods have. */
-function managerOf({ pod, settings }: Member): Distribution | null {
+  const named = (['k3s', 'RKE2', 'k0s'] as const).find((name) =>
+    versions.some((version) => stringOf(version).includes(`+${name.toLowerCase()}`)),
+  );
+  if (named !== undefined || staticPod === undefined) return named ?? null;
+  const { pod, settings } = staticPod;
   if ('etcd.k3s.io/initial' in pod.annotations) return 'RKE2';
   if (settings.hidden?.includes('/rke2/') === true) return 'RKE2';
-  const isKubeadm = ADVERTISED in pod.annotations;
-  return isKubeadm ? 'kubeadm' : null;
+  return ADVERTISED in pod.annotations ? 'kubeadm' : null;
 }

@@ -1,21 +1,14 @@
 import { posix } from 'node:path';
-import {
-  listOf,
-  nonEmpty,
-  recordOf,
-  stringOf,
-  stringsOf,
-  type Json,
-  parseJson,
-} from '../../../text/json.ts';
-import { labelsOf, type Member } from '../../../cluster/members/member.ts';
+import type { KubernetesObject } from '../../../cluster/api/api.ts';
+import type { Member } from '../../../cluster/members/member.ts';
+import { listOf, nonEmpty, parseJson, recordOf } from '../../../text/json.ts';
 import { CLIENT_PORT, LOOPBACK, urlsIn, type ClientUrl } from '../client-url.ts';
 
 /** A node that runs a member of a control plane, as far as it can be read. */
 export interface EtcdNode {
   readonly name: string;
   /** null: nodes can't be read. */
-  readonly node: Json | null;
+  readonly node: KubernetesObject | null;
   /** Its static pod; null: its etcd runs in no pod. */
   readonly member: Member | null;
 }
@@ -86,7 +79,7 @@ export function directoryOf({ node, member }: EtcdNode): string | null {
 export const RANCHER_FILES = 'server/tls/etcd';
 
 /** As the servers of k3s and RKE2 note how they were started. */
-function dataDirectoryOf(node: Json | null): string | null {
+function dataDirectoryOf(node: KubernetesObject | null): string | null {
   const noted = (key: string) =>
     parseJson(ofRancher(node, (program) => `${program}.io/${key}`) ?? '');
   const args = listOf(noted('node-args'));
@@ -100,16 +93,7 @@ function dataDirectoryOf(node: Json | null): string | null {
 }
 
 /** An annotation that k3s and RKE2 both have, each with its own name in the key. */
-function ofRancher(node: Json | null, key: (program: string) => string): string | null {
-  const annotations = stringsOf(recordOf(node?.['metadata'])['annotations']);
+function ofRancher(node: KubernetesObject | null, key: (program: string) => string): string | null {
+  const annotations = node?.metadata.annotations ?? {};
   return annotations[key('k3s')] ?? annotations[key('rke2')] ?? null;
-}
-
-export function lacksLabel({ node }: EtcdNode, label: string): boolean {
-  return node !== null && !Object.hasOwn(labelsOf(node), label);
-}
-
-/** Of a node or whatever else. */
-export function nameOf(object: Json): string {
-  return stringOf(recordOf(object['metadata'])['name']);
 }

@@ -1,43 +1,65 @@
-import type { Json } from '../../../text/json.ts';
+import { command } from '../../../cli/command.ts';
+import { openCluster } from '../../../cli/guards/from-cluster.ts';
 import type { ConfigOf } from '../../../cli/options.ts';
+import { printedDocument } from '../../../cli/printed-document.ts';
+import type { Streams } from '../../../cli/streams.ts';
+import type { KubernetesConnection } from '../../../cluster/api/client-node-api.ts';
+import { NODES } from '../../../cluster/api/resources.ts';
+import type { Member } from '../../../cluster/members/member.ts';
+import { Semaphore } from '../../../sharing/semaphore.ts';
+import type { Json } from '../../../text/json.ts';
 import { clientUrl, speaksTls } from '../client-url.ts';
 import type { FoundCluster } from '../clusters.ts';
-import { protectedNamespace } from '../guard-objects.ts';
-import type { Member } from '../../../cluster/members/member.ts';
-import type { KubernetesConnection } from '../../../cluster/api/client-node-api.ts';
-import { Semaphore } from '../../../sharing/semaphore.ts';
-import { openCluster } from '../../../cli/guards/from-cluster.ts';
-import { printedDocument } from '../../../cli/printed-document.ts';
-import { command } from '../../../cli/command.ts';
-import type { Streams } from '../../../cli/streams.ts';
-import { besidesControlPlane, controlPlaneProposal, type Proposed } from './control-plane.ts';
-import { protectionOf, type Looking } from './protection.ts';
+import { Reads } from '../reads.ts';
+import { trialBy, type Try } from '../trial.ts';
+import { protectionOfPlane } from './control-plane.ts';
+import { controlPlaneOf } from './distributions.ts';
+import { namespaceWith, PROTECTED } from './guard-objects.ts';
+import { protectionOf } from './protection.ts';
 import { etcdNamespaces, type EtcdNamespace } from './read-namespaces.ts';
-import { notingUnseen } from './unseen.ts';
-import { tried, type Trial } from '../trial.ts';
 
 const EXIT_NONE = 4;
 /** Clusters that are tried. */
 const AT_ONCE = 8;
+/** Gives a member two seconds: who is not on the network of the pods waits for them in vain. */
+const ASK_MS = 7_000;
+/** Where control planes have their static pods, if they have any. */
+const OF_CONTROL_PLANE = 'kube-system';
 
 /** `etcd-guard init` */
 export const init = command(openCluster, (config: ConfigOf<'init'>, { api, reader }, streams) => {
   const slots = new Semaphore(AT_ONCE);
-  const trial = (guard: Json): Promise<Trial> => slots.run(() => tried(reader, guard));
-  return propose(config, { api, trial }, streams);
+  const trial = trialBy(reader, ASK_MS);
+  return propose(config, api, (...guard) => slots.run(() => trial(...guard)), streams);
 });
 
-/** Prints on stdout what is to be applied, on stderr what it is about. */
+/** What is said of an etcd or several, and what protects them. */
+interface Proposal {
+  readonly report: string;
+  readonly objects: readonly Json[];
+}
+
+/** Prints on stdout what is to be applied, on stderr what it is about: the control plane first. */
 export async function propose(
   { names, namespace, allNamespaces }: ConfigOf<'init'>,
-  { api, trial }: Looking & { readonly api: Pick<KubernetesConnection, 'namespace'> },
+  api: Pick<KubernetesConnection, 'get' | 'list' | 'namespace'>,
+  trial: Try,
   { out, err }: Pick<Streams, 'out' | 'err'>,
 ): Promise<number> {
   const place = allNamespaces ? null : (namespace ?? api.namespace ?? 'default');
-  const unseen = notingUnseen(api);
-  const proposals = await proposalsIn(place, names, { api: unseen.api, trial });
+  const reads = new Reads(api);
+  const found = await etcdNamespaces(api, reads, place);
+  const planes = isPlaneWanted(place, names) ? await controlPlaneProposals(found, reads) : [];
+  const others = found.map((one) => {
+    // No EtcdGuard of their own would help the static pods of that control plane.
+    const isOfPlane = ({ members }: FoundCluster) =>
+      planes.length > 0 && one.name === OF_CONTROL_PLANE && members[0].pod.mirror;
+    const clusters = one.clusters.filter((etcd) => isWanted(etcd, names) && !isOfPlane(etcd));
+    return proposalFor(clusters, one, reads, trial);
+  });
+  const proposals = [...planes, ...(await Promise.all(others))];
   for (const { report } of proposals) err(report);
-  err(unseen.report());
+  err(unseenWords(reads));
   const objects = proposals.flatMap((one) => one.objects);
   if (objects.length === 0) {
     const where = place === null ? 'in any namespace' : `in namespace ${place} (-A for all)`;
@@ -49,40 +71,40 @@ export async function propose(
   return 0;
 }
 
-/** Of one namespace, or of all: the control plane first. */
-async function proposalsIn(
-  place: string | null,
-  names: readonly string[],
-  { api, trial }: Looking,
-): Promise<readonly Proposed[]> {
-  const found = await etcdNamespaces(api, place);
-  const isWhole = names.length === 0 || names.includes('control-plane');
-  const plane = isWhole ? await controlPlaneProposal(api, found, place) : null;
-  const rest = plane === null ? found : besidesControlPlane(found);
-  const others = await Promise.all(rest.map((one) => proposalFor(one, names, { api, trial })));
-  return plane === null ? others : [plane, ...others];
+/** None where it is no control plane that is known. */
+async function controlPlaneProposals(found: readonly EtcdNamespace[], reads: Reads) {
+  const clusters = found.find(({ name }) => name === OF_CONTROL_PLANE)?.clusters ?? [];
+  const members = clusters.flatMap((cluster) => cluster.members);
+  const plane = controlPlaneOf(members, (await reads.list(NODES)) ?? []);
+  if (plane === null) return [];
+  const { objects, notes } = await protectionOfPlane(plane, reads);
+  const title = `control plane: etcd of ${plane.distribution} on ${plane.nodes.join(', ')}`;
+  return [{ report: reportOf(title, notes), objects: objects ?? [] }];
 }
 
 async function proposalFor(
+  clusters: readonly FoundCluster[],
   namespace: EtcdNamespace,
-  names: readonly string[],
-  looking: Looking,
-): Promise<Proposed> {
-  const wanted = namespace.clusters.filter((cluster) => isWanted(cluster, names));
+  reads: Reads,
+  trial: Try,
+): Promise<Proposal> {
   const all = await Promise.all(
-    wanted.map(async (cluster) => {
-      const { objects, notes } = await protectionOf(cluster, namespace, looking);
-      const title = `${namespace.name}/${cluster.name}: ${described(cluster)}`;
-      const lines = [title, ...notes.map((note) => `  ${note}`), ''];
-      return { objects, report: lines.join('\n') };
+    clusters.map(async (cluster) => {
+      const { objects, notes } = await protectionOf(cluster, namespace, reads, trial);
+      return { objects, report: reportOf(titleOf(cluster), notes) };
     }),
   );
   const objects = all.flatMap((one) => (one.objects === null ? [] : [one.objects]));
-  const label = protectedNamespace(namespace.name, namespace.object);
+  const labelled = namespaceWith(namespace.name, PROTECTED, namespace.object);
   return {
     report: all.map(({ report }) => report).join(''),
-    objects: objects.length === 0 ? [] : [label, ...objects.flat()],
+    objects: objects.length === 0 ? [] : [labelled, ...objects.flat()],
   };
+}
+
+function isPlaneWanted(place: string | null, names: readonly string[]): boolean {
+  const isNamed = names.length === 0 || names.includes('control-plane');
+  return isNamed && (place === null || place === OF_CONTROL_PLANE);
 }
 
 function isWanted({ name, members }: FoundCluster, names: readonly string[]): boolean {
@@ -91,12 +113,16 @@ function isWanted({ name, members }: FoundCluster, names: readonly string[]): bo
   return names.length === 0 || names.some((one) => known.has(one));
 }
 
-/** `etcd (etcd-0, etcd-1, etcd-2), plain HTTP` */
-export function described({ members }: FoundCluster): string {
+function reportOf(title: string, notes: readonly string[]): string {
+  return `${[title, ...notes].join('\n  ')}\n`;
+}
+
+/** `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP` */
+function titleOf({ namespace, name, members }: FoundCluster): string {
   const isCertain = members.some(({ certain }) => certain);
   const what = isCertain ? 'etcd' : 'probably etcd, by image, ports and labels';
   const pods = members.map(({ pod }) => pod.name).join(', ');
-  return `${what} (${pods}), ${transportOf(members)}`;
+  return `${namespace}/${name}: ${what} (${pods}), ${transportOf(members)}`;
 }
 
 function transportOf(members: readonly Member[]): string {
@@ -104,4 +130,23 @@ function transportOf(members: readonly Member[]): string {
   if (members.some((member) => clientUrl(member) !== null)) return 'plain HTTP';
   const isHidden = members.some(({ settings }) => settings.hidden !== null);
   return isHidden ? 'plain HTTP or TLS' : 'plain HTTP as far as its pods tell';
+}
+
+const OPERATOR = 'the accounts of operators are not found';
+/** What follows where there is no right to read a resource. */
+const SO: Readonly<Record<string, string>> = {
+  secrets: 'certificates and passwords are named as the pods show them, and not tried',
+  configmaps: 'what they tell an etcd is not known',
+  poddisruptionbudgets: 'none is printed',
+  nodes: 'the etcd of the control plane may be missed',
+  roles: OPERATOR,
+  rolebindings: OPERATOR,
+  clusterroles: OPERATOR,
+  clusterrolebindings: OPERATOR,
+};
+
+function unseenWords({ forbidden }: Reads): string {
+  return [...Map.groupBy([...forbidden].toSorted(), (plural) => SO[plural] ?? 'they are left out')]
+    .map(([so, plurals]) => `etcd-guard: no right to read ${plurals.join(', ')}, so ${so}\n`)
+    .join('');
 }

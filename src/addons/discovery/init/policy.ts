@@ -1,45 +1,37 @@
-import type { Json } from '../../../text/json.ts';
+import { statefulSetsIn } from '../../../cluster/api/resources.ts';
+import { recordOf } from '../../../text/json.ts';
 import type { FoundCluster } from '../clusters.ts';
-import { initialMembers } from '../peers.ts';
+import { operatedBy, type Operated } from '../operators.ts';
+import { ENOUGH_MEMBERS, initialMembers } from '../peers.ts';
+import type { Reads } from '../reads.ts';
+import { operatorAccounts } from './accounts.ts';
 
-/** With fewer members none can be spared: each drain of their nodes would be refused, for good. */
-export const ENOUGH_MEMBERS = 3;
-
-/** What is known of an etcd besides its pods. */
-export interface Neighbours {
-  /** How many members it has by what they say, and is to have by its StatefulSets; 0: not known. */
-  readonly voters: number;
-  readonly replicas: number;
-  /** null: Kubernetes itself replaces its pods. */
-  readonly operator: Operator | null;
-}
-
-/** What replaces the pods itself: `EtcdCluster kv`, by these service accounts as far as they are known. */
-export interface Operator {
-  readonly owner: string;
-  readonly accounts: readonly string[];
-}
-
-/** How many members it has, or is to have, as far as is known: some may be away. */
-export function sizeOf(
-  { members }: Pick<FoundCluster, 'members'>,
-  { voters, replicas }: Pick<Neighbours, 'voters' | 'replicas'>,
-): number {
-  return Math.max(members.length, voters, replicas, ...members.map(initialMembers));
-}
-
-/** `spec.policy`, as far as it is not the default, and what people should know of it. It blocks nothing by mistake. */
-export function policyFor(
-  { members }: Pick<FoundCluster, 'members'>,
-  surroundings: Neighbours,
-): { readonly spec: Json; readonly notes: readonly string[] } {
-  const { operator } = surroundings;
-  const size = sizeOf({ members }, surroundings);
+/**
+ * `spec.policy`, as far as it is not the default, and what people should know of it. It blocks nothing by mistake.
+ * `size` is how many members there are, or are to be: some may be away. `voters` are those by their own word.
+ */
+export async function policyFor(
+  { namespace, members }: FoundCluster,
+  voters: number,
+  reads: Reads,
+) {
+  const names = members.flatMap(({ owner }) => /^StatefulSet\/(.*)/.exec(owner ?? '')?.[1] ?? []);
+  const sets = await Promise.all(
+    [...new Set(names)].map((name) => reads.get(statefulSetsIn(namespace), name)),
+  );
+  const replicas = sets.reduce(
+    (sum, set) => sum + Number(recordOf(set?.['spec'])['replicas'] ?? 0),
+    0,
+  );
+  const size = Math.max(members.length, voters, replicas, ...members.map(initialMembers));
   const isSmall = size < ENOUGH_MEMBERS;
   // A rolling update starts a second etcd beside it, and of two nobody can judge which one matters.
   const isDoubled = size === 1 && members.some(({ owner }) => owner?.startsWith('ReplicaSet/'));
-  const accounts = operator?.accounts ?? [];
+  const operator = operatedBy(members[0].object, sets[0] ?? null);
+  const accounts =
+    operator === null ? [] : await operatorAccounts(reads, namespace, operator.group);
   return {
+    size,
     spec: {
       ...(accounts.length > 0 && { handOff: ['Evictions', 'Controllers', ...accounts] }),
       ...(isSmall && { quorum: 'Warn' }),
@@ -47,7 +39,7 @@ export function policyFor(
     },
     notes: [
       ...(isSmall ? [smallWords(size)] : []),
-      ...(operator === null ? [] : [operatorWords(operator)]),
+      ...(operator === null ? [] : [operatorWords(operator, accounts)]),
     ],
   };
 }
@@ -57,7 +49,7 @@ function smallWords(size: number): string {
   return `has ${has}, and stops without ${without}: deletions and drains are warned of, not refused (quorum: Warn), or its nodes could never be drained. Run init again once it has three`;
 }
 
-function operatorWords({ owner, accounts }: Operator): string {
+function operatorWords({ owner }: Operated, accounts: readonly string[]): string {
   if (accounts.length > 0) {
     return `${owner} replaces its pods itself: leadership is moved first for ${accounts.join(' and ')} (policy.handOff)`;
   }

@@ -1,64 +1,48 @@
-import type { FoundCluster } from '../clusters.ts';
-import { isLocal } from '../client-url.ts';
-import { guardObjects } from '../guard-objects.ts';
-import { labelsOf } from '../../../cluster/members/member.ts';
-import { policyFor, sizeOf } from './policy.ts';
-import { reach, type Try } from '../reach.ts';
 import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
-import type { ApiReader } from '../../../cluster/api/api.ts';
 import type { Json } from '../../../text/json.ts';
-import { ownersOf } from './owners.ts';
+import { isLocal } from '../client-url.ts';
+import type { FoundCluster } from '../clusters.ts';
+import { reach } from '../reach.ts';
+import type { Reads } from '../reads.ts';
+import type { Try } from '../trial.ts';
+import { budgetFor, readBudgets } from './budget.ts';
+import { guardObjects } from './guard-objects.ts';
+import { policyFor } from './policy.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
-import { readBudgets } from '../reads.ts';
-import { budgetFor } from './budget.ts';
 
-/** What protects an etcd, besides the label of its namespace. */
+/** What protects an etcd, and what is said of it. */
 export interface Protection {
   /** null: nothing, and the notes say why. */
   readonly objects: readonly Json[] | null;
   readonly notes: readonly string[];
 }
 
-export interface Looking {
-  readonly api: ApiReader;
-  readonly trial: Try;
-}
-
-/** Goes by what the pods tell and, where their members answer from here, by what these say. */
+/** What protects an etcd that runs in pods, besides the label of its namespace. */
 export async function protectionOf(
   cluster: FoundCluster,
   namespace: EtcdNamespace,
-  { api, trial }: Looking,
+  reads: Reads,
+  trial: Try,
 ): Promise<Protection> {
   const present = guardOf(cluster, namespace);
   const nothing = (why: string): Protection => {
     const note = `EtcdGuard ${present} selects its pods all the same: kubectl get etcdguards -n ${namespace.name} tells what that one makes of them`;
-    return { objects: null, notes: present === null ? [why] : [why, note] };
+    return { objects: null, notes: present === undefined ? [why] : [why, note] };
   };
   const obstacle = obstacleTo(cluster, namespace);
   if (obstacle !== null) return nothing(obstacle);
-  if (present !== null && present !== cluster.name) {
+  if (present !== undefined && present !== cluster.name) {
     return { objects: [], notes: [`EtcdGuard ${present} protects it already`] };
   }
-  const { connection, tried, doubt } = await reach(cluster, namespace, trial);
+  const { connection, tried, doubt } = await reach(cluster, namespace.material, trial);
   if (doubt !== null) return nothing(doubt);
-  const owners = await ownersOf(api, cluster);
-  const surroundings = { ...owners, voters: tried.kind === 'reached' ? tried.voters : 0 };
-  const policy = policyFor(cluster, surroundings);
-  const budgets = await readBudgets(api, namespace.name);
-  const budget = budgets && budgetFor(cluster, sizeOf(cluster, surroundings), budgets);
-  return {
-    objects: [
-      ...(budget === null ? [] : [budget]),
-      ...guardObjects(cluster, namespace.name, connection, policy.spec),
-    ],
-    notes: [
-      ...connection.notes,
-      tried.words,
-      ...policy.notes,
-      ...(budget === null ? [] : [BUDGET_NOTE]),
-    ],
-  };
+  const policy = await policyFor(cluster, tried.kind === 'reached' ? tried.voters : 0, reads);
+  const objects = guardObjects(cluster, connection.spec, policy.spec);
+  const notes = [...connection.notes, tried.words, ...policy.notes];
+  const budgets = await readBudgets(reads, namespace.name);
+  const budget = budgets && budgetFor(cluster, policy.size, budgets);
+  if (budget === null) return { objects, notes };
+  return { objects: [budget, ...objects], notes: [...notes, BUDGET_NOTE] };
 }
 
 const BUDGET_NOTE =
@@ -79,7 +63,7 @@ function obstacleTo({ members, selector }: FoundCluster, namespace: EtcdNamespac
 }
 
 function neverProtected({ name, object }: EtcdNamespace): string {
-  const isLabelled = Object.hasOwn(labelsOf(object ?? {}), 'etcd-guard.io/protect');
+  const isLabelled = object?.metadata.labels?.['etcd-guard.io/protect'] !== undefined;
   const undo = isLabelled
     ? `; it has the label now, so take it away: kubectl label namespace ${name} etcd-guard.io/protect-`
     : '';
@@ -87,13 +71,9 @@ function neverProtected({ name, object }: EtcdNamespace): string {
 }
 
 /** The EtcdGuard that selects some of the pods, rather one of another name: a second one would block them. */
-function guardOf(
-  { name, members }: FoundCluster,
-  { guards }: Pick<EtcdNamespace, 'guards'>,
-): string | null {
+function guardOf({ name, members }: FoundCluster, { guards }: EtcdNamespace): string | undefined {
   const selecting = guards.filter(({ spec }) =>
     members.some(({ pod }) => matchesLabels(spec.selector, pod.labels)),
   );
-  const found = selecting.find((one) => one.name !== name) ?? selecting[0];
-  return found?.name ?? null;
+  return (selecting.find((one) => one.name !== name) ?? selecting[0])?.name;
 }

@@ -2,6 +2,7 @@ import { listOf, recordOf, stringOf, type Json } from '../../../text/json.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
 import { appliedWith } from '../applied.ts';
 import type { ControlPlane, EtcdOnNode } from './distributions.ts';
+import { namespaceWith, PROTECTED } from './guard-objects.ts';
 
 const NAME = 'etcd-stand-in';
 const LABELS = { 'app.kubernetes.io/name': NAME };
@@ -32,14 +33,7 @@ export function standInObjects({ nodes, settings, addresses }: ControlPlane): re
   const namespace = CONTROL_PLANE_NAMESPACE;
   const { serverName } = settings;
   return [
-    {
-      apiVersion: 'v1',
-      kind: 'Namespace',
-      metadata: {
-        name: namespace,
-        labels: { 'etcd-guard.io/protect': 'enabled', ...HOST_ACCESS },
-      },
-    },
+    namespaceWith(namespace, { ...PROTECTED, ...HOST_ACCESS }),
     {
       apiVersion: 'apps/v1',
       kind: 'Deployment',
@@ -139,13 +133,8 @@ export function guardOnControlPlane(
   live: { readonly namespace: Json | null; readonly deployment: Json },
 ): readonly Json[] {
   const named = { name: 'etcd-guard', namespace: 'etcd-guard' };
-  const apiVersion = 'v1';
   return [
-    appliedWith(live.namespace, {
-      apiVersion,
-      kind: 'Namespace',
-      metadata: { name: named.namespace, labels: HOST_ACCESS },
-    }),
+    namespaceWith(named.namespace, HOST_ACCESS, live.namespace),
     appliedWith(live.deployment, {
       apiVersion: 'apps/v1',
       kind: 'Deployment',

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { propose } from '../../../../src/addons/discovery/init/init.ts';
-import type { Trial } from '../../../../src/addons/discovery/trial.ts';
+import type { Members } from '../../../../src/addons/discovery/part.ts';
+import type { Trial, Try } from '../../../../src/addons/discovery/trial.ts';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
 import { PLAIN_FLAGS, podsOf } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
@@ -27,15 +28,12 @@ const UNHEARD: Trial = { kind: 'unheard', words: 'tried' };
 async function run(
   kubernetes: FakeKubernetes,
   options: Options = {},
-  trial: Trial | ((guard: unknown) => Trial) = UNHEARD,
+  trial: Trial | ((members: Members) => Trial) = UNHEARD,
 ) {
   const { streams, out, err } = said();
   const api = Object.assign(kubernetes, { namespace: null });
-  const exitCode = await propose(
-    { ...ASKED, ...options },
-    { api, trial: async (guard) => (typeof trial === 'function' ? trial(guard) : trial) },
-    streams,
-  );
+  const ask: Try = async (_, members) => (typeof trial === 'function' ? trial(members) : trial);
+  const exitCode = await propose({ ...ASKED, ...options }, api, ask, streams);
   return { exitCode, out: out(), err: err() };
 }
 
@@ -233,10 +231,8 @@ containers:
         metadata: { name: 'pki', namespace: 'default' },
         data: Object.fromEntries(data),
       });
-      const { out } = await run(kubernetes, {}, (guard) =>
-        JSON.stringify(guard).includes('"keySecret"')
-          ? reached(3)
-          : { kind: 'refused', words: 'it refuses our side' },
+      const { out } = await run(kubernetes, {}, ({ tls }) =>
+        tls?.keySecret ? reached(3) : { kind: 'refused', words: 'it refuses our side' },
       );
       expect(out).toContain('keySecret:\n        name: pki\n        key: tls.key\n');
     });

@@ -1,0 +1,129 @@
+import { X509Certificate, createPrivateKey } from 'node:crypto';
+import { isIP } from 'node:net';
+import type { KeySource } from '../../pods/mounted-file.ts';
+import { dataOf, everyKey, type Material } from './material.ts';
+
+type Certificates = readonly X509Certificate[];
+
+/** All that a key has in PEM; what is none, or can't be read, is passed over. */
+export function certificatesAt(source: KeySource | null, material: Material): Certificates {
+  const text = source && dataOf(source, material)?.[source.key];
+  const blocks = text?.match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs) ?? [];
+  return blocks.flatMap((block) => parsed(() => new X509Certificate(block)) ?? []);
+}
+
+/** The private key of a certificate, if that Secret has it, and without a passphrase. */
+function keyBeside(source: KeySource, certificate: X509Certificate, material: Material) {
+  const data = source.kind === 'Secret' ? dataOf(source, material) : undefined;
+  const [key] =
+    Object.entries(data ?? {})
+      .filter(([, text]) => text.includes('PRIVATE KEY-----'))
+      .find(([, text]) => parsed(() => certificate.checkPrivateKey(createPrivateKey(text)))) ?? [];
+  return key === undefined ? null : { ...source, key };
+}
+
+function parsed<T>(parse: () => T): T | null {
+  try {
+    return parse();
+  } catch {
+    return null;
+  }
+}
+
+/** Whether who reads the Secret of this key can sign certificates as one of these authorities. */
+export function canSign(
+  source: KeySource,
+  material: Material,
+  authorities = certificatesAt(source, material),
+): boolean {
+  return authorities.some((one) => one.ca && keyBeside(source, one, material) !== null);
+}
+
+/** Whether one of these authorities has signed the first of a chain, be it through the others. */
+export function isSignedBy([first, ...others]: Certificates, authorities: Certificates): boolean {
+  const hasSigned = (one: X509Certificate) =>
+    first?.checkIssued(one) && first.verify(one.publicKey);
+  if (authorities.some(hasSigned)) return true;
+  const next = others.find(hasSigned);
+  if (next === undefined) return false;
+  return isSignedBy([next, ...others.filter((one) => one !== next)], authorities);
+}
+
+/** A certificate whose private key is beside it in a Secret. */
+export interface KeyPair {
+  readonly cert: KeySource;
+  readonly key: KeySource;
+  readonly certificate: X509Certificate;
+}
+
+/** What members ask of a client certificate. */
+interface Demand {
+  /** Those that they trust. */
+  readonly authorities: Certificates;
+  /** A certificate has to be for one of these hosts; none: for any. */
+  readonly names?: readonly string[];
+  /** The member's own, for clients and for other members, as far as they can be read. */
+  readonly own?: Certificates;
+}
+
+/**
+ * Of all that are in Secrets: the certificate of least power that members take, and why they would not take others,
+ * as `the certificate in Secret old expired on 2026-01-31`.
+ */
+export function clientCertificate(material: Material, demand: Demand) {
+  const fit: KeyPair[] = [];
+  const unfit: string[] = [];
+  for (const cert of everyKey(material)) {
+    const chain = certificatesAt(cert, material);
+    const [certificate] = chain;
+    if (certificate === undefined || certificate.ca) continue;
+    const key = keyBeside(cert, certificate, material);
+    if (key === null || !isSignedBy(chain, demand.authorities)) continue;
+    const fault = faultOf(certificate, demand);
+    if (fault === null) fit.push({ cert, key, certificate });
+    else unfit.push(`the certificate in Secret ${cert.name} ${fault}`);
+  }
+  const power = (pair: KeyPair) => powerOf(pair, material, demand);
+  return { best: fit.toSorted((a, b) => power(a) - power(b))[0], unfit };
+}
+
+const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
+const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
+const ANY_USAGE = '2.5.29.37.0';
+
+function faultOf(certificate: X509Certificate, { names = [] }: Demand): string | null {
+  if (Date.parse(certificate.validTo) < Date.now()) return `expired on ${lastDayOf(certificate)}`;
+  const isForClients = isFor(certificate, CLIENT_AUTH) || isFor(certificate, ANY_USAGE);
+  if (!isForClients) return 'is for servers only';
+  const isNamed = names.length === 0 || names.some((name) => isForHost(certificate, name));
+  return isNamed ? null : 'has another name';
+}
+
+/** As Go has it: never by the subject's common name. */
+function isForHost(certificate: X509Certificate, host: string): boolean {
+  if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined;
+  return certificate.checkHost(host, { subject: 'never' }) !== undefined;
+}
+
+/** What who reads the whole Secret could do with it; compared only. */
+function powerOf({ cert, certificate }: KeyPair, material: Material, demand: Demand): number {
+  return [
+    isFor(certificate, SERVER_AUTH),
+    /^(CN=root|O=system:masters)$/m.test(certificate.subject),
+    demand.own?.some(({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256),
+    // It may let in a member.
+    /peer/.test(`${cert.name} ${cert.key}`),
+    canSign(cert, material, demand.authorities),
+  ].reduce((power, has, at) => power + (has === true ? 2 ** at : 0), 0);
+}
+
+function isFor({ keyUsage }: X509Certificate, usage: string): boolean {
+  // Node's types say that there always are some; without any it is for all.
+  const usages: readonly string[] | undefined = keyUsage;
+  return usages === undefined || usages.length === 0 || usages.includes(usage);
+}
+
+/** `2026-01-31` */
+export function lastDayOf({ validTo }: X509Certificate): string {
+  return new Date(validTo).toISOString().slice(0, 10);
+}

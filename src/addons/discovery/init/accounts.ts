@@ -1,0 +1,53 @@
+import { listOf, recordOf, stringOf, type Json } from '../../../text/json.ts';
+import type { Reads } from '../reads.ts';
+
+/** The service accounts that keep the status of a group's objects and may delete pods of a namespace: its operators. */
+export async function operatorAccounts(reads: Reads, namespace: string, group: string) {
+  const list = async (plural: string, place: string | null) => {
+    const resource = { prefix: '/apis/rbac.authorization.k8s.io/v1', plural, namespace: place };
+    return (await reads.list(resource)) ?? [];
+  };
+  const [clusterRoles, roles, ...bindings] = await Promise.all([
+    list('clusterroles', null),
+    list('roles', namespace),
+    list('clusterrolebindings', null),
+    list('rolebindings', namespace),
+  ]);
+  const whoMay = (right: Right): readonly string[] =>
+    bindings.flat().flatMap((binding) => {
+      const { kind, name } = recordOf(binding['roleRef']);
+      const role = (kind === 'Role' ? roles : clusterRoles).find(
+        (one) => one.metadata.name === name,
+      );
+      const isGranted = listOf(role?.['rules']).some((rule) => allows(recordOf(rule), right));
+      return isGranted ? accountsIn(binding) : [];
+    });
+  const keeping = whoMay({ group, resource: /^\*$|\/status$/, verb: /^(update|patch)$/ });
+  const deleting = whoMay({ group: '', resource: /^(\*|pods)$/, verb: /^delete/ });
+  return [...new Set(keeping)].filter((account) => deleting.includes(account)).toSorted();
+}
+
+function accountsIn(binding: Json): readonly string[] {
+  return listOf(binding['subjects'])
+    .map(recordOf)
+    .filter(({ kind }) => kind === 'ServiceAccount')
+    .map(({ namespace, name }) => {
+      const place = namespace ?? recordOf(binding['metadata'])['namespace'];
+      return `system:serviceaccount:${stringOf(place)}:${stringOf(name)}`;
+    });
+}
+
+interface Right {
+  readonly group: string;
+  readonly resource: RegExp;
+  readonly verb: RegExp;
+}
+
+/** Who may do it in every group is an administrator, and no operator: only a group that is named counts. */
+function allows({ apiGroups, resources, verbs }: Json, right: Right): boolean {
+  return (
+    listOf(apiGroups).includes(right.group) &&
+    listOf(resources).some((resource) => right.resource.test(stringOf(resource))) &&
+    listOf(verbs).some((verb) => verb === '*' || right.verb.test(stringOf(verb)))
+  );
+}
