@@ -1,5 +1,4 @@
 import { reportable } from '../../../cluster/api/api.ts';
-import { Semaphore } from '../../../sharing/semaphore.ts';
 import { WorkQueue } from '../../../sharing/work-queue.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
 import type { RecordEvent } from '../../../webhook/admission/events.ts';
@@ -8,7 +7,7 @@ import { eventFor, type Finding } from './findings.ts';
 import { reconcile, type ReconcileContext } from './reconcile.ts';
 import { watchTriggers } from './triggers.ts';
 
-interface ControllerContext extends Omit<ReconcileContext, 'slots' | 'backoff'> {
+interface ControllerContext extends Omit<ReconcileContext, 'backoff'> {
   readonly recordEvent: RecordEvent;
 }
 
@@ -23,7 +22,7 @@ const SETTLED: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
 ]);
 
-/** Protects every etcd, a namespace at a time, for as long as one replica holds the Lease. Begins at once. */
+/** Protects every etcd, four namespaces at a time, for as long as one replica holds the Lease. Begins at once. */
 export class AutoProtectController {
   readonly #context: ControllerContext & ReconcileContext;
   readonly #warnings: Warnings;
@@ -33,11 +32,7 @@ export class AutoProtectController {
   readonly #retryMs = new Map<string, number>();
 
   constructor(context: ControllerContext) {
-    this.#context = {
-      ...context,
-      slots: new Semaphore(TIMING.concurrency),
-      backoff: new Backoff(),
-    };
+    this.#context = { ...context, backoff: new Backoff() };
     this.#warnings = new Warnings(context.log);
     this.#triggers = watchTriggers(
       context.api,

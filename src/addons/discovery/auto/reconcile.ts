@@ -7,10 +7,10 @@ import {
   type DecodedGuard,
 } from '../../../cluster/guards/guard-resource.ts';
 import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
-import type { Semaphore } from '../../../sharing/semaphore.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { fieldOf, type Json } from '../../../text/json.ts';
-import { labelsOf, mayRunEtcd, memberIn, narrowed } from '../../../cluster/members/member.ts';
+import { labelsOf, narrowed } from '../../../cluster/members/member.ts';
+import { membersIn } from '../clusters.ts';
 import { readConfigMaps, readSecrets } from '../material.ts';
 import { ENOUGH_MEMBERS } from '../peers.ts';
 import { Reads } from '../reads.ts';
@@ -20,13 +20,7 @@ import { discover, type DiscoveryInput } from './discover.ts';
 import { PROTECT, type Finding, type ReconcileResult } from './findings.ts';
 import { changesAt, isCutOff } from './follow.ts';
 import { madeGuard, releaseOf, updateOf } from './made-guard.ts';
-import {
-  isComplete,
-  selectorFor,
-  statefulEtcd,
-  templateOf,
-  type StatefulEtcd,
-} from './stateful-etcd.ts';
+import { isComplete, selectorFor, statefulEtcds, type StatefulEtcd } from './stateful-etcd.ts';
 
 export interface ReconcileContext {
   readonly api: KubernetesApi;
@@ -36,8 +30,6 @@ export interface ReconcileContext {
   readonly readsAllSecrets: boolean;
   /** The most EtcdGuards that are made in one namespace. */
   readonly limit: number;
-  /** Taken for each etcd, over all namespaces. */
-  readonly slots: Semaphore;
   readonly backoff: Backoff;
 }
 
@@ -75,7 +67,6 @@ class Reconciliation {
   readonly #context: ReconcileContext;
   readonly #sources: DiscoveryInput;
   #added = 0;
-  #labelling: Promise<unknown> | undefined;
 
   constructor(namespace: KubernetesObject, contents: Contents, context: ReconcileContext) {
     this.#namespace = namespace;
@@ -84,7 +75,6 @@ class Reconciliation {
     this.#guards = contents.guards.map((object) => ({ object, ...decodeGuard(object) }));
     this.#made = this.#guards.filter(({ object }) => isAutoMade(object.metadata));
     this.#context = context;
-    const candidates = contents.sets.filter((set) => mayRunEtcd(templateOf(set)));
     let secrets: ReturnType<DiscoveryInput['secrets']> | undefined;
     const reads = new Reads(context.api);
     this.#sources = {
@@ -92,30 +82,38 @@ class Reconciliation {
       trial: context.trial,
       secrets: async () =>
         context.readsAllSecrets ? (secrets ??= readSecrets(reads, this.#name)) : null,
-      neighbours: candidates.map((set) => statefulEtcd(set, contents)),
+      neighbours: statefulEtcds(contents.sets, contents.pods),
     };
   }
 
+  /** One etcd after another, so that a namespace with many holds up no other. */
   async run(): Promise<readonly Finding[]> {
     const { neighbours } = this.#sources;
-    const staying = neighbours.filter(({ object }) => !isTerminating(object));
-    const running = staying.map((etcd) => this.#context.slots.run(() => this.#findingOf(etcd)));
-    // None goes on writing while the next run reads.
-    await Promise.allSettled(running);
-    const findings = (await Promise.all(running)).flat();
+    const findings: Finding[] = [];
+    const failures: unknown[] = [];
+    for (const etcd of neighbours.filter(({ object }) => !isTerminating(object))) {
+      const { name, uid } = etcd.object.metadata;
+      const about = {
+        apiVersion: 'apps/v1',
+        kind: 'StatefulSet',
+        namespace: this.#name,
+        name,
+        uid,
+      };
+      try {
+        const result = await this.#protect(etcd).catch(refusalIn);
+        if (result !== null) findings.push({ ...result, about, pods: etcd.pods.length });
+      } catch (error) {
+        failures.push(error);
+      }
+    }
+    if (failures.length > 0) throw failures[0];
     if (saysNo(this.#namespace)) {
       const names = new Set(neighbours.map(({ object }) => object.metadata.name));
       const orphans = this.#made.filter(({ object }) => !names.has(object.metadata.name));
       for (const guard of orphans) await this.#delete(guard);
     }
     return [...findings, ...this.#strays()];
-  }
-
-  async #findingOf(etcd: StatefulEtcd): Promise<readonly Finding[]> {
-    const outcome = await this.#protect(etcd).catch(refusalIn);
-    const { name, uid } = etcd.object.metadata;
-    const about = { apiVersion: 'apps/v1', kind: 'StatefulSet', namespace: this.#name, name, uid };
-    return outcome === null ? [] : [{ ...outcome, about, pods: etcd.pods.length }];
   }
 
   /** null: it is no etcd, or people look after it. */
@@ -155,18 +153,14 @@ class Reconciliation {
     return fieldOf(template['spec'], 'hostNetwork') === true ? { reason: 'HostNetwork' } : null;
   }
 
-  async #runsEtcd({ pods: [pod] }: StatefulEtcd): Promise<boolean> {
-    if (pod === undefined) return false;
-    return memberIn(pod, await readConfigMaps(this.#sources.reads, this.#name, [pod])) !== null;
+  async #runsEtcd({ pods }: StatefulEtcd): Promise<boolean> {
+    const one = pods.slice(0, 1);
+    return membersIn(one, await readConfigMaps(this.#sources.reads, this.#name, one)).length > 0;
   }
 
   /** The label is written before the first guard. Putting it back would be a fight with whoever prunes it. */
   get #isLabelRemoved(): boolean {
     return this.#made.length > 0 && labelsOf(this.#namespace)[PROTECT] === undefined;
-  }
-
-  get #isFull(): boolean {
-    return this.#made.length + this.#added >= this.#context.limit;
   }
 
   #obstacleTo(etcd: StatefulEtcd): ReconcileResult['reason'] | null {
@@ -176,7 +170,7 @@ class Reconciliation {
     if (!isComplete(etcd)) return 'NotReady';
     if (this.#guards.some(({ object }) => object.metadata.name === name)) return 'NameTaken';
     if (this.#selecting(etcd.pods).length > 0) return 'SharedLabels';
-    return this.#isFull ? 'TooManyGuards' : null;
+    return this.#made.length + this.#added >= this.#context.limit ? 'TooManyGuards' : null;
   }
 
   async #create(etcd: StatefulEtcd): Promise<ReconcileResult> {
@@ -186,14 +180,12 @@ class Reconciliation {
     if (selector === null) return { reason: 'SharedLabels' };
     const found = await discover(etcd, { pods: etcd.pods, selector }, this.#sources);
     if ('reason' in found) return found;
-    // Others of the namespace were tried meanwhile.
-    if (this.#isFull) return { reason: 'TooManyGuards' };
-    this.#added += 1;
     const quorum = (found.voters ?? etcd.replicas) < ENOUGH_MEMBERS ? 'Warn' : 'Enforce';
     const guard = madeGuard(etcd.object, { ...found.fields, selector, quorum });
     // A quota or a policy may refuse it, and then the namespace is to stay as it is.
     await this.#writer.create(guardsIn(this.#name), guard, API_MS, { ...WRITE, dryRun: true });
-    await (this.#labelling ??= this.#label());
+    if (this.#added === 0) await this.#label();
+    this.#added += 1;
     await this.#writer.create(guardsIn(this.#name), guard, API_MS, WRITE);
     const { name, uid } = etcd.object.metadata;
     this.#context.backoff.present(uid);
@@ -249,8 +241,8 @@ class Reconciliation {
   /** Members without a StatefulSet and without a guard, by their owners. Deleting a static pod stops nothing. */
   #strays(): readonly Finding[] {
     const owned = new Set(this.#sources.neighbours.flatMap(({ pods }) => pods));
-    const members = this.#pods
-      .flatMap((pod) => (owned.has(pod) ? [] : (memberIn(pod, new Map()) ?? [])))
+    const others = this.#pods.filter((pod) => !owned.has(pod));
+    const members = membersIn(others, new Map())
       .filter(({ pod }) => pod.phase === 'Running' && !pod.mirror && !pod.terminating)
       .filter(({ object }) => this.#selecting([object]).length === 0);
     return [...Map.groupBy(members, ({ owner }) => owner).values()].flatMap((group) =>

@@ -4,7 +4,7 @@ import { labelSelector } from '../../../cluster/guards/schema.ts';
 import { conditionOf, livePod, memberPort } from '../../../cluster/members/live-pod.ts';
 import { fieldOf, listOf, recordOf, type Json } from '../../../text/json.ts';
 import { NO_JOB, selectorOf } from '../clusters.ts';
-import { labelsOf } from '../../../cluster/members/member.ts';
+import { labelsOf, mayRunEtcd } from '../../../cluster/members/member.ts';
 
 /** A StatefulSet that may run an etcd. */
 export interface StatefulEtcd {
@@ -18,32 +18,31 @@ export interface StatefulEtcd {
   readonly otherLabels: readonly Readonly<Record<string, string>>[];
 }
 
-/** Finds the pods of a StatefulSet among those of its namespace. Anybody can name it as owner; the name has to fit, too. */
-export function statefulEtcd(
-  object: KubernetesObject,
-  all: Readonly<Record<'sets' | 'pods', readonly KubernetesObject[]>>,
-): StatefulEtcd {
-  const { name, uid } = object.metadata;
-  const spec = recordOf(object['spec']);
-  const pods = all.pods.filter(
-    (pod) => pod.metadata.name.replace(/-\d+$/, '') === name && isOwnedBy(pod, uid),
-  );
-  const others = [
-    ...all.pods.filter((pod) => !pods.includes(pod)),
-    ...all.sets.filter((set) => set !== object).map(templateOf),
-  ];
-  return {
-    object,
-    replicas: Number(spec['replicas'] ?? 1),
-    selector: labelSelector.safeParse(spec['selector']).data ?? {},
-    template: templateOf(object),
-    pods: pods.toReversed(),
-    otherLabels: others.map(labelsOf),
-  };
+/** Those of a namespace, each with its pods. Anybody can name one as owner; the name has to fit, too. */
+export function statefulEtcds(sets: readonly KubernetesObject[], all: readonly KubernetesObject[]) {
+  return sets.filter(mayBeEtcd).map((object): StatefulEtcd => {
+    const { name, uid } = object.metadata;
+    const spec = recordOf(object['spec']);
+    const isOwn = (pod: KubernetesObject) =>
+      pod.metadata.name.replace(/-\d+$/, '') === name && isOwnedBy(pod, uid);
+    const otherTemplates = sets.filter((set) => set !== object).map(templateOf);
+    return {
+      object,
+      replicas: Number(spec['replicas'] ?? 1),
+      selector: labelSelector.safeParse(spec['selector']).data ?? {},
+      template: templateOf(object),
+      pods: all.filter(isOwn).toReversed(),
+      otherLabels: [...all.filter((pod) => !isOwn(pod)), ...otherTemplates].map(labelsOf),
+    };
+  });
+}
+
+export function mayBeEtcd(set: KubernetesObject): boolean {
+  return mayRunEtcd(templateOf(set));
 }
 
 /** The template of a StatefulSet, as a pod of its name. */
-export function templateOf({ metadata: { name, namespace }, spec }: KubernetesObject): Json {
+function templateOf({ metadata: { name, namespace }, spec }: KubernetesObject): Json {
   const template = recordOf(fieldOf(spec, 'template'));
   return { ...template, metadata: { ...recordOf(template['metadata']), name, namespace } };
 }

@@ -9,8 +9,7 @@ import { Informer } from '../../../cluster/api/informer.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../cluster/api/resources.ts';
 import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
 import { fieldOf, recordOf } from '../../../text/json.ts';
-import { mayRunEtcd } from '../../../cluster/members/member.ts';
-import { templateOf } from './stateful-etcd.ts';
+import { mayBeEtcd } from './stateful-etcd.ts';
 
 /** Tells of each namespace with an etcd or a guard in which something that matters has changed. Nothing is decided by it. */
 export function watchTriggers(
@@ -39,9 +38,7 @@ export function watchTriggers(
     );
   };
   const contents = [
-    watch(statefulSetsIn(null), { narrowed }, (set) =>
-      isEtcd(set) ? recordOf(set['status']) : null,
-    ),
+    watch(statefulSetsIn(null), { narrowed }, (set) => (mayBeEtcd(set) ? [set['status']] : null)),
     watch(guardsIn(null), {}, ({ status }) => {
       const { observedGeneration, health, leader } = recordOf(status);
       return [observedGeneration, health, leader === undefined];
@@ -65,24 +62,12 @@ function triggerOf({ metadata }: KubernetesObject, more: unknown) {
   const { name, namespace = name, uid, generation, labels, deletionTimestamp } = metadata;
   const owners = fieldOf(metadata, 'ownerReferences');
   const annotated = Object.keys(metadata.annotations ?? {});
-  const digest = JSON.stringify([
-    uid,
-    generation,
-    labels,
-    annotated,
-    owners,
-    deletionTimestamp,
-    more,
-  ]);
-  return { namespace, digest };
-}
-
-function isEtcd(set: KubernetesObject): boolean {
-  return mayRunEtcd(templateOf(set));
+  const matters = [uid, generation, labels, annotated, owners, deletionTimestamp, more];
+  return { namespace, digest: JSON.stringify(matters) };
 }
 
 /** What a list keeps until all of its pages have come. */
 function narrowed(set: KubernetesObject): KubernetesObject {
   const { name, namespace = '', uid, resourceVersion } = set.metadata;
-  return isEtcd(set) ? set : { metadata: { name, namespace, uid, resourceVersion } };
+  return mayBeEtcd(set) ? set : { metadata: { name, namespace, uid, resourceVersion } };
 }

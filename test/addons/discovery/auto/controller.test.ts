@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { AutoProtectController } from '../../../../src/addons/discovery/auto/controller.ts';
-import type { Trial } from '../../../../src/addons/discovery/trial.ts';
+import type { Trial, Try } from '../../../../src/addons/discovery/trial.ts';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
 import { guardsIn } from '../../../../src/cluster/guards/guard-resource.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
@@ -243,17 +243,39 @@ describe('a new etcd', () => {
     expect(guard()).not.toBeNull();
   });
 
-  it('is tried with few others at once, up to the limit of its namespace', async () => {
+  it('is tried after the others of its namespace, up to the limit of that', async () => {
     start({ limit: 6 });
-    const asked = Promise.withResolvers<Trial>();
-    trial = vi.fn<typeof trial>(() => asked.promise);
     for (const name of 'abcdefghi') install({ name, labels: { name } });
-    await pass();
-    expect(trial).toHaveBeenCalledTimes(4);
-    asked.resolve({ kind: 'unheard', words: '' });
     await pass();
     expect(await api.list(guardsIn('default'), {}, 1_000)).toHaveLength(6);
     expect(events.map(({ reason }) => reason)).toEqual(Array(3).fill('TooManyGuards'));
+  });
+
+  it('waits for no namespace that has many, and is tried with few others at once', async () => {
+    const never = vi.fn<Try>(() => new Promise(() => undefined));
+    start({
+      trial: (etcd, members) => (etcd.namespace === 'default' ? trial() : never(etcd, members)),
+    });
+    const crowd = async (...namespaces: readonly string[]) => {
+      for (const namespace of namespaces) {
+        api.put(namespaceObject(namespace, {}));
+        for (const name of 'abcde') install({ name, namespace, labels: { name } });
+      }
+      await pass();
+    };
+    await crowd('one');
+    install();
+    await pass();
+    expect(guard()).not.toBeNull();
+    await crowd('two', 'three', 'four', 'five');
+    expect(never).toHaveBeenCalledTimes(4);
+  });
+
+  it('gets its guard though another of its namespace fails', async () => {
+    start({ trial: ({ name }) => (name === 'a' ? Promise.reject(new Error('odd')) : trial()) });
+    for (const name of 'ab') install({ name, labels: { name } });
+    await pass();
+    expect(guard('b')).not.toBeNull();
   });
 
   it('of one member is warned of until three are healthy, and enforced from then on', async () => {
