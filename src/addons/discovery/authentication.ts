@@ -9,8 +9,8 @@ import { keyOf, missing, told, type Part } from './part.ts';
 /** Who may do everything, and whom a guard logs in as if nothing is said. */
 const ROOT = 'root';
 
-const PASSWORD = /^ETCD(CTL)?_(ROOT_)?PASSWORD(_FILE)?$/;
-const USER = /^ETCD(CTL)?_(ROOT_)?USER(NAME)?(_FILE)?$/;
+const PASSWORD = /^(ETCD(?:CTL)?_(?:ROOT_)?)PASSWORD(_FILE)?$/;
+const USER = /^(ETCD(?:CTL)?_(?:ROOT_)?)USER(NAME)?(_FILE)?$/;
 
 /** `spec.members.auth`, if the pod is given a password to log in itself, for its probes or a backup. */
 export function authenticationOf({ object }: Member, material: Material): Part {
@@ -24,9 +24,16 @@ export function authenticationOf({ object }: Member, material: Material): Part {
       `it asks for a password, which stands in the pods themselves (${password.name}): put it into a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
     );
   }
-  const { called, ...user } = userIn(variables.find(({ name }) => USER.test(name)));
+  const { called, ...user } = userIn(variables.find((one) => namesUserOf(password, one)));
   const note = `user ${called}, password from Secret ${password.secret.name}`;
   return told({ auth: { password: keyOf(password.secret), ...user } }, note);
+}
+
+/** What a Secret has for another variable may be `root:PASSWORD`, and messages quote the names of users. */
+function namesUserOf(password: Variable, { name, secret }: Variable): boolean {
+  const [own, other] = [PASSWORD.exec(password.name)?.[1], USER.exec(name)?.[1]];
+  if (other === undefined) return false;
+  return own === other || (secret === null && !password.name.includes('_ROOT_'));
 }
 
 function userIn({ secret = null, value = '' }: Partial<Variable> = {}) {

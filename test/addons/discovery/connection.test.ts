@@ -339,6 +339,20 @@ volumes: [{name: auth, projected: {sources: [{secret: {name: auth}}]}}]`,
       { password, user: 'backup' },
     ],
     [
+      'the password of root, and not as whom etcdctl has in a Secret',
+      `env:
+      - {name: ETCDCTL_USER, valueFrom: {secretKeyRef: {name: auth, key: user-and-password}}}
+      - {name: ETCD_ROOT_PASSWORD, valueFrom: {secretKeyRef: {name: auth, key: password}}}`,
+      { password },
+    ],
+    [
+      'the password of root, and not as another user',
+      `env:
+      - {name: ETCDCTL_USER, value: 'backup:unused'}
+      - {name: ETCD_ROOT_PASSWORD, valueFrom: {secretKeyRef: {name: auth, key: password}}}`,
+      { password },
+    ],
+    [
       'all-variables-of-a-secret',
       'envFrom: [{secretRef: {name: both}}]',
       {
