@@ -8,7 +8,7 @@ type Certificates = readonly X509Certificate[];
 /** All that a key has in PEM; what is none, or can't be read, is passed over. */
 export function certificatesAt(source: KeySource | null, material: Material): Certificates {
   const text = source && dataOf(source, material)?.[source.key];
-  const blocks = text?.match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs) ?? [];
+  const blocks = text?.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
   return blocks.flatMap((block) => parsed(() => new X509Certificate(block)) ?? []);
 }
 

@@ -16,10 +16,14 @@ export interface Material {
   readonly configMaps: ReadonlyMap<string, Data>;
 }
 
+/** Of one pod: each may have 1 MiB, and whoever writes pods says how many there are. */
+const MOST_CONFIG_MAPS = 16;
+
 /** The ConfigMaps that files and variables of these pods come from, as far as they can be read. */
 export async function readConfigMaps(reads: Reads, namespace: string, pods: readonly Json[]) {
   const read = new Map<string, Data>();
-  for (const name of new Set(pods.flatMap(configMapsOf))) {
+  const names = pods.flatMap((pod) => configMapsOf(pod).slice(0, MOST_CONFIG_MAPS));
+  for (const name of new Set(names)) {
     const object = await reads.get(configMapsIn(namespace), name);
     if (object !== null) read.set(name, stringsOf(object['data']));
   }

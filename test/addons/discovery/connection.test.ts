@@ -130,6 +130,14 @@ volumes:
     expect(copied.notes).toHaveLength(1);
   });
 
+  it('by a CA that stands behind certificates that are cut off', () => {
+    const cutOff = '-----BEGIN CERTIFICATE-----\nMIIB\n'.repeat(3);
+    const secrets = { authority: { 'tls.crt': cutOff + ca.cert }, server: pair(server) };
+    expect(connection(TWO_SECRETS, { ...secrets, client: pair(client) })).toMatchObject({
+      spec: { tls: { ca: secret('authority', 'tls.crt'), cert: secret('client', 'tls.crt') } },
+    });
+  });
+
   it('ca-in-a-config-map', () => {
     const spec = `${DEMANDING}
 volumes:

@@ -204,6 +204,14 @@ describe('a new etcd', () => {
     ]);
   });
 
+  it('has few of its ConfigMaps read, however many it names', async () => {
+    const volumes = Array.from({ length: 500 }, (_, at) => ({ configMap: { name: `c${at}` } }));
+    install({ podSpec: { volumes } });
+    await pass();
+    const read = api.calls.filter(({ plural }) => plural === 'configmaps').map(({ name }) => name);
+    expect([new Set(read).size, reasons()]).toEqual([16, ['Pending']]);
+  });
+
   it('of several StatefulSets, or of none, is told of', async () => {
     const args = [LISTENS, '--initial-cluster=a=http://a-0.etcd:2380,b=http://b-0.etcd:2380'];
     for (const name of ['a', 'b']) install({ name, args, replicas: 1, labels: { name } });
