@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { LabelSelector } from '../../../cluster/guards/label-selector.ts';
 import type { Member } from '../../../cluster/members/member.ts';
 import { quorumOf } from '../../../decision/cluster-view.ts';
@@ -52,7 +53,7 @@ export async function discover(
   const reached = await reach({ name, namespace, members, selector }, material, sources.trial);
   if (await lacksSecrets(reached, told, sources)) return { reason: 'NeedsSecrets' };
   if (reached.doubt === null) return connectionOf(etcd, reached);
-  return { reason: 'UnknownConnection', why: publicWords(reached.doubt, told) };
+  return { reason: 'UnknownConnection', why: publicWords(reached.doubt, told, members) };
 }
 
 function hasPeersAmong(
@@ -78,9 +79,15 @@ async function lacksSecrets(
 }
 
 /** Doubts quote settings. Those that pods and ConfigMaps don't show are from a Secret, and not for Events. */
-function publicWords(doubt: string, told: readonly Member[]): string {
-  const isShown = told.every(({ settings }) => settings.text('listen-client-urls') !== null);
+function publicWords(doubt: string, told: readonly Member[], members: readonly Member[]): string {
+  const isShown =
+    told.every(({ settings }) => settings.text('listen-client-urls') !== null) &&
+    isDeepStrictEqual(told.map(quotedOf), members.map(quotedOf));
   return isShown ? `${doubt.replace(', and run init again', '')}.` : UNSHOWN;
+}
+
+function quotedOf({ settings }: Member) {
+  return [settings.hidden, settings.text('client-cert-allowed-hostname')];
 }
 
 function connectionOf(

@@ -188,13 +188,25 @@ describe('a new etcd', () => {
     expect(api.calls.filter(({ plural }) => plural === 'pods').length).toBeLessThan(15);
   });
 
-  it('has nothing of a config file in a Secret told', async () => {
+  it.each([
+    [
+      'a config file',
+      'listen-client-urls: http://0.0.0.0:2379\ninitial-cluster: a,canary',
+      ['etcd', '--config-file=/config/file'],
+      'refused',
+    ],
+    [
+      'a script',
+      'exec etcd --config-file=/canary.conf',
+      ['/config/file', ...SELF_SIGNED],
+      'unheard',
+    ],
+  ] as const)('has nothing of %s in a Secret told', async (_, file, args, kind) => {
     start({ readsAllSecrets: true });
-    const file = 'listen-client-urls: http://0.0.0.0:2379\ninitial-cluster: a,canary';
-    api.put(secretObject('config', { 'etcd.yaml': file }));
-    trial = async () => ({ kind: 'refused', words: 'canary' });
+    api.put(secretObject('config', { file }));
+    trial = async () => ({ kind, words: 'canary' });
     install({
-      args: ['etcd', '--config-file=/config/etcd.yaml'],
+      args: [...args],
       container: { volumeMounts: [{ name: 'config', mountPath: '/config' }] },
       podSpec: { volumes: [{ name: 'config', secret: { secretName: 'config' } }] },
     });
