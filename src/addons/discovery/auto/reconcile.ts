@@ -123,7 +123,7 @@ class Reconciliation {
     const isPeoples = this.#selecting([etcd.template, ...etcd.pods]).some(
       (guard) => !this.#made.includes(guard),
     );
-    const exclusion = this.#exclusionOf(etcd);
+    const exclusion = this.#exclusionOf(etcd.template, etcd.object);
     if (own === undefined) {
       if (isPeoples || !(await this.#runsEtcd(etcd))) return null;
       return exclusion ?? this.#create(etcd);
@@ -146,11 +146,11 @@ class Reconciliation {
     );
   }
 
-  /** Why it is to have no guard, even if it has one. */
-  #exclusionOf({ object, template }: StatefulEtcd): ReconcileResult | null {
-    if ([this.#namespace, object, template].some(saysNo)) return { reason: 'OptedOut' };
+  /** Why the etcd of this pod is to have no guard, even if it has one. */
+  #exclusionOf(pod: Json, owner: Json = {}): ReconcileResult | null {
+    if ([this.#namespace, owner, pod].some(saysNo)) return { reason: 'OptedOut' };
     if (SYSTEM_NAMESPACES.has(this.#name)) return { reason: 'SystemNamespace' };
-    return fieldOf(template['spec'], 'hostNetwork') === true ? { reason: 'HostNetwork' } : null;
+    return fieldOf(pod['spec'], 'hostNetwork') === true ? { reason: 'HostNetwork' } : null;
   }
 
   async #runsEtcd({ pods }: StatefulEtcd): Promise<boolean> {
@@ -247,7 +247,7 @@ class Reconciliation {
       .filter(({ object }) => this.#selecting([object]).length === 0);
     return [...Map.groupBy(members, ({ owner }) => owner).values()].flatMap((group) =>
       group.slice(0, 1).map(({ object, pod: { namespace, name, uid } }) => ({
-        reason: [this.#namespace, object].some(saysNo) ? 'OptedOut' : 'NoStatefulSet',
+        reason: this.#exclusionOf(object)?.reason ?? 'NoStatefulSet',
         about: { kind: 'Pod', namespace, name, uid },
         pods: group.length,
       })),

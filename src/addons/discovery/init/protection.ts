@@ -34,6 +34,11 @@ export async function protectionOf(
   if (present !== undefined && present !== cluster.name) {
     return { objects: [], notes: [`EtcdGuard ${present} protects it already`] };
   }
+  if (namespace.guards.some(({ name }) => name === cluster.name) && present === undefined) {
+    return nothing(
+      `EtcdGuard ${cluster.name} selects other pods, which one of that name would leave unprotected: delete it if they need none, or write one of another name (docs/etcdguard.md)`,
+    );
+  }
   const { connection, tried, doubt } = await reach(cluster, namespace.material, trial);
   if (doubt !== null) return nothing(doubt);
   const policy = await policyFor(cluster, tried.kind === 'reached' ? tried.voters : 0, reads);
@@ -54,6 +59,9 @@ function obstacleTo({ members, selector }: FoundCluster, namespace: EtcdNamespac
     return 'static pods, which the kubelet runs from files on their nodes: deleting one stops nothing, so there is nothing to refuse';
   }
   if (namespace.name === 'kube-system') return neverProtected(namespace);
+  if (namespace.name === 'etcd-guard') {
+    return 'the guard is never asked about the pods of its own namespace: run this etcd in another';
+  }
   if (members.every(isLocal)) {
     return 'it listens on loopback or a Unix socket alone, where only its own pod reaches it, and no guard';
   }

@@ -234,6 +234,14 @@ describe('a new etcd', () => {
     expect(controller.findings.at(-1)).toMatchObject({ pods: 2, about: { name: 'synced-0' } });
   });
 
+  it('without a StatefulSet in kube-system is not told to run init, which refuses that', async () => {
+    const pod = podObject('kv', { owner: 'kv', ownerKind: 'ReplicaSet' });
+    api.put(namespaceObject('kube-system', {}));
+    api.put({ ...pod, metadata: { ...pod.metadata, namespace: 'kube-system' } });
+    await pass();
+    expect(reasons()).toEqual(['SystemNamespace']);
+  });
+
   it.each([
     ['its StatefulSet is terminating', () => install({ metadata: GOING })],
     [

@@ -279,6 +279,25 @@ containers:
     expect(err).toContain('kubectl label namespace kube-system etcd-guard.io/protect-\n');
   });
 
+  it.each([
+    [
+      'is in the namespace of the guard',
+      new FakeKubernetes(...podsOf(PLAIN_FLAGS, { namespace: 'etcd-guard' })),
+      'never asked about the pods of its own namespace',
+    ],
+    [
+      'has the name of a guard of other pods',
+      new FakeKubernetes(
+        ...podsOf(PLAIN_FLAGS),
+        guardObject({ spec: { selector: { matchLabels: { app: 'events' } } } }),
+      ),
+      'EtcdGuard etcd selects other pods',
+    ],
+  ])('prints nothing for an etcd that %s', async (_title, kubernetes, why) => {
+    const err = expect.stringContaining(why);
+    expect(await run(kubernetes, { allNamespaces: true })).toEqual({ exitCode: 4, out: '', err });
+  });
+
   it("names the operator whose account can't be found", async () => {
     const pods = podsOf(PLAIN_FLAGS).map((pod) => {
       const owner = {
