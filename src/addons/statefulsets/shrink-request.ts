@@ -49,7 +49,7 @@ export function shrinkIn(uid: string, request: Json): ShrinkRequest | null {
     // Empty for each object of a delete-collection.
     name: stringOf(request['name']) || stringOf(metadata['name']),
     objectUid: nonEmpty(metadata['uid']),
-    facts: isScale ? null : { ...factsOf(before), firstOrdinal: firstOrdinalOf(request['object']) },
+    facts: isScale ? null : factsOf(before, request['object'] ?? before),
     user: userIn(request),
     dryRun: isDryRun(request, recordOf(request['options'])),
   };
@@ -78,7 +78,7 @@ function scalingBetween(before: Json, after: Json, absent: number): ReplicaChang
 }
 
 function replicasOf(object: Json, absent: number): number {
-  const { replicas } = recordOf(object['spec']);
+  const { replicas } = specOf(object);
   return typeof replicas === 'number' ? replicas : absent;
 }
 
@@ -88,17 +88,16 @@ function leavesPods(request: Json): boolean {
   return propagationPolicy === 'Orphan' || orphanDependents === true;
 }
 
-/** Reads a StatefulSet in its JSON form. */
-export function factsOf(statefulSet: unknown): StatefulSetFacts {
-  const spec = recordOf(recordOf(statefulSet)['spec']);
-  const template = recordOf(spec['template']);
+/** Reads a StatefulSet. Its pods were made by what it is; its controller acts on what the request makes of it. */
+export function factsOf(before: unknown, after = before): StatefulSetFacts {
+  const template = recordOf(specOf(before)['template']);
   const { labels } = recordOf(template['metadata']);
   const pod = decodePod({ ...template, metadata: { name: 'pod', labels } }, 'default');
   return {
     labels: stringsOf(labels),
-    firstOrdinal: firstOrdinalOf(statefulSet),
+    firstOrdinal: firstOrdinalOf(after),
     noSignOfEtcd: pod !== null && pod.containers.length > 0 && !looksLikeMember(pod),
-    takingClaims: takingClaims(spec),
+    takingClaims: takingClaims(specOf(after)),
   };
 }
 
@@ -112,9 +111,12 @@ function takingClaims(spec: Json): StatefulSetFacts['takingClaims'] {
 }
 
 function firstOrdinalOf(statefulSet: unknown): number {
-  const { ordinals } = recordOf(recordOf(statefulSet)['spec']);
-  const { start } = recordOf(ordinals);
+  const { start } = recordOf(specOf(statefulSet)['ordinals']);
   return typeof start === 'number' ? start : 0;
+}
+
+function specOf(statefulSet: unknown): Json {
+  return recordOf(recordOf(statefulSet)['spec']);
 }
 
 /** Whether a pod of that name is one that would go: its ordinal is none of those that stay. */

@@ -162,6 +162,21 @@ it.each([
   expect((await answerTo(asked))[0]).toBe(expected);
 });
 
+it.each([
+  ['Retain', 'Delete', 'QuorumAtRisk'],
+  ['Delete', 'Retain', 'allowed'],
+])('whenScaled counts as the same edit leaves it: from %s to %s', async (before, after, then) => {
+  api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
+  const setWith = (replicas: number, whenScaled: string) =>
+    setOf({
+      replicas,
+      volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+      persistentVolumeClaimRetentionPolicy: { whenScaled },
+    });
+  const request = { operation: 'UPDATE', oldObject: setWith(3, before), object: setWith(1, after) };
+  expect((await answerTo(request))[0]).toBe(then);
+});
+
 const from = (start: number, replicas = 3) => setOf({ ordinals: { start }, replicas });
 
 it.each([
