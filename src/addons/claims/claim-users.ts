@@ -1,25 +1,41 @@
-import type { DataPlace } from '../../decision/situation.ts';
 import type { KubernetesObject, ApiGetter } from '../../cluster/api/api.ts';
-import { claimNamesOf } from '../../cluster/members/claims.ts';
+import { claimNamesOf, readFates } from '../../cluster/members/claims.ts';
 import { dataPlaceNow } from '../../cluster/members/data-fate.ts';
 import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
 import { livePod, memberPort, type LivePod } from '../../cluster/members/live-pod.ts';
 import { listOf, recordOf, stringOf } from '../../text/json.ts';
 import { statefulSetsIn } from '../../cluster/api/resources.ts';
 
+/** A pod of a guard, and what reads the objects that it names. */
+interface GuardedPod {
+  readonly pod: LivePod;
+  readonly spec: GuardSpec;
+  readonly reads: ApiGetter;
+  readonly left: () => number;
+}
+
 /** Whether a pod keeps its etcd's data on that claim, or may. */
 export async function keepsDataOn(
   claim: string,
-  { pod, spec }: { readonly pod: LivePod; readonly spec: GuardSpec },
-  reads: ApiGetter,
-  left: () => number,
+  { pod, spec, reads, left }: GuardedPod,
 ): Promise<boolean> {
   const port = memberPort(spec, pod);
   if (!claimNamesOf(pod, port).includes(claim)) return false;
   // As if it were the only claim to go: then the data goes, or it is on another volume.
   const fates = new Map([[claim, { outlivesPod: false, type: `claim ${claim}` }]]);
-  const data: DataPlace = await dataPlaceNow(pod, { spec, port, down: null, fates }, reads, left);
+  const data = await dataPlaceNow(pod, { spec, port, down: null, fates }, reads, left);
   return data.kind !== 'stays' && data.byClaim === true;
+}
+
+/**
+ * Whether its data is certain to go with a claim already. A doubt keeps others from relying on the member
+ * (`PodFacts.losing`), but is no reason to delete its data.
+ */
+export async function losesDataAnyway({ pod, spec, reads, left }: GuardedPod): Promise<boolean> {
+  const port = memberPort(spec, pod);
+  const fates = await readFates(reads, pod, port, left);
+  const data = await dataPlaceNow(pod, { spec, port, down: null, fates }, reads, left);
+  return data.kind === 'goes' && data.byClaim === true;
 }
 
 /**

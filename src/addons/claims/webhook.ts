@@ -7,6 +7,7 @@ import { OUR_FAILURE, PATHS, reviewHandler } from '../../webhook/admission/revie
 import { ReviewRounds } from '../../webhook/admission/review-rounds.ts';
 import type { Obstacle } from '../../decision/situation.ts';
 import { isLabelledAsEtcd } from '../../pods/signs.ts';
+import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { orRefuse } from '../../cluster/guards/kubernetes-source.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { Metrics } from '../../telemetry/metrics.ts';
@@ -18,7 +19,7 @@ import {
 } from '../../webhook/admission/object-reviews.ts';
 import { metricDescriptions } from './metrics.ts';
 import { claimIn, type ClaimRequest } from './claim-request.ts';
-import { readClaim, type GuardedClaim, type ClaimReader } from './read-claim.ts';
+import { readClaim, type GuardedClaim } from './read-claim.ts';
 import {
   decideClaim,
   type ClaimOutcome,
@@ -29,7 +30,7 @@ import { toldOf, type Told } from './words.ts';
 
 /** What judging claims needs from outside. */
 export interface ClaimsContext {
-  readonly reader: ClaimReader;
+  readonly reader: ClusterReader;
   readonly recordEvent: RecordEvent;
   readonly metrics: Pick<Metrics, 'add'>;
   readonly log: Logger;
@@ -77,7 +78,7 @@ export function serveCluster(context: ClaimsContext) {
 /** Reads ledger, claims and etcd in that order, until a verdict stands; null: it is no etcd's. */
 async function judge(
   request: ClaimRequest,
-  reader: ClaimReader,
+  reader: ClusterReader,
   deadline: Deadline,
 ): Promise<ClaimVerdict | null> {
   for (;;) {
@@ -104,7 +105,7 @@ function situationOf(
   return {
     nowMs: Date.now(),
     request,
-    claim: { ...request, pods, lost },
+    claim: { ...request, pods: pods.map(({ name }) => name), lost },
     guards: clusters.map(({ guard }) => guard),
     pods: cluster.pods,
     reservations: cluster.reservations,

@@ -267,6 +267,47 @@ describe('what goes without a question to etcd', () => {
   });
 });
 
+describe('a member that may lose its data anyway', () => {
+  /** etcd-2 has a second claim, which is being deleted. */
+  function withSecondClaim(args: readonly string[]): void {
+    const { volumes, containers, ...spec } = claimingSpec('etcd-2');
+    const more = {
+      volumes: [...volumes, { name: 'second', persistentVolumeClaim: { claimName: 'second' } }],
+      containers: containers.map((one) => ({
+        ...one,
+        args,
+        volumeMounts: [...one.volumeMounts, { name: 'second', mountPath: '/second' }],
+      })),
+    };
+    api.put(podObject('etcd-2', { spec: { ...spec, ...more } }));
+    api.put(claimObject('second', { terminating: true }));
+  }
+
+  it('loses its claim where that is certain', async () => {
+    withSecondClaim(['--data-dir=/data/etcd', '--wal-dir=/second/wal']);
+    expect(await isFor('data-etcd-2')).toBe('allowed');
+  });
+
+  it('keeps it where the claim that goes may hold something else', async () => {
+    withSecondClaim([]);
+    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+  });
+
+  it('keeps it while claims can’t be read', async () => {
+    api.fault = ({ plural }) =>
+      plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'no answer') : null;
+    expect(await isFor('data-etcd-2')).toBe('QuorumAtRisk');
+  });
+
+  it('keeps it once it has recovered, though its deletion was allowed before', async () => {
+    etcd.stop('etcd-2');
+    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await isFor('data-etcd-2')).toBe('allowed');
+    etcd.start('etcd-2');
+    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+  });
+});
+
 it('one claim of all members is judged for all of them', async () => {
   for (const pod of PODS) api.put(podObject(pod, { spec: claimingSpec(pod, 'shared') }));
   api.put(claimObject('shared'));
