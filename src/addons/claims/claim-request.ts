@@ -5,7 +5,7 @@ import { nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/j
 import type { ClaimFacts } from './table.ts';
 
 /** The DELETE of a PersistentVolumeClaim. */
-export interface ClaimRequest extends Omit<ClaimFacts, 'pods' | 'lost'> {
+export interface ClaimRequest extends Omit<ClaimFacts, 'pods' | 'lost' | 'noSignOfEtcd'> {
   /** Of the review. */
   readonly uid: string;
   /** Of the claim; null: it was not told. */

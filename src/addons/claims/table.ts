@@ -46,6 +46,8 @@ export interface ClaimFacts {
   readonly pods: readonly string[];
   /** They lose their data anyway: another claim of theirs goes. */
   readonly lost: boolean;
+  /** Nothing in them hints at etcd. */
+  readonly noSignOfEtcd: boolean;
 }
 
 /** Everything that a decision about a claim rests on. */
@@ -80,6 +82,8 @@ interface Row {
   readonly reason: ClaimReason;
   readonly when: string;
   readonly kind: ClaimOutcome['kind'];
+  /** What it allows is entered in the ledger. */
+  readonly reserves?: true;
   readonly applies: (c: JudgedClaim) => boolean | Ask | Prove;
 }
 
@@ -133,10 +137,18 @@ export const ROWS: readonly Row[] = [
     applies: ({ situation: { guards } }) => guards.length > 1,
   },
   {
+    reason: 'NotAMember',
+    when: 'nothing in its pods hints at etcd, no pod of its EtcdGuard answers, and the guard has never seen a quorum',
+    kind: 'allow',
+    reserves: true,
+    applies: (c) => c.situation.claim.noSignOfEtcd && isNobodyHeard(c) && isNeverSeen(c),
+  },
+  {
     reason: 'Unverifiable',
     when: 'its EtcdGuard has never seen a quorum of this etcd, nor does it now, and `unknown: AllowUntilSeen`',
     kind: 'allow',
-    applies: isNeverSeen,
+    reserves: true,
+    applies: (c) => c.situation.guards[0]?.policy.unknown === 'AllowUntilSeen' && isNeverSeen(c),
   },
   {
     reason: 'Unverifiable',
@@ -189,6 +201,7 @@ export const ROWS: readonly Row[] = [
     reason: 'NothingToLose',
     when: 'a voter that is not healthy, while a quorum of the others has all of its data',
     kind: 'allow',
+    reserves: true,
     applies: () => true,
   },
 ];
@@ -196,13 +209,11 @@ export const ROWS: readonly Row[] = [
 /** What becomes of the claim, or what has to be found out first; pure. */
 export function decideClaim(situation: ClaimSituation): ClaimDecision | Ask | Prove {
   const judged = judgedBy(situation);
-  for (const { applies, kind, reason } of ROWS) {
+  for (const { applies, kind, reason, reserves = false } of ROWS) {
     const found = applies(judged);
     if (found === false) continue;
     if (found !== true) return found;
-    const isJudged = reason === 'NothingToLose' || reason === 'Unverifiable';
-    const reserve = kind === 'allow' && isJudged && !situation.request.dryRun;
-    return { kind, reason, reserve, judged };
+    return { kind, reason, reserve: reserves && !situation.request.dryRun, judged };
   }
   throw new Error('the last row applies to everything');
 }
@@ -229,12 +240,15 @@ function judgedBy(situation: ClaimSituation): JudgedClaim {
 /** The swap in the ledger then makes sure that nobody else has seen one. */
 function isNeverSeen({ situation, view }: JudgedClaim): boolean | Ask {
   const { guards, obstacle } = situation;
-  const [guard] = guards;
-  if (guard?.neverSeen !== true || guard.policy.unknown !== 'AllowUntilSeen') return false;
+  if (guards[0]?.neverSeen !== true) return false;
   // Else it may be seen the next time.
   if (obstacle !== null && obstacle.kind !== 'Misconfigured') return false;
   if (view === null) return obstacle === null ? ASK : true;
   return !showsQuorum(view);
+}
+
+function isNobodyHeard({ situation: { answers } }: JudgedClaim): boolean {
+  return [...(answers?.values() ?? [])].every(({ kind }) => kind === 'silent');
 }
 
 function isUnclear({ situation, view }: JudgedClaim): boolean | Ask {

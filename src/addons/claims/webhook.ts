@@ -6,7 +6,7 @@ import { allowed, denied } from '../../webhook/admission/response.ts';
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../webhook/admission/review-handler.ts';
 import { ReviewRounds } from '../../webhook/admission/review-rounds.ts';
 import type { Obstacle } from '../../decision/situation.ts';
-import { isLabelledAsEtcd } from '../../pods/signs.ts';
+import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { orRefuse } from '../../cluster/guards/kubernetes-source.ts';
 import type { Logger } from '../../telemetry/logger.ts';
@@ -102,10 +102,11 @@ function situationOf(
   { clusters, pods, lost }: GuardedClaim,
 ): ClaimSituation {
   const [cluster] = clusters;
+  const noSignOfEtcd = !pods.some(looksLikeMember);
   return {
     nowMs: Date.now(),
     request,
-    claim: { ...request, pods: pods.map(({ name }) => name), lost },
+    claim: { ...request, pods: pods.map(({ name }) => name), lost, noSignOfEtcd },
     guards: clusters.map(({ guard }) => guard),
     pods: cluster.pods,
     reservations: cluster.reservations,

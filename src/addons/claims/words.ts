@@ -42,7 +42,8 @@ const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string | Refusa
   NotGuarded: (c) => `${claimOf(c)} holds no data of a guarded etcd.`,
   AlreadyGoing: (c) => `${holds(c)}, which goes already.`,
   NotRunningHere: (c) => `${claimOf(c)} has no volume.`,
-  NotAMember: (c) => `${claimOf(c)} is of no member that etcd lists.`,
+  NotAMember: (c) =>
+    `${claimOf(c)} is of ${c.view?.list === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
   Learner: (c) => `${claimOf(c)} is of a learner, which gets its data from the others.`,
   Suspended: (c) => unchecked(c, 'its EtcdGuard is suspended (spec.suspend)'),
   BreakGlass: (c) => unchecked(c, `${BREAK_GLASS_ANNOTATION} is set`),

@@ -15,7 +15,8 @@ function outcomeOf(description: string): string {
   const { target, ...rest } = cluster.situation;
   const { namespace, name, breakGlass, terminating } = target;
   const claim = { namespace, name: `data-${name}`, breakGlass, terminating, pods: [name] };
-  const asked = { ...rest, claim: { ...claim, empty: false, lost: false } };
+  const noSignOfEtcd = target.noSignOfEtcd === true;
+  const asked = { ...rest, claim: { ...claim, empty: false, lost: false, noSignOfEtcd } };
   let { answers, proof }: Pick<ClaimSituation, 'answers' | 'proof'> = rest;
   const steps: string[] = [];
   for (;;) {

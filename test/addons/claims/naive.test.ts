@@ -35,7 +35,16 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
     guards: rest.guards.filter(({ membersRunOnNodes }) => membersRunOnNodes !== true),
     pods: pods.filter(({ pending }) => pending !== true),
     reservations: rest.reservations.filter(({ own }) => !own),
-    claim: { namespace, name: `data-${name}`, terminating, empty, lost, breakGlass, pods: users },
+    claim: {
+      namespace,
+      name: `data-${name}`,
+      terminating,
+      empty,
+      lost,
+      breakGlass,
+      pods: users,
+      noSignOfEtcd: target.noSignOfEtcd === true,
+    },
   } satisfies ClaimSituation;
 }
 

@@ -32,7 +32,7 @@ export function decideClaimNaively(s: ClaimSituation): Core {
     return judge(s, look(asPods(s, s.claim.pods[0] ?? ''), guard, s.answers));
   }
   if (s.obstacle === null) return { kind: 'ask' };
-  return isUnseen(s, guard) ? may('Unverifiable', !s.request.dryRun) : mayNot('Unverifiable');
+  return unseen(s, guard) ?? mayNot('Unverifiable');
 }
 
 function withoutEtcd(s: ClaimSituation): Core | null {
@@ -47,7 +47,8 @@ function withoutEtcd(s: ClaimSituation): Core | null {
 
 function judge(s: ClaimSituation, w: World): Core {
   const seesQuorum = w.list !== null && w.leader !== null;
-  if (!seesQuorum && isUnseen(s, w.guard)) return may('Unverifiable', !s.request.dryRun);
+  const early = seesQuorum ? null : unseen(s, w.guard);
+  if (early !== null) return early;
   const isForeign = w.heard.some(
     ({ pod, status }) => s.claim.pods.includes(pod) && status.clusterId !== w.clusterId,
   );
@@ -98,9 +99,13 @@ function judgeVoters(
   return stands ? may('NothingToLose', !s.request.dryRun) : mayNot('Unverifiable');
 }
 
-function isUnseen({ obstacle }: ClaimSituation, { neverSeen, policy }: Guard): boolean {
-  const passes = ['OutOfTime', 'LedgerUnavailable', 'Unread'].includes(obstacle?.kind ?? '');
-  return neverSeen === true && policy.unknown === 'AllowUntilSeen' && !passes;
+/** Rows 8 and 9, where no quorum is seen now. */
+function unseen(s: ClaimSituation, { neverSeen, policy }: Guard): Core | null {
+  const passes = ['OutOfTime', 'LedgerUnavailable', 'Unread'].includes(s.obstacle?.kind ?? '');
+  if (neverSeen !== true || passes) return null;
+  const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
+  if (s.claim.noSignOfEtcd && !isHeard) return may('NotAMember', !s.request.dryRun);
+  return policy.unknown === 'AllowUntilSeen' ? may('Unverifiable', !s.request.dryRun) : null;
 }
 
 /** As the pods' table would see one of its pods. */

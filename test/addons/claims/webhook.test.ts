@@ -308,6 +308,21 @@ describe('a member that may lose its data anyway', () => {
   });
 });
 
+it('claims of ordinary pods that a guard only injects files into go, unless it has seen an etcd', async () => {
+  const spec = { selector: { matchLabels: { app: 'web' } } };
+  const containers = [{ name: 'web', volumeMounts: [{ name: 'data', mountPath: '/data' }] }];
+  etcd = new FakeEtcd(['web-0']);
+  etcd.stop('web-0');
+  api.put(claimObject('data-web-0'));
+  api.put(
+    podObject('web-0', { labels: { app: 'web' }, spec: { ...claimingSpec('web-0'), containers } }),
+  );
+  api.put(guardObject({ spec }));
+  expect(await answerTo('data-web-0')).toMatchObject({ is: 'allowed', warnings: [] });
+  api.put(guardObject({ spec, status: { voters: 3 } }));
+  expect(await isFor('data-web-0')).toBe('Unverifiable');
+});
+
 it('one claim of all members is judged for all of them', async () => {
   for (const pod of PODS) api.put(podObject(pod, { spec: claimingSpec(pod, 'shared') }));
   api.put(claimObject('shared'));
