@@ -10,15 +10,19 @@ import { LockStatusReconciler } from './cluster/status-reconciler.ts';
  */
 export function serveCluster(context: AddOnContext): RunningAddOn {
   const answers = context.config.capabilities.includes('exclusive-locks');
-  const webhookConfiguration = `${context.webhookConfiguration}-locks`;
+  const registration = {
+    kind: 'ValidatingWebhookConfiguration',
+    name: `${context.webhookConfiguration}-locks`,
+    without: 'no change is held against ExclusiveLocks',
+  } as const;
   const status = new LockStatusReconciler({
     ...context,
     discovery: context.api,
-    webhookConfiguration,
+    registration,
     answers,
   });
   return {
-    ...(answers ? serveLocks(context, webhookConfiguration) : { advise: adviseOnLock }),
+    ...(answers ? { ...serveLocks(context), registration } : { advise: adviseOnLock }),
     onStartedLeading: () => status.start(),
     onStoppedLeading: () => status.stop(),
   };

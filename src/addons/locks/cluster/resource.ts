@@ -14,11 +14,6 @@ export function locksIn(namespace: string | null): Resource {
   return { prefix: `/apis/${API_VERSION}`, plural: 'exclusivelocks', namespace };
 }
 
-/** `default/lockred` */
-export function keyOf({ namespace, name }: Pick<Lock, 'namespace' | 'name'>): string {
-  return `${namespace}/${name}`;
-}
-
 /** `status` of an ExclusiveLock. */
 export type LockStatus = z.output<typeof lockStatus>;
 

@@ -8,14 +8,17 @@ import {
 } from '../../../cluster/api/api.ts';
 import type { ResourceDiscovery } from '../../../cluster/api/discovery.ts';
 import { Informer } from '../../../cluster/api/informer.ts';
-import { readScope, type NamespaceLabels, type Scope } from '../../../cluster/guards/protection.ts';
+import { guardKey, guardOf } from '../../../cluster/guards/guard-name.ts';
+import { readScope, type NamespaceLabels } from '../../../cluster/guards/protection.ts';
 import { WorkQueue, type QueueTiming } from '../../../sharing/work-queue.ts';
 import { isOld, renewAfterMs } from '../../../status/intervals.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
+import { watchRegistrations } from '../../../serve/certificates/registration-watch.ts';
+import type { Registration } from '../../../serve/certificates/context.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
 import { API_MS } from '../../../cluster/guards/cluster-reader.ts';
 import { LockCounting } from './counting.ts';
-import { decodeLock, keyOf, locksIn, type LockObject, type LockStatus } from './resource.ts';
+import { decodeLock, locksIn, type LockObject, type LockStatus } from './resource.ts';
 import { isCovered, lockStatusOf, whyNotHeld, type LockFindings } from './status.ts';
 import { NAMESPACES } from '../../../cluster/api/resources.ts';
 
@@ -23,17 +26,13 @@ import { NAMESPACES } from '../../../cluster/api/resources.ts';
 interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {
   readonly api: KubernetesApi;
   readonly discovery: ResourceDiscovery;
-  /** Name of the ValidatingWebhookConfiguration that has the API server ask about changes. */
-  readonly webhookConfiguration: string;
+  /** The webhook configuration that has the API server ask about changes. */
+  readonly registration: Registration;
   /** Whether this program answers it. If not, and if it may not be read either, there is none. */
   readonly answers: boolean;
 }
 
 const REFRESH_MS = 30_000;
-/** How often the webhook's configuration is read while it is missing or lacks something: that may be being added. */
-const MISSING_MS = 2_000;
-/** The place of the webhook's configuration among the keys of locks. */
-const CONFIGURATION = '';
 const CONFLICT_MS = 1_000;
 /** Lists of many objects: few at a time, and never often for one lock. */
 const TIMING: QueueTiming = { settleMs: 100, spacingMs: 2_000, concurrency: 2 };
@@ -44,19 +43,12 @@ export class LockStatusReconciler {
   readonly #warnings: Warnings;
   readonly #locks: Informer<LockObject>;
   readonly #counting: LockCounting;
-  readonly #queue = new WorkQueue(
-    (key) => (key === CONFIGURATION ? this.#readScope() : this.#refresh(key)),
-    TIMING,
-  );
+  readonly #queue = new WorkQueue((key) => this.#refresh(key), TIMING);
   /** When this reconciler has written each, by its own clock. */
   readonly #written = new Map<string, number>();
   /** For their labels, which say where locks hold. */
   readonly #namespaces: Informer<NamespaceLabels>;
-  /** Locks on resources that the webhook's rules don't name. */
-  readonly #unasked = new Set<string>();
-  /** null: not known yet, and no lock is looked at before. */
-  #scope: Scope | null = null;
-  #leading = false;
+  #configurationWatch: { stop(): void } | null = null;
 
   constructor(context: LockStatusContext) {
     const { api, log, answers } = context;
@@ -70,7 +62,10 @@ export class LockStatusReconciler {
           const isSame = before?.uid === now.uid && before.generation === now.generation;
           if (!isSame || before.terminating !== now.terminating) this.#changed([now]);
         },
-        onGone: (lock) => this.#gone(keyOf(lock)),
+        onGone: (lock) => {
+          this.#written.delete(guardKey(lock));
+          this.#queue.forget(guardKey(lock));
+        },
         onFailed: (error) => {
           // Without their definition there are none, and rights of an earlier version know none.
           if (!answers && (error.code === 'not-found' || error.code === 'forbidden')) return;
@@ -94,67 +89,42 @@ export class LockStatusReconciler {
   }
 
   start(): void {
-    this.#leading = true;
-    this.#scope = null;
-    if (this.#context.answers) this.#namespaces.start();
+    const { api, registration, answers } = this.#context;
+    const onChanged = (): void => this.#changed(this.#locks.all);
     this.#locks.start();
-    this.#changed(this.#locks.all);
+    // Those that are known from an earlier time with the Lease.
+    onChanged();
+    if (!answers) return;
+    this.#namespaces.start();
+    const events = { onChanged, monotonicMs: () => performance.now() };
+    this.#configurationWatch = watchRegistrations(api, [registration], events);
   }
 
   stop(): void {
-    this.#leading = false;
     this.#locks.stop();
     this.#namespaces.stop();
+    this.#configurationWatch?.stop();
     this.#queue.clear();
     this.#written.clear();
-    this.#unasked.clear();
   }
 
   #changed(locks: readonly LockObject[]): void {
-    if (!this.#leading) return;
-    for (const lock of locks)
-      this.#queue.changed(this.#scope === null ? CONFIGURATION : keyOf(lock));
+    for (const lock of locks) this.#queue.changed(guardKey(lock));
   }
 
   #warn(about: string, error: ApiError): void {
     this.#warnings.warn(about, "can't keep the status of locks", error);
   }
 
-  #gone(key: string): void {
-    this.#written.delete(key);
-    this.#unasked.delete(key);
-    this.#queue.forget(key);
-  }
-
-  /** All locks are looked at anew when it has changed; gives the milliseconds until it is read again. */
-  async #readScope(): Promise<number> {
-    const { api, webhookConfiguration, answers } = this.#context;
-    try {
-      const scope = await readScope(api, webhookConfiguration, 'locks', answers ? undefined : []);
-      if (!isDeepStrictEqual(scope, this.#scope)) {
-        this.#scope = scope;
-        this.#changed(this.#locks.all);
-      }
-    } catch (error) {
-      this.#warn(
-        webhookConfiguration,
-        reportable(error, 'the webhook configuration could not be read'),
-      );
-    }
-    const isLacking = this.#scope?.webhooks.length === 0 || this.#unasked.size > 0;
-    return isLacking && answers ? MISSING_MS : REFRESH_MS;
-  }
-
   /** Gives the milliseconds until the next look; never rejects. */
   async #refresh(key: string): Promise<number> {
-    if (this.#scope === null) return REFRESH_MS;
-    const [namespace = '', name = ''] = key.split('/');
+    const { namespace, name } = guardOf(key);
     const { api, mayWrite } = this.#context;
     try {
       const object = await api.get(locksIn(namespace), name, API_MS);
-      if (object === null || !this.#leading) return REFRESH_MS;
+      if (object === null) return REFRESH_MS;
       const lock = decodeLock(object);
-      const findings = await this.#findings(lock, this.#scope);
+      const findings = await this.#findings(lock);
       const sinceWrittenMs = performance.now() - (this.#written.get(key) ?? -Infinity);
       const mayAgeMs = renewAfterMs(this.#locks.count, sinceWrittenMs);
       const next = withStatus(object, lock, lockStatusOf(findings), mayAgeMs);
@@ -168,14 +138,6 @@ export class LockStatusReconciler {
     }
   }
 
-  #waitsForRules(key: string, isWaiting: boolean): void {
-    if (!isWaiting) this.#unasked.delete(key);
-    else if (!this.#unasked.has(key)) {
-      this.#unasked.add(key);
-      this.#queue.changed(CONFIGURATION);
-    }
-  }
-
   #failed(key: string, failure: ApiError): number {
     // Another replica counted a denial meanwhile.
     if (failure.code === 'conflict') return CONFLICT_MS;
@@ -183,20 +145,19 @@ export class LockStatusReconciler {
     return REFRESH_MS;
   }
 
-  async #findings(object: LockObject, scope: Scope): Promise<LockFindings> {
-    const { api } = this.#context;
+  async #findings(object: LockObject): Promise<LockFindings> {
+    const { api, registration, answers } = this.#context;
     const { lock } = object;
     if (lock === null) {
-      const nothing = { matched: 0, unknown: [], uncounted: [], notHeld: null };
-      return { lock: object, ...nothing };
+      return { lock: object, matched: 0, unknown: [], uncounted: [], notHeld: null };
     }
-    const [counted, namespace] = await Promise.all([
-      this.#counting.count(lock, (resource) => isCovered(scope, lock, resource)),
+    const [scope, namespace] = await Promise.all([
+      readScope(api, registration.name, 'locks', answers ? undefined : []),
       api.get(NAMESPACES, lock.namespace, API_MS),
     ]);
-    const held = whyNotHeld(scope, lock, namespace?.metadata.labels ?? {});
-    this.#waitsForRules(keyOf(lock), held?.reason === 'ResourceNotAsked');
-    return { lock: object, ...counted, notHeld: held };
+    const counted = await this.#counting.count(lock, (name) => isCovered(scope, lock, name));
+    const notHeld = whyNotHeld(scope, lock, namespace?.metadata.labels ?? {});
+    return { lock: object, ...counted, notHeld };
   }
 }
 

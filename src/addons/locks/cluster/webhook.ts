@@ -15,7 +15,7 @@ const LAST_DENIALS_MS = 2_000;
 type LocksContext = Pick<AddOnContext, 'api' | 'recordEvent' | 'metrics' | 'log'>;
 
 /** Judges changes by the ExclusiveLocks of a cluster. */
-export function serveLocks(context: LocksContext, webhookConfiguration: string): RunningAddOn {
+export function serveLocks(context: LocksContext): RunningAddOn {
   const { api, log } = context;
   const denials = new DenialLedger(api, (error, count) =>
     log.warn({ err: error, denials: count }, 'the status of a lock lacks some denials'),
@@ -23,11 +23,6 @@ export function serveLocks(context: LocksContext, webhookConfiguration: string):
   return {
     path: PATHS.locks,
     handle: createLockHandler(new LockReader(api), observer(context, denials)),
-    registration: {
-      kind: 'ValidatingWebhookConfiguration',
-      name: webhookConfiguration,
-      without: 'no change is held against ExclusiveLocks',
-    },
     close: () => denials.close(LAST_DENIALS_MS),
   };
 }

@@ -23,3 +23,9 @@ export function lockObject(
     },
   };
 }
+
+export const REGISTRATION = {
+  kind: 'ValidatingWebhookConfiguration',
+  name: 'etcd-guard-locks',
+  without: '',
+} as const;
