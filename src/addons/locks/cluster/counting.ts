@@ -4,7 +4,7 @@ import { selectorText } from '../../../cluster/guards/label-selector.ts';
 import { namedResource } from '../change.ts';
 import type { Lock } from '../judge.ts';
 import { ExpiringCache } from '../../../sharing/expiring-cache.ts';
-import { resourceOf } from './reader.ts';
+import { resourceOf } from './resource.ts';
 
 /** What a lock holds, as far as it can be told. */
 export interface Counted {

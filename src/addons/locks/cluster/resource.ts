@@ -4,14 +4,22 @@ import { faultsIn, type Fault } from '../../../cluster/guards/faults.ts';
 import { contradiction } from '../../../cluster/guards/label-selector.ts';
 import type { KubernetesObject, Resource } from '../../../cluster/api/api.ts';
 import { readableFields } from '../../../cluster/guards/guard-resource.ts';
+import type { ObjectPlace } from '../change.ts';
 import { isInForce, type Actor, type Lock } from '../judge.ts';
 import { lockSpec, lockStatus, readableSpec } from './schema.ts';
 
-const API_VERSION = 'etcd-guard.io/v1alpha1';
+export const API_VERSION = 'etcd-guard.io/v1alpha1';
 
 /** ExclusiveLocks of one namespace, or of all (null: for lists and watches only). */
 export function locksIn(namespace: string | null): Resource {
   return { prefix: `/apis/${API_VERSION}`, plural: 'exclusivelocks', namespace };
+}
+
+/** Any other objects of a namespace. */
+export function resourceOf(place: Omit<ObjectPlace, 'name'>): Resource {
+  const { group, version, resource, namespace } = place;
+  const prefix = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
+  return { prefix, plural: resource, namespace };
 }
 
 /** `status` of an ExclusiveLock. */

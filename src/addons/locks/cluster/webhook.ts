@@ -1,62 +1,84 @@
+import { readMs } from '../../../webhook/admission/deadline.ts';
 import { shownUser, type NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
-import type { AddOnContext, RunningAddOn } from '../../../serve/add-on.ts';
-import { countDenials } from './metrics.ts';
-import { PATHS } from '../../../webhook/admission/review-handler.ts';
-import { resourceName, targetName, type Change } from '../change.ts';
+import { allowed, denied, errored } from '../../../webhook/admission/response.ts';
+import { PATHS, reviewHandler } from '../../../webhook/admission/review-handler.ts';
+import type { KubernetesApi } from '../../../cluster/api/api.ts';
+import { guardKey } from '../../../cluster/guards/guard-name.ts';
+import type { AddOnContext } from '../../../serve/add-on.ts';
+import { recordOf, type Json } from '../../../text/json.ts';
+import { changeIn, resourceName, targetName, type Change } from '../change.ts';
 import type { Lock, LockVerdict } from '../judge.ts';
-import { createLockHandler, type LockObserver } from './answer.ts';
 import { DenialLedger } from './denial-ledger.ts';
-import { LockReader } from './reader.ts';
+import { countDenials } from './metrics.ts';
+import { adviceOn, API_VERSION } from './resource.ts';
+import { reviewChange } from './review.ts';
 
 /** The time that a replica has when it stops to write its denials to the status of locks. */
 const LAST_DENIALS_MS = 2_000;
 
-type LocksContext = Pick<AddOnContext, 'api' | 'recordEvent' | 'metrics' | 'log'>;
+const OUR_FAILURE =
+  'etcd-guard failed to judge this request by the ExclusiveLocks here, so it is refused. Next: retry; its log has the cause.';
 
-/** Judges changes by the ExclusiveLocks of a cluster. */
-export function serveLocks(context: LocksContext): RunningAddOn {
-  const { api, log } = context;
-  const denials = new DenialLedger(api, (error, count) =>
-    log.warn({ err: error, denials: count }, 'the status of a lock lacks some denials'),
+type LocksContext = Pick<AddOnContext, 'recordEvent' | 'metrics' | 'log'> & {
+  readonly api: KubernetesApi;
+};
+
+/** Judges changes by the ExclusiveLocks of their namespace. */
+export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
+  const count = countDenials(metrics);
+  const denials = new DenialLedger(api, (error, lost) =>
+    log.warn({ err: error, denials: lost }, 'the status of a lock lacks some denials'),
   );
-  return {
-    path: PATHS.locks,
-    handle: createLockHandler(new LockReader(api), observer(context, denials)),
-    close: () => denials.close(LAST_DENIALS_MS),
-  };
+  const logFailure = (fields: Json): void => log.error(fields, 'could not judge by ExclusiveLocks');
+
+  function report(change: Change, verdict: LockVerdict): void {
+    const { kind: decision, reason, lock } = verdict;
+    const locks = verdict.locks.map(({ name }) => name);
+    const line = { ...described(change), decision, reason };
+    // Most changes are held by no lock, and kubelets make them all the time.
+    if (locks.length === 0) log.debug(line, 'decided by locks');
+    else log.info({ ...line, locks }, 'decided by locks');
+    for (const one of eventsFor(change, verdict)) recordEvent(one);
+    const { operation, place, user, dryRun } = change;
+    if (decision === 'allow' || lock === null || dryRun) return;
+    const resource = resourceName(place);
+    count({ operation, resource, namespace: lock.namespace, lock: lock.name });
+    denials.denied(lock, { user: user.name, resource, name: place.name });
+  }
+
+  const handle = reviewHandler({
+    read: requestIn,
+    async judge({ asked, request, at }) {
+      const [change, verdict] = await reviewChange(request.change, api, readMs(at));
+      report(change, verdict);
+      const { kind: decision, reason, message, warnings, lock } = verdict;
+      const audit = lock === null ? {} : { decision, reason, lock: guardKey(lock) };
+      // 403 for an eviction too: a lock stands until it is removed, so that retrying is no use.
+      return message === null
+        ? allowed(asked, { warnings: [...warnings, ...request.advice], audit })
+        : denied(asked, { operation: 'delete', message, warnings, audit });
+    },
+    failed({ asked, request }, error, message) {
+      logFailure({ ...described(request.change), err: error });
+      return errored(asked, message ?? OUR_FAILURE);
+    },
+    unreadable: (error) => logFailure({ err: new Error(error) }),
+  });
+  return { path: PATHS.locks, handle, close: () => denials.close(LAST_DENIALS_MS) };
 }
 
-function observer(
-  { metrics, log, recordEvent }: LocksContext,
-  denials: DenialLedger,
-): LockObserver {
-  const count = countDenials(metrics);
-  return {
-    judged(change, verdict) {
-      const { kind: decision, reason, lock } = verdict;
-      const locks = verdict.locks.map(({ name }) => name);
-      const line = { ...described(change), decision, reason };
-      // Most changes are held by no lock, and kubelets make them all the time.
-      if (locks.length === 0) log.debug(line, 'decided by locks');
-      else log.info({ ...line, locks }, 'decided by locks');
-      for (const one of eventsFor(change, verdict)) recordEvent(one);
-      const { operation, place, user, dryRun } = change;
-      if (decision === 'allow' || lock === null || dryRun) return;
-      const resource = resourceName(place);
-      count({ operation, resource, namespace: lock.namespace, lock: lock.name });
-      denials.denied(lock, { user: user.name, resource, name: place.name });
-    },
-    failed: (change, error) =>
-      log.error(
-        { ...(change !== null && described(change)), err: error },
-        'could not judge by ExclusiveLocks',
-      ),
-  };
+/** The change, and warnings for who writes a lock by it. */
+function requestIn(uid: string, request: Json) {
+  const change = changeIn(uid, request);
+  if (change === null) return null;
+  const writesLock =
+    change.operation !== 'DELETE' && targetName(change) === 'exclusivelocks.etcd-guard.io';
+  return { change, advice: writesLock ? adviceOn(recordOf(request['object'])) : [] };
 }
 
 /** Names only: a review of a Secret carries what is in it. */
-function described(change: Change): Readonly<Record<string, unknown>> {
+function described(change: Change): Json {
   const { requestId, operation, place, user, dryRun } = change;
   return {
     requestId,
@@ -81,14 +103,14 @@ export function eventsFor(change: Change, verdict: LockVerdict): readonly NewEve
     const refused = `${asked} refused: ${message}`;
     return [{ ...told, reason: 'Locked', action: 'Refused', message: refused }];
   }
-  const allowed = `${asked} allowed: ${warnings.join('; ')}`;
-  return [{ ...told, reason: 'LockedAllowed', action: 'Allowed', message: allowed }];
+  const warned = `${asked} allowed: ${warnings.join('; ')}`;
+  return [{ ...told, reason: 'LockedAllowed', action: 'Allowed', message: warned }];
 }
 
 function objectsOf({ object, place }: Change, lock: Lock): readonly ObjectReference[] {
   const { namespace, name } = place;
   const of: ObjectReference = {
-    apiVersion: 'etcd-guard.io/v1alpha1',
+    apiVersion: API_VERSION,
     kind: 'ExclusiveLock',
     namespace: lock.namespace,
     name: lock.name,

@@ -1,9 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { GuardSourceError } from '../../../../src/webhook/admission/guard-source.ts';
-import { createLockHandler, type LockSource } from '../../../../src/addons/locks/cluster/answer.ts';
-import type { Lock } from '../../../../src/addons/locks/judge.ts';
-import { lock, RED_POD, request } from '../world.ts';
+import { serveLocks } from '../../../../src/addons/locks/cluster/webhook.ts';
+import { ApiError, type KubernetesObject } from '../../../../src/cluster/api/api.ts';
+import { createLogger } from '../../../../src/telemetry/logger.ts';
+import { Metrics } from '../../../../src/telemetry/metrics.ts';
+import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
+import { RED_POD, request } from '../world.ts';
+import { lockObject } from './lock-objects.ts';
 
+const POD = { kind: 'Pod', metadata: { ...RED_POD.metadata, namespace: 'default' } };
+const REASON = 'restoring from snapshot';
 const AT = { timeoutMs: 10_000, arrivedAtMs: 0 };
 
 function review(changes: Readonly<Record<string, unknown>> = {}): unknown {
@@ -14,39 +19,27 @@ function review(changes: Readonly<Record<string, unknown>> = {}): unknown {
   };
 }
 
-interface Told {
-  readonly reads: string[];
-  readonly judged: string[];
-  readonly failed: string[];
-}
-
-function handler(
-  locks: readonly Lock[] | Error = [lock()],
-  object: Readonly<Record<string, unknown>> | null = RED_POD,
-  known: readonly Lock[] | null = null,
-) {
-  const told: Told = { reads: [], judged: [], failed: [] };
-  const source: LockSource = {
-    readAgain(again) {
-      told.reads.push(...again.map(({ name }) => `lock ${name}`));
-      if (locks instanceof Error) return Promise.reject(locks);
-      const names = new Set(again.map(({ name }) => name));
-      return Promise.resolve(locks.filter(({ name }) => names.has(name)));
-    },
-    locksIn(namespace) {
-      told.reads.push(`locks in ${namespace}`);
-      return locks instanceof Error ? Promise.reject(locks) : Promise.resolve(known ?? locks);
-    },
-    read({ resource, name }) {
-      told.reads.push(`${resource}/${name}`);
-      return Promise.resolve(object);
-    },
+function handler(locks: readonly KubernetesObject[] = [lockObject({ reason: REASON })]) {
+  const api = new FakeKubernetes(POD, ...locks);
+  const told = { reads: Array<string>(), judged: Array<string>(), failed: Array<string>() };
+  const write = (line: string): void => {
+    const { reason, err } = JSON.parse(line);
+    if (err === undefined) told.judged.push(reason);
+    else told.failed.push(err.message);
   };
-  const handle = createLockHandler(source, {
-    judged: (_, verdict) => told.judged.push(verdict.reason),
-    failed: (_, error) => told.failed.push(String(error)),
+  const { handle, close } = serveLocks({
+    api,
+    metrics: new Metrics('test'),
+    log: createLogger('debug', { write }),
+    recordEvent: () => undefined,
   });
-  return { handle: (body: unknown) => handle(body, AT), told };
+  const answer = async (body: unknown) => {
+    const reply = await handle(body, AT);
+    told.reads = api.calls.map(({ plural, name, cached }) => `${plural}/${cached ? '*' : name}`);
+    await close();
+    return reply;
+  };
+  return { handle: answer, told, api };
 }
 
 describe('a review of what is locked', () => {
@@ -73,7 +66,7 @@ describe('a review of what is locked', () => {
       },
     });
     expect(told).toEqual({
-      reads: ['locks in default', 'lock lockred'],
+      reads: ['exclusivelocks/*', 'exclusivelocks/lockred'],
       judged: ['Locked'],
       failed: [],
     });
@@ -83,6 +76,17 @@ describe('a review of what is locked', () => {
     const { handle } = handler([]);
     expect(await handle(review())).toMatchObject({
       body: { response: { uid: 'u-1', allowed: true } },
+    });
+  });
+
+  test.each([
+    ['is being deleted', lockObject({}, { deletionTimestamp: '2026-05-01T12:00:00Z' }), true],
+    ['has no selector', lockObject({ selector: {} }), true],
+    ['is of another namespace', lockObject({}, { namespace: 'shop' }), true],
+    ['can be read in part', lockObject({ enforcement: 'Audit' }), false],
+  ])('by a lock that %s', async (_what, lock, allowed) => {
+    expect(await handler([lock]).handle(review())).toMatchObject({
+      body: { response: { allowed } },
     });
   });
 
@@ -97,21 +101,21 @@ describe('a review of what is locked', () => {
     expect(await handle(eviction)).toMatchObject({
       body: { response: { allowed: false, status: { code: 403 } } },
     });
-    expect(told.reads).toEqual(['locks in default', 'pods/my-pod', 'lock lockred']);
+    expect(told.reads).toEqual(['exclusivelocks/*', 'pods/my-pod', 'exclusivelocks/lockred']);
   });
 
   test('of an object that is not there is left to the API server', async () => {
-    const { handle } = handler([lock()], null);
-    const scale = review({ subResource: 'scale', oldObject: {}, object: {} });
+    const { handle } = handler();
+    const scale = review({ name: 'other', subResource: 'scale', oldObject: {}, object: {} });
     expect(await handle(scale)).toMatchObject({ body: { response: { allowed: true } } });
   });
 
   test('reads the object only where a lock could hold it', async () => {
-    const { handle, told } = handler([lock({ resources: ['secrets'] })]);
+    const { handle, told } = handler([lockObject({ resources: ['secrets'] })]);
     expect(await handle(review({ subResource: 'scale' }))).toMatchObject({
       body: { response: { allowed: true } },
     });
-    expect(told.reads).toEqual(['locks in default']);
+    expect(told.reads).toEqual(['exclusivelocks/*']);
   });
 
   test('of a kubelet’s status reads nothing', async () => {
@@ -124,7 +128,7 @@ describe('a review of what is locked', () => {
   });
 
   test('says a warning to who may pass only for now', async () => {
-    const { handle } = handler([lock({ enforcement: 'Warn' })]);
+    const { handle } = handler([lockObject({ enforcement: 'Warn' })]);
     expect(await handle(review())).toMatchObject({
       body: {
         response: {
@@ -163,21 +167,25 @@ describe('a review of a lock', () => {
 });
 
 describe('what can’t be judged', () => {
-  test('is refused, with the sentence of what could not be read', async () => {
-    const { handle, told } = handler(new GuardSourceError('the API server does not answer.'));
+  test.each([
+    ['timeout', 'Next: retry once the API server answers.'],
+    ['forbidden', 'Next: give etcd-guard that permission and retry'],
+    ['not-found', 'Next: install the CustomResourceDefinition of ExclusiveLock'],
+  ] as const)('is refused, with what could not be read: %s', async (code, helps) => {
+    const { handle, told, api } = handler();
+    api.fault = () => new ApiError(code, 'it went wrong');
+    const message: unknown = expect.stringContaining(
+      `Refused, since etcd-guard can't find out which ExclusiveLocks there are in default: it went wrong. ${helps}`,
+    );
     expect(await handle(review())).toMatchObject({
-      body: {
-        response: {
-          allowed: false,
-          status: { code: 500, message: 'the API server does not answer.' },
-        },
-      },
+      body: { response: { allowed: false, status: { code: 500, message } } },
     });
     expect(told.failed).toHaveLength(1);
   });
 
   test('is refused without the words of an error of our own', async () => {
-    const { handle } = handler(new TypeError('secret of the house'));
+    const { handle, api } = handler();
+    api.hold = () => Promise.reject(new TypeError('secret of the house'));
     const answer = await handle(review());
     expect(answer).toMatchObject({ body: { response: { allowed: false, status: { code: 500 } } } });
     expect(JSON.stringify(answer)).not.toContain('secret of the house');
@@ -194,17 +202,32 @@ describe('what can’t be judged', () => {
 });
 
 describe('locks that the cache shows', () => {
-  const BLUE = lock({ selector: { matchLabels: { aura: 'blue' } } });
+  const BLUE = lockObject({ selector: { matchLabels: { aura: 'blue' } } });
 
-  test.each<[string, readonly Lock[], readonly Lock[], string, readonly string[]]>([
-    ['none', [], [lock()], 'NotLocked', []],
+  test.each([
+    ['none', [], [lockObject()], 'NotLocked', []],
     ['one that holds other objects', [BLUE], [BLUE], 'NotLocked', []],
-    ['one that holds', [lock()], [lock()], 'Locked', ['lock lockred']],
-    ['one that has been deleted since', [lock()], [], 'NotLocked', ['lock lockred']],
-    ['one that holds other objects by now', [lock()], [BLUE], 'NotLocked', ['lock lockred']],
+    ['one that holds', [lockObject()], [lockObject()], 'Locked', ['exclusivelocks/lockred']],
+    [
+      'one that has been deleted since',
+      [lockObject()],
+      [],
+      'NotLocked',
+      ['exclusivelocks/lockred'],
+    ],
+    [
+      'one that holds other objects by now',
+      [lockObject()],
+      [BLUE],
+      'NotLocked',
+      ['exclusivelocks/lockred'],
+    ],
   ])('need not be read unless they hold: %s', async (_, known, now, reason, reads) => {
-    const { handle, told } = handler(now, RED_POD, known);
+    const { handle, told, api } = handler(known);
+    api.stallCache();
+    for (const { metadata } of known) api.remove('ExclusiveLock', metadata.name);
+    for (const lock of now) api.put(lock);
     await handle(review());
-    expect(told).toEqual({ reads: ['locks in default', ...reads], judged: [reason], failed: [] });
+    expect(told).toEqual({ reads: ['exclusivelocks/*', ...reads], judged: [reason], failed: [] });
   });
 });
