@@ -1,5 +1,10 @@
 import { recordOf } from '../../../text/json.ts';
-import { ApiError, type KubernetesApi, type KubernetesObject } from '../../../cluster/api/api.ts';
+import {
+  ApiError,
+  onApiError,
+  type KubernetesApi,
+  type KubernetesObject,
+} from '../../../cluster/api/api.ts';
 import { WorkQueue } from '../../../sharing/work-queue.ts';
 import { shortLine } from '../../../text/plain.ts';
 import type { Lock } from '../judge.ts';
@@ -24,8 +29,6 @@ const ATTEMPTS = 8;
 /** Locks whose status is written at the same time. */
 const AT_ONCE = 4;
 const WRITE_MS = 3_000;
-/** Locks that wait; denials of more than these are lost to their status. */
-const MOST_WAITING = 256;
 const LONGEST_USER = 512;
 
 /**
@@ -52,16 +55,11 @@ export class DenialLedger {
     const key = `${lock.namespace}/${lock.name}/${lock.uid}`;
     const time = new Date().toISOString();
     const last = { time, user: shortLine(user, LONGEST_USER), ...what };
-    const tally = this.#tallies.get(key);
-    if (tally !== undefined) {
-      tally.count += 1;
-      tally.last = last;
-    } else if ([...this.#tallies.values()].filter(isWaiting).length < MOST_WAITING) {
-      this.#tallies.set(key, { lock, count: 1, last, failures: 0 });
-      this.#queue.add(key);
-    } else {
-      this.#onDropped(new Error('too many locks refuse at once'), 1);
-    }
+    const tally = this.#tallies.get(key) ?? { lock, count: 0, last, failures: 0 };
+    tally.count += 1;
+    tally.last = last;
+    this.#tallies.set(key, tally);
+    this.#queue.add(key);
   }
 
   /** Writes what waits, for no longer than this; never rejects. */
@@ -72,7 +70,7 @@ export class DenialLedger {
   /** Gives the milliseconds until the next write. */
   async #write(key: string): Promise<number> {
     const tally = this.#tallies.get(key);
-    if (tally === undefined || !isWaiting(tally)) {
+    if (tally === undefined || tally.count === 0) {
       this.#tallies.delete(key);
       this.#queue.forget(key);
       return 0;
@@ -80,16 +78,15 @@ export class DenialLedger {
     const { count } = tally;
     tally.count = 0;
     try {
-      await this.#add(tally, count);
+      await this.#add(tally, count).catch(onApiError(undefined, 'not-found'));
     } catch (error) {
-      const isGone = error instanceof ApiError && error.code === 'not-found';
       const hopeless = !(error instanceof ApiError) || error.code === 'forbidden';
       tally.failures += 1;
-      if (!isGone && !hopeless && tally.failures < ATTEMPTS) {
+      if (!hopeless && tally.failures < ATTEMPTS) {
         tally.count += count;
         return RETRY_MS * 2 ** tally.failures * (0.5 + Math.random());
       }
-      if (!isGone) this.#onDropped(error, count);
+      this.#onDropped(error, count);
     }
     tally.failures = 0;
     return SPACING_MS;
@@ -105,10 +102,6 @@ export class DenialLedger {
       withinMs: WRITE_MS,
     });
   }
-}
-
-function isWaiting({ count }: Tally): boolean {
-  return count > 0;
 }
 
 /** What another version shows besides stays. */

@@ -5,7 +5,7 @@ import { contradiction } from '../../../cluster/guards/label-selector.ts';
 import type { KubernetesObject, Resource } from '../../../cluster/api/api.ts';
 import { readableFields } from '../../../cluster/guards/guard-resource.ts';
 import type { ObjectPlace } from '../change.ts';
-import { isInForce, type Actor, type Lock } from '../judge.ts';
+import { isInForce, type Lock } from '../judge.ts';
 import { lockSpec, lockStatus, readableSpec } from './schema.ts';
 
 export const API_VERSION = 'etcd-guard.io/v1alpha1';
@@ -51,49 +51,39 @@ const specOnly = z.object({ spec: lockSpec });
 export function decodeLock(object: KubernetesObject): LockObject {
   const { namespace = '', name, uid, generation = 0, deletionTimestamp } = object.metadata;
   const spec = recordOf(object['spec']);
-  const read = specOnly.safeParse({ spec });
-  const problems = faultsIn({ spec }, read.error?.issues ?? [], specOnly);
+  const problems = faultsIn({ spec }, specOnly.safeParse({ spec }).error?.issues ?? [], specOnly);
   const identity = { namespace, name, uid };
   return {
     ...identity,
     generation,
     terminating: deletionTimestamp !== undefined,
-    lock:
-      read.success && problems.length === 0
-        ? lockOf(identity, read.data.spec)
-        : readableLock(identity, spec, problems),
+    lock: lockOf(identity, spec, problems),
     problems,
     status: readableFields(lockStatus, object['status']),
   };
 }
 
-type Identity = Pick<Lock, 'namespace' | 'name' | 'uid'>;
-
-type Spec = z.output<typeof lockSpec>;
-
-function lockOf(identity: Identity, { exclusive, reason = '', until, ...spec }: Spec): Lock {
-  return {
-    ...identity,
-    ...spec,
-    exclusive: exclusive.map((actor) => actorOf(actor, identity.namespace)),
-    reason,
-    untilMs: until === undefined ? null : Date.parse(until),
-    fault: null,
-  };
-}
-
-function actorOf({ kind, name, namespace }: Spec['exclusive'][number], own: string): Actor {
-  return kind === 'ServiceAccount' ? { kind, name, namespace: namespace ?? own } : { kind, name };
-}
-
-function readableLock(identity: Identity, spec: unknown, problems: readonly Fault[]): Lock | null {
+function lockOf(
+  identity: Pick<Lock, 'namespace' | 'name' | 'uid'>,
+  spec: unknown,
+  problems: readonly Fault[],
+): Lock | null {
   const { data } = readableSpec.safeParse(spec);
-  const [first] = problems;
-  const isHidden = problems.some(({ path }) => path.includes('__proto__'));
-  if (data === undefined || first === undefined || isHidden) return null;
+  if (data === undefined || problems.some(({ path }) => path.includes('__proto__'))) return null;
   // Such a selector selects nothing by Kubernetes' own rules, and is no reason to refuse anything.
   if (contradiction(data.selector) !== null) return null;
-  return { ...lockOf(identity, data), fault: faultText(first) };
+  const { exclusive, reason = '', until, ...rest } = data;
+  const [first] = problems;
+  return {
+    ...identity,
+    ...rest,
+    exclusive: exclusive.map(({ kind, name, namespace = identity.namespace }) =>
+      kind === 'ServiceAccount' ? { kind, name, namespace } : { kind, name },
+    ),
+    reason,
+    untilMs: until === undefined ? null : Date.parse(until),
+    fault: first === undefined ? null : faultText(first),
+  };
 }
 
 /** A fault, and what comes of it. */

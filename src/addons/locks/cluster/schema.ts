@@ -85,7 +85,7 @@ function readable<T>(entry: z.ZodType<T>, otherwise: readonly NoInfer<T>[]) {
     });
 }
 
-/** What can be read of a spec that is not valid as a whole; without its selector, nothing. */
+/** What can be read of a spec, valid as a whole or not; without its selector, nothing. */
 export const readableSpec = z.object({
   selector: selectorOfSome,
   operations: readable(operation, ['UPDATE', 'DELETE']),

@@ -24,13 +24,9 @@ const LONGEST_MESSAGE = 1_024;
 /** The status to be written, but for denials and the last of them, which the refusing replica writes. */
 export function lockStatusOf(findings: LockFindings): LockStatus {
   const { lock, matched } = findings;
-  const found: Readonly<Record<string, ConditionState>> = {
-    Accepted: acceptance(findings),
-    InForce: force(findings),
-    Counted: counting(findings),
-  };
-  const { Accepted, InForce } = found;
-  const wrong = [Accepted, InForce].find((one) => one?.status !== 'True');
+  const [Accepted, InForce] = [acceptance(findings), force(findings)];
+  const found = { Accepted, InForce, Counted: counting(findings, InForce) };
+  const wrong = [Accepted, InForce].find(({ status }) => status !== 'True');
   const { denials, lastDenied, conditions: before = [] } = lock.status;
   return {
     observedGeneration: lock.generation,
@@ -83,11 +79,9 @@ function force({ lock: { lock, terminating }, notHeld }: LockFindings): Conditio
     : isTrue('Enforced', 'changes by others are refused');
 }
 
-function counting(findings: LockFindings): ConditionState {
-  const { uncounted } = findings;
+function counting({ uncounted }: Counted, { status, reason }: ConditionState): ConditionState {
   if (uncounted.length === 0)
     return isTrue('Counted', 'matched counts everything that the lock covers');
-  const { status, reason } = force(findings);
   const locked = status === 'True' || reason === PARTLY ? '; these are locked, too' : '';
   return isFalse('NotCounted', `matched leaves out ${uncounted.join(', ')}${locked}`);
 }

@@ -120,10 +120,4 @@ describe('denials', () => {
     await written.close(2_000);
     expect(status()).toMatchObject({ denials: 2 });
   });
-
-  test('of more locks than can wait are lost, and told', () => {
-    const written = ledger();
-    for (let at = 0; at < 300; at += 1) deny(written, 'alice', { ...LOCK, name: `lock-${at}` });
-    expect(lost).toBe(300 - 256);
-  });
 });
