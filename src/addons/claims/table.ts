@@ -15,24 +15,8 @@ import type { Ask, Prove } from '../../decision/verdict.ts';
 import { factsOfName } from '../../cluster/members/pod-facts.ts';
 
 /** Reasons of the pods' table, as far as they fit, and one of its own. */
-export const CLAIM_REASONS = [
-  'NotGuarded',
-  'AlreadyGoing',
-  'NotRunningHere',
-  'Suspended',
-  'BreakGlass',
-  'ExemptCaller',
-  'AmbiguousGuard',
-  'Unverifiable',
-  'NotAMember',
-  'Learner',
-  'QuorumLost',
-  'QuorumAtRisk',
-  'DataInUse',
-  'NothingToLose',
-] as const satisfies readonly (Reason | 'DataInUse')[];
-
-export type ClaimReason = (typeof CLAIM_REASONS)[number];
+export type ClaimReason =
+  Exclude<Reason, 'PreconditionStale' | 'KnownDown' | 'LeaderProtected' | 'Spared'> | 'DataInUse';
 
 /** A PersistentVolumeClaim that is to be deleted. */
 export interface ClaimFacts {
@@ -69,19 +53,18 @@ export interface JudgedClaim {
   readonly unproven: string;
 }
 
-export interface ClaimOutcome {
+export interface ClaimDecision {
   readonly kind: 'allow' | 'deny';
   readonly reason: ClaimReason;
   /** It may go only once the ledger has it. */
   readonly reserve: boolean;
+  readonly judged: JudgedClaim;
 }
-
-export type ClaimDecision = ClaimOutcome & { readonly judged: JudgedClaim };
 
 interface Row {
   readonly reason: ClaimReason;
   readonly when: string;
-  readonly kind: ClaimOutcome['kind'];
+  readonly kind: ClaimDecision['kind'];
   /** What it allows is entered in the ledger. */
   readonly reserves?: true;
   readonly applies: (c: JudgedClaim) => boolean | Ask | Prove;
@@ -208,7 +191,8 @@ export const ROWS: readonly Row[] = [
 
 /** What becomes of the claim, or what has to be found out first; pure. */
 export function decideClaim(situation: ClaimSituation): ClaimDecision | Ask | Prove {
-  const judged = judgedBy(situation);
+  const seen = judgedBy(situation);
+  const judged = { ...seen, unproven: whyUnproven(seen) };
   for (const { applies, kind, reason, reserves = false } of ROWS) {
     const found = applies(judged);
     if (found === false) continue;
@@ -231,10 +215,7 @@ function judgedBy(situation: ClaimSituation): JudgedClaim {
     ({ id, learner, losing }) => !learner && !ids.has(id) && losing === null,
   );
   const remainingHealthyVoters = others.filter(({ health }) => health === 'Healthy');
-  const judged = { situation, view, members, remainingHealthyVoters, unproven: '' };
-  return proof === null && situation.obstacle === null
-    ? judged
-    : { ...judged, unproven: whyUnproven(judged) };
+  return { ...nothing, view, members, remainingHealthyVoters };
 }
 
 /** The swap in the ledger then makes sure that nobody else has seen one. */
@@ -290,8 +271,9 @@ function proveBy(c: JudgedClaim): Prove {
 }
 
 function whyUnproven(c: JudgedClaim): string {
-  const { obstacle } = c.situation;
+  const { obstacle, proof } = c.situation;
   if (obstacle !== null) return obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
+  if (proof === null) return '';
   const proofs = c.members.map(({ id }) => proofOf(caseOf(c, id)));
   return proofs.find(({ stands }) => !stands)?.why ?? '';
 }

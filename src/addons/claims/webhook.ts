@@ -1,5 +1,5 @@
 import { oneLine } from '../../text/plain.ts';
-import { EVENT_TYPES, type RecordEvent } from '../../webhook/admission/events.ts';
+import { EVENT_TYPES } from '../../webhook/admission/events.ts';
 import { deadlineFor, inTime, type Deadline } from '../../webhook/admission/deadline.ts';
 import { faultOf, type GuardedCluster, causeOf } from '../../webhook/admission/guard-source.ts';
 import { allowed, denied } from '../../webhook/admission/response.ts';
@@ -9,8 +9,7 @@ import type { Obstacle } from '../../decision/situation.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { orRefuse } from '../../cluster/guards/kubernetes-source.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import type { Metrics } from '../../telemetry/metrics.ts';
+import type { AddOnContext } from '../../serve/add-on.ts';
 import {
   reportVerdict,
   reportFailure,
@@ -20,31 +19,16 @@ import {
 import { metricDescriptions } from './metrics.ts';
 import { claimIn, type ClaimRequest } from './claim-request.ts';
 import { readClaim, type GuardedClaim } from './read-claim.ts';
-import {
-  decideClaim,
-  type ClaimOutcome,
-  type ClaimSituation,
-  type ClaimDecision,
-} from './table.ts';
-import { toldOf, type Told } from './words.ts';
-
-/** What judging claims needs from outside. */
-export interface ClaimsContext {
-  readonly reader: ClusterReader;
-  readonly recordEvent: RecordEvent;
-  readonly metrics: Pick<Metrics, 'add'>;
-  readonly log: Logger;
-}
-
-interface ClaimVerdict extends ClaimOutcome, Told {
-  readonly clusters: GuardedClaim['clusters'];
-}
+import { decideClaim, type ClaimSituation, type ClaimDecision } from './table.ts';
+import { toldOf } from './words.ts';
 
 /** `data-etcd-0`, as a StatefulSet names the claims of its pods. */
 const NAMED_AS_ETCD = /\betcd\b.*-\d+$/;
 
 /** Reviews of PersistentVolumeClaims that are to be deleted, by the EtcdGuards of a cluster. */
-export function serveCluster(context: ClaimsContext) {
+export function serveCluster(
+  context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
+) {
   const reporting: ObjectReporting = {
     recordEvent: context.recordEvent,
     counter: context.metrics.add(metricDescriptions).claims,
@@ -59,8 +43,7 @@ export function serveCluster(context: ClaimsContext) {
       const deadline = deadlineFor(at.timeoutMs, at.arrivedAtMs, () => performance.now());
       const verdict = await judge(request, context.reader, deadline);
       if (verdict === null) return allowed(asked);
-      const eventType = EVENT_TYPES[verdict.reason];
-      return reportVerdict(asked, described(request), { ...verdict, eventType }, reporting);
+      return reportVerdict(asked, described(request), verdict, reporting);
     },
     failed({ asked, request }, error, message) {
       reportFailure(described(request), error, reporting);
@@ -76,11 +59,7 @@ export function serveCluster(context: ClaimsContext) {
 }
 
 /** Reads ledger, claims and etcd in that order, until a verdict stands; null: it is no etcd's. */
-async function judge(
-  request: ClaimRequest,
-  reader: ClusterReader,
-  deadline: Deadline,
-): Promise<ClaimVerdict | null> {
+async function judge(request: ClaimRequest, reader: ClusterReader, deadline: Deadline) {
   for (;;) {
     const reading = orRefuse(readClaim(request, reader, deadline.remainingMs()));
     const found = await inTime(deadline, reading, 'its pods were not read');
@@ -93,7 +72,7 @@ async function judge(
     if (obstacle === 'conflict') continue;
     const last = obstacle === null ? first : decideClaim({ ...first.judged.situation, obstacle });
     if (!('judged' in last)) throw new Error('nothing more can be found out');
-    return { ...last, ...toldOf(last, last.judged), clusters };
+    return { ...last, ...toldOf(last), clusters, eventType: EVENT_TYPES[last.reason] };
   }
 }
 

@@ -9,18 +9,13 @@ import {
   SAVE_FIRST,
   whyNoList,
 } from '../../decision/words/wording.ts';
+import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { oneLine } from '../../text/plain.ts';
 import { refusalText, type Advice, type RefusalParts } from '../../text/refusal.ts';
-import type { ClaimOutcome, ClaimReason, JudgedClaim } from './table.ts';
-
-/** What the caller is told. */
-export interface Told {
-  readonly message: string;
-  readonly warnings: readonly string[];
-}
+import type { ClaimDecision, ClaimReason, JudgedClaim } from './table.ts';
 
 /** A refusal says what would be lost and what to do; an allow of a claim that has data says what is lost. */
-export function toldOf({ kind, reason }: ClaimOutcome, c: JudgedClaim): Told {
+export function toldOf({ kind, reason, judged: c }: ClaimDecision) {
   const isNotInForce = kind === 'allow' && reason === 'Unverifiable';
   const said = isNotInForce ? unchecked(c, NOT_IN_FORCE) : MESSAGES[reason](c);
   const message = typeof said === 'string' ? oneLine(said) : refusalText(said);
@@ -51,7 +46,7 @@ const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string | Refusa
   NothingToLose: (c) =>
     `${names(c.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again. The steps: ${guardCommand('explain DataInUse')}`,
   AmbiguousGuard: (c) => {
-    const all = names(c.situation.guards.map((one) => `${one.namespace}/${one.name}`));
+    const all = names(c.situation.guards.map(guardKey));
     const why = `${holds(c)}, and ${c.situation.guards.length} EtcdGuards select its pod (${all}).`;
     return { why: [why], next: [ONE_GUARD_ONLY] };
   },
@@ -82,7 +77,7 @@ function claimOf({ situation: { claim } }: JudgedClaim): string {
 function holds(c: JudgedClaim): string {
   const { claim, guards } = c.situation;
   const [guard] = guards;
-  const cluster = guard === undefined ? '' : ` in etcd cluster ${guard.namespace}/${guard.name}`;
+  const cluster = guard === undefined ? '' : ` in etcd cluster ${guardKey(guard)}`;
   return `${claimOf(c)} holds the data of ${names(claim.pods)}${cluster}`;
 }
 
@@ -90,9 +85,8 @@ function unchecked(c: JudgedClaim, why: string): string {
   return `etcd-guard lets ${claimOf(c)} go unchecked: ${why}. The data of ${names(c.situation.claim.pods)} goes with it.`;
 }
 
-function whyUnclear({ situation: { obstacle }, view, unproven }: JudgedClaim): string {
+function whyUnclear({ view, unproven }: JudgedClaim): string {
   if (unproven !== '') return unproven;
-  if (obstacle !== null) return obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
   return whyNoList(view?.list ?? 'none') ?? 'no quorum of voters agrees on a leader';
 }
 

@@ -1,6 +1,5 @@
 import { isDryRun, userIn } from '../../webhook/admission/request.ts';
 import type { Shrinking } from './shrinking.ts';
-import type { Caller } from '../../decision/situation.ts';
 import { decodePod } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { listOf, nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
@@ -13,23 +12,17 @@ export interface StatefulSetFacts {
   readonly firstOrdinal: number;
   /** Nothing in its template hints at etcd. */
   readonly noSignOfEtcd: boolean;
-  /** Requests with which the claims of the pods go, too. */
-  readonly takingClaims: readonly ShrinkRequest['operation'][];
+  /** With which requests the claims of the pods go, too. */
+  readonly takesClaims: Readonly<Record<Shrinking['operation'], boolean>>;
 }
 
 /** A request that takes pods of a StatefulSet. */
-export interface ShrinkRequest {
+export interface ShrinkRequest extends Omit<Shrinking, 'guards' | 'takesClaims'> {
   readonly uid: string;
-  readonly operation: 'scale' | 'delete';
   readonly namespace: string;
-  readonly name: string;
   readonly objectUid: string | null;
-  readonly from: number;
-  readonly to: number;
-  readonly firstOrdinals?: NonNullable<Shrinking['firstOrdinals']>;
   /** null: the review carries a Scale, and the StatefulSet has to be read. */
   readonly facts: StatefulSetFacts | null;
-  readonly user: Caller;
   readonly dryRun: boolean;
 }
 
@@ -97,17 +90,17 @@ export function factsOf(before: unknown, after = before): StatefulSetFacts {
     labels: stringsOf(labels),
     firstOrdinal: firstOrdinalOf(after),
     noSignOfEtcd: pod !== null && pod.containers.length > 0 && !looksLikeMember(pod),
-    takingClaims: takingClaims(specOf(after)),
+    takesClaims: {
+      scale: deletesClaims(after, 'whenScaled'),
+      delete: deletesClaims(after, 'whenDeleted'),
+    },
   };
 }
 
-function takingClaims(spec: Json): StatefulSetFacts['takingClaims'] {
-  if (listOf(spec['volumeClaimTemplates']).length === 0) return [];
-  const { whenScaled, whenDeleted } = recordOf(spec['persistentVolumeClaimRetentionPolicy']);
-  return [
-    ...(whenScaled === 'Delete' ? ['scale' as const] : []),
-    ...(whenDeleted === 'Delete' ? ['delete' as const] : []),
-  ];
+function deletesClaims(statefulSet: unknown, when: 'whenScaled' | 'whenDeleted'): boolean {
+  const { volumeClaimTemplates, persistentVolumeClaimRetentionPolicy: policy } =
+    specOf(statefulSet);
+  return listOf(volumeClaimTemplates).length > 0 && recordOf(policy)[when] === 'Delete';
 }
 
 function firstOrdinalOf(statefulSet: unknown): number {

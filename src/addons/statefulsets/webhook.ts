@@ -1,4 +1,3 @@
-import type { RecordEvent } from '../../webhook/admission/events.ts';
 import { deadlineFor, readMs, timeLeft, type Deadline } from '../../webhook/admission/deadline.ts';
 import { currentView } from '../../webhook/admission/expected-voters.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
@@ -19,8 +18,7 @@ import { guardsIn } from '../../cluster/guards/guard-resource.ts';
 import { orRefuse } from '../../cluster/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
 import { selectingOf } from '../../cluster/guards/selecting-guards.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import type { Metrics } from '../../telemetry/metrics.ts';
+import type { AddOnContext } from '../../serve/add-on.ts';
 import { metricDescriptions } from './metrics.ts';
 import {
   factsOf,
@@ -31,14 +29,6 @@ import {
 } from './shrink-request.ts';
 import { statefulSetsIn } from '../../cluster/api/resources.ts';
 
-/** What judging StatefulSets needs from outside. */
-export interface StatefulSetsContext {
-  readonly reader: Pick<ClusterReader, 'reads' | 'resolve'>;
-  readonly recordEvent: RecordEvent;
-  readonly metrics: Pick<Metrics, 'add'>;
-  readonly log: Logger;
-}
-
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {
   readonly facts: StatefulSetFacts;
@@ -47,7 +37,9 @@ interface GuardedStatefulSet {
 }
 
 /** Reviews of StatefulSets that are to lose pods, by the EtcdGuards of a cluster. */
-export function serveCluster(context: StatefulSetsContext) {
+export function serveCluster(
+  context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
+) {
   const { reader, log } = context;
   const reporting: ObjectReporting = {
     recordEvent: context.recordEvent,
@@ -83,14 +75,16 @@ function runsNoEtcd({ facts, clusters: [{ guard }] }: GuardedStatefulSet): boole
 /** Reads live, for each request. null: no guard selects the pods. */
 async function readStatefulSet(
   request: ShrinkRequest,
-  reader: StatefulSetsContext['reader'],
+  reader: ClusterReader,
   left: () => number,
 ): Promise<GuardedStatefulSet | null> {
-  const { namespace } = request;
+  const { namespace, name } = request;
   const { reads } = reader;
   const objects = await reads.list(guardsIn(namespace), {}, left());
   if (objects.length === 0) return null;
-  const facts = request.facts ?? (await readFacts(request, reads, left));
+  const facts =
+    request.facts ??
+    (await reads.get(statefulSetsIn(namespace), name, left()).then((set) => set && factsOf(set)));
   // The API server says itself that there is none.
   if (facts === null) return null;
   const [only, ...others] = selectingOf(objects, facts);
@@ -102,15 +96,6 @@ async function readStatefulSet(
   return { facts, clusters: [cluster] };
 }
 
-async function readFacts(
-  { namespace, name }: ShrinkRequest,
-  reads: StatefulSetsContext['reader']['reads'],
-  left: () => number,
-): Promise<StatefulSetFacts | null> {
-  const object = await reads.get(statefulSetsIn(namespace), name, left());
-  return object === null ? null : factsOf(object);
-}
-
 /** What is to become of the request; asks etcd only where it matters. */
 async function judge(
   request: ShrinkRequest,
@@ -119,8 +104,7 @@ async function judge(
 ): Promise<ShrinkingVerdict> {
   const [cluster, ...others] = clusters;
   const guards = [cluster.guard, ...others.map(({ guard }) => guard)] as const;
-  const takesClaims = facts.takingClaims.includes(request.operation);
-  const shrinking = { ...request, guards, takesClaims };
+  const shrinking = { ...request, guards, takesClaims: facts.takesClaims[request.operation] };
   const early = judgeEarly(shrinking);
   if (early !== null) return early;
   const heard = cluster.fault === undefined ? await new ReviewRounds(deadline).ask(cluster) : null;

@@ -30,8 +30,8 @@ function outcomeOf(description: string): string {
       const given = [...cluster.proof(cluster.leader)].filter(([pod]) => pods.includes(pod));
       proof = new Map(given);
     } else {
-      const { kind, reason, reserve, judged } = decision;
-      const { message, warnings } = toldOf(decision, judged);
+      const { kind, reason, reserve } = decision;
+      const { message, warnings } = toldOf(decision);
       const verdict = `${kind} ${reason}${reserve ? ' reserve' : ''}`;
       const warned = warnings.map((warning) => `warning: ${warning}`);
       const told = kind === 'deny' ? [`message: ${message}`] : warned;

@@ -1,10 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  CLAIM_REASONS,
-  decideClaim,
-  type ClaimSituation,
-} from '../../../src/addons/claims/table.ts';
+import { decideClaim, ROWS, type ClaimSituation } from '../../../src/addons/claims/table.ts';
 import { scenes, type Scene } from '../../decision/random-situation.ts';
 import { decideClaimNaively, type Core } from './naive.ts';
 
@@ -74,7 +70,7 @@ test('two implementations of the table of claims agree', () => {
     }),
     { numRuns: RUNS },
   );
-  for (const reason of CLAIM_REASONS) {
+  for (const { reason } of ROWS) {
     expect(seen.get(reason) ?? 0, `${reason} among ${RUNS} clusters`).toBeGreaterThan(RUNS / 2_000);
   }
 }, 600_000);
