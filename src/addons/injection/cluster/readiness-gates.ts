@@ -1,7 +1,7 @@
 import { viewOf, type ClusterView, type MemberView } from '../../../decision/cluster-view.ts';
 import type { Answer } from '../../../decision/situation.ts';
 import { whyNoList } from '../../../decision/words/wording.ts';
-import { ApiError } from '../../../cluster/api/api.ts';
+import { ApiError, onApiError, orApiError } from '../../../cluster/api/api.ts';
 import { isFalse, isTrue, isUnknown, type ConditionState } from '../../../cluster/api/metav1.ts';
 import { API_MS, type ResolvedGuard } from '../../../cluster/guards/cluster-reader.ts';
 import { conditionOf, type LivePod } from '../../../cluster/members/live-pod.ts';
@@ -80,14 +80,10 @@ export class ReadinessGates implements LookFollower {
     };
     // The uid makes it fail for a pod that has taken the other's name meanwhile.
     const patch = { metadata: { uid }, status: { conditions: [condition] } };
-    try {
-      const options = { subresource: 'status', withinMs: API_MS } as const;
-      await api.patch(podsIn(namespace), name, patch, options);
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      if (error.code !== 'not-found' && error.code !== 'conflict')
-        onFailed('readiness gates', error);
-    }
+    const options = { subresource: 'status', withinMs: API_MS } as const;
+    const writing = api.patch(podsIn(namespace), name, patch, options);
+    const written = await orApiError(writing.catch(onApiError(null, 'not-found', 'conflict')));
+    if (written instanceof ApiError) onFailed('readiness gates', written);
   }
 }
 

@@ -11,25 +11,19 @@ import {
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../../webhook/admission/review-handler.ts';
 import { allowed, patched } from '../../../webhook/admission/response.ts';
 import { MIRROR_ANNOTATION } from '../../../pods/pod.ts';
-import { ApiError, type KubernetesApi } from '../../../cluster/api/api.ts';
+import { ApiError, orApiError, type ApiReader } from '../../../cluster/api/api.ts';
 import { API_MS } from '../../../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
 import { selectingOf } from '../../../cluster/guards/selecting-guards.ts';
-import type { Logger } from '../../../telemetry/logger.ts';
-import type { Metrics } from '../../../telemetry/metrics.ts';
+import type { AddOnContext } from '../../../serve/add-on.ts';
 import type { FollowerContext } from '../../../status/look-follower.ts';
 import { countInjections } from './metrics.ts';
 import { ReadinessGates } from './readiness-gates.ts';
 import { ASKING, inject, type Injected, type InjectedFile } from '../inject.ts';
 
-/** What serving injection needs from outside. */
-export interface InjectionContext {
-  readonly api: Pick<KubernetesApi, 'get' | 'list'>;
-  readonly metrics: Pick<Metrics, 'add'>;
-  readonly log: Logger;
-  /** Name of the guard's own webhook configuration; that of injection begins with it. */
-  readonly webhookConfiguration: string;
-}
+type InjectionContext = Pick<AddOnContext, 'metrics' | 'log' | 'webhookConfiguration'> & {
+  readonly api: ApiReader;
+};
 
 /** What a pod that asked was given. */
 interface PodPatch extends Injected {
@@ -86,11 +80,7 @@ export function serveInjection({ api, metrics, log, webhookConfiguration }: Inje
 }
 
 /** Guards are read live, since a pod is made but once. */
-async function givenTo(
-  creation: Creation,
-  withinMs: number,
-  api: InjectionContext['api'],
-): Promise<PodPatch> {
+async function givenTo(creation: Creation, withinMs: number, api: ApiReader): Promise<PodPatch> {
   const { namespace, pod } = creation;
   const guards = selectingOf(await api.list(guardsIn(namespace), {}, withinMs), creation);
   const [only, second] = guards;
@@ -123,17 +113,14 @@ async function doubtAbout(
   { configMap, mountPath }: InjectedFile,
   namespace: string,
   withinMs: number,
-  api: InjectionContext['api'],
+  api: ApiReader,
 ): Promise<readonly string[]> {
   const what = `ConfigMap ${namespace}/${configMap}`;
   const configMaps = { prefix: '/api/v1', plural: 'configmaps', namespace };
-  try {
-    if ((await api.get(configMaps, configMap, withinMs)) !== null) return [];
-    return [`${what} does not exist: ${mountPath} is empty until it does.`];
-  } catch (error) {
-    if (!(error instanceof ApiError)) throw error;
-    return [`It is not known whether ${what} exists: ${error.message}`];
-  }
+  const found = await orApiError(api.get(configMaps, configMap, withinMs));
+  if (found instanceof ApiError)
+    return [`It is not known whether ${what} exists: ${found.message}`];
+  return found === null ? [`${what} does not exist: ${mountPath} is empty until it does.`] : [];
 }
 
 /** A pod that is about to be made, and asks to be given what its guard names. */
@@ -167,9 +154,6 @@ function creationIn(uid: string, request: Json): Creation | null {
 }
 
 function makesAPod(request: Json): boolean {
-  return (
-    request['operation'] === 'CREATE' &&
-    (request['subResource'] ?? '') === '' &&
-    isAboutPods(request)
-  );
+  const { operation, subResource } = request;
+  return operation === 'CREATE' && (subResource ?? '') === '' && isAboutPods(request);
 }
