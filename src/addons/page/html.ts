@@ -19,21 +19,9 @@ type Interpolated =
 
 /** A template in which every value is text, unless it is markup itself; attributes need their quotes. */
 export function html(strings: TemplateStringsArray, ...parts: readonly Interpolated[]): Html {
-  const pieces = unindented(strings).map(
-    (text, index) => text + (index < parts.length ? markupOf(parts[index]) : ''),
-  );
+  // Indentation is half of the text of a template.
+  const pieces = strings.map((text, at) => text.replaceAll(/\n\s*/g, '\n') + markupOf(parts[at]));
   return new Html(pieces.join(''));
-}
-
-/** Templates without their indentation, made once for each: it is half of their text. */
-const known = new WeakMap<TemplateStringsArray, readonly string[]>();
-
-function unindented(strings: TemplateStringsArray): readonly string[] {
-  const before = known.get(strings);
-  if (before !== undefined) return before;
-  const shorter = strings.map((text) => text.replaceAll(/\n\s*/g, '\n'));
-  known.set(strings, shorter);
-  return shorter;
 }
 
 /** Markup that this program is made of; never anything that came from outside. */
