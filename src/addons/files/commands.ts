@@ -27,7 +27,7 @@ export async function openFiles(
       source.guards
         .filter(({ guard }) => place === null || guard.namespace === place)
         .filter(({ guard }) => name === null || guard.name === name)
-        .map((one) => fileSnapshot(one, source.guards)),
+        .map(fileSnapshot),
     pod: async (name) => namedPod(here, name),
     recordEvent: async () => null,
     close: () => source.close(),

@@ -11,7 +11,7 @@ import type { Answer, Guard, PodFacts } from '../../decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../etcd/port.ts';
 import type { ActiveMs } from '../../sharing/clock.ts';
 import { hostOf } from '../../cluster/connections/address.ts';
-import { type LoadedGuard } from './file-guards.ts';
+import type { LoadedGuard } from './file-guards.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { matchesLabels } from '../../cluster/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
@@ -33,6 +33,8 @@ export interface FileGuard {
   readonly ledger: MemoryLedger;
   readonly loaded: LoadedGuard;
   readonly etcd: EtcdCluster;
+  /** Other guards that name one of its pods; which pods a selector means only labels tell. */
+  readonly rivals: readonly string[];
   /** The cluster as it would be read for this pod; null asks for no pod in particular. */
   clusterFor(pod: string | null): GuardedCluster;
 }
@@ -55,9 +57,13 @@ export class FileSource implements GuardSource {
   /** Takes over a new version of the files. Ledgers stay, connections too where nothing changed. */
   replace(loaded: readonly LoadedGuard[]): void {
     const next = new Map<string, FileGuard>();
+    const naming = Map.groupBy(loaded.flatMap(namedPods), ({ pod }) => pod);
     for (const one of loaded) {
-      const key = guardKey(one.document.metadata);
-      next.set(key, fileGuard(one, this.#context, this.#guards.get(key) ?? null));
+      const { metadata } = one.document;
+      const key = guardKey(metadata);
+      const guards = namedPods(one).flatMap(({ pod }) => naming.get(pod) ?? []);
+      const rivals = [...new Set(guards.map(({ by }) => by))].filter((by) => by !== metadata.name);
+      next.set(key, { ...fileGuard(one, this.#context, this.#guards.get(key) ?? null), rivals });
     }
     for (const [key, old] of this.#guards) {
       if (next.get(key)?.etcd !== old.etcd) old.etcd.close();
@@ -79,6 +85,11 @@ export class FileSource implements GuardSource {
   }
 }
 
+function namedPods({ document: { metadata, spec } }: LoadedGuard) {
+  const pods = Object.keys(spec.members.addresses);
+  return pods.map((pod) => ({ pod: `${metadata.namespace}/${pod}`, by: metadata.name }));
+}
+
 function selects({ loaded }: FileGuard, name: string, pod: Subject['pod']): boolean {
   const { members, selector } = loaded.document.spec;
   if (Object.hasOwn(members.addresses, name)) return true;
@@ -90,7 +101,7 @@ function fileGuard(
   loaded: LoadedGuard,
   context: FileSourceContext,
   before: FileGuard | null,
-): FileGuard {
+): Omit<FileGuard, 'rivals'> {
   const { metadata, spec } = loaded.document;
   const guard: Guard = {
     namespace: metadata.namespace,

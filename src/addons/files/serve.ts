@@ -4,7 +4,7 @@ import { followGuardFiles, type Fingerprints } from './file-guards.ts';
 import { FileSource } from './file-source.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { refreshClusters } from './refresh.ts';
-import { fileSnapshot, rivalsAmong } from './file-snapshot.ts';
+import { fileSnapshot } from './file-snapshot.ts';
 import { observe, type StatusSource } from '../../status/observation.ts';
 import { standingOf, type Standing } from '../../status/weaknesses.ts';
 import { activeOfThisProcess } from '../../sharing/clock.ts';
@@ -89,18 +89,15 @@ function followGuards(
 function statusFromFiles(source: FileSource, standings: WeakMap<Guard, Standing>): StatusSource {
   return {
     looksPerSecond: 20,
-    known() {
-      const rivals = rivalsAmong(source.guards);
-      return source.guards.map((one) => ({
-        namespace: one.guard.namespace,
-        name: one.guard.name,
-        standing: rivals.has(one) ? 'trouble' : (standings.get(one.guard) ?? 'unknown'),
-      }));
-    },
+    known: () =>
+      source.guards.map(({ guard, rivals }) => ({
+        namespace: guard.namespace,
+        name: guard.name,
+        standing: rivals.length > 0 ? 'trouble' : (standings.get(guard) ?? 'unknown'),
+      })),
     async look(wanted) {
-      const { guards } = source;
-      const found = guards.find(({ guard }) => guardKey(guard) === guardKey(wanted));
-      return found === undefined ? null : observe(fileSnapshot(found, guards), { source });
+      const found = source.guards.find(({ guard }) => guardKey(guard) === guardKey(wanted));
+      return found === undefined ? null : observe(fileSnapshot(found), { source });
     },
   };
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fileAcceptance, rivalsAmong } from '../../../src/addons/files/file-snapshot.ts';
+import { fileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from './guards.ts';
 
@@ -8,15 +8,16 @@ const { guards } = sourceOf(
   loadedGuard({ name: 'a', pods: ['etcd-0', 'etcd-1'] }),
   loadedGuard({ name: 'b', pods: ['etcd-1'] }),
   loadedGuard({ name: 'c', pods: ['etcd-2'] }),
+  loadedGuard({ name: 'd', pods: ['etcd-2'], namespace: 'other' }),
 );
 
 it('guards that name the same pod are rivals, and say so', () => {
-  const names = [...rivalsAmong(guards)].map(({ guard }) => guard.name);
-  expect(new Set(names)).toEqual(new Set(['a', 'b']));
-  const found = guards.map((one) => fileAcceptance(one, guards));
+  expect(guards.map(({ rivals }) => rivals)).toEqual([['b'], ['a'], [], []]);
+  const found = guards.map((one) => fileSnapshot(one).accepted);
   expect(found.map(({ reason }) => reason)).toEqual([
     'OverlapsAnotherGuard',
     'OverlapsAnotherGuard',
+    'Accepted',
     'Accepted',
   ]);
   expect(found[0]?.message).toContain('EtcdGuard b has some of its pods too');
