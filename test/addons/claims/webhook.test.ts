@@ -267,22 +267,22 @@ describe('what goes without a question to etcd', () => {
   });
 });
 
-describe('a member that may lose its data anyway', () => {
-  /** etcd-2 has a second claim, which is being deleted. */
-  function withSecondClaim(args: readonly string[]): void {
-    const { volumes, containers, ...spec } = claimingSpec('etcd-2');
-    const more = {
-      volumes: [...volumes, { name: 'second', persistentVolumeClaim: { claimName: 'second' } }],
-      containers: containers.map((one) => ({
-        ...one,
-        args,
-        volumeMounts: [...one.volumeMounts, { name: 'second', mountPath: '/second' }],
-      })),
-    };
-    api.put(podObject('etcd-2', { spec: { ...spec, ...more } }));
-    api.put(claimObject('second', { terminating: true }));
-  }
+/** etcd-2 has a second claim, which is being deleted. */
+function withSecondClaim(args: readonly string[]): void {
+  const { volumes, containers, ...spec } = claimingSpec('etcd-2');
+  const more = {
+    volumes: [...volumes, { name: 'second', persistentVolumeClaim: { claimName: 'second' } }],
+    containers: containers.map((one) => ({
+      ...one,
+      args,
+      volumeMounts: [...one.volumeMounts, { name: 'second', mountPath: '/second' }],
+    })),
+  };
+  api.put(podObject('etcd-2', { spec: { ...spec, ...more } }));
+  api.put(claimObject('second', { terminating: true }));
+}
 
+describe('a member that may lose its data anyway', () => {
   it('loses its claim where that is certain', async () => {
     withSecondClaim(['--data-dir=/data/etcd', '--wal-dir=/second/wal']);
     expect(await isFor('data-etcd-2')).toBe('allowed');

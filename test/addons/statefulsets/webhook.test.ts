@@ -162,17 +162,18 @@ it.each([
   expect((await answerTo(asked))[0]).toBe(expected);
 });
 
+const setWith = (replicas: number, whenScaled: string) =>
+  setOf({
+    replicas,
+    volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+    persistentVolumeClaimRetentionPolicy: { whenScaled },
+  });
+
 it.each([
   ['Retain', 'Delete', 'QuorumAtRisk'],
   ['Delete', 'Retain', 'allowed'],
 ])('whenScaled counts as the same edit leaves it: from %s to %s', async (before, after, then) => {
   api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
-  const setWith = (replicas: number, whenScaled: string) =>
-    setOf({
-      replicas,
-      volumeClaimTemplates: [{ metadata: { name: 'data' } }],
-      persistentVolumeClaimRetentionPolicy: { whenScaled },
-    });
   const request = { operation: 'UPDATE', oldObject: setWith(3, before), object: setWith(1, after) };
   expect((await answerTo(request))[0]).toBe(then);
 });
