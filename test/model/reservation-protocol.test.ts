@@ -10,7 +10,7 @@ import {
 } from './reservation-protocol.ts';
 
 const LIMIT = 2_000_000;
-/** Alone on a processor the largest takes some ten seconds. */
+/** Alone on a processor the largest takes up to a minute. */
 const TIMEOUT_MS = 900_000;
 
 const CALM: Partial<Surroundings> = { handOffs: false };
@@ -52,18 +52,30 @@ describe('the reservation protocol, explored to its end', { timeout: TIMEOUT_MS 
   });
 });
 
-/** What is left out, and where that shows: in the surroundings as they are, unless others are named. */
+const HALF_A_MINUTE = 'half a minute passes';
+const BY_GETS = ['0 GETs etcd-0', '0 GETs etcd-1', '0 GETs etcd-2'];
+
+/**
+ * What is left out, and where that shows: in the surroundings as they are, unless others are named. First steps only
+ * shorten the search, which would take hundreds of thousands of states from the beginning.
+ */
 const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, string[]?][] = [
   ['the ledger is written whatever is in it by now', { compareAndSwap: false }, CALM],
   ['pods are read before the ledger', { order: ['pods', 'ledger'] }, CALM],
   ['who loses the swap reads the ledger alone', { readsAllAgain: false }, CALM],
-  ['entries grow older while the pods are read', { ...GETS, agesOfLedger: false }, CALM],
+  [
+    'entries grow older while the pods are read',
+    { ...GETS, agesOfLedger: false },
+    CALM,
+    [...allowing(1, BY_GETS), 'something else refuses 0', HALF_A_MINUTE, HALF_A_MINUTE],
+  ],
   [
     'pods that the ledger names are read only if they are known',
     { ...GETS, readsPodsOfLedger: false },
     CALM,
+    allowing(1, BY_GETS),
   ],
-  ['pods come from a watch', { ...GETS, readsPodsLive: false }, CALM],
+  ['pods come from a watch', { ...GETS, readsPodsLive: false }, CALM, allowing(1, BY_GETS)],
   ['entries end after a minute and a half', { entryEndsAt: 3 }, CALM],
   ['an own entry is good for a minute and a half', { reusedUntil: 3 }, CALM],
   ['nothing is reserved', { reservesFirst: false }, CALM],
@@ -78,17 +90,16 @@ const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, st
     'a failed hand-off leaves nothing of the entry that it replaced',
     { restores: false },
     { elections: true },
-    // From the beginning it is found as well, after two hundred thousand states.
     ['etcd elects etcd-1', ...allowing(0), 'etcd elects etcd-0'],
   ],
 ];
 
 /** All the steps by which a follower is let go, the first request being for it. */
-function allowing(voter: number): readonly string[] {
+function allowing(voter: number, readingPods = ['0 reads the pods']): readonly string[] {
   return [
     `request 0 for etcd-${voter}`,
     '0 reads the ledger',
-    '0 reads the pods',
+    ...readingPods,
     `0 finds etcd-${voter} spared`,
     `0 reserves etcd-${voter}`,
     '0 is allowed',
@@ -146,7 +157,6 @@ const BACK = [
   'etcd-1 is made anew',
   'etcd-1 is back',
 ];
-const HALF_A_MINUTE = 'half a minute passes';
 
 describe('entries by name instead of uid', { timeout: TIMEOUT_MS }, () => {
   /** Whether this one can be let go after these steps, if nobody asks for another and no time passes. */
