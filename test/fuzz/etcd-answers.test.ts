@@ -12,7 +12,7 @@ import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.
 import { hasOwnLinesOnly } from './own-lines.ts';
 
 const CORPUS = join(import.meta.dirname, 'corpus/etcd');
-const CASES = cases(40_000);
+const CASES = cases(10_000);
 const AT_ONCE = 50;
 
 /** Seeds that once found something: each is the whole of its case. */

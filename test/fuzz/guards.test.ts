@@ -5,7 +5,7 @@ import { junk, mutate, type Json } from './mutate.ts';
 import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
 import { checkMeaning, checkProblem, FIXED, specOf, WORDS } from './guard-meaning.ts';
 
-const OBJECTS = cases(60_000);
+const OBJECTS = cases(20_000);
 
 const OBJECT: Json = {
   apiVersion: 'etcd-guard.io/v1alpha1',

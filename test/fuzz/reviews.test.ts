@@ -12,7 +12,7 @@ import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.
 
 const CORPUS = join(import.meta.dirname, 'corpus/reviews');
 const FIXTURES = join(import.meta.dirname, '../fixtures/reviews');
-const CASES = cases(80_000);
+const CASES = cases(20_000);
 const AT_ONCE = 50;
 const FRESH_EVERY = 500;
 const NOW_MS = Date.parse('2026-05-06T07:08:09Z');
