@@ -205,7 +205,7 @@ describe('an installation', () => {
         'name',
       );
       expect(left.stdout).not.toContain('etcd-guard');
-      // As docs/operating.md says.
+      // As docs/upgrading.md says.
       const rest = ['get', 'secrets,leases', '-n=etcd-guard', '-o=name'];
       expect((await cluster.api.kubectl(...rest)).stdout.split('\n')).toEqual([
         'secret/etcd-guard-tls',
@@ -281,7 +281,7 @@ describe('an installation', () => {
   );
 
   it(
-    'by manifests goes without a refusal for want of a guard, as docs/operating.md says',
+    'by manifests goes without a refusal for want of a guard, as docs/upgrading.md says',
     async () => {
       const undecidedOnes = await undecided(async () => {
         await cluster.api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');
