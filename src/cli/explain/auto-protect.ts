@@ -1,7 +1,8 @@
 import type { Explanations } from './reasons.ts';
 
 const LEFT_OUT = 'not protected';
-const BY_INIT = 'Protect it by `etcd-guard init`.';
+const BY_HAND = 'by hand (docs/protect-your-etcd.md)';
+const BY_INIT = `Protect it ${BY_HAND}.`;
 
 /** Every reason of auto-protect's Events, and of `etcdguard_unguarded_pods`. */
 export const AUTO_PROTECT_REASONS: Explanations = {
@@ -18,13 +19,13 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   NotReached: [
     LEFT_OUT,
     'It has an EtcdGuard, to which no quorum has answered yet.',
-    'See why: `kubectl describe etcdguard`.',
+    'See why: `kubectl describe etcdguard NAME -n NS`.',
     'Let the guard through the NetworkPolicies of that namespace.',
   ],
   NeedsSecrets: [
     LEFT_OUT,
     'Reaching it takes a Secret that the guard may not read.',
-    'Turn on `autoProtect.secrets`, or use `etcd-guard init`, which grants that Secret alone.',
+    `Turn on \`autoProtect.secrets\`, or protect it ${BY_HAND}, which grants that Secret alone.`,
   ],
   UnknownConnection: [
     LEFT_OUT,
@@ -55,13 +56,13 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   LabelRemoved: [
     LEFT_OUT,
-    'The namespace has lost its label, which is not put back while its guards are there.',
+    'The namespace has lost its label, which is not put back while its EtcdGuards are there.',
     'Set `etcd-guard.io/protect` to `auto` or `disabled`, in Git if the namespace comes from there.',
   ],
   TooManyGuards: [
     LEFT_OUT,
     'The namespace has as many EtcdGuards as `--auto-protect-limit` allows.',
-    'Raise that, or use `etcd-guard init`.',
+    `Raise that, or protect it ${BY_HAND}.`,
   ],
   GuardDeleted: [
     LEFT_OUT,

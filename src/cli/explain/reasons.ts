@@ -21,7 +21,7 @@ const DECISIONS: Explanations<Reason> = {
   NotGuarded: [
     'allowed',
     'No EtcdGuard in its namespace selects the pod, so it is not protected. Pods of Jobs are no members, and never protected.',
-    "If it is an etcd pod, look at the guard's spec.selector and the pod's labels: `kubectl get etcdguards -o yaml`, `kubectl get pod POD --show-labels`.",
+    "If it is an etcd pod, look at the guard's spec.selector and the pod's labels: `kubectl get etcdguards -n NS -o yaml`, `kubectl get pod POD -n NS --show-labels`.",
   ],
   AlreadyGoing: [
     'allowed',
@@ -32,7 +32,7 @@ const DECISIONS: Explanations<Reason> = {
     'allowed, with a warning and an Event',
     'The EtcdGuard has spec.suspend: true, or it has policy.shutdown: Allow and the StatefulSet is deleted or scaled to 0: this etcd is being shut down on purpose, and each of its pods may go. etcd was not asked.',
     'Nothing, if it is to be shut down.',
-    `To protect it again: \`kubectl patch etcdguard NAME --type=merge -p '{"spec":{"suspend":false}}'\`.`,
+    `To protect it again: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":false}}'\`.`,
   ],
   NotRunningHere: [
     'allowed',
@@ -47,7 +47,7 @@ const DECISIONS: Explanations<Reason> = {
   BreakGlass: [
     'allowed, with a warning, an Event and a metric',
     'The pod has the annotation etcd-guard.io/break-glass with a reason, and that has not expired. etcd was not asked.',
-    'If that was not intended, remove it: `kubectl annotate pod POD etcd-guard.io/break-glass-`.',
+    'If that was not intended, remove it: `kubectl annotate pod POD -n NS etcd-guard.io/break-glass-`.',
     'Next time set an end: etcd-guard.io/break-glass-until takes a time such as 2030-01-31T12:00:00Z.',
   ],
   ExemptCaller: [
@@ -162,7 +162,7 @@ const OTHERS: Explanations = {
   NotLocked: [
     'allowed',
     'No ExclusiveLock in force covers the object.',
-    "If one should, compare the object's labels with the lock's selector, resources and conditions: `kubectl describe exclusivelock NAME`.",
+    "If one should, compare the object's labels with the lock's selector, resources and conditions: `kubectl describe exclusivelock NAME -n NS`.",
   ],
   Exclusive: [
     'allowed',

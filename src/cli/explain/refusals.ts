@@ -27,13 +27,13 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
   QuorumAtRisk: [
     [
       'POD has to wait',
-      'Nothing is broken: a member is being deleted, or was just allowed to go. If its pod stays after all, it counts again after two minutes.',
+      'Nothing is broken: another member is being deleted, or was just allowed to go. If that pod stays after all, it counts again after two minutes.',
       `Retry once that member is healthy. To wait for it: \`${guardCommand('wait POD -n NS --for=deletable --timeout=5m')}\`.`,
     ],
     [
       "… MEMBER doesn't answer",
       'Another member is down, or the guard is cut off from it.',
-      'Check its pod, node and network: `kubectl describe pod MEMBER -n NS`. Its own pod may be deleted while the others are healthy.',
+      'Check its pod, node and network: `kubectl describe pod MEMBER -n NS`. The pod of MEMBER may be deleted while the others are healthy.',
     ],
     [
       '… MEMBER is down',
@@ -55,7 +55,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
     [
       "… MEMBER can't be asked",
       'Two pods have the same address.',
-      'Correct spec.members.addresses.',
+      'Correct spec.members.addresses of the EtcdGuard.',
     ],
     [
       '… MEMBER would lose its data with its pod',
@@ -70,7 +70,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
     [
       '… a cluster of … can spare none',
       'With one or two voters, the quorum is all of them.',
-      'Add members. Or accept that etcd stops until the pod is back: set policy.quorum to Warn.',
+      'Add members. Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
     ],
     [
       '… only N of M expected voters are members',
@@ -84,7 +84,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
     ],
     [
       '… StatefulSet NAME … would stop etcd cluster NAME',
-      'Scaling, renumbering or deleting it would take more pods than etcd can spare.',
+      'Or "would leave … too few voters". Scaling, renumbering or deleting it would take more pods than etcd can spare.',
       'For fewer members, remove them from etcd first. To keep the pods of a StatefulSet that you delete, add --cascade=orphan.',
       `To stop etcd, suspend its guard, then retry: \`kubectl patch etcdguard GUARD -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
     ],
@@ -109,11 +109,16 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
       "The message goes on with the cause: members disagree or can't serve a read, time ran out, a Secret is unusable, or the reservation could not be written.",
       `Retry in a few seconds. If it lasts, see what each member answers: \`${guardCommand('status -n NS')}\`.`,
     ],
+    [
+      "… StatefulSet NAME … is refused: etcd cluster NAME can't be judged",
+      'It would lose pods, and whether etcd can spare them is not known.',
+      'As above. To stop this etcd anyway, set spec.suspend of its EtcdGuard.',
+    ],
   ],
   AmbiguousGuard: [
     [
       'POD is selected by N EtcdGuards',
-      'Their selectors overlap.',
+      'Their selectors overlap. Of a StatefulSet the message says "N EtcdGuards select its pods".',
       'Change them so that only one matches, or delete the others.',
     ],
   ],
@@ -123,7 +128,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
       'A member that comes back empty under its old id ends at once, or votes and can lose acknowledged writes.',
       'If the message says that etcd needs this copy, or may, repair the other members first.',
       `If etcd is healthy, replace the member (${STEPS_BELOW}). The message has the commands filled in.`,
-      'To remove the whole etcd, set spec.suspend first.',
+      'To remove the whole etcd, first set spec.suspend of its EtcdGuard.',
     ],
   ],
   Locked: [

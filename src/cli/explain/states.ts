@@ -16,22 +16,22 @@ export const TROUBLES: Explanations = {
   Suspended: [
     'nothing is protected, on purpose',
     'This etcd is being shut down (spec.suspend is true): each of its pods may be deleted.',
-    `Once it is to run again: \`kubectl patch etcdguard NAME --type=merge -p '{"spec":{"suspend":false}}'\`.`,
+    `Once it is to run again: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":false}}'\`.`,
   ],
   NamespaceNotLabelled: [
     'nothing is protected',
     'The namespace lacks the label, so the API server does not call the guard for it. The other columns still show how etcd is, and how many members it could spare.',
-    "Run the command in the condition's message: `kubectl describe etcdguard NAME`.",
+    "Run the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
   ],
   WebhookNotRegistered: [
     'nothing is protected',
     "The guard's webhook configuration is missing, so the API server does not call the guard in any namespace.",
-    'Install it again: `kubectl apply -k deploy`, or `helm upgrade`.',
+    'Restore it by an upgrade, even to the same version (docs/upgrading.md#upgrade).',
   ],
   NoSignOfEtcd: [
     'nothing but evictions is judged',
     "These pods don't look like etcd, so the API server does not ask the guard before it deletes them.",
-    "Run the command in the condition's message, which gives them a label by which they are known: `kubectl describe etcdguard NAME`.",
+    "Run the command in the condition's message, which gives them a label by which they are known: `kubectl describe etcdguard NAME -n NS`.",
   ],
   Invalid: [
     'deletions of its pods are refused',
@@ -140,7 +140,7 @@ export const TROUBLES: Explanations = {
   InjectionNotInstalled: [
     'new pods are made as they are',
     'The EtcdGuard has spec.inject, but the component injection is not installed. Protection does not depend on it.',
-    'Set injection.enabled=true of the chart, or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: `kubectl rollout restart`.',
+    'Set injection.enabled=true of the chart, or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: `kubectl rollout restart statefulset NAME -n NS`.',
   ],
 };
 
@@ -183,7 +183,8 @@ const FIT = 'the pod is Ready once its containers are';
 const UNFIT = 'the pod is not Ready';
 const UNKNOWN = 'a new pod is not Ready yet, a Ready pod stays Ready';
 
-const READ_IT = 'Read the message: `kubectl get pod POD -o yaml` has it, under status.conditions.';
+const READ_IT =
+  'Read the message: `kubectl get pod POD -n NS -o yaml` has it, under status.conditions.';
 const BEFORE_A_QUORUM =
   'While a whole cluster starts: no pod can pass the gate before a quorum runs, so podManagementPolicy has to be Parallel, and the headless Service needs publishNotReadyAddresses: true.';
 
@@ -192,7 +193,7 @@ export const GATE_STATES: Explanations = {
   HealthyVoter: [
     FIT,
     'Its member is a healthy voter that has caught up with the leader.',
-    'Nothing. If the pod is still not Ready, check its probes: `kubectl describe pod POD`.',
+    'Nothing. If the pod is still not Ready, check its probes: `kubectl describe pod POD -n NS`.',
   ],
   Behind: [
     UNFIT,
@@ -224,7 +225,7 @@ export const GATE_STATES: Explanations = {
     UNKNOWN,
     'Its member does not answer etcd-guard, or denies access; the message has the cause. That is normal while etcd starts.',
     READ_IT,
-    "If it lasts, read etcd's log: `kubectl logs POD`.",
+    "If it lasts, read etcd's log: `kubectl logs POD -n NS`.",
     `If no member answers etcd-guard, check spec.members of the EtcdGuard (port, TLS, user) and the network: \`${guardCommand('status -A')}\`.`,
   ],
   NoMemberList: [
@@ -275,7 +276,7 @@ export const LOCK_STATES: Explanations = {
   NamespaceNotLabelled: [
     'the lock has no effect',
     'The namespace lacks the label, so the API server does not call the webhook for locks.',
-    "Run the command in the condition's message: `kubectl describe exclusivelock NAME`.",
+    "Run the command in the condition's message: `kubectl describe exclusivelock NAME -n NS`.",
   ],
   ResourceNotAsked: [
     'some of its resources are not locked',

@@ -93,7 +93,7 @@ it('docs/refused.md says the same of each refusal', async () => {
 
 it('docs/auto-protect.md says the same of what is left out', async () => {
   const made = EXPLANATIONS.filter(({ outcome }) => outcome === 'not protected (auto-protect)')
-    .map(({ reason, means, next }) => `| \`${reason}\` | ${means} | ${next.join(' ')} |\n`)
+    .map(({ reason, means, next }) => `| \`${reason}\` | ${means} | ${linked(next.join(' '))} |\n`)
     .join('');
   const rows = /(?<=\| next step \|\n.+\n)(?:\|.+\n)+/;
   expect(await partOf('auto-protect.md', rows, made)).toBe(made);

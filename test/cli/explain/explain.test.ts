@@ -104,6 +104,18 @@ describe('every reason', () => {
     expect(out()).toMatch(/`kubectl exec .+ handoff POD -n NS --yes`/);
   });
 
+  it('has steps that take kubectl alone, and name the namespace of their object', () => {
+    const steps = EXPLANATIONS.flatMap(({ cases, next }) => [...cases.flat(), ...next]).join('\n');
+    const commands = steps.match(/(?<=`)(kubectl|etcd-guard) [^`]+/g) ?? [];
+    expect(commands.length).toBeGreaterThan(40);
+    const failing = commands.filter(
+      (command) =>
+        command.startsWith('etcd-guard') ||
+        (/\b(POD|MEMBER|NAME|GUARD|CLAIM|LOCK)\b/.test(command) && !command.includes(' -n NS')),
+    );
+    expect(failing).toEqual([]);
+  });
+
   it('is a sentence or more, and fits a narrow terminal', () => {
     for (const { reason, means, next } of EXPLANATIONS) {
       const texts = [means, ...next];
