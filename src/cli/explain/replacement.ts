@@ -4,11 +4,11 @@ export const STEPS_BELOW = 'steps below';
 /** How to replace a member with its data, for those who don't have docs/claims.md at hand. */
 export const REPLACEMENT: readonly string[] = [
   'Save a snapshot of a healthy member: `etcdctl snapshot save FILE`.',
-  "If the member is down, set ETCD_INITIAL_CLUSTER_STATE=existing in its StatefulSet's template.",
   'Remove the member: `etcdctl member remove ID`. Before that, `etcdctl member list` has its id and URL.',
+  'Have its next pod start with --initial-cluster-state=existing. Where variables set etcd up: `kubectl set env statefulset/NAME -n NS ETCD_INITIAL_CLUSTER_STATE=existing`.',
   'Empty its data directory. In a StatefulSet: `kubectl delete pvc/CLAIM pod/POD -n NS`.',
   'Add it under its old name and URL: `etcdctl member add POD --peer-urls=URL`.',
-  'Its new pod needs --initial-cluster-state=existing. If it ran before the member was added, delete that pod once more.',
+  'If the new pod does not join, it started too early, or with the state new: delete claim and pod once more.',
   'Of members that run, replace one at a time, the leader last, and wait until all are healthy in between.',
   'Of members that are down, remove all first, then add and start them one by one.',
 ];

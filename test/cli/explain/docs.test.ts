@@ -100,9 +100,9 @@ it('docs/auto-protect.md says the same of what is left out', async () => {
 });
 
 it('docs/claims.md replaces a member by the same commands, in the same order', async () => {
-  const commands = /snapshot save|member remove|delete pvc|member add/g;
+  const commands = /snapshot save|member remove|set env|delete pvc|member add/g;
   const [, block = ''] = (await read('claims.md')).split('```');
-  expect(block.match(commands)).toHaveLength(4);
+  expect(block.match(commands)).toHaveLength(5);
   expect(block.match(commands)).toEqual(REPLACEMENT.join('\n').match(commands));
 });
 
