@@ -118,7 +118,7 @@ test('grants what it takes, to the account that the guard runs as, and docs/inje
 
 test('docs/injection.md has an EtcdGuard whose spec.inject the program takes', () => {
   const docs = readFileSync(join(DEPLOY, '../docs/injection.md'), 'utf8');
-  const [, yaml = ''] = /```yaml\n(kind: EtcdGuard[\s\S]+?)```/.exec(docs) ?? [];
+  const [, yaml = ''] = /```yaml\n(apiVersion[\s\S]+?)```/.exec(docs) ?? [];
   const { spec } = z.object({ spec: z.unknown() }).parse(parse(yaml));
   expect(guardSpec.parse(spec).inject).toEqual({
     files: [{ configMap: 'etcd-config', mountPath: '/etc/config', inInitContainers: false }],
