@@ -23,5 +23,7 @@ export function utf8(content: Buffer): Buffer {
 
 /** What is in the file, as text; rejects like `fs.readFile`. */
 export async function readText(file: string): Promise<string> {
-  return utf8(await readFile(file)).toString();
+  const text = utf8(await readFile(file)).toString();
+  // YAML, and so kubectl, ends a line at a carriage return alone, too; our parser does not.
+  return text.replaceAll(/\r(?!\n)/g, '\n');
 }

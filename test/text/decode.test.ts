@@ -6,6 +6,7 @@ import { CredentialSource } from '../../src/cluster/api/credentials.ts';
 import { openBearerToken } from '../../src/webhook/server/bearer-token.ts';
 import { openCertificate } from '../../src/webhook/server/certificate.ts';
 import { openClientAuthority } from '../../src/webhook/server/client-authority.ts';
+import { readText } from '../../src/text/decode.ts';
 import { CertificateAuthority, type Certificate } from '../harness/certificates.ts';
 import { SAVED } from './saved.ts';
 
@@ -34,6 +35,11 @@ function at(name: string): string {
 function lines(pem: unknown): readonly string[] {
   return String(pem).trim().split(/\r?\n/);
 }
+
+it('a carriage return alone ends a line, and with it a comment', async () => {
+  await writeFile(at('old.yaml'), '# ours\rkind: EtcdGuard\r\nspec: {}\r');
+  expect(await readText(at('old.yaml'))).toBe('# ours\nkind: EtcdGuard\r\nspec: {}\n');
+});
 
 describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
   beforeAll(async () => {
