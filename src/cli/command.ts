@@ -24,10 +24,7 @@ export function exitFor(error: unknown, { err }: Pick<Streams, 'err'>): number {
   return error.exitCode;
 }
 
-/**
- * A command as `main.ts` runs it: opens what it needs, and closes that again. Resolves with the exit code; rejects
- * with a sentence where the cluster keeps it from an answer.
- */
+/** A command as `main.ts` runs it: opens what it needs, and closes that again. Resolves with the exit code. */
 export function command<Config, Opened extends { close(): void }>(
   open: (config: Config, around: Surroundings) => Promise<Opened>,
   run: (config: Config, opened: Opened, streams: Streams) => Promise<number>,
@@ -42,8 +39,8 @@ export function command<Config, Opened extends { close(): void }>(
         opened.close();
       }
     } catch (error) {
-      if (isFromCluster(error)) throw new Error(explained(error), { cause: error });
-      const exitCode = exitFor(error, streams);
+      const why = isFromCluster(error) ? new CommandError([explained(error)], 3) : error;
+      const exitCode = exitFor(why, streams);
       return streams.stop.aborted ? Number(streams.stop.reason) : exitCode;
     }
   };
