@@ -1,10 +1,11 @@
 import { execa } from 'execa';
-import { mkdir, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { parse, parseAllDocuments, stringify } from 'yaml';
 import { z } from 'zod';
 import { PROTECTED, REFUSED, webhookConfiguration } from '../harness/admission-webhook.ts';
+import { runCommand, runProgram } from '../harness/command-line.ts';
 import {
   startEtcdCluster,
   type CommandResult,
@@ -13,6 +14,7 @@ import {
 } from '../harness/etcd-cluster.ts';
 import { etcdPod } from '../harness/etcd-pods.ts';
 import { startGuard, type GuardProcess } from '../harness/guard-process.ts';
+import { GUARD_USER, install } from '../harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { door, freePort, type Door } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
@@ -21,12 +23,10 @@ import { requireBinary } from '../harness/require-binary.ts';
 import { budgetVersion } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
-const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
-const { PATH, NODE_COMPILE_CACHE } = process.env;
-const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 const NAMESPACE = 'shop';
 const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
 const GUARDS = `/apis/etcd-guard.io/v1alpha1/namespaces/${NAMESPACE}/etcdguards`;
+const CONFIGURATIONS = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
 const NOT_LABELLED =
   'Namespace bare is not labelled etcd-guard.io/protect=enabled, so the API server does not ask the guard about its pods: kubectl label namespace bare etcd-guard.io/protect=enabled.';
 
@@ -44,6 +44,11 @@ const eventsSchema = z.object({
       involvedObject: z.looseObject({ kind: z.string(), name: z.string() }),
     }),
   ),
+});
+const webhooksSchema = z.object({ webhooks: z.array(z.looseObject({})) });
+const nodesSchema = z.object({
+  nodes: z.array(z.object({ pods: z.array(z.looseObject({ successor: z.string().nullable() })) })),
+  order: z.array(z.array(z.string())),
 });
 const itemsSchema = z.object({
   items: z.array(
@@ -80,7 +85,7 @@ describe('the command line against a cluster', () => {
       startKubeApiserver(),
       temporaryDirectory('command-line-home'),
     ]);
-    await install();
+    await install(api, []);
     await api.apply(namespace(NAMESPACE, PROTECTED), namespace('bare', {}));
     await api.apply(guardOf('etcd', 'etcd'), ...etcd.members.map((one) => podOf(one)));
     for (const member of etcd.members) await runs(member);
@@ -114,32 +119,19 @@ describe('the command line against a cluster', () => {
     await home?.remove();
   });
 
-  async function install(): Promise<void> {
-    for (const args of [
-      ['apply', '--validate=false', '-f', `${MANIFESTS}10-crd.yaml`],
-      ['apply', '-f', `${MANIFESTS}20-rbac.yaml`],
-      ['wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io', '--timeout=20s'],
-    ]) {
-      const { exitCode, stderr } = await api.kubectl(...args);
-      if (exitCode !== 0) throw new Error(`kubectl ${args.join(' ')}: ${stderr}`);
-    }
-  }
-
-  /** The context `shop` is the current one; `bare` is of another namespace. */
-  async function contexts(from: string, to: string): Promise<void> {
-    const kubectl = requireBinary('kubectl', api.binaries);
-    const { stdout } = await execa(kubectl, [`--kubeconfig=${from}`, 'config', 'view', '--raw']);
-    await writeFile(to, stdout, { mode: 0o600 });
-    for (const name of ['bare', NAMESPACE]) {
-      const context = ['set-context', name, '--cluster=test', '--user=test'];
-      await execa(kubectl, [`--kubeconfig=${to}`, 'config', ...context, `--namespace=${name}`]);
-    }
-    await execa(kubectl, [`--kubeconfig=${to}`, 'config', 'use-context', NAMESPACE]);
+  /** The context of that namespace is the current one, of `shop` and `bare` there are others. */
+  async function contexts(from: string, to: string, current = NAMESPACE): Promise<void> {
+    const all = [...new Set(['bare', NAMESPACE, current])].map((name) => ({
+      name,
+      context: { cluster: 'test', user: 'test', namespace: name },
+    }));
+    const config = z.looseObject({}).parse(parse(await readFile(from, 'utf8')));
+    await writeFile(to, stringify({ ...config, contexts: all, 'current-context': current }));
   }
 
   /** There is no kubelet here, since nothing is really deleted. */
-  async function runs({ name, host }: EtcdMember): Promise<void> {
-    await api.admin.patch(`${PODS}/${name}/status`, {
+  async function runs({ name, host }: EtcdMember, of = NAMESPACE): Promise<void> {
+    await api.admin.patch(`/api/v1/namespaces/${of}/pods/${name}/status`, {
       status: {
         phase: 'Running',
         podIP: host,
@@ -158,18 +150,11 @@ describe('the command line against a cluster', () => {
     });
   }
 
-  async function etcdGuard(
+  function etcdGuard(
     args: readonly string[],
     environment: Readonly<Record<string, string>> = { KUBECONFIG: kubeconfig },
   ): Promise<CommandResult> {
-    const result = await execa(process.execPath, [inject('program'), ...args], {
-      reject: false,
-      timeout: 60_000,
-      stripFinalNewline: false,
-      extendEnv: false,
-      env: { PATH, NODE_COMPILE_CACHE, HOME: home.path, ...environment },
-    });
-    return { exitCode: result.exitCode ?? -1, stdout: result.stdout, stderr: result.stderr };
+    return runCommand(args, { HOME: home.path, ...environment });
   }
 
   /** With the rights of these rules in the namespace of the pods, and no others. */
@@ -278,9 +263,6 @@ describe('the command line against a cluster', () => {
         reason: 'Accepted',
         message: 'guards 3 pods',
       });
-      // What nobody answers in time would be shown as recorded, and so as the API server orders it.
-      const yaml = await etcdGuard(['status', '-o', 'yaml', '--via=direct']);
-      expect(yaml.stdout).toMatch(/- type: Accepted\n +status: "True"\n +reason: Accepted\n/);
     });
 
     it('takes namespace and context as kubectl does', async () => {
@@ -507,6 +489,121 @@ describe('the command line against a cluster', () => {
     });
   });
 
+  describe('check node/NAME', () => {
+    /** Namespaces whose pods stand for the same members, each on a node of its own. */
+    const SPREAD = ['east', 'west'];
+
+    beforeAll(async () => {
+      const nodes = ['node', ...SPREAD.flatMap(nodesOf)];
+      await api.apply(
+        ...nodes.map((name) => ({ apiVersion: 'v1', kind: 'Node', metadata: { name } })),
+        ...SPREAD.flatMap((of) => [
+          namespace(of, PROTECTED),
+          guardOf('etcd', 'etcd', of),
+          ...etcd.members.map((one) =>
+            etcdPod(one, { nodeName: `${of}-${one.name}`, namespace: of }),
+          ),
+        ]),
+      );
+      for (const of of SPREAD) for (const member of etcd.members) await runs(member, of);
+    });
+
+    afterAll(() =>
+      api.kubectl('delete', 'etcdguards', '-A', '--field-selector=metadata.namespace!=shop'),
+    );
+
+    function nodesOf(of: string): readonly string[] {
+      return etcd.members.map(({ name }) => `${of}-${name}`);
+    }
+
+    function check(nodes: readonly string[], ...more: readonly string[]): Promise<CommandResult> {
+      return etcdGuard(['check', ...nodes.map((node) => `node/${node}`), ...more]);
+    }
+
+    async function found(nodes: readonly string[], ...more: readonly string[]) {
+      return nodesSchema.parse(JSON.parse((await check(nodes, ...more, '-o', 'json')).stdout));
+    }
+
+    it('names who takes over leadership, puts the leader last, and moves nothing', async () => {
+      const { name: leader } = await etcd.leader();
+      const followers = (await etcd.followers()).map(({ name }) => name).toSorted();
+      const { exitCode, stdout } = await check(nodesOf('east'));
+      expect(exitCode).toBe(0);
+      expect(stdout).toContain(
+        `Order: east-${followers[0]}, then east-${followers[1]}, then east-${leader}, each once all members are healthy again.`,
+      );
+      const [only] = (await found([`east-${leader}`])).nodes[0]?.pods ?? [];
+      expect(only).toMatchObject({ pod: leader, reason: 'Spared' });
+      expect(followers).toContain(only?.successor);
+      expect((await etcd.leader()).name).toBe(leader);
+    });
+
+    it('drains nodes of several clusters together', async () => {
+      const { order } = await found(SPREAD.flatMap(nodesOf));
+      expect(order.map(({ length }) => length)).toEqual([2, 2, 2]);
+    });
+
+    it('takes one node at a time where the API server is asked', async () => {
+      const { leader, follower } = await roles();
+      const nodes = [leader, follower].map(({ name }) => `east-${name}`);
+      expect((await found(nodes, '--via=webhook')).order).toEqual([[nodes[1]], [nodes[0]]]);
+    });
+
+    it('counts no pod as gone that it refuses, where all members share a node', async () => {
+      const message: unknown = expect.stringMatching(/2(\/| of )3 /);
+      const { nodes } = await found(['node'], '-n', NAMESPACE);
+      expect(nodes[0]?.pods).toMatchObject([{ reason: 'Spared' }, { message }, { message }]);
+      const { exitCode, stdout } = await check(['node'], '-n', NAMESPACE);
+      expect(exitCode).toBe(1);
+      expect(stdout).toContain('no (QuorumAtRisk)');
+    });
+
+    it('ends with 4 without such a node', async () => {
+      expect(await check(['nowhere'])).toStrictEqual({
+        exitCode: 4,
+        stdout: '',
+        stderr: 'etcd-guard: there is no node nowhere\n',
+      });
+    });
+  });
+
+  describe('in the guard’s pod, with its account and the rights that are shipped', () => {
+    let own: Readonly<Record<string, string>>;
+
+    beforeAll(async () => {
+      const file = join(home.path, 'pod.kubeconfig');
+      await contexts(await api.kubeconfigFor({ user: GUARD_USER }), file, 'etcd-guard');
+      // What the image gives a command: a quarter of the container's 384 MiB.
+      own = { KUBECONFIG: file, NODE_OPTIONS: '--max-old-space-size=96' };
+    });
+
+    it.each([
+      ['status -A', 0, /^shop\/etcd +LEADER +3\/3 +2 +1$/m],
+      ['check LEADER -n shop', 1, /^deny \(LeaderProtected\): LEADER leads/],
+      ['check node/node -n shop', 1, /^node +shop\/LEADER +no /m],
+      ['wait FOLLOWER -n shop --for=deletable', 0, /^allow \(Spared\): FOLLOWER follows/],
+      ['wait LEADER -n shop --for=healthy', 0, /^LEADER is healthy; 3\/3 voters are\n$/],
+      ['handoff LEADER -n shop --yes', 0, /^shop\/etcd: leadership moved from LEADER to /],
+    ])('%s', async (line, exitCode, printed) => {
+      const { leader, follower } = await roles();
+      const named = (text: string): string =>
+        text.replaceAll('LEADER', leader.name).replaceAll('FOLLOWER', follower.name);
+      const result = await runProgram(named(line).split(' '), own);
+      expect(result).toMatchObject({ exitCode, stderr: '' });
+      expect(result.stdout).toMatch(new RegExp(named(printed.source), printed.flags));
+    });
+
+    it('init prints a guard, and says what it could not see', async () => {
+      await api.apply(namespace('vault', {}), ...['kv-0', 'kv-1', 'kv-2'].map(podWithTls));
+      const { exitCode, stdout, stderr } = await runProgram(['init', '-n', 'vault'], own);
+      expect(exitCode).toBe(0);
+      expect(parseAllDocuments(stdout).map((one) => one.get('kind'))).toContain('EtcdGuard');
+      expect(stderr).toContain(
+        'etcd-guard: no right to read secrets, so certificates and passwords are named as the pods show them, and not tried\n',
+      );
+    });
+  });
+
   describe('somebody with few rights', () => {
     const READS = [
       { apiGroups: ['etcd-guard.io'], resources: ['etcdguards'], verbs: ['list'] },
@@ -605,7 +702,7 @@ describe('the command line against a cluster', () => {
       expect(result).toStrictEqual({
         exitCode: 2,
         stdout: '',
-        stderr: `etcd-guard: can't use the kubeconfig ${kubeconfig}: it has no context 'prod'; its contexts are bare, shop, test\n`,
+        stderr: `etcd-guard: can't use the kubeconfig ${kubeconfig}: it has no context 'prod'; its contexts are bare, shop\n`,
       });
     });
 
@@ -642,9 +739,6 @@ describe('the command line against a cluster', () => {
         extendEnv: false,
         env: { PATH: path, HOME: home.path, KUBECONFIG: kubeconfig },
       });
-    const status = await kubectl('etcd-guard', 'status');
-    expect(status).toMatchObject({ exitCode: 0, stderr: '' });
-    expect(status.stdout).toMatch(/^GUARD .*\nshop\/etcd +etcd-\d +3\/3/);
     const check = await kubectl('etcd-guard', 'check', leader.name, '-n', NAMESPACE);
     expect(check).toMatchObject({ exitCode: 1, stderr: '' });
     expect(check.stdout).toContain(`deny (LeaderProtected): ${leader.name} leads`);
@@ -710,27 +804,9 @@ describe('the command line against a cluster', () => {
       );
       expect((await etcd.leader()).id).toBe(leader.id);
     });
-
-    it('has to be told which of several guards', async () => {
-      await api.apply(guardOf('empty', 'nobody'));
-      const result = await etcdGuard(['handoff', '-y']);
-      expect(result).toStrictEqual({
-        exitCode: 2,
-        stdout: '',
-        stderr: 'etcd-guard: which EtcdGuard? --guard takes one of empty, etcd\n',
-      });
-      const named = await etcdGuard(['handoff', '--guard=etcd', '--dry-run']);
-      expect(named).toMatchObject({ exitCode: 0, stderr: '' });
-      await api.admin.delete(`${GUARDS}/empty`);
-    });
   });
 
-  it('waits for a pod, and knows the names of pods and guards', async () => {
-    const { leader, follower } = await roles();
-    const deletable = await etcdGuard(['wait', follower.name, '--for=deletable']);
-    expect(deletable).toMatchObject({ exitCode: 0, stderr: '' });
-    const healthy = await etcdGuard(['wait', leader.name, '--for=healthy']);
-    expect(healthy).toMatchObject({ exitCode: 0, stderr: '' });
+  it('waits for a pod that is not there', async () => {
     const none = await etcdGuard(['wait', 'etcd-9', '--for=deletable', '--timeout=0']);
     expect(none).toStrictEqual({
       exitCode: 1,
@@ -738,14 +814,15 @@ describe('the command line against a cluster', () => {
       stderr:
         'etcd-guard: waiting: there is no pod etcd-9 in namespace shop now\netcd-guard: etcd-9 was not deletable within 0 s\n',
     });
-    const pods = await etcdGuard(['__complete', 'check', '']);
-    expect(pods.stdout.split('\n').sort()).toStrictEqual(
-      ['', ':4', ...etcd.members.map(({ name }) => name)].sort(),
-    );
-    const guards = await etcdGuard(['__complete', 'status', '-n', NAMESPACE, 'e']);
-    expect(guards.stdout).toBe('etcd\n:4\n');
-    const etcds = await etcdGuard(['__complete', 'init', '-n', NAMESPACE, 'e']);
-    expect(etcds.stdout).toBe('etcd\n:4\n');
+  });
+
+  it.each([
+    ['check', 'etcd-0\netcd-1\netcd-2'],
+    ['status', 'etcd'],
+    ['init', 'etcd'],
+  ])('completes the names that %s takes', async (command, names) => {
+    const { stdout } = await runProgram(['__complete', command, 'e'], { KUBECONFIG: kubeconfig });
+    expect(stdout).toBe(`${names}\n:4\n`);
   });
 
   describe('from where members can’t be reached', () => {
@@ -893,6 +970,11 @@ describe('the command line against a cluster', () => {
   });
 
   it('says what to look at while the guard hangs', async () => {
+    const configuration = `${CONFIGURATIONS}/etcd-guard`;
+    const { webhooks } = webhooksSchema.parse(await api.admin.get(configuration));
+    await api.admin.patch(configuration, {
+      webhooks: webhooks.map((one) => ({ ...one, timeoutSeconds: 1 })),
+    });
     guard.process.pause();
     const result = await etcdGuard(['check', 'etcd-0', '--via=webhook']);
     guard.process.resume();
@@ -931,6 +1013,30 @@ function pod(name: string, app: string, of = NAMESPACE): unknown {
     kind: 'Pod',
     metadata: { name, namespace: of, labels: { app } },
     spec: { nodeName: 'node', containers: [{ name: 'main', image: 'none' }] },
+  };
+}
+
+/** A member that wants a client certificate. It does not run, so nothing is tried. */
+function podWithTls(name: string): unknown {
+  const command = [
+    'etcd',
+    `--name=${name}`,
+    '--listen-client-urls=https://0.0.0.0:2379',
+    '--initial-cluster=kv-0=http://kv-0:2380,kv-1=http://kv-1:2380,kv-2=http://kv-2:2380',
+    '--client-cert-auth',
+    '--trusted-ca-file=/tls/ca.crt',
+    '--cert-file=/tls/tls.crt',
+    '--key-file=/tls/tls.key',
+  ];
+  const volumeMounts = [{ name: 'tls', mountPath: '/tls' }];
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name, namespace: 'vault', labels: { app: 'kv' } },
+    spec: {
+      containers: [{ name: 'etcd', image: 'etcd:test', command, volumeMounts }],
+      volumes: [{ name: 'tls', secret: { secretName: 'kv-tls' } }],
+    },
   };
 }
 

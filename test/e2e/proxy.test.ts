@@ -2,11 +2,12 @@ import { execa } from 'execa';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import { connectKubernetes } from '../../src/cluster/api/client-node-api.ts';
 import { findClusterAccess } from '../../src/cluster/api/kube-config.ts';
+import { runCommand, runProgram } from '../harness/command-line.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { requirePlatform } from '../harness/platform.ts';
 import { connectProxy, socksProxy, type Proxy } from '../harness/proxies.ts';
@@ -63,19 +64,16 @@ describe('an API server behind a proxy', () => {
   }
 
   /** What both make of the same configuration and environment: the exit codes, and what we print. */
-  async function bothWith(file: string, variables: Variables) {
-    const options = {
-      reject: false,
-      extendEnv: false,
-      env: { HOME: home.path, KUBECONFIG: file, ...variables },
-    };
+  async function bothWith(file: string, variables: Variables, run = runCommand) {
+    const env = { HOME: home.path, KUBECONFIG: file, ...variables };
+    const options = { reject: false, extendEnv: false, env };
     const kubectl = requireBinary('kubectl', api.binaries);
     const theirs = await execa(kubectl, ['get', 'etcdguards', '-A'], options);
-    const ours = await execa(process.execPath, [inject('program'), 'status', '-A'], options);
+    const ours = await run(['status', '-A'], env);
     return { theirs: theirs.exitCode, ours: ours.exitCode, said: ours.stderr };
   }
 
-  const FINE = { theirs: 0, ours: 0, said: 'etcd-guard: no EtcdGuard in any namespace' };
+  const FINE = { theirs: 0, ours: 0, said: 'etcd-guard: no EtcdGuard in any namespace\n' };
 
   it.each(['HTTPS_PROXY', 'https_proxy'])(
     'is reached as %s says, by kubectl and by us',
@@ -106,7 +104,8 @@ describe('an API server behind a proxy', () => {
     expect(await bothWith(http, variables)).toEqual(FINE);
     const before = socks.asked.length;
     const other = await kubeconfig(NAME, { 'proxy-url': `socks5://${socks.address}` });
-    expect(await bothWith(other, variables)).toEqual(FINE);
+    // By the program, whose bundle has to have the agent for it.
+    expect(await bothWith(other, variables, runProgram)).toEqual(FINE);
     expect(socks.asked.length).toBeGreaterThanOrEqual(before + 2);
   });
 

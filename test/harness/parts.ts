@@ -39,7 +39,6 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/canaries.test.ts': KUBERNETES,
   'test/e2e/certificates.test.ts': [...KUBERNETES, 'openssl'],
   'test/e2e/chart.test.ts': ['current kubectl', 'helm'],
-  'test/e2e/check-nodes.test.ts': KUBERNETES,
   'test/e2e/claims.test.ts': CONTROLLERS,
   'test/e2e/client-certificate.test.ts': KUBERNETES,
   'test/e2e/cluster-mode.test.ts': CONTROLLERS,
