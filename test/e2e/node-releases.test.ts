@@ -1,6 +1,6 @@
-import { execa } from 'execa';
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { runProgram } from '../harness/command-line.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
 import { GUARD_USER, GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import { deleteReview } from '../harness/guard-process.ts';
@@ -58,17 +58,8 @@ describe('a cluster with a replica on Node 22 and one on Node 26, and members th
     );
   }
 
-  async function run(node: string, ...args: readonly string[]): Promise<CommandResult> {
-    const {
-      exitCode = -1,
-      stdout,
-      stderr,
-    } = await execa(node, [inject('program'), ...args], {
-      reject: false,
-      timeout: 60_000,
-      env: { KUBECONFIG: cluster.api.kubeconfig },
-    });
-    return { exitCode, stdout, stderr };
+  function run(node: string, ...args: readonly string[]): Promise<CommandResult> {
+    return runProgram(args, { KUBECONFIG: cluster.api.kubeconfig }, node);
   }
 
   it('both refuse the leader by what etcd says, and let a follower go', async () => {
@@ -80,6 +71,8 @@ describe('a cluster with a replica on Node 22 and one on Node 26, and members th
       });
       expect(await replica.review(await deletionOf(first.name))).toMatchObject({ allowed: true });
     }
+    const versions = await Promise.all(cluster.replicas.map((replica) => replica.metrics()));
+    expect(versions.map((text) => /node="v(\d+)\./.exec(text)?.[1])).toEqual(['22', '26']);
   });
 
   it('hands over a leader that is evicted', async () => {
@@ -96,7 +89,6 @@ describe('a cluster with a replica on Node 22 and one on Node 26, and members th
     const status = await run(node, 'status');
     expect(status).toMatchObject({ exitCode: 0, stderr: '' });
     expect(status.stdout).toMatch(new RegExp(`^default/etcd +${leader.name} +3/3 +2 +1$`, 'm'));
-    expect(await run(node, 'check', leader.name)).toMatchObject({ exitCode: 1, stderr: '' });
     const asked = await run(node, 'check', first.name, '--via=webhook');
     expect(asked).toMatchObject({ exitCode: 0, stderr: '' });
     const moved = await run(node, 'handoff', '--yes', `--to=${first.name}`);

@@ -94,7 +94,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/harness.test.ts': [...ETCD, 'prometheus', 'promtool'],
   'test/integration/leader-change.test.ts': [...ETCD, 'prometheus', 'tmux'],
   'test/integration/member-addresses.test.ts': [...ETCD, 'linux'],
-  'test/integration/node-releases.test.ts': [...ETCD, 'other Nodes'],
+  'test/integration/node-releases.test.ts': ['other Nodes'],
   'test/integration/release.test.ts': ['helm'],
   'test/integration/resize.test.ts': ETCD,
   'test/integration/serve.test.ts': [...ETCD, 'promtool'],
