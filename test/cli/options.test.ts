@@ -305,6 +305,11 @@ describe('what is wrong', () => {
     ['serve --listen=8443', "--listen must be HOST:PORT (found '8443')"],
     ['serve --metrics-listen=a:65536', "--metrics-listen must be HOST:PORT (found 'a:65536')"],
     ['serve --service=a/b', "--service must be the name of an object (found 'a/b')"],
+    [
+      'serve --certificate-secret=A -n -',
+      "--certificate-secret must be the name of an object (found 'A')",
+      "--namespace must be the name of an object (found '-')",
+    ],
     ['serve --shutdown-delay=-5s', "--shutdown-delay must be a duration such as 5s (found '-5s')"],
     ['serve --shutdown-delay 5', "--shutdown-delay must be a duration such as 5s (found '5')"],
     ['serve --shutdown-delay=597h', "--shutdown-delay can be at most 596h (found '597h')"],

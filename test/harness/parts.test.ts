@@ -99,7 +99,7 @@ function noOldest(part: string): Promise<string | undefined> {
 describe('without a part', () => {
   test('a file that needs it is left out, and all that it lacks is named', async () => {
     expect([...(await incomplete(needsIn('test/integration/'), noTerminal))]).toEqual([
-      ['test/integration/commands.test.ts', 'no tmux. no fish'],
+      ['test/integration/completion.test.ts', 'no tmux. no fish'],
       ['test/integration/leader-change.test.ts', 'no tmux'],
       ['test/integration/terminal.test.ts', 'no tmux'],
     ]);

@@ -81,7 +81,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/alerts.test.ts': [...ETCD, 'prometheus', 'promtool'],
   'test/integration/cluster.test.ts': ETCD,
   'test/integration/command-line.test.ts': ETCD,
-  'test/integration/commands.test.ts': [...ETCD, 'tmux', 'zsh', 'fish'],
+  'test/integration/completion.test.ts': ['tmux', 'zsh', 'fish'],
   'test/integration/deploy-scripts.test.ts': ['current kubectl'],
   'test/integration/earlier-program.test.ts': ['history'],
   'test/integration/etcd-alarm.test.ts': ETCD,

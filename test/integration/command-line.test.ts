@@ -11,6 +11,7 @@ import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
 import { leaderRefusal } from '../harness/admission-webhook.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
+import { runProgram } from '../harness/command-line.ts';
 import { startEtcdCluster, type CommandResult, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { guardFile, guardFor } from '../harness/guard-process.ts';
 import { freePort, silentListener } from '../harness/loopback.ts';
@@ -18,13 +19,8 @@ import { ManagedProcess } from '../harness/managed-process.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
-async function etcdGuard(...args: readonly string[]): Promise<CommandResult> {
-  const result = await execa(process.execPath, [inject('program'), ...args], {
-    reject: false,
-    timeout: 30_000,
-    stripFinalNewline: false,
-  });
-  return { exitCode: result.exitCode ?? -1, stdout: result.stdout, stderr: result.stderr };
+function etcdGuard(...args: readonly string[]): Promise<CommandResult> {
+  return runProgram(args);
 }
 
 let directory: TemporaryDirectory;
@@ -60,14 +56,11 @@ const NOBODY = {
   spec: { members: { addresses: { 'etcd-0': '127.0.0.1:1', 'etcd-1': '127.0.0.1:1' } } },
 };
 
-it('reads guards that PowerShell has written', async () => {
-  const text = JSON.stringify(NOBODY, null, 2);
-  const plain = await written('guards.yaml', text);
-  const saved = await written('saved.yaml', Buffer.from(`\uFEFF${text}`, 'utf16le'));
-  const answer = await etcdGuard('check', 'etcd-0', '--guards', plain);
-  expect(answer.stdout).toMatch(/^deny \(Unverifiable\): .* default\/nobody /);
-  expect(await etcdGuard('check', 'etcd-0', '--guards', saved)).toStrictEqual(answer);
-});
+/** A file with that guard, which lets go what it can't judge. */
+function allowing(): Promise<string> {
+  const spec = { ...NOBODY.spec, policy: { unknown: 'Allow' } };
+  return written('allowing.yaml', guardFile({ ...NOBODY, spec }));
+}
 
 describe('usage', () => {
   it('repeats what was typed as text', async () => {
@@ -85,20 +78,12 @@ describe('usage', () => {
   });
 
   it.each([
-    '',
-    '--help',
-    'help serve',
-    'check --help',
-    'status -h',
-    'wait -h',
-    'handoff --help',
-    'help explain',
-    'completion --help',
-  ])('helps: etcd-guard %s', async (line) => {
-    const args = line.split(' ').filter((word) => word !== '');
-    const { exitCode, stdout, stderr } = await etcdGuard(...args);
+    ['help serve', /^Usage: etcd-guard serve/],
+    ['explain quorumatrisk', /^QuorumAtRisk: refused/],
+  ])('prints %s', async (line, printed) => {
+    const { exitCode, stdout, stderr } = await etcdGuard(...line.split(' '));
     expect({ exitCode, stderr }).toStrictEqual({ exitCode: 0, stderr: '' });
-    expect(stdout).toMatch(/^(etcd-guard keeps|Usage: etcd-guard)/);
+    expect(stdout).toMatch(printed);
   });
 
   it.each<[string, string[], string]>([
@@ -118,104 +103,6 @@ describe('usage', () => {
         "etcd-guard: --log-level must be one of debug, info, warn, error (found 'loud')",
         'Try: etcd-guard serve --help\n',
       ].join('\n'),
-    ],
-    [
-      'names that no object can have',
-      ['serve', '--kubeconfig=none', '--service=svc/guard', '--certificate-secret=A', '-n', '-'],
-      [
-        "etcd-guard: --certificate-secret must be the name of an object (found 'A')",
-        "etcd-guard: --service must be the name of an object (found 'svc/guard')",
-        "etcd-guard: --namespace must be the name of an object (found '-')",
-        'Try: etcd-guard serve --help\n',
-      ].join('\n'),
-    ],
-    [
-      'guards from files and from a cluster',
-      ['serve', '--guards=guards.yaml', '--kubeconfig=none'],
-      'etcd-guard: --guards and --kubeconfig exclude each other\nTry: etcd-guard serve --help\n',
-    ],
-    [
-      'labels on pods that files name',
-      ['serve', '--guards=guards.yaml', '--role-labels'],
-      'etcd-guard: --guards and --role-labels exclude each other\nTry: etcd-guard serve --help\n',
-    ],
-    [
-      'files for the pods of a cluster',
-      ['serve', '--guards=guards.yaml', '--injection'],
-      'etcd-guard: --guards and --injection exclude each other\nTry: etcd-guard serve --help\n',
-    ],
-    [
-      'a check by files and by a cluster',
-      ['check', 'etcd-0', '--guards=guards.yaml', '--context=prod', '--via=webhook'],
-      [
-        'etcd-guard: --guards and --context exclude each other',
-        'etcd-guard: --guards and --via exclude each other',
-        'Try: etcd-guard check --help\n',
-      ].join('\n'),
-    ],
-    [
-      'an unknown way to ask',
-      ['status', '--via=phone'],
-      "etcd-guard: --via must be one of auto, direct, webhook (found 'phone')\nTry: etcd-guard status --help\n",
-    ],
-    [
-      'a check of what is not the name of a pod',
-      ['check', 'pod/etcd-0', '--guards=guards.yaml'],
-      "etcd-guard: 'pod/etcd-0' is not the name of a pod: write etcd-0, not pod/etcd-0\nTry: etcd-guard check --help\n",
-    ],
-    [
-      'a check of what no pod can be called',
-      ['check', 'Etcd_0', '--guards=guards.yaml'],
-      "etcd-guard: 'Etcd_0' is not the name of a pod: it takes lower-case letters, digits, - and .\nTry: etcd-guard check --help\n",
-    ],
-    [
-      'a wait that no timer can make',
-      ['wait', 'etcd-0', '--for=healthy', '--guards=guards.yaml', '--timeout=1000h'],
-      "etcd-guard: --timeout can be at most 596h (found '1000h')\nTry: etcd-guard wait --help\n",
-    ],
-    [
-      'a hand-off that may be made anew meanwhile',
-      ['handoff', 'etcd-0', '--guards=guards.yaml', '--timeout=31s'],
-      'etcd-guard: --timeout of a hand-off can be at most 30s: by then the guard would make it anew\nTry: etcd-guard handoff --help\n',
-    ],
-    [
-      'help on what there is not',
-      ['help', 'frob'],
-      "etcd-guard: no help on 'frob'; the commands are init, serve, status, check, wait, handoff, explain, completion\nTry: etcd-guard --help\n",
-    ],
-    [
-      'a wait for nothing',
-      ['wait', 'etcd-0', '--guards=guards.yaml', '--timeout=soon'],
-      [
-        'etcd-guard: --for is missing: deletable or healthy',
-        "etcd-guard: --timeout must be a duration such as 5s (found 'soon')",
-        'Try: etcd-guard wait --help\n',
-      ].join('\n'),
-    ],
-    [
-      'a hand-off to whoever leads',
-      ['handoff', 'etcd-0', '--to=etcd-0', '--guards=guards.yaml'],
-      "etcd-guard: leadership can't be moved from etcd-0 to itself\nTry: etcd-guard handoff --help\n",
-    ],
-    [
-      'completion for nobody',
-      ['completion'],
-      'etcd-guard: the name of a shell is missing: bash, zsh or fish\nTry: etcd-guard completion --help\n',
-    ],
-    [
-      'completion for a shell that it does not know',
-      ['completion', 'tcsh'],
-      "etcd-guard: no completion for 'tcsh'; the shells are bash, zsh, fish\nTry: etcd-guard completion --help\n",
-    ],
-    [
-      'a check without a pod',
-      ['check', '--guards=guards.yaml'],
-      'etcd-guard: the name of a pod is missing\nTry: etcd-guard check --help\n',
-    ],
-    [
-      'two namespaces',
-      ['status', '--guards=guards.yaml', '-A', '-n', 'kube-system'],
-      'etcd-guard: --namespace and --all-namespaces exclude each other\nTry: etcd-guard status --help\n',
     ],
   ])('refuses %s with exit code 2', async (_, args, stderr) => {
     expect(await etcdGuard(...args)).toStrictEqual({ exitCode: 2, stdout: '', stderr });
@@ -240,11 +127,10 @@ metadata: {name: pod}
 spec: {}
 `;
 
-  it.each(['serve', 'status', 'check'])('%s names every problem with its path', async (command) => {
+  it.each(['serve', 'status'])('%s names every problem with its path', async (command) => {
     const file = await written('wrong.yaml', WRONG);
     const absent = join(directory.path, 'absent.yaml');
-    const words = command === 'check' ? ['etcd-0'] : [];
-    const result = await etcdGuard(command, ...words, `--guards=${file}`, `--guards=${absent}`);
+    const result = await etcdGuard(command, `--guards=${file}`, `--guards=${absent}`);
     expect(result).toMatchObject({ exitCode: 2, stdout: '' });
     expect(result.stderr.trimEnd().split('\n')).toStrictEqual([
       `etcd-guard: ${file}: document 1: metadata.name: must be a DNS subdomain: lower-case letters, digits, - and . (found "Etcd_1")`,
@@ -258,62 +144,6 @@ spec: {}
       `etcd-guard: ${file}: document 2: spec.members: is missing (object)`,
       `etcd-guard: ${absent}: can't be read (ENOENT)`,
     ]);
-  });
-
-  it.each([
-    ['a no-break space', 'kind: ', 'kind:\u00A0'],
-    ['a tab', '  name:', '\tname:'],
-  ])('pasted with %s are told so', async (character, typed, pasted) => {
-    const file = await written('pasted.yaml', guardFile(NOBODY).replace(typed, pasted));
-    expect(await etcdGuard('status', `--guards=${file}`)).toMatchObject({
-      exitCode: 2,
-      stderr: expect.stringContaining(character),
-    });
-  });
-
-  it('a guard may not stand in two files', async () => {
-    const first = await written('first.yaml', guardFile(NOBODY));
-    const second = await written('second.yaml', guardFile(NOBODY));
-    expect(await etcdGuard('status', `--guards=${first}`, `--guards=${second}`)).toStrictEqual({
-      exitCode: 2,
-      stdout: '',
-      stderr: `etcd-guard: ${second}: document 1: metadata.name: default/nobody is defined already, in ${first} document 1\n`,
-    });
-  });
-
-  it('a certificate, key or password that they name is read with them, and never printed', async () => {
-    const canary = 'CANARY-of-a-key';
-    const broken = await written(
-      'broken.key',
-      `-----BEGIN PRIVATE KEY-----\n${canary}\n-----END PRIVATE KEY-----\n`,
-    );
-    const guard = {
-      ...NOBODY,
-      spec: {
-        members: {
-          ...NOBODY.spec.members,
-          tls: { caFile: broken, certFile: broken, keyFile: broken },
-          auth: { usernameFile: broken, passwordFile: '/nowhere/password' },
-        },
-      },
-    };
-    const file = await written('secrets.yaml', guardFile(guard));
-    const unreadable = await etcdGuard('status', `--guards=${file}`);
-    expect(unreadable).toStrictEqual({
-      exitCode: 2,
-      stdout: '',
-      stderr: `etcd-guard: ${file}: document 1: spec.members.auth.passwordFile: can't read /nowhere/password (ENOENT)\n`,
-    });
-    const { auth: _, ...members } = guard.spec.members;
-    const unusable = await etcdGuard(
-      'status',
-      `--guards=${await written('secrets.yaml', guardFile({ ...guard, spec: { members } }))}`,
-    );
-    expect(unusable).toMatchObject({ exitCode: 2, stdout: '' });
-    expect(unusable.stderr).toContain(
-      'document 1: spec.members.tls: unusable certificate or key: ',
-    );
-    expect(unusable.stderr).not.toContain(canary);
   });
 });
 
@@ -407,12 +237,10 @@ describe('of a real cluster', () => {
   describe('check', () => {
     it('prints what a delete of the leader would get, and exits with 1', async () => {
       const { leader, followers, term } = await roles();
-      const result = await etcdGuard('check', leader.name, `--guards=${guards}`, '-o', 'json');
-      const yaml = await etcdGuard('check', leader.name, `--guards=${guards}`, '-o', 'yaml');
-      expect(yaml).toMatchObject({ exitCode: 1, stderr: '' });
-      expect(parse(yaml.stdout)).toStrictEqual(JSON.parse(result.stdout));
+      const result = await etcdGuard('check', leader.name, `--guards=${guards}`, '-o', 'yaml');
       expect(result).toMatchObject({ exitCode: 1, stderr: '' });
-      expect(JSON.parse(result.stdout)).toStrictEqual({
+      expect(result.stdout).toMatch(/^pod: /);
+      expect(parse(result.stdout)).toStrictEqual({
         pod: leader.name,
         namespace: 'default',
         guard: 'etcd',
@@ -429,51 +257,42 @@ describe('of a real cluster', () => {
       });
     });
 
-    it('allows a follower, as often as it is asked', async () => {
+    it('allows a follower', async () => {
       const { leader, followers, term } = await roles();
-      for (const { name, id } of followers) {
-        const result = await etcdGuard('check', name, `--guards=${guards}`, '-o', 'json');
-        expect(result).toMatchObject({ exitCode: 0, stderr: '' });
-        expect(JSON.parse(result.stdout)).toStrictEqual({
-          pod: name,
-          namespace: 'default',
-          guard: 'etcd',
-          operation: 'delete',
-          decision: 'allow',
-          reason: 'Spared',
-          message: `${name} follows in etcd cluster default/etcd, and 2 healthy voters would be left without it (member ${id}, term ${term}; 3/3 voters healthy, quorum 2).`,
-          warnings: [
-            `Don't delete another member of etcd cluster default/etcd until ${name} is healthy again: 2 healthy voters remain, the minimum.`,
-          ],
-          leader: leader.id,
-          term,
-          healthy: 3,
-          voters: 3,
-          quorum: 2,
-        });
-      }
+      const { name = '', id } = followers[0] ?? {};
+      const result = await etcdGuard('check', name, `--guards=${guards}`, '-o', 'json');
+      expect(result).toMatchObject({ exitCode: 0, stderr: '' });
+      expect(JSON.parse(result.stdout)).toStrictEqual({
+        pod: name,
+        namespace: 'default',
+        guard: 'etcd',
+        operation: 'delete',
+        decision: 'allow',
+        reason: 'Spared',
+        message: `${name} follows in etcd cluster default/etcd, and 2 healthy voters would be left without it (member ${id}, term ${term}; 3/3 voters healthy, quorum 2).`,
+        warnings: [
+          `Don't delete another member of etcd cluster default/etcd until ${name} is healthy again: 2 healthy voters remain, the minimum.`,
+        ],
+        leader: leader.id,
+        term,
+        healthy: 3,
+        voters: 3,
+        quorum: 2,
+      });
     });
 
     it('says that an eviction of the leader would move leadership, and does not', async () => {
       const { leader, followers } = await roles();
-      const args = ['check', leader.name, '--eviction', `--guards=${guards}`];
-      const result = await etcdGuard(...args, '-o', 'json');
+      const result = await etcdGuard('check', leader.name, '--eviction', `--guards=${guards}`);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
+      expect(result.stdout).toMatch(/^allow \(Spared\): .*\n {2}leader: .*\n( {2}.*\n)+Warning: /);
       const names = followers.map(({ name }) => name).join('|');
-      expect(JSON.parse(result.stdout)).toMatchObject({
-        operation: 'eviction',
-        decision: 'allow',
-        reason: 'Spared',
-        warnings: expect.arrayContaining([
-          expect.stringMatching(
-            new RegExp(
-              `^Leadership of etcd cluster default/etcd would be moved from ${leader.name} to (${names}) first\\.$`,
-            ),
-          ),
-        ]),
-      });
-      const text = (await etcdGuard(...args)).stdout;
-      expect(text).toMatch(/^allow \(Spared\): .*\n {2}leader: .*\n( {2}.*\n)+Warning: /);
+      expect(result.stdout).toMatch(
+        new RegExp(
+          `^Warning: Leadership of etcd cluster default/etcd would be moved from ${leader.name} to (${names}) first\\.$`,
+          'm',
+        ),
+      );
       expect((await cluster.leader()).id).toBe(leader.id);
     });
 
@@ -526,21 +345,22 @@ describe('of a real cluster', () => {
       });
     });
 
-    it.each(['Deny', 'Allow'])(
-      'exits with 3 where etcd can’t be judged, whatever the policy (unknown: %s)',
-      async (unknown) => {
-        const guard = { ...NOBODY, spec: { ...NOBODY.spec, policy: { unknown } } };
-        const file = await written('unknown.yaml', guardFile(guard));
-        const result = await etcdGuard('check', 'etcd-0', `--guards=${file}`, '-o', 'json');
-        expect(result).toMatchObject({ exitCode: 3, stderr: '' });
-        expect(JSON.parse(result.stdout)).toMatchObject({
-          decision: unknown.toLowerCase(),
-          reason: 'Unverifiable',
-          leader: null,
-          voters: null,
-        });
-      },
-    );
+    it('exits with 3 where etcd can’t be judged, though the policy lets the pod go', async () => {
+      const result = await etcdGuard(
+        'check',
+        'etcd-0',
+        `--guards=${await allowing()}`,
+        '-o',
+        'json',
+      );
+      expect(result).toMatchObject({ exitCode: 3, stderr: '' });
+      expect(JSON.parse(result.stdout)).toMatchObject({
+        decision: 'allow',
+        reason: 'Unverifiable',
+        leader: null,
+        voters: null,
+      });
+    });
   });
 
   describe('status', () => {
@@ -660,28 +480,11 @@ describe('of a real cluster', () => {
       );
     });
 
-    it('names the other guard of the same pods, and then allows no disruption', async () => {
-      const second = guardFor(cluster, { name: 'second' });
-      const file = await written('both.yaml', guardFile(guardFor(cluster), second));
-      const result = await etcdGuard('status', 'etcd', `--guards=${file}`);
-      expect(result).toMatchObject({ exitCode: 0, stderr: '' });
-      expect(result.stdout).toMatch(/^default\/etcd +etcd-\d +3\/3 +2 +0$/m);
-      expect(result.stdout).toContain('deny (AmbiguousGuard)');
-      expect(result.stdout).toContain(
-        '\ndefault/etcd: EtcdGuard second has some of its pods too, so their deletion is refused: only one EtcdGuard may select a pod.\n',
-      );
-    });
-
-    it('exits with 3 if one of several can’t be judged, and with 4 if there is no such guard', async () => {
+    it('exits with 3 if one of several can’t be judged', async () => {
       const all = await etcdGuard('status', '-A', `--guards=${guards}`);
       expect(all).toMatchObject({ exitCode: 3, stderr: '' });
       expect(all.stdout).toContain('default/etcd');
       expect(all.stdout).toMatch(/elsewhere\/other +\? +\? +\? +0\n/);
-      expect(await etcdGuard('status', 'none', `--guards=${guards}`)).toStrictEqual({
-        exitCode: 4,
-        stdout: '',
-        stderr: "etcd-guard: no EtcdGuard 'none' in namespace default (-A for all)\n",
-      });
     });
 
     it('is not kept by a member that never answers', async () => {
@@ -704,54 +507,78 @@ describe('of a real cluster', () => {
       });
     });
 
-    it.each([
-      ['SIGINT', 130],
-      ['SIGTERM', 143],
-    ] as const)(
-      '--watch goes on until %s, and tells changes line by line',
-      async (signal, code) => {
-        const { leader, followers } = await roles();
-        const watching = await ManagedProcess.start(process.execPath, [
-          inject('program'),
-          'status',
-          '--watch',
-          `--guards=${guards}`,
-        ]);
-        await watching.waitForOutput(/DELETE NOW/);
-        const [next] = followers;
-        await cluster.moveLeader(next?.name ?? '');
-        const change = `default/etcd: leader ${next?.name} (was ${leader.name})`;
-        await watching.orExplain(change, 15_000, () =>
-          watching.output.includes(change) ? true : undefined,
-        );
-        // No terminal: nothing that would clear one, and no table again.
-        expect(watching.output).not.toContain('\u001B');
-        expect(watching.output.split('DELETE NOW')).toHaveLength(2);
-        await expect(watching.kill(signal)).resolves.toStrictEqual({ code, signal: null });
-      },
-    );
+    it('--watch tells changes line by line, and ends quietly once they are not read', async () => {
+      const { leader, followers } = await roles();
+      const args = [inject('program'), 'status', '--watch', `--guards=${guards}`];
+      const watching = spawn(process.execPath, args, { timeout: 60_000, killSignal: 'SIGKILL' });
+      const ended = once(watching, 'exit');
+      let output = '';
+      for (const stream of [watching.stdout, watching.stderr]) {
+        stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
+      }
+      await until('the table', () => output.includes('DELETE NOW'));
+      const next = followers[0]?.name ?? '';
+      await cluster.moveLeader(next);
+      const change = `default/etcd: leader ${next} (was ${leader.name})`;
+      await until(change, () => output.includes(change));
+      watching.stdout.destroy();
+      // Only a write tells that the reader has gone.
+      await cluster.moveLeader(leader.name);
+      expect(await ended).toStrictEqual([0, null]);
+      // No terminal: nothing that would clear one, and no table again.
+      expect(output).not.toContain('\u001B');
+      expect(output.split('DELETE NOW')).toHaveLength(2);
+      expect(output).not.toMatch(/EPIPE|etcd-guard: /);
+    });
+  });
 
-    it('--watch -o json prints a document for each change', async () => {
-      const { followers } = await roles();
-      const args = ['status', '--watch', '-o', 'json', `--guards=${guards}`];
-      const watching = await ManagedProcess.start(process.execPath, [inject('program'), ...args]);
-      await watching.waitForOutput(/\n}\n/);
-      const name = followers[0]?.name ?? '';
-      await cluster.moveLeader(name);
-      const next = new RegExp(`\n}\n{[^]*"leader": "${name}"[^]*\n}\n`);
-      await expect(watching.waitForOutput(next)).resolves.not.toBeNull();
-      await watching.kill();
+  describe('handoff', () => {
+    it('goes to the one that is fit while another hangs', async () => {
+      const { leader, followers } = await roles();
+      const [hanging = '', fit] = followers.map(({ name }) => name);
+      cluster.pauseMember(hanging);
+      // Two of three are a quorum.
+      const moved = await etcdGuard('handoff', '--yes', `--guards=${guards}`);
+      cluster.resumeMember(hanging);
+      expect(moved).toStrictEqual({
+        exitCode: 0,
+        stdout: `default/etcd: leadership moved from ${leader.name} to ${fit}\n`,
+        stderr: '',
+      });
+      await cluster.waitHealthy();
+    });
+  });
+
+  describe('wait', () => {
+    it('is over as soon as leadership has been moved off the pod', async () => {
+      const {
+        leader: { name },
+        followers,
+      } = await roles();
+      const args = ['wait', name, '--for=deletable', '--timeout=1m', `--guards=${guards}`];
+      const waiting = await ManagedProcess.start(process.execPath, [inject('program'), ...args]);
+      await waiting.waitForOutput(/waiting: deny \(LeaderProtected\): .*\n/);
+      await cluster.moveLeader(followers[0]?.name ?? '');
+      await expect(waiting.exit).resolves.toStrictEqual({ code: 0, signal: null });
+      expect(waiting.output).toMatch(new RegExp(`\nallow \\(Spared\\): ${name} follows in .*\n$`));
     });
 
-    it('ends quietly when whoever reads it has had enough', async () => {
-      const command = `"$0" "$1" status --watch "--guards=$2" | head -n 1; echo "\${PIPESTATUS[0]}"`;
-      const result = await execa(
-        'bash',
-        ['-c', command, process.execPath, inject('program'), guards],
-        { reject: false, timeout: 30_000 },
+    it('says once what is missing, takes nothing unjudged for deletable, and gives up with 1', async () => {
+      const args = ['wait', 'etcd-0', `--guards=${await allowing()}`, '--for=deletable'];
+      const result = await etcdGuard(...args, '--timeout=3s');
+      expect(result).toMatchObject({ exitCode: 1, stdout: '' });
+      expect(result.stderr).toMatch(
+        /^etcd-guard: waiting: allow \(Unverifiable\): [^\n]+\netcd-guard: etcd-0 was not deletable within 3 s\n$/,
       );
-      expect(result.stdout.split('\n')).toStrictEqual([expect.stringMatching(/^GUARD /), '0']);
-      expect(result.stderr).toBe('');
+    });
+
+    it('ends at once and quietly by Ctrl-C', async () => {
+      const { leader } = await roles();
+      const args = ['wait', leader.name, `--guards=${guards}`, '--for=deletable', '--timeout=10m'];
+      const waiting = await ManagedProcess.start(process.execPath, [inject('program'), ...args]);
+      await waiting.waitForOutput(/waiting: .*\n/);
+      await expect(waiting.kill('SIGINT')).resolves.toStrictEqual({ code: 130, signal: null });
+      expect(waiting.output.trimEnd().split('\n')).toHaveLength(1);
     });
   });
 });

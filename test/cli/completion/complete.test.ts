@@ -10,6 +10,16 @@ async function candidates(line: string): Promise<readonly string[]> {
 }
 
 it.each([
+  ['st', ['status']],
+  ['frob ', []],
+  ['help sta', ['status']],
+  ['check etcd-0 --ev', ['--eviction']],
+  ['status --watch --w', []],
+  ['status -o ', ['table', 'json', 'yaml', 'name']],
+  ['check --via=d', ['--via=direct']],
+  ['check --via = d', ['--via=direct']],
+  ['completion ', ['bash', 'zsh', 'fish']],
+  ['explain QuorumAt', ['QuorumAtRisk', 'QuorumAtRiskAllowed']],
   ['status -o=', ['-o=table', '-o=json', '-o=yaml', '-o=name']],
   ['status -o=y', ['-o=yaml']],
   // As bash takes it apart.
