@@ -134,8 +134,8 @@ function told(what: string, numbers: Readonly<Record<string, number>>): void {
 const BODY = `Content-Length: ${REVIEW.length}\r\n\r\n${REVIEW}`;
 const CHUNKED = `Transfer-Encoding: chunked\r\n\r\n${REVIEW.length.toString(16)}\r\n${REVIEW}\r\n0\r\n\r\n`;
 
-describe('requests that two readers could take for different ones', () => {
-  test.each([
+test('requests that two readers could take for different ones are read one way, or refused', async () => {
+  const cases: readonly (readonly [what: string, said: string, codes: readonly number[]])[] = [
     ['both lengths', `${HEAD}Content-Length: 5\r\n${CHUNKED}`, [400]],
     ['both, the other way round', `${HEAD}Transfer-Encoding: chunked\r\n${BODY}`, [400]],
     ['two lengths', `${HEAD}Content-Length: 3\r\n${BODY}`, [400]],
@@ -173,9 +173,10 @@ describe('requests that two readers could take for different ones', () => {
     ['a blank line more', `\r\n\r\n${HEAD}${BODY}`, [200]],
     ['an absolute URL', `${HEAD.replace('/validate', 'https://guard/validate')}${BODY}`, [200]],
     ['an asterisk', 'OPTIONS * HTTP/1.1\r\nHost: guard\r\n\r\n', [404]],
-  ])('%s', async (_what, said, codes) => {
-    expect(statuses(await spoken(said))).toEqual(codes);
-  });
+  ];
+  // At once, since each that keeps its connection waits for silence.
+  const answered = cases.map(async ([what, said]) => [what, statuses(await spoken(said))]);
+  expect(await Promise.all(answered)).toEqual(cases.map(([what, , codes]) => [what, codes]));
 });
 
 describe('protocols and their versions', () => {

@@ -95,8 +95,10 @@ async function readiness(at: GuardProcess): Promise<{ status: number; text: stri
 }
 
 describe('etcd-guard serve', () => {
-  it('says where it listens, is ready without etcd, and writes nothing but JSON', async () => {
-    const at = await serve({ guards: NOBODY, args: ['--log-level=debug'] });
+  it('says where it listens and whom to trust, is ready without etcd, and writes nothing but JSON', async () => {
+    const at = await serve({ guards: NOBODY, selfSigned: true, args: ['--log-level=debug'] });
+    expect(at.ca).toMatch(/^-----BEGIN CERTIFICATE-----\n/);
+    expect(at.process.output).not.toContain('PRIVATE KEY');
     expect(await at.logged('listening')).toStrictEqual({
       level: 'info',
       time: expect.stringMatching(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/),
@@ -111,14 +113,6 @@ describe('etcd-guard serve', () => {
     expect(await fetch(`${at.url}/healthz`).then((response) => response.text())).toBe('ok\n');
     // Reading `log` parses every line, of stdout and of stderr.
     expect(at.log.filter(({ msg }) => msg === 'decided')).toHaveLength(2);
-  });
-
-  it('without a certificate makes one, and says whom to trust', async () => {
-    const at = await serve({ guards: NOBODY, selfSigned: true });
-    expect(at.ca).toMatch(/^-----BEGIN CERTIFICATE-----\n/);
-    expect(at.process.output).not.toContain('PRIVATE KEY');
-    expect(await at.review(deleteReview('web-0'))).toMatchObject({ allowed: true });
-    expect(await readiness(at)).toStrictEqual({ status: 200, text: 'ok\n' });
   });
 
   it('takes guards from several files', async () => {

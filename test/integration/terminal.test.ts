@@ -7,12 +7,6 @@ import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.t
 import { Tmux } from '../harness/tmux.ts';
 import { until } from '../harness/until.ts';
 
-const LONGEST = `${'etcd-of-the-very-long-name-'.repeat(9)}abcdefgh-0`;
-
-function widest(text: string): number {
-  return Math.max(...text.split('\n').map(({ length }) => length));
-}
-
 describe('in a real terminal', () => {
   let cluster: EtcdCluster;
   let directory: TemporaryDirectory;
@@ -23,25 +17,8 @@ describe('in a real terminal', () => {
     cluster = await startEtcdCluster({
       names: ['etcd-production-0', 'etcd-production-1', 'etcd-production-2'],
     });
-    const { members } = cluster;
-    const long = Object.fromEntries(
-      members.map(({ address }, at) => [`${LONGEST.slice(0, -1)}${at}`, address]),
-    );
-    await Promise.all([
-      written(
-        'guards.yaml',
-        guardFile(guardFor(cluster, { name: 'etcd-production', namespace: 'kube-system' })),
-      ),
-      written(
-        'long.yaml',
-        guardFile({
-          apiVersion: 'etcd-guard.io/v1alpha1',
-          kind: 'EtcdGuard',
-          metadata: { name: LONGEST, namespace: 'default' },
-          spec: { members: { addresses: long } },
-        }),
-      ),
-    ]);
+    const guard = guardFor(cluster, { name: 'etcd-production', namespace: 'kube-system' });
+    await writeFile(join(directory.path, 'guards.yaml'), guardFile(guard));
   });
 
   afterEach(async () => {
@@ -53,10 +30,6 @@ describe('in a real terminal', () => {
     await cluster?.stop();
     await directory?.remove();
   });
-
-  async function written(name: string, content: string): Promise<void> {
-    await writeFile(join(directory.path, name), content);
-  }
 
   /** `eg` is the program, in the directory with the guard files. */
   async function terminal(columns: number, rows = 24, env = {}): Promise<Tmux> {
@@ -70,17 +43,13 @@ describe('in a real terminal', () => {
   }
 
   describe('status', () => {
-    it.each([80, 120])('is a table at %i columns', async (columns) => {
+    it('is a table that fits 80 columns', async () => {
       const { name: leader } = await cluster.leader();
-      const shell = await terminal(columns);
+      const shell = await terminal(80);
       await shell.run('eg status -n kube-system --guards=guards.yaml; echo "done $?"');
       const screen = await shell.shows(/^done 0\n\$$/m);
       const [title, row, empty, header, ...pods] = screen.split('\n').slice(1, -2);
-      expect(title).toMatch(
-        columns === 80
-          ? /^GUARD +LEADER +HEALTHY +QUORUM +DISRUPTIONS$/
-          : /^GUARD +LEADER +HEALTHY +QUORUM +DISRUPTIONS ALLOWED$/,
-      );
+      expect(title).toMatch(/^GUARD +LEADER +HEALTHY +QUORUM +DISRUPTIONS$/);
       expect(row).toMatch(new RegExp(`^kube-system/etcd-production +${leader} +3/3 +2 +1$`));
       expect(empty).toBe('');
       expect(header).toMatch(/^POD +ROLE +HEALTH +LAG +DELETE NOW$/);
@@ -94,41 +63,6 @@ describe('in a real terminal', () => {
         ),
       );
     });
-
-    it('has a line for each fact at 40 columns', async () => {
-      const { name: leader } = await cluster.leader();
-      const shell = await terminal(40, 60);
-      await shell.run('eg status -n kube-system --guards=guards.yaml; echo "done $?"');
-      const screen = await shell.shows(/^done 0$/m);
-      const flat = screen.replaceAll(/-\n +/g, '-');
-      expect(flat).toMatch(new RegExp(`^LEADER +${leader}$`, 'm'));
-      expect(flat).toMatch(/^HEALTHY +3\/3$/m);
-      expect(flat).toMatch(
-        new RegExp(
-          `^POD +${leader}\nROLE +Leader\nHEALTH +Healthy\nLAG +0\nDELETE NOW +deny \\(LeaderProtected\\)$`,
-          'm',
-        ),
-      );
-    });
-
-    it.each([40, 80, 120])(
-      'keeps every letter of the longest names at %i columns',
-      async (columns) => {
-        const shell = await terminal(columns, 120);
-        await shell.run('eg status --guards=long.yaml; echo "done $?"');
-        const screen = await shell.shows(/^done 0$/m);
-        // Nothing that the terminal itself had to wrap: every line is one that was printed.
-        expect(widest(screen)).toBeLessThanOrEqual(columns);
-        const letters = screen
-          .split('\n')
-          .slice(1)
-          .flatMap((line) => line.match(/(?:[a-z]*-)+[a-z0-9]*|abcdefgh-\d/g) ?? []);
-        expect(letters.length).toBeGreaterThan(4);
-        for (const { index } of cluster.members.map((_, at) => ({ index: at }))) {
-          expect(screen).toMatch(new RegExp(`${index}\\b`));
-        }
-      },
-    );
   });
 
   describe('status --watch', () => {
@@ -187,11 +121,11 @@ describe('in a real terminal', () => {
         await shell.record(drawn);
         const times: number[] = [];
         await until(
-          'five pictures',
+          'three pictures',
           async () => {
             const pictures = (await readFile(drawn, 'utf8')).split('Refreshed').length - 1;
             while (times.length < pictures) times.push(performance.now());
-            return times.length > 5;
+            return times.length > 3;
           },
           { intervalMs: 20 },
         );

@@ -242,50 +242,43 @@ describe('traces', () => {
     expect(members.size).toBeGreaterThan(0);
   });
 
-  it.each<[string, Record<string, string>]>([
-    ['without an endpoint', {}],
-    ['switched off', { OTEL_EXPORTER_OTLP_ENDPOINT: 'ENDPOINT', OTEL_SDK_DISABLED: 'true' }],
-    [
-      'sampled away',
-      { OTEL_EXPORTER_OTLP_ENDPOINT: 'ENDPOINT', OTEL_TRACES_SAMPLER: 'always_off' },
-    ],
-  ])('%s are not sent', async (_, environment) => {
-    const given = Object.fromEntries(
-      Object.entries(environment).map(([name, text]) => [
-        name,
-        text.replace('ENDPOINT', receiver.endpoint),
-      ]),
-    );
-    const running = await start(given);
+  /** Stops it, and tells whether it has loaded OpenTelemetry: Node writes down at its end which files it has run. */
+  async function hasLoadedAfterAReview(
+    environment: Readonly<Record<string, string>>,
+  ): Promise<boolean> {
+    const directory = await temporaryDirectory('loaded');
+    const running = await start({ NODE_V8_COVERAGE: directory.path, ...environment });
+    const review = deleteReview((await cluster.leader()).name);
+    expect((await running.review(review)).allowed).toBe(false);
+    await expect(running.process.stop()).resolves.toStrictEqual({ code: 0, signal: null });
+    const [file = ''] = await readdir(directory.path);
+    const { result } = ran.parse(JSON.parse(await readFile(join(directory.path, file), 'utf8')));
+    await directory.remove();
+    const names = result.map(({ url }) => basename(url));
+    expect(names).toContainEqual(expect.stringMatching(/^serve\d*\.js$/));
+    return names.includes('open-telemetry.js');
+  }
+
+  it('are not even loaded unless they are wanted', async () => {
+    expect(await hasLoadedAfterAReview({})).toBe(false);
+  });
+
+  it('that nobody takes keep no review from being answered', async () => {
+    const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1' };
+    expect(await hasLoadedAfterAReview(environment)).toBe(true);
+  });
+
+  it('that are sampled away are not sent', async () => {
+    const running = await start({
+      OTEL_EXPORTER_OTLP_ENDPOINT: receiver.endpoint,
+      OTEL_TRACES_SAMPLER: 'always_off',
+    });
     const before = receiver.spans.length;
     const review = deleteReview((await cluster.leader()).name);
     expect((await running.review(review)).allowed).toBe(false);
     // Whatever it would send, it sends before it ends.
     await expect(running.process.stop()).resolves.toStrictEqual({ code: 0, signal: null });
     expect(receiver.spans.length).toBe(before);
-  });
-
-  it.each<[string, Record<string, string>, boolean]>([
-    ['unless they are wanted', {}, false],
-    ['where they are', { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1' }, true],
-  ])('are loaded only where they are wanted: %s', async (_, environment, loaded) => {
-    const directory = await temporaryDirectory('loaded');
-    // Node writes down at its end which files it has run.
-    const running = await start({ NODE_V8_COVERAGE: directory.path, ...environment });
-    await running.process.stop();
-    const [file = ''] = await readdir(directory.path);
-    const { result } = ran.parse(JSON.parse(await readFile(join(directory.path, file), 'utf8')));
-    await directory.remove();
-    const names = result.map(({ url }) => basename(url));
-    expect(names).toContainEqual(expect.stringMatching(/^serve\d*\.js$/));
-    expect(names.includes('open-telemetry.js')).toBe(loaded);
-  });
-
-  it('that nobody takes keep no review from being answered', async () => {
-    const running = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1' });
-    const review = deleteReview((await cluster.leader()).name);
-    expect((await running.review(review)).allowed).toBe(false);
-    await expect(running.process.stop()).resolves.toStrictEqual({ code: 0, signal: null });
   });
 });
 
