@@ -53,11 +53,16 @@ const WHAT_HELPS: Readonly<Partial<Record<ApiError['code'], string>>> = {
   timeout: 'Try again once it answers.',
 };
 
+/** As under `kubectl exec` in the guard's pod, where there is no context to select. */
+const AS_SERVICE_ACCOUNT = /is forbidden: User "system:serviceaccount:/;
+const OWN_RIGHTS =
+  'Run it with your own rights (the plugin: kubectl etcd-guard); docs/command-line.md lists those that you need.';
+
 /** What to print for whatever keeps a command from an answer. */
 export function explained(error: unknown): string {
   const cause = error instanceof GuardSourceError ? error.cause : error;
   if (cause instanceof ApiError) {
-    const helps = WHAT_HELPS[cause.code];
+    const helps = AS_SERVICE_ACCOUNT.test(cause.message) ? OWN_RIGHTS : WHAT_HELPS[cause.code];
     return helps === undefined ? cause.message : `${cause.message}. ${helps}`;
   }
   return messageOf(error);

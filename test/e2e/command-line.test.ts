@@ -119,16 +119,6 @@ describe('the command line against a cluster', () => {
     await home?.remove();
   });
 
-  /** The context of that namespace is the current one, of `shop` and `bare` there are others. */
-  async function contexts(from: string, to: string, current = NAMESPACE): Promise<void> {
-    const all = [...new Set(['bare', NAMESPACE, current])].map((name) => ({
-      name,
-      context: { cluster: 'test', user: 'test', namespace: name },
-    }));
-    const config = z.looseObject({}).parse(parse(await readFile(from, 'utf8')));
-    await writeFile(to, stringify({ ...config, contexts: all, 'current-context': current }));
-  }
-
   /** There is no kubelet here, since nothing is really deleted. */
   async function runs({ name, host }: EtcdMember, of = NAMESPACE): Promise<void> {
     await api.admin.patch(`/api/v1/namespaces/${of}/pods/${name}/status`, {
@@ -489,6 +479,22 @@ describe('the command line against a cluster', () => {
     });
   });
 
+  /** Those of a namespace whose members have one each. */
+  function nodesOf(of: string): readonly string[] {
+    return etcd.members.map(({ name }) => `${of}-${name}`);
+  }
+
+  function checkNodes(
+    nodes: readonly string[],
+    ...more: readonly string[]
+  ): Promise<CommandResult> {
+    return etcdGuard(['check', ...nodes.map((node) => `node/${node}`), ...more]);
+  }
+
+  async function nodesReport(nodes: readonly string[], ...more: readonly string[]) {
+    return nodesSchema.parse(JSON.parse((await checkNodes(nodes, ...more, '-o', 'json')).stdout));
+  }
+
   describe('check node/NAME', () => {
     /** Namespaces whose pods stand for the same members, each on a node of its own. */
     const SPREAD = ['east', 'west'];
@@ -512,54 +518,42 @@ describe('the command line against a cluster', () => {
       api.kubectl('delete', 'etcdguards', '-A', '--field-selector=metadata.namespace!=shop'),
     );
 
-    function nodesOf(of: string): readonly string[] {
-      return etcd.members.map(({ name }) => `${of}-${name}`);
-    }
-
-    function check(nodes: readonly string[], ...more: readonly string[]): Promise<CommandResult> {
-      return etcdGuard(['check', ...nodes.map((node) => `node/${node}`), ...more]);
-    }
-
-    async function found(nodes: readonly string[], ...more: readonly string[]) {
-      return nodesSchema.parse(JSON.parse((await check(nodes, ...more, '-o', 'json')).stdout));
-    }
-
     it('names who takes over leadership, puts the leader last, and moves nothing', async () => {
       const { name: leader } = await etcd.leader();
       const followers = (await etcd.followers()).map(({ name }) => name).toSorted();
-      const { exitCode, stdout } = await check(nodesOf('east'));
+      const { exitCode, stdout } = await checkNodes(nodesOf('east'));
       expect(exitCode).toBe(0);
       expect(stdout).toContain(
         `Order: east-${followers[0]}, then east-${followers[1]}, then east-${leader}, each once all members are healthy again.`,
       );
-      const [only] = (await found([`east-${leader}`])).nodes[0]?.pods ?? [];
+      const [only] = (await nodesReport([`east-${leader}`])).nodes[0]?.pods ?? [];
       expect(only).toMatchObject({ pod: leader, reason: 'Spared' });
       expect(followers).toContain(only?.successor);
       expect((await etcd.leader()).name).toBe(leader);
     });
 
     it('drains nodes of several clusters together', async () => {
-      const { order } = await found(SPREAD.flatMap(nodesOf));
+      const { order } = await nodesReport(SPREAD.flatMap(nodesOf));
       expect(order.map(({ length }) => length)).toEqual([2, 2, 2]);
     });
 
     it('takes one node at a time where the API server is asked', async () => {
       const { leader, follower } = await roles();
       const nodes = [leader, follower].map(({ name }) => `east-${name}`);
-      expect((await found(nodes, '--via=webhook')).order).toEqual([[nodes[1]], [nodes[0]]]);
+      expect((await nodesReport(nodes, '--via=webhook')).order).toEqual([[nodes[1]], [nodes[0]]]);
     });
 
     it('counts no pod as gone that it refuses, where all members share a node', async () => {
       const message: unknown = expect.stringMatching(/2(\/| of )3 /);
-      const { nodes } = await found(['node'], '-n', NAMESPACE);
+      const { nodes } = await nodesReport(['node'], '-n', NAMESPACE);
       expect(nodes[0]?.pods).toMatchObject([{ reason: 'Spared' }, { message }, { message }]);
-      const { exitCode, stdout } = await check(['node'], '-n', NAMESPACE);
+      const { exitCode, stdout } = await checkNodes(['node'], '-n', NAMESPACE);
       expect(exitCode).toBe(1);
       expect(stdout).toContain('no (QuorumAtRisk)');
     });
 
     it('ends with 4 without such a node', async () => {
-      expect(await check(['nowhere'])).toStrictEqual({
+      expect(await checkNodes(['nowhere'])).toStrictEqual({
         exitCode: 4,
         stdout: '',
         stderr: 'etcd-guard: there is no node nowhere\n',
@@ -591,6 +585,14 @@ describe('the command line against a cluster', () => {
       const result = await runProgram(named(line).split(' '), own);
       expect(result).toMatchObject({ exitCode, stderr: '' });
       expect(result.stdout).toMatch(new RegExp(named(printed.source), printed.flags));
+    });
+
+    it('sends whoever needs more rights to the plugin, since a pod has no contexts', async () => {
+      const result = await etcdGuard(['check', 'etcd-0', '-n', NAMESPACE, '--via=webhook'], own);
+      expect(result).toMatchObject({ exitCode: 3, stdout: '' });
+      expect(result.stderr).toMatch(
+        /^etcd-guard: missing permission "delete" .*"\. Run it with your own rights \(the plugin: kubectl etcd-guard\); /,
+      );
     });
 
     it('init prints a guard, and says what it could not see', async () => {
@@ -994,6 +996,16 @@ describe('the command line against a cluster', () => {
     });
   });
 });
+
+/** The context of that namespace is the current one, of `shop` and `bare` there are others. */
+async function contexts(from: string, to: string, current = NAMESPACE): Promise<void> {
+  const all = [...new Set(['bare', NAMESPACE, current])].map((name) => ({
+    name,
+    context: { cluster: 'test', user: 'test', namespace: name },
+  }));
+  const config = z.looseObject({}).parse(parse(await readFile(from, 'utf8')));
+  await writeFile(to, stringify({ ...config, contexts: all, 'current-context': current }));
+}
 
 function report({ stdout }: CommandResult): z.infer<typeof reportSchema> {
   return reportSchema.parse(JSON.parse(stdout));
