@@ -207,7 +207,10 @@ describe('a new etcd', () => {
     trial = async () => ({ kind, words: 'canary' });
     install({
       args: [...args],
-      container: { volumeMounts: [{ name: 'config', mountPath: '/config' }] },
+      container: {
+        ports: [{ containerPort: 2379 }],
+        volumeMounts: [{ name: 'config', mountPath: '/config' }],
+      },
       podSpec: { volumes: [{ name: 'config', secret: { secretName: 'config' } }] },
     });
     await pass();
