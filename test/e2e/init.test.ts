@@ -1,152 +1,594 @@
 import { execa } from 'execa';
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { REFUSED } from '../harness/admission-webhook.ts';
-import type { EtcdCluster } from '../harness/etcd-cluster.ts';
+import { parseAllDocuments } from 'yaml';
+import {
+  CertificateAuthority,
+  type Certificate,
+  type CertificateFiles,
+} from '../harness/certificates.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
+import { becomeReady, runsMembersOf } from '../harness/etcd-pods.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
+import { isGone } from '../harness/gone.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { StatefulEtcd, type StatefulEtcdOptions } from '../harness/stateful-etcd.ts';
+import type { KubeObject } from '../harness/kube-client.ts';
+import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
+import { freePort } from '../harness/loopback.ts';
+import { runsCommands, schedules } from '../harness/pod-processes.ts';
+import { evictionVersion } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
-const PASSWORD = 'correct horse';
+const NETWORK = '127.0.7';
+const NODES = ['node-a', 'node-b'];
 
-/** How an etcd is installed, and the Secrets that this takes. */
-interface Shape extends Pick<StatefulEtcdOptions, 'name' | 'firstHost' | 'etcd' | 'spec'> {
-  readonly secrets: (
-    etcd: EtcdCluster,
-  ) => Promise<Readonly<Record<string, Readonly<Record<string, string>>>>>;
+const CLIENT = '--listen-client-urls=http://0.0.0.0:2379';
+const ADVERTISED = '--advertise-client-urls=http://0.0.0.0:2379';
+const TLS = [
+  '--listen-client-urls=https://0.0.0.0:2379',
+  '--advertise-client-urls=https://0.0.0.0:2379',
+  '--cert-file=/pki/tls.crt',
+  '--key-file=/pki/tls.key',
+];
+
+const HIDDEN = `
+listen-client-urls: http://0.0.0.0:2379
+advertise-client-urls: http://0.0.0.0:2379
+listen-peer-urls: http://0.0.0.0:2380
+`;
+
+type Files = Readonly<Record<string, string>>;
+
+const PASSWORD = 'p w"$\\';
+const PATIENT = { timeoutMs: 90_000 };
+const BOTH_PORTS = [{ containerPort: 2379 }, { containerPort: 2380 }];
+
+const ca = await CertificateAuthority.create('kv authority');
+const addresses = Array.from({ length: 60 }, (_, at) => `${NETWORK}.${at + 1}`);
+const server = await ca.issue({ commonName: 'kv', names: addresses });
+const PKI = { ...pair(server), 'ca.crt': ca.cert };
+
+const IMAGE = {
+  '/opt/launcher': `#!/bin/sh\nexec etcd ${TLS.join(' ')} --trusted-ca-file=/pki/ca.crt\n`,
+  '/opt/secretive': `#!/bin/sh\nexec etcd ${TLS.join(' ').replaceAll('/pki', '/opt')} --trusted-ca-file=/opt/ca.crt\n`,
+  '/opt/tls.crt': server.cert,
+  '/opt/tls.key': server.key,
+  '/opt/ca.crt': ca.cert,
+  '/etc/etcd/etcd.conf': HIDDEN,
+  '/etc/etcd/other.conf': HIDDEN.replaceAll('2379', '4001'),
+};
+
+/** An etcd `kv`: `files` are the Secret `kv`, mounted at `/pki`, and `config` a ConfigMap at `/config`. */
+interface Installation {
+  readonly container: Readonly<Record<string, unknown>>;
+  /** Without one it is a pod `kv-0`. */
+  readonly kind?: 'Deployment' | 'StatefulSet';
+  readonly replicas?: number;
+  readonly files?: Files;
+  readonly secrets?: Readonly<Record<string, Files>>;
+  readonly config?: Files;
 }
 
-const PLAIN: Shape = {
-  name: 'plain',
-  firstHost: 211,
-  spec: (etcd) => ({
-    containers: [{ name: 'etcd', image: 'etcd:test', args: flags(etcd, 'http') }],
-  }),
-  secrets: async () => ({}),
-};
-
-const TLS_AND_PASSWORD: Shape = {
-  name: 'secure',
-  firstHost: 221,
-  etcd: { clientCertAuth: true, auth: { username: 'root', password: PASSWORD } },
-  spec: (etcd) => ({
-    containers: [
-      {
-        name: 'etcd',
-        image: 'etcd:test',
-        args: [
-          ...flags(etcd, 'https'),
-          '--cert-file=/tls/server/tls.crt',
-          '--key-file=/tls/server/tls.key',
-          '--client-cert-auth',
-          '--trusted-ca-file=/tls/ca/bundle.crt',
-        ],
-        env: [{ name: 'ETCD_ROOT_PASSWORD_FILE', value: '/auth/root-password' }],
-        volumeMounts: [
-          { name: 'server', mountPath: '/tls/server' },
-          { name: 'ca', mountPath: '/tls/ca' },
-          { name: 'auth', mountPath: '/auth' },
-        ],
-      },
-    ],
-    volumes: [
-      { name: 'server', secret: { secretName: 'secure-server' } },
-      { name: 'ca', secret: { secretName: 'secure-ca' } },
-      { name: 'auth', secret: { secretName: 'secure' } },
-    ],
-  }),
-  async secrets({ certificates, members }) {
-    const own = members[0]?.serverCertificate;
-    return {
-      secure: { 'root-password': PASSWORD },
-      'secure-ca': { 'bundle.crt': await read(certificates?.caFile) },
-      'secure-client': {
-        'tls.crt': await read(certificates?.certFile),
-        'tls.key': await read(certificates?.keyFile),
-      },
-      'secure-server': {
-        'tls.crt': await read(own?.certFile),
-        'tls.key': await read(own?.keyFile),
-      },
-    };
+/** By their namespaces, each with the `spec.members` that reach it. */
+const REACHED: Readonly<Record<string, Installation & { readonly members?: object }>> = {
+  'told-by-its-command-alone': { container: { command: ['etcd', CLIENT, ADVERTISED] } },
+  'unix-socket-first': {
+    container: {
+      command: [
+        'etcd',
+        '--listen-client-urls=unix://kv.sock:0,http://0.0.0.0:4001',
+        ADVERTISED.replace('2379', '4001'),
+      ],
+    },
+    members: { port: 4001 },
+  },
+  'config-file-copied-by-a-script': {
+    container: {
+      command: ['sh', '-c', 'cp /config/etcd.conf "$COPY"; exec etcd --config-file "$COPY"'],
+      env: [{ name: 'COPY', value: 'copy.conf' }],
+    },
+    files: PKI,
+    config: {
+      'etcd.conf': `
+listen-client-urls: https://0.0.0.0:4001
+advertise-client-urls: https://0.0.0.0:4001
+listen-peer-urls: http://0.0.0.0:2380
+client-transport-security: {cert-file: /pki/tls.crt, key-file: /pki/tls.key}
+`,
+    },
+    members: { port: 4001, tls: { ca: { secret: { name: 'kv', key: 'ca.crt' } } } },
+  },
+  'config-file-in-a-secret': {
+    container: { command: ['etcd', '--config-file=/pki/etcd.conf'] },
+    files: { 'etcd.conf': HIDDEN.replaceAll('2379', '4001') },
+    members: { port: 4001 },
+  },
+  'config-file-hidden-but-it-answers': {
+    container: { command: ['etcd', '--config-file=/etc/etcd/etcd.conf'] },
+  },
+  'tls-shown-by-etcdctl-alone': {
+    container: {
+      command: ['/opt/launcher'],
+      env: [
+        { name: 'ETCDCTL_CACERT', value: '/pki/ca.crt' },
+        { name: 'ETCDCTL_CERT', value: '/pki/tls.crt' },
+        { name: 'ETCDCTL_KEY', value: '/pki/tls.key' },
+      ],
+      ports: BOTH_PORTS,
+    },
+    files: PKI,
+    members: withCertificateOf('kv'),
+  },
+  'tls-shown-by-its-secret-alone': {
+    container: { command: ['/opt/launcher'], ports: BOTH_PORTS },
+    files: PKI,
+    members: withCertificateOf('kv'),
+  },
+  'auto-tls-and-client-cert-auth': {
+    container: { command: ['etcd', ...TLS.slice(0, 2), '--auto-tls', '--client-cert-auth'] },
+    members: { tls: { insecureSkipVerify: true } },
+  },
+  'clients-of-one-name': {
+    container: {
+      command: [
+        'etcd',
+        ...TLS,
+        '--trusted-ca-file=/pki/ca.crt',
+        '--client-cert-allowed-hostname=guard.example',
+      ],
+    },
+    files: PKI,
+    secrets: {
+      'a-weaker': pair(await ca.issue({ commonName: 'reader' })),
+      named: pair(await ca.issue({ commonName: 'root', names: ['guard.example'] })),
+    },
+    members: withCertificateOf('named'),
   },
 };
+
+/** Each with why nothing is printed for it. */
+const LEFT_OUT: Readonly<Record<string, Installation & { readonly why: string }>> = {
+  'loopback-alone': {
+    container: {
+      command: ['etcd', '--listen-client-urls=http://127.0.0.1:8001'],
+      args: ['--advertise-client-urls=http://127.0.0.1:8001'],
+    },
+    why: 'it listens on loopback or a Unix socket alone',
+  },
+  'client-certificate-nowhere': {
+    container: { command: ['/opt/secretive'], ports: BOTH_PORTS },
+    why: "Its pods don't show what it wants, so write its EtcdGuard by hand",
+  },
+  'config-file-hidden-and-silent': {
+    container: { command: ['etcd', '--config-file=/etc/etcd/other.conf'] },
+    why: "/etc/etcd/other.conf has its settings, and can't be read from here",
+  },
+  'an-etcd-for-each-replica': {
+    ...workload('Deployment', 2),
+    why: 'its pods answer as several etcds',
+  },
+  'kube-system': {
+    container: { command: ['etcd', CLIENT, ADVERTISED] },
+    why: 'kube-system must not be protected: while no guard answers',
+  },
+};
+
+const ONE_MEMBER: Readonly<Record<string, Installation>> = {
+  deployment: workload('Deployment', 1),
+  'deployment-with-ids-of-its-own': workload(
+    'Deployment',
+    1,
+    ...peering('kv', '$(POD_IP)'),
+    '--initial-cluster=kv=http://$(POD_IP):2380',
+  ),
+  statefulset: workload('StatefulSet', 1),
+};
+
+const TWO_MEMBERS = workload(
+  'StatefulSet',
+  2,
+  ...peering('$(POD_NAME)', '$(POD_NAME).kv'),
+  '--initial-cluster=kv-0=http://kv-0.kv:2380,kv-1=http://kv-1.kv:2380',
+);
+
+let cluster: GuardedCluster;
+let api: KubeApiserver;
+let kubelets: readonly Kubelet[] = [];
+/** Of the namespace `secure`: three members that keep their data, and ask for a certificate and a password. */
+let secure: EtcdCluster;
+let proposal: { readonly stdout: string; readonly stderr: string };
+const ended = new AbortController();
+
+beforeAll(async () => {
+  cluster = await GuardedCluster.start(inject('program'));
+  ({ api } = cluster);
+  await api.startControllerManager(['statefulset', 'replicaset', 'deployment', 'disruption']);
+  const hosts = [221, 222, 223].map((host) => `127.0.0.${host}`);
+  secure = await startEtcdCluster({
+    names: ['kv-0', 'kv-1', 'kv-2'],
+    hosts,
+    clientPort: await freePort(hosts[0]),
+    clientCertAuth: true,
+    certificateNames: () => ['*.kv.secure.svc'],
+    auth: { username: 'root', password: PASSWORD },
+  });
+  const commands = runsCommands(api, { network: NETWORK, image: IMAGE });
+  const run = (pod: KubeObject) =>
+    (pod.metadata.namespace === 'secure' ? runsMembersOf(secure) : commands)(pod);
+  kubelets = await Promise.all(NODES.map((nodeName) => startKubelet({ api, nodeName, run })));
+  void schedules(api, NODES, ended.signal);
+  const all = {
+    ...REACHED,
+    ...LEFT_OUT,
+    ...ONE_MEMBER,
+    two: TWO_MEMBERS,
+    secure: await demanding(secure),
+  };
+  await Promise.all([...Object.entries(all).map((one) => install(...one)), installOperated()]);
+
+  proposal = await init('--all-namespaces');
+  const { exitCode, stderr } = await api.kubectlWith(proposal.stdout, 'apply', '-f', '-');
+  if (exitCode !== 0) throw new Error(stderr);
+});
+
+afterAll(async () => {
+  ended.abort();
+  await Promise.all(kubelets.map((kubelet) => kubelet.stop()));
+  await secure?.stop();
+  await cluster?.stop();
+});
+
+describe('etcd-guard init | kubectl apply -f -', () => {
+  it.each(Object.entries(REACHED))('reaches %s', async (namespace, { members }) => {
+    expect(saidOf(namespace)).toContain('tried from here: 1/1 healthy');
+    const { spec } = await isReached(namespace, 1);
+    expect(spec?.['members'] ?? {}).toEqual(members ?? {});
+    expect(spec?.['policy']).toMatchObject({ quorum: 'Warn' });
+  });
+
+  it.each(Object.entries(LEFT_OUT))('is nothing for %s, and says why', (namespace, { why }) => {
+    expect(saidOf(namespace)).toContain(why);
+    expect(proposal.stdout).not.toContain(namespace);
+  });
+
+  it('lets an operator replace pods that are never restarted, the leader too', async () => {
+    expect(saidOf('operated')).toContain('tried from here: 3/3 healthy');
+    expect(saidOf('operated')).toContain(
+      `KvCluster kv replaces its pods itself: leadership is moved first for ${ACCOUNT}`,
+    );
+    const path = await until('the leader is kept from others', async () => {
+      const leader = String((await isReached('operated', 3)).status?.['leader']);
+      return (
+        (await answerTo('operated', leader)).includes(`${leader} leads`) &&
+        podIn('operated', leader)
+      );
+    });
+    const operator = await api.client({ user: ACCOUNT });
+    await operator.delete(path);
+    operator.close();
+    await isGone(api, path);
+  });
+
+  it('lets both of two members go', async () => {
+    expect(saidOf('two')).toContain('has two members, and stops without either');
+    await isReached('two', 2);
+    const eviction = { apiVersion: await evictionVersion(api), kind: 'Eviction' };
+    for (const name of ['kv-0', 'kv-1']) {
+      await api.admin.text('POST', `${podIn('two', name)}/eviction?dryRun=All`, {
+        ...eviction,
+        metadata: { name },
+      });
+    }
+  });
+
+  it('keeps the leader of one that asks for a certificate and a password, and follows its Secret', async () => {
+    const { spec } = await isReached('secure', 3);
+    expect(spec?.['members']).toMatchObject({
+      tls: {
+        ca: { configMap: { name: 'kv', key: 'bundle.crt' } },
+        keySecret: { name: 'client', key: 'key.pem' },
+      },
+      auth: { password: { name: 'kv', key: 'root-password' } },
+    });
+    const { name: leader } = await secure.leader();
+    const answerWith = async (notAfter: Date): Promise<string> => {
+      const { cert, key } = await secure.issue({
+        commonName: 'client',
+        notBefore: new Date(0),
+        notAfter,
+      });
+      const stringData = { 'cert.pem': cert, 'key.pem': key };
+      await api.admin.patch('/api/v1/namespaces/secure/secrets/client', { stringData });
+      return answerTo('secure', leader);
+    };
+    expect(await answerWith(new Date(Date.now() - 3_600_000))).toMatch(
+      /can't reach etcd cluster secure\/kv.*TLS/s,
+    );
+    expect(await answerWith(new Date(Date.now() + 3_600_000))).toContain(`${leader} leads`);
+  });
+
+  it('lets drains and rollouts finish, of one member and of three', async () => {
+    for (const namespace of Object.keys(ONE_MEMBER)) {
+      expect(saidOf(namespace)).toContain('has one member, and stops without it');
+      await isReached(namespace, 1);
+    }
+    await isReached('secure', 3);
+    const going = { ...ONE_MEMBER, secure: { kind: 'StatefulSet' } };
+    const only = `--pod-selector=namespace in (${Object.keys(going).join()})`;
+    expect(await api.kubectl('drain', 'node-a', only, '--timeout=120s')).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringContaining('pod/kv-2 evicted'),
+    });
+    const template = { metadata: { annotations: { restarted: 'once' } } };
+    await Promise.all(
+      Object.entries(going).map(async ([namespace, { kind }]) => {
+        await api.admin.patch(workloadIn(namespace, kind), { spec: { template } });
+        await rolledOut(namespace, kind);
+      }),
+    );
+  });
+
+  it('prints the same once that is applied, and ends with 4 where it prints nothing', async () => {
+    await isReached('secure', 3);
+    const again = documentsIn((await init('--namespace=secure')).stdout);
+    expect(again.map(({ kind }) => kind)).toEqual([
+      'Namespace',
+      'PodDisruptionBudget',
+      'Role',
+      'RoleBinding',
+      'EtcdGuard',
+    ]);
+    expect(documentsIn(proposal.stdout)).toEqual(expect.arrayContaining(again));
+    await expect(init('--namespace=kube-system')).rejects.toMatchObject({
+      exitCode: 4,
+      stdout: '',
+    });
+  });
+});
+
+function init(place: string) {
+  return execa(process.execPath, [
+    inject('program'),
+    'init',
+    place,
+    '--kubeconfig',
+    api.kubeconfig,
+  ]);
+}
+
+function documentsIn(text: string): KubeObject[] {
+  return parseAllDocuments(text).map((one) => one.toJS());
+}
+
+function saidOf(namespace: string): string | undefined {
+  return proposal.stderr.split(/^(?=\S)/m).find((text) => text.startsWith(`${namespace}/`));
+}
+
+/** Its guard, once that reaches so many members. */
+function isReached(namespace: string, members: number): Promise<KubeObject> {
+  const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/kv`;
+  const reached = async () => {
+    const guard = await api.admin.get(path);
+    return guard.status?.['health'] === `${members}/${members}` && guard;
+  };
+  return until(`the guard reaches ${namespace}`, reached, PATIENT);
+}
+
+/** What a dry run of its deletion is told. */
+function answerTo(namespace: string, pod: string): Promise<string> {
+  return api.admin.delete(podIn(namespace, pod), { dryRun: ['All'] }).then(() => 'allowed', String);
+}
+
+function podIn(namespace: string, name: string): string {
+  return `/api/v1/namespaces/${namespace}/pods/${name}`;
+}
+
+function workloadIn(namespace: string, kind: string): string {
+  return `/apis/apps/v1/namespaces/${namespace}/${kind.toLowerCase()}s/kv`;
+}
+
+async function rolledOut(namespace: string, kind: string): Promise<void> {
+  const isDone = async (): Promise<boolean> => {
+    const text = await api.admin.text('GET', workloadIn(namespace, kind));
+    const { metadata, spec, status } = JSON.parse(text);
+    const counts = [status.replicas, status.updatedReplicas, status.readyReplicas];
+    return (
+      status.observedGeneration === metadata.generation &&
+      counts.every((count) => count === spec.replicas)
+    );
+  };
+  await until(`${namespace} is rolled out`, isDone, PATIENT);
+}
+
+async function install(namespace: string, installation: Installation): Promise<void> {
+  const { container, kind, replicas, files, secrets, config } = installation;
+  const metadata = { name: 'kv', namespace };
+  await api.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
+  for (const [name, stringData] of Object.entries({ ...secrets, ...(files && { kv: files }) })) {
+    await api.apply({
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name, namespace },
+      stringData,
+    });
+  }
+  if (config) await api.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: config });
+  const volumes = [
+    ...(files === undefined ? [] : [{ name: 'pki', secret: { secretName: 'kv' } }]),
+    ...(config === undefined ? [] : [{ name: 'config', configMap: { name: 'kv' } }]),
+  ];
+  const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}` }));
+  const spec = { containers: [{ name: 'c', image: 'kv:1', volumeMounts, ...container }], volumes };
+  const labels = { app: 'kv', namespace };
+  if (kind === undefined) {
+    const pod = { name: 'kv-0', namespace, labels };
+    await api.apply({ apiVersion: 'v1', kind: 'Pod', metadata: pod, spec });
+    return becomeReady(api, podIn(namespace, 'kv-0'));
+  }
+  await api.apply({
+    apiVersion: 'apps/v1',
+    kind,
+    metadata,
+    spec: {
+      replicas,
+      ...(kind === 'StatefulSet' && { serviceName: 'kv', podManagementPolicy: 'Parallel' }),
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec },
+    },
+  });
+  await rolledOut(namespace, kind);
+}
+
+/** Its data is gone with its pods. */
+function workload(
+  kind: 'Deployment' | 'StatefulSet',
+  replicas: number,
+  ...args: string[]
+): Installation {
+  return { kind, replicas, container: { command: ['etcd', CLIENT, ADVERTISED, ...args] } };
+}
+
+/** As charts keep their material: the CA in a ConfigMap, the rest under keys of their own. */
+async function demanding(etcd: EtcdCluster): Promise<Installation> {
+  const { members, certificates } = etcd;
+  const { serverCertificate, port } = etcd.member('kv-0');
+  const client = await pairIn(certificates);
+  const listens = `--listen-client-urls=https://0.0.0.0:${port}`;
+  const peers = members.map(({ name }) => `${name}=http://${name}.kv:2380`);
+  return {
+    kind: 'StatefulSet',
+    replicas: members.length,
+    container: {
+      args: [
+        listens,
+        ...TLS.slice(2),
+        '--trusted-ca-file=/config/bundle.crt',
+        `--initial-cluster=${peers.join()}`,
+      ],
+      env: [{ name: 'ETCD_ROOT_PASSWORD_FILE', value: '/pki/root-password' }],
+    },
+    files: { ...pair(await pairIn(serverCertificate)), 'root-password': PASSWORD },
+    secrets: { client: { 'cert.pem': client.cert, 'key.pem': client.key } },
+    config: { 'bundle.crt': await read(certificates?.caFile) },
+  };
+}
+
+async function pairIn(files?: CertificateFiles) {
+  return { cert: await read(files?.certFile), key: await read(files?.keyFile) };
+}
 
 function read(file = ''): Promise<string> {
   return readFile(file, 'utf8');
 }
 
-function flags({ members }: EtcdCluster, scheme: string): readonly string[] {
+async function installOperated(): Promise<void> {
+  const metadata = { name: 'kv', namespace: 'operated' };
+  await api.apply(
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operated' } },
+    ...OPERATOR,
+  );
+  const owner = await until('the API server knows its kind', () =>
+    api.admin.create('/apis/example.com/v1/namespaces/operated/kvclusters', {
+      apiVersion: 'example.com/v1',
+      kind: 'KvCluster',
+      metadata,
+    }),
+  );
+  const names = ['kv-0', 'kv-1', 'kv-2'];
+  await api.apply(...names.map((name) => ownedMember(name, names, owner)));
+  await becomeReady(api, ...names.map((name) => podIn('operated', name)));
+}
+
+function withCertificateOf(name: string): object {
+  const keySecret = { name, key: 'tls.key' };
+  const cert = { secret: { name, key: 'tls.crt' } };
+  return { tls: { ca: { secret: { name: 'kv', key: 'ca.crt' } }, cert, keySecret } };
+}
+
+/** How a member of that name is reached by others. */
+function peering(name: string, host: string): readonly string[] {
   return [
-    `--listen-client-urls=${scheme}://0.0.0.0:${members[0]?.port}`,
+    `--name=${name}`,
     '--listen-peer-urls=http://0.0.0.0:2380',
+    `--initial-advertise-peer-urls=http://${host}:2380`,
   ];
 }
 
-describe('etcd-guard init | kubectl apply -f -', { timeout: 180_000 }, () => {
-  let cluster: GuardedCluster;
-  let api: KubeApiserver;
-  const etcds: StatefulEtcd[] = [];
+const ACCOUNT = 'system:serviceaccount:kv-system:kv-operator';
 
-  beforeAll(async () => {
-    cluster = await GuardedCluster.start(inject('program'));
-    ({ api } = cluster);
-    await api.startControllerManager();
-  });
+/** The kind that it looks after, and its rights. */
+const OPERATOR = [
+  {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: 'kvclusters.example.com' },
+    spec: {
+      group: 'example.com',
+      names: { kind: 'KvCluster', plural: 'kvclusters' },
+      scope: 'Namespaced',
+      versions: [
+        {
+          name: 'v1',
+          served: true,
+          storage: true,
+          schema: { openAPIV3Schema: { type: 'object' } },
+        },
+      ],
+    },
+  },
+  {
+    apiVersion: 'rbac.authorization.k8s.io/v1',
+    kind: 'ClusterRole',
+    metadata: { name: 'kv-operator' },
+    rules: [
+      { apiGroups: ['example.com'], resources: ['kvclusters/status'], verbs: ['update'] },
+      { apiGroups: [''], resources: ['pods'], verbs: ['create', 'delete'] },
+    ],
+  },
+  {
+    apiVersion: 'rbac.authorization.k8s.io/v1',
+    kind: 'ClusterRoleBinding',
+    metadata: { name: 'kv-operator' },
+    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'kv-operator' },
+    subjects: [{ kind: 'ServiceAccount', namespace: 'kv-system', name: 'kv-operator' }],
+  },
+];
 
-  afterAll(async () => {
-    await Promise.all(etcds.map((etcd) => etcd.stop()));
-    await cluster?.stop();
-  });
+/** A member as an operator makes it that replaces pods instead of having them restarted. */
+function ownedMember(name: string, names: readonly string[], owner: KubeObject): unknown {
+  const { apiVersion, kind, metadata } = owner;
+  const reference = { apiVersion, kind, name: metadata.name, uid: metadata.uid, controller: true };
+  const peers = names.map((one) => `${one}=http://${one}.kv:2380`);
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: {
+      name,
+      namespace: metadata.namespace,
+      labels: { app: 'kv' },
+      ownerReferences: [reference],
+    },
+    spec: {
+      restartPolicy: 'Never',
+      hostname: name,
+      subdomain: 'kv',
+      containers: [
+        {
+          name: 'c',
+          image: 'kv:1',
+          command: [
+            'etcd',
+            CLIENT,
+            `--advertise-client-urls=http://${name}.kv:2379`,
+            ...peering(name, `${name}.kv`),
+            `--initial-cluster=${peers.join(',')}`,
+          ],
+        },
+      ],
+    },
+  };
+}
 
-  async function install({ secrets, ...shape }: Shape): Promise<StatefulEtcd> {
-    const options = { ...shape, guard: null, podManagementPolicy: 'Parallel' } as const;
-    const etcd = await StatefulEtcd.start(api, options);
-    etcds.push(etcd);
-    for (const [name, stringData] of Object.entries(await secrets(etcd.etcd))) {
-      const metadata = { name, namespace: 'default' };
-      await api.apply({ apiVersion: 'v1', kind: 'Secret', metadata, stringData });
-    }
-    await etcd.apply();
-    return etcd;
-  }
-
-  async function init(...args: readonly string[]): Promise<string> {
-    const line = [inject('program'), 'init', ...args, '--kubeconfig', api.kubeconfig];
-    return (await execa(process.execPath, line)).stdout;
-  }
-
-  it.each([PLAIN, TLS_AND_PASSWORD])('protects an etcd that is $name', async (shape) => {
-    const { name } = shape;
-    const installed = await install(shape);
-    // As of a namespace that nobody has protected yet.
-    const labels = { 'etcd-guard.io/protect': null };
-    await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels } });
-
-    const printed = await init(name);
-    expect(await api.kubectlWith(printed, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
-    await until(`${name} is 3/3`, async () => {
-      const { stdout } = await api.kubectl('get', 'eg', name);
-      return / 3\/3 /.test(stdout);
-    });
-
-    const { name: leader } = await installed.etcd.leader();
-    await until('the leader stays', async () => {
-      const { stderr } = await api.kubectl('delete', 'pod', leader, '--dry-run=server');
-      return stderr.includes(`${REFUSED}${leader} leads`);
-    });
-    const [follower] = await installed.etcd.followers();
-    expect(await api.kubectl('delete', 'pod', follower?.name ?? '')).toMatchObject({ exitCode: 0 });
-    await installed.rolledOut();
-    expect(await init(name)).toBe(printed);
-  });
-
-  it('ends with 4 where there is none', async () => {
-    await expect(init('-n', 'kube-system')).rejects.toMatchObject({
-      exitCode: 4,
-      stdout: '',
-      stderr: 'etcd-guard: no etcd to protect in namespace kube-system (-A for all)',
-    });
-  });
-});
+function pair({ cert, key }: Pick<Certificate, 'cert' | 'key'>): Files {
+  return { 'tls.crt': cert, 'tls.key': key };
+}
