@@ -39,6 +39,25 @@ const volumesSchema = z
   )
   .default([]);
 
+const rolloutSchema = z.object({
+  metadata: z.object({ generation: z.number() }),
+  spec: z.object({ replicas: z.number() }),
+  status: z.looseObject({ conditions: z.array(z.object({ reason: z.string() })) }),
+});
+
+const rendered = new Map<string, readonly unknown[]>();
+
+/** The Namespace and the Deployment of the guard with these components. */
+async function guardWith(...components: readonly string[]): Promise<readonly unknown[]> {
+  const known = rendered.get(components.join());
+  if (known !== undefined) return known;
+  const folders = components.map((name) => `webhook/components/${name}`);
+  const objects = await renderTogether(kubectl, ['webhook'], folders);
+  const items = ['Namespace', 'Deployment'].map((kind) => only(objects, kind, 'etcd-guard'));
+  rendered.set(components.join(), items);
+  return items;
+}
+
 describe('a rollout of the guard, by the real scheduler and controllers', () => {
   let api: KubeApiserver;
   const kubelets: Kubelet[] = [];
@@ -50,6 +69,7 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
       api.startScheduler(),
     ]);
     await addNode('worker');
+    await api.apply(...(await guardWith()));
   });
 
   afterAll(async () => {
@@ -75,20 +95,27 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
   }
 
   async function apply(...components: readonly string[]): Promise<void> {
-    const folders = components.map((name) => `webhook/components/${name}`);
-    const objects = await renderTogether(kubectl, ['webhook'], folders);
-    const items = ['Namespace', 'Deployment'].map((kind) => only(objects, kind, 'etcd-guard'));
-    const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
-    expect(await api.kubectlWith(list, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
+    const [namespace, deployment] = await guardWith(...components);
+    await api.apply(namespace);
+    await api.admin.text('PUT', DEPLOYMENT, deployment);
   }
 
-  async function outcome(): Promise<string> {
-    const args = ['rollout', 'status', 'deployment/etcd-guard', '-n=etcd-guard', '--timeout=60s'];
-    const { exitCode, stderr } = await api.kubectl(...args);
-    return exitCode === 0 ? 'finished' : stderr;
+  /** As `kubectl rollout status`. */
+  function outcome(path = DEPLOYMENT): Promise<string> {
+    const ended = async (): Promise<string | false> => {
+      const { metadata, spec, status } = rolloutSchema.parse(
+        JSON.parse(await api.admin.text('GET', path)),
+      );
+      if (status.observedGeneration !== metadata.generation) return false;
+      if (status.conditions.some(({ reason }) => reason === 'ProgressDeadlineExceeded'))
+        return 'failed';
+      const counts = [status.replicas, status.updatedReplicas, status.availableReplicas];
+      return counts.every((count) => count === spec.replicas) && 'finished';
+    };
+    return until('the rollout ends', ended, { timeoutMs: 60_000 });
   }
 
-  /** For a moment kubectl still tells of the rollout that failed before. */
+  /** For a moment its status still tells of the rollout that failed before. */
   async function reset(): Promise<void> {
     await apply();
     await until('the guard runs without components', async () => (await outcome()) === 'finished');
@@ -126,7 +153,7 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
       });
       // As if that time had passed.
       await api.admin.patch(DEPLOYMENT, { spec: { progressDeadlineSeconds: 1 } });
-      expect(await outcome()).toContain('exceeded its progress deadline');
+      expect(await outcome()).toBe('failed');
       await expect
         .poll(async () => (await api.admin.get(DEPLOYMENT)).status, { timeout: 15_000 })
         .toMatchObject({ availableReplicas: component === 'host-network' ? 1 : 2 });
@@ -165,6 +192,9 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
   it('finishes by what init prints for RKE2 with profile cis and another data-dir', async () => {
     await reset();
     await install(api, []);
+    // What init prints rests on what kubectl has applied.
+    const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: await guardWith() });
+    expect(await api.kubectlWith(list, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
     const args = JSON.stringify(['server', '--profile', 'cis', '--data-dir', '/data/rke2']);
     for (const name of ['server-1', 'server-2', 'server-3']) {
       await addNode(name, 'node-role.kubernetes.io/etcd');
@@ -183,8 +213,8 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
     expect(pods).toContain('"type":"spc_t"');
     // With that profile only the user etcd may read server-ca.crt.
     expect(pods).toContain('--control-plane-ca=/etc/etcd-guard/node/client.crt');
-    const standIns = ['rollout', 'status', 'deployment/etcd-stand-in', '-n=etcd-control-plane'];
-    expect(await api.kubectl(...standIns, '--timeout=60s')).toMatchObject({ exitCode: 0 });
+    const standIns = '/apis/apps/v1/namespaces/etcd-control-plane/deployments/etcd-stand-in';
+    expect(await outcome(standIns)).toBe('finished');
   });
 
   it('lets replicas go that are not ready, where the API server can be told so', async () => {
