@@ -23,9 +23,10 @@ const shapeSchema = z.object({
   etcd: z.enum(['plain', 'single', 'selfSigned', 'password', 'mutual']),
   container: z.looseObject({}),
   volumes: z.array(z.unknown()).default([]),
-  settings: z.looseObject({}).default({}),
+  settings: z.looseObject({}).optional(),
 });
 const SHAPES = await readFile(new URL('../fixtures/installations.yaml', import.meta.url), 'utf8');
+const WITH_SECRETS = ['password', 'config-file', 'script'];
 
 let cluster: AutoProtected;
 let admin: KubeClient;
@@ -37,8 +38,8 @@ const setIn = (namespace: string) => `/apis/apps/v1/namespaces/${namespace}/stat
 const labelled = (value: string | null, key = PROTECT) => ({
   metadata: { labels: { [key]: value } },
 });
-const scale = (to: number) =>
-  cluster.api.kubectl('scale', 'sts/etcd', '-n', 'variables', `--replicas=${to}`);
+const scale = (replicas: number) =>
+  admin.patch(`${setIn('variables')}/scale`, { spec: { replicas } });
 const read = (file = '') => readFile(file, 'utf8');
 
 async function startEtcd(members: number, options: EtcdClusterOptions = {}): Promise<EtcdCluster> {
@@ -78,8 +79,8 @@ async function install(shape: string, namespace = shape, names = ['etcd']): Prom
   const { container, volumes, settings: data } = shapeSchema.parse(parse(text)[shape]);
   const place = `/api/v1/namespaces/${namespace}`;
   await admin.create('/api/v1/namespaces', { metadata: { name: namespace } });
-  await admin.create(`${place}/configmaps`, { metadata: { name: 'settings' }, data });
-  for (const [name, stringData] of Object.entries(secrets)) {
+  if (data) await admin.create(`${place}/configmaps`, { metadata: { name: 'settings' }, data });
+  for (const [name, stringData] of Object.entries(WITH_SECRETS.includes(shape) ? secrets : {})) {
     await admin.create(`${place}/secrets`, { metadata: { name }, stringData });
   }
   for (const name of names) {
@@ -142,7 +143,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     expect(await admin.text('GET', `${guardsIn('flags')}/etcd`)).toContain(
       '"manager":"etcd-guard-auto-protect"',
     );
-    for (const shape of ['password', 'config-file', 'script']) {
+    for (const shape of WITH_SECRETS) {
       expect(await eventsOf(shape, 'NeedsSecrets')).toContain(
         `init etcd -n ${shape} | kubectl apply -f -`,
       );
@@ -161,8 +162,8 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
   });
 
   it('with autoProtect.secrets protects the rest, rewrites nothing, and shows no Secret', async () => {
-    await cluster.install('autoProtect.secrets=true');
-    for (const shape of ['password', 'config-file', 'script']) await inForce(shape);
+    await cluster.install('autoProtect.secrets=true', 'autoProtect.failurePolicy=Fail');
+    for (const shape of WITH_SECRETS) await inForce(shape);
     expect((await inForce('flags')).metadata).toMatchObject({ generation: 1 });
     const objects = ['/api/v1/events', `${GUARDS}/etcdguards`].map((path) =>
       admin.text('GET', path),
@@ -257,15 +258,14 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     await expect(own.patch(`${guardsIn('flags')}/etcd`, { spec })).rejects.toThrow(
       'may write neither',
     );
-    await expect(own.delete('/api/v1/namespaces/flags/secrets/root')).rejects.toThrow('forbidden');
+    await expect(own.delete('/api/v1/namespaces/script/secrets/root')).rejects.toThrow('forbidden');
   });
 
   it('lets the whole go, and not half of it', async () => {
-    expect(await scale(1)).toMatchObject({
-      exitCode: 1,
-      stderr: expect.stringContaining('denied'),
-    });
-    expect(await scale(0)).toMatchObject({
+    await expect(scale(1)).rejects.toThrow('denied');
+    expect(
+      await cluster.api.kubectl('scale', 'sts/etcd', '-n', 'variables', '--replicas=0'),
+    ).toMatchObject({
       exitCode: 0,
       stderr: expect.stringContaining('Warning'),
     });
@@ -284,6 +284,11 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     );
   });
 
+  it('with autoProtect.failurePolicy=Fail refuses while it is down', async () => {
+    await cluster.stopReplica();
+    expect(await answerIn('flags')).toContain('failed calling webhook "pods.auto.etcd-guard.io"');
+  });
+
   it(
     'protects 500 that it finds at its start, and answers each review meanwhile',
     { timeout: 600_000 },
@@ -293,7 +298,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       const names = Array.from({ length: 10 }, (_, at) => `etcd${at}`);
       const tenants = Array.from({ length: 50 }, (_, at) => `tenant-${10 + at}`);
       await Promise.all(tenants.map((one) => slots.run(() => install('one-member', one, names))));
-      await cluster.install('autoProtect.failurePolicy=Fail');
+      await cluster.startReplica();
       const answers = new Set<string>();
       for (const tenant of tenants) {
         answers.add(await answerIn('flags'));
@@ -305,9 +310,4 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       );
     },
   );
-
-  it('with autoProtect.failurePolicy=Fail refuses while it is down', async () => {
-    await cluster.stopReplica();
-    expect(await answerIn('flags')).toContain('failed calling webhook "pods.auto.etcd-guard.io"');
-  });
 });

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { CHART } from '../../scripts/chart/files.ts';
 import { ROOT } from '../deploy/manifests.ts';
+import { containerEnvironment } from './container-environment.ts';
 import type { EtcdCluster } from './etcd-cluster.ts';
 import { GUARD_USER } from './guarded-cluster.ts';
 import { helmBinary } from './helm.ts';
@@ -57,6 +58,10 @@ export class AutoProtected {
       `--kubeconfig=${this.api.kubeconfig}`,
       `--set=${['autoProtect.enabled=true', ...values].join(',')}`,
     ]);
+    await this.startReplica();
+  }
+
+  async startReplica(): Promise<void> {
     const { template } = workloadSchema.parse((await this.api.admin.get(DEPLOYMENT)).spec);
     const given = template.spec.containers.flatMap(({ args }) => args);
     const [reviews, metrics] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
@@ -71,7 +76,7 @@ export class AutoProtected {
     ];
     this.#replicas.push(
       await ManagedProcess.start(process.execPath, [this.#program, ...args], {
-        env: { ...process.env, POD_NAMESPACE: 'etcd-guard' },
+        env: { ...process.env, ...containerEnvironment(), POD_NAMESPACE: 'etcd-guard' },
         ready: async () => (await fetch(`${this.#url}/readyz`)).ok,
         readyTimeoutMs: 60_000,
       }),
