@@ -15,13 +15,15 @@ import { GuardedCluster, uncordon } from './guarded-cluster.ts';
 import type { KubeObject } from './kube-client.ts';
 import { startKubelet, type Kubelet } from './kubelet.ts';
 import { freePort } from './loopback.ts';
+import { evictionVersion } from './server-abilities.ts';
 import { until } from './until.ts';
 
 const NAMESPACE = 'etcd-control-plane';
 const KUBE_SYSTEM = '/api/v1/namespaces/kube-system/pods';
 const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
+const GUARD = `/apis/etcd-guard.io/v1alpha1/namespaces/${NAMESPACE}/etcdguards/etcd`;
 const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
-const SCHEDULE_MS = 100;
+const SCHEDULE_MS = 250;
 
 const specSchema = z.looseObject({
   nodeName: z.string().optional(),
@@ -37,6 +39,8 @@ export class ControlPlane {
   readonly cluster: GuardedCluster;
   /** The fewest members that ran at any moment since the start. */
   fewest: number;
+  /** What `init` has printed and said. */
+  proposal = { stdout: '', stderr: '' };
   readonly #kubelets: readonly Kubelet[];
   readonly #stopped = new AbortController();
   readonly #scheduling: Promise<void>;
@@ -67,7 +71,7 @@ export class ControlPlane {
       ],
     });
     const { api } = cluster;
-    await api.startControllerManager();
+    await api.startControllerManager(['deployment', 'replicaset', 'disruption']);
     const kubelets = await Promise.all(
       etcd.members.map(({ name: nodeName }, at) => {
         const podIP = `127.0.1.${firstHost + at}`;
@@ -87,6 +91,18 @@ export class ControlPlane {
   /** kubectl drain, which waits for as long as the guard refuses. */
   drain(node: string): Promise<CommandResult> {
     return this.cluster.api.kubectl('drain', node, '--ignore-daemonsets', '--timeout=150s');
+  }
+
+  /** What the eviction of its stand-in is told. */
+  async evictionFrom(node: string): Promise<string> {
+    const { api } = this.cluster;
+    const name = (await this.standIns()).find((pod) => nodeOf(pod) === node)?.metadata.name;
+    const eviction = {
+      apiVersion: await evictionVersion(api),
+      kind: 'Eviction',
+      metadata: { name },
+    };
+    return api.admin.text('POST', `${PODS}/${name}/eviction`, eviction).catch(String);
   }
 
   /** Its member ends with the node, and comes back with it. */
@@ -125,13 +141,6 @@ export class ControlPlane {
     this.fewest = Math.min(this.fewest, running);
   }
 
-  /** Prints what protects it. */
-  async init(program: string): Promise<{ readonly stdout: string; readonly stderr: string }> {
-    const { kubeconfig } = this.cluster.api;
-    const line = [program, 'init', '-n', 'kube-system', '--kubeconfig', kubeconfig];
-    return execa(process.execPath, line);
-  }
-
   async #protect(program: string): Promise<void> {
     const { api } = this.cluster;
     const deployment = join(DEPLOY, 'webhook/40-deployment.yaml');
@@ -139,15 +148,16 @@ export class ControlPlane {
     await api.apply(...this.etcd.members.map(staticPodOf));
     const paths = this.etcd.members.map(({ name }) => `${KUBE_SYSTEM}/etcd-${name}`);
     await becomeReady(api, ...paths);
-    const { stdout } = await this.init(program);
+    const line = [program, 'init', '-n', 'kube-system', '--kubeconfig', api.kubeconfig];
+    this.proposal = await execa(process.execPath, line);
     // The guard runs outside of the cluster here.
-    const objects = stdout.split(/^---$/m).filter((text) => text.includes(NAMESPACE));
+    const objects = this.proposal.stdout.split(/^---$/m).filter((text) => text.includes(NAMESPACE));
     const applied = await api.kubectlWith(objects.join('---\n'), 'apply', '-f', '-');
     if (applied.exitCode !== 0) throw new Error(applied.stderr);
     await this.isWhole();
     await until('the guard knows all members', async () => {
-      const { stdout: shown } = await api.kubectl('get', 'eg', 'etcd', '-n', NAMESPACE);
-      return / 3\/3 /.test(shown);
+      const { status } = await api.admin.get(GUARD);
+      return status?.['health'] === '3/3';
     });
   }
 
