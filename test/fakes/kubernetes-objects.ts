@@ -125,15 +125,16 @@ export function claimObject(
   }: {
     readonly terminating?: boolean;
     readonly phase?: 'Bound' | 'Pending' | 'Lost';
-    readonly owner?: { readonly kind: string; readonly name: string; readonly uid: string };
+    readonly owner?: Readonly<Record<'kind' | 'name' | 'uid', string>> & { apiVersion?: string };
   } = {},
 ) {
+  const apiVersion = owner?.kind === 'StatefulSet' ? 'apps/v1' : 'v1';
   const metadata = {
     name,
     namespace: 'default',
     uid: `uid-of-${name}`,
     ...(terminating && { deletionTimestamp: STARTED }),
-    ...(owner !== undefined && { ownerReferences: [{ apiVersion: 'v1', ...owner }] }),
+    ...(owner !== undefined && { ownerReferences: [{ apiVersion, ...owner }] }),
   };
   const spec = phase === 'Pending' ? {} : { volumeName: `pv-of-${name}` };
   return { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec, status: { phase } };

@@ -1,4 +1,5 @@
 import type { Resource } from './api.ts';
+import { fieldOf } from '../../text/json.ts';
 
 /* Kinds that are built into Kubernetes. A namespace of null stands for all, in lists and watches only. */
 
@@ -11,6 +12,11 @@ export const configMapsIn = namespaced('/api/v1', 'configmaps');
 export const secretsIn = namespaced('/api/v1', 'secrets');
 export const eventsIn = namespaced('/api/v1', 'events');
 export const statefulSetsIn = namespaced('/apis/apps/v1', 'statefulsets');
+
+/** Whether an owner is one of `statefulSetsIn`. OpenKruise has a kind of that name, whose objects would all look deleted. */
+export function isStatefulSet(owner: unknown): boolean {
+  return fieldOf(owner, 'kind') === 'StatefulSet' && fieldOf(owner, 'apiVersion') === 'apps/v1';
+}
 
 function namespaced(prefix: string, plural: string) {
   return (namespace: string | null): Resource => ({ prefix, plural, namespace });

@@ -9,7 +9,7 @@ import {
   type ApiReader,
   type ApiGetter,
 } from '../api/api.ts';
-import { claimsIn, statefulSetsIn } from '../api/resources.ts';
+import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 
 /** What is to be known of a claim's volume instead of what its pod says; null: the pod is right. */
 type Fate = Pick<Mount['volume'], 'outlivesPod' | 'type'> | null;
@@ -117,7 +117,7 @@ async function whyItGoes(
   // By persistentVolumeClaimRetentionPolicy the end of an owner is that of the claim.
   const owners = listOf(fieldOf(claim.metadata, 'ownerReferences'));
   if (owners.some((owner) => fieldOf(owner, 'kind') === 'Pod')) return 'which goes with the pod';
-  for (const owner of owners.filter((one) => fieldOf(one, 'kind') === 'StatefulSet')) {
+  for (const owner of owners.filter(isStatefulSet)) {
     const name = stringOf(fieldOf(owner, 'name'));
     const set = await reads.get(statefulSetsIn(namespace), name, left());
     const isThere = set !== null && set.metadata.uid === fieldOf(owner, 'uid');

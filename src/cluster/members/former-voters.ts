@@ -3,7 +3,7 @@ import { fieldOf } from '../../text/json.ts';
 import type { ApiGetter } from '../api/api.ts';
 import type { EtcdGuard } from '../guards/guard-resource.ts';
 import type { LivePod } from './live-pod.ts';
-import { statefulSetsIn } from '../api/resources.ts';
+import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 
 /** The longest that one StatefulSet may take: without it the member list alone counts. */
 const STATEFUL_SET_MS = 1_000;
@@ -32,7 +32,9 @@ async function replicasOwning(
 ): Promise<number> {
   const owners = new Map(
     pods.flatMap(({ namespace, owner }) =>
-      owner?.kind === 'StatefulSet' ? [[owner.name, statefulSetsIn(namespace)] as const] : [],
+      owner !== null && isStatefulSet(owner)
+        ? [[owner.name, statefulSetsIn(namespace)] as const]
+        : [],
     ),
   );
   const timeoutMs = Math.min(STATEFUL_SET_MS, withinMs);

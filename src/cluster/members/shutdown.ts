@@ -1,7 +1,7 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { fieldOf, listOf } from '../../text/json.ts';
 import type { KubernetesApi } from '../api/api.ts';
-import { statefulSetsIn } from '../api/resources.ts';
+import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 
 /** Whether the pod's StatefulSet is scaled to 0, or deleted with its pods. One that can't be read stays. */
 export async function isShutDown(
@@ -9,8 +9,7 @@ export async function isShutDown(
   reads: Pick<KubernetesApi, 'get'>,
   withinMs: number,
 ): Promise<boolean> {
-  // OpenKruise has a kind of the same name, whose objects would all look deleted here.
-  if (owner?.kind !== 'StatefulSet' || owner.apiVersion !== 'apps/v1') return false;
+  if (owner === null || !isStatefulSet(owner)) return false;
   try {
     const set = await reads.get(statefulSetsIn(namespace), owner.name, withinMs);
     if (set?.metadata.uid !== owner.uid) return true;

@@ -148,6 +148,13 @@ test('a claim of a StatefulSet that stays outlives the pod', async () => {
   expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
 });
 
+test('so do claims whose owner is of another API group, and only called StatefulSet', async () => {
+  const owner = { ...SET, apiVersion: 'apps.kruise.io/v1beta1' };
+  api.remove('StatefulSet', 'etcd');
+  for (const pod of PODS) api.put(claimObject(`data-${pod}`, { owner }));
+  expect(await verdictOn('etcd-2')).toBe('allow Spared');
+});
+
 test('a claim that only a backup is on makes no difference', async () => {
   const spec = claimingSpec('etcd-2');
   const volumes = [
