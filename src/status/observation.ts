@@ -94,6 +94,7 @@ export async function observe(snapshot: GuardSnapshot, judges: Judges): Promise<
   };
 }
 
+/** Asks all members once, with the time that a review of `timeoutMs` would give each. */
 export async function askMembers(
   cluster: GuardedCluster,
   timeoutMs = REVIEW_MS,
@@ -101,7 +102,9 @@ export async function askMembers(
 ): Promise<Answered> {
   const { fullMemberMs } = deadlineFor(timeoutMs, 0, () => 0);
   const answers = await cluster.etcd.ask(cluster.endpoints, fullMemberMs, options);
-  return { answers, view: await currentView(cluster, answers, fullMemberMs) };
+  // The status alone remembers how many voters there were: one read that fails must not make it forget.
+  const view = await currentView(cluster, answers, fullMemberMs, cluster.formerVoters?.count);
+  return { answers, view };
 }
 
 async function verdictOn(

@@ -740,6 +740,26 @@ describe('an etcd that loses voters', () => {
     expect(statusOf()).not.toHaveProperty('expectedVoters');
   });
 
+  test.each(['timeout', 'unreachable', 'refused'] as const)(
+    'is expected to have them after a look that could not read its StatefulSet (%s)',
+    async (code) => {
+      await shrunk(5);
+      api.fault = ({ plural }) => (plural === 'statefulsets' ? new ApiError(code, 'busy') : null);
+      await advance(2 * A_ROUND);
+      api.fault = () => null;
+      await advance(2 * A_ROUND);
+      expect(statusOf()).toMatchObject({ voters: 3, expectedVoters: 5, reason: 'VotersLost' });
+    },
+  );
+
+  test('is not expected to have them without the right to read StatefulSets', async () => {
+    api.fault = ({ plural }) =>
+      plural === 'statefulsets' ? new ApiError('forbidden', 'no such right') : null;
+    await shrunk(5);
+    expect(statusOf()).toMatchObject({ voters: 3, disruptionsAllowed: 1 });
+    expect(statusOf()).not.toHaveProperty('expectedVoters');
+  });
+
   test('is expected to have them after an outage as well', async () => {
     await shrunk(5);
     await allEnd();

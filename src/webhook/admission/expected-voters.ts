@@ -2,23 +2,25 @@ import { viewOf, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, Guard } from '../../decision/situation.ts';
 import type { GuardedCluster } from './guard-source.ts';
 
-type Former = Pick<GuardedCluster, 'formerVoters'>;
-
-/** The cluster has had more voters than its member list has now. */
-export function hasLostVoters({ formerVoters }: Former, view: ClusterView | null): boolean {
+/** Whether the cluster has had more voters than its member list has now. */
+export function hasLostVoters({ formerVoters }: GuardedCluster, view: ClusterView | null): boolean {
   return view?.list === 'agreed' && view.voters < (formerVoters?.count ?? 0);
 }
 
-/** The guard with the number of voters that are expected now; itself where none are lost, or it has one. */
-export async function withExpectedVoters(
-  guard: Guard,
-  former: Former,
-  seen: { readonly view: ClusterView | null; readonly withinMs: number },
+/**
+ * Gives the cluster's guard with the number of voters that are expected now: as many as it has had, unless it was
+ * scaled down. `ifUnread` stands for replicas that can't be read this time.
+ */
+export async function guardExpecting(
+  cluster: GuardedCluster,
+  view: ClusterView | null,
+  withinMs: number,
+  ifUnread = 0,
 ): Promise<Guard> {
-  const { formerVoters } = former;
-  if (guard.voters !== undefined || formerVoters === undefined) return guard;
-  if (!hasLostVoters(former, seen.view)) return guard;
-  return { ...guard, voters: await formerVoters.expected(seen.withinMs) };
+  const { guard, formerVoters } = cluster;
+  if (formerVoters === undefined || !hasLostVoters(cluster, view)) return guard;
+  const replicas = (await formerVoters.replicas(withinMs)) ?? ifUnread;
+  return { ...guard, voters: Math.min(formerVoters.count, replicas) };
 }
 
 /** The view that a whole round of answers gives, by the number of voters that are expected now. */
@@ -26,8 +28,9 @@ export async function currentView(
   cluster: GuardedCluster,
   answers: ReadonlyMap<string, Answer>,
   withinMs: number,
+  ifUnread = 0,
 ): Promise<ClusterView> {
   const view = viewOf(cluster, answers);
-  const guard = await withExpectedVoters(cluster.guard, cluster, { view, withinMs });
+  const guard = await guardExpecting(cluster, view, withinMs, ifUnread);
   return guard === cluster.guard ? view : viewOf({ ...cluster, guard }, answers);
 }

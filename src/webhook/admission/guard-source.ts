@@ -85,12 +85,12 @@ export interface GuardedCluster {
    */
   readonly withCordons?: (withinMs: number) => Promise<readonly PodFacts[]>;
   /**
-   * How many voters it has had, and how many of them are expected now, which never rejects. Absent: that is not
-   * known, or the guard names the number.
+   * How many voters it has had, and how many replicas its StatefulSets have now (null: that can't be read this time;
+   * never rejects). Absent: that is not known, or the guard names the number.
    */
   readonly formerVoters?: {
     readonly count: number;
-    readonly expected: (withinMs: number) => Promise<number>;
+    readonly replicas: (withinMs: number) => Promise<number | null>;
   };
   readonly endpoints: readonly MemberEndpoint[];
   readonly etcd: EtcdCluster;

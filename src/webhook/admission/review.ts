@@ -3,7 +3,7 @@ import { choosesSuccessor, decide, viewIn } from '../../decision/decide.ts';
 import type { Answer, Guard, HandOffState, Obstacle, Situation } from '../../decision/situation.ts';
 import type { Allow, Step, Verdict } from '../../decision/verdict.ts';
 import { inTime, OutOfTimeError, passing, type Deadline } from './deadline.ts';
-import { hasLostVoters, withExpectedVoters } from './expected-voters.ts';
+import { guardExpecting, hasLostVoters } from './expected-voters.ts';
 import {
   causeOf,
   faultOf,
@@ -194,8 +194,7 @@ class Review {
   }
 
   async #withExpectedVoters(cluster: GuardedCluster, situation: Situation): Promise<Situation> {
-    const seen = { view: viewIn(situation), withinMs: this.#deadline.callMs() };
-    const guard = await withExpectedVoters(cluster.guard, cluster, seen);
+    const guard = await guardExpecting(cluster, viewIn(situation), this.#deadline.callMs());
     return { ...situation, guards: situation.guards.with(0, guard) };
   }
 
