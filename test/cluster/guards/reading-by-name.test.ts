@@ -57,6 +57,19 @@ test('a healthy follower and the leader are judged without a list', async () => 
   expect(await outcome('etcd-1')).toBe('allow Spared');
 });
 
+test('a follower that was replaced is asked at its new address at once', async () => {
+  expect(await outcome('etcd-0')).toBe('deny LeaderProtected');
+  api.put(podObject('etcd-1', { uid: 'its-successor', ip: '10.0.9.9' }));
+  const ask = etcd.ask.bind(etcd);
+  const asked: (string | null)[] = [];
+  etcd.ask = (endpoints, withinMs) => {
+    asked.push(...endpoints.map(({ address }) => address));
+    return ask(endpoints, withinMs);
+  };
+  await outcome('etcd-0');
+  expect(asked).toEqual(['10.0.0.0:2379', '10.0.9.9:2379', '10.0.0.2:2379']);
+});
+
 function putGuard(options: Parameters<typeof guardObject>[0], metadata: object = {}): void {
   const guard = guardObject({ status: statusWith(PODS), ...options });
   api.put({ ...guard, metadata: { ...guard.metadata, ...metadata } });
