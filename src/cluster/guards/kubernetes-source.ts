@@ -6,9 +6,9 @@ import {
   type ReadBy,
 } from '../../webhook/admission/guard-source.ts';
 import type { Subject } from '../../webhook/admission/request.ts';
-import type { DownCause } from '../../decision/situation.ts';
+import type { DownCause, TargetFacts } from '../../decision/situation.ts';
 import { factsOfName, factsOfPod, isOfJob } from '../members/pod-facts.ts';
-import { ApiError, type KubernetesObject } from '../api/api.ts';
+import { ApiError, type KubernetesObject, type ApiGetter } from '../api/api.ts';
 import {
   API_MS,
   unreadCluster,
@@ -17,7 +17,7 @@ import {
   type NamedGuard,
 } from './cluster-reader.ts';
 import { readFates } from '../members/claims.ts';
-import { dataPlaceNow } from '../members/data-fate.ts';
+import { dataPlaceNow, type PodState } from '../members/data-fate.ts';
 import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
 import { isAutoMade } from './auto-made.ts';
@@ -149,24 +149,24 @@ export class KubernetesSource implements GuardSource {
     const { subject, pod, left, readBy } = read;
     const { name } = pod;
     const names = readBy === 'name' ? podNamesOf(guarding.guard, name) : null;
+    const { spec } = guarding.guard;
     const reading = await this.#reader.read(guarding, left, pod, names);
     if (reading instanceof ApiError) {
-      const clusters = [withoutPods(guarding, reading)];
-      return { target: factsOfPod(pod, null), clusters };
+      // Its claim may go with it, and then no policy lets it go unjudged.
+      const state = { spec, port: memberPort(spec, pod), down: null };
+      const target = await factsOfTarget(pod, state, this.#reader.reads, left);
+      return { target, clusters: [withoutPods(guarding, reading)] };
     }
     const now = reading.live.find((one) => one.name === name) ?? pod;
     // A DELETE takes the pod that it shows or is reviewed again; an eviction whichever is there.
     const target = subject.pod === null ? now : pod;
-    const port = memberPort(guarding.guard.spec, now);
+    const port = memberPort(spec, now);
     // Of two pods by one name, what one's status says must not let the other go.
     const down = target.uid === now.uid ? await this.#whyDown(now, port, left) : null;
-    const uid = target.uid ?? now.uid ?? '';
-    const cluster = this.#reader.cluster(reading, { uid, name });
-    const { spec } = guarding.guard;
-    const { reads } = reading;
-    const fates = await readFates(reads, target, port, left);
-    const data = await dataPlaceNow(target, { spec, port, down, fates }, reads, left);
-    return { target: { ...factsOfPod(target, port), down, data }, clusters: [cluster] };
+    return {
+      target: await factsOfTarget(target, { spec, port, down }, reading.reads, left),
+      clusters: [this.#reader.cluster(reading, { uid: target.uid ?? now.uid ?? '', name })],
+    };
   }
 
   /** Its node tells a dead member from an unreachable one; it is read only for a pod that is not well. */
@@ -179,6 +179,18 @@ export class KubernetesSource implements GuardSource {
     if (isOutOfService(node)) return 'NodeOutOfService';
     return stopped && isReady(node) ? 'ContainersEnded' : null;
   }
+}
+
+/** Gives what the pod's object tells, and what its claims tell of its data. */
+async function factsOfTarget(
+  pod: LivePod,
+  state: PodState,
+  reads: ApiGetter,
+  left: TimeLeft,
+): Promise<TargetFacts> {
+  const fates = await readFates(reads, pod, state.port, left);
+  const data = await dataPlaceNow(pod, { ...state, fates }, reads, left);
+  return { ...factsOfPod(pod, state.port), down: state.down, data };
 }
 
 /** Whether a policy may let it go without etcd's word, which a guard that the cache does not show yet would refuse. */

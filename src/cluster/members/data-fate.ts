@@ -16,18 +16,16 @@ import { activeReservations, type ReadGuard } from '../guards/resource-ledger.ts
 import { claimsIn, configMapsIn } from '../api/resources.ts';
 
 /** What is known of a pod before its data is looked for. */
-interface PodState {
+export interface PodState {
   readonly spec: GuardSpec;
   readonly port: number;
   readonly down: DownCause | null;
-  /** Of the claims that its etcd sees. */
-  readonly fates: Fates;
 }
 
 /** What becomes of a pod's data when the pod goes, by its volumes and their claims. */
 export async function dataPlaceNow(
   pod: LivePod,
-  { spec: { members, policy }, port, down, fates }: PodState,
+  { spec: { members, policy }, port, down, fates }: PodState & { readonly fates: Fates },
   reads: ApiGetter,
   left: () => number,
 ): Promise<DataPlace> {

@@ -120,6 +120,15 @@ describe.each([
     etcd.stop('etcd-1');
     expect(await verdictOn('etcd-2')).toBe('deny QuorumAtRisk');
   });
+
+  test('unknown: Allow does not let it go where the pods can’t be read', async () => {
+    api.put(guardObject({ spec: { policy: { unknown: 'Allow' } } }));
+    lose();
+    const { fault } = api;
+    api.fault = (call) => (call.plural === 'pods' ? new ApiError('timeout', 'busy') : fault(call));
+    expect(await verdictOn('etcd-2')).toBe('deny Unverifiable');
+    expect(await verdictOn('etcd-1')).toBe('allow Unverifiable');
+  });
 });
 
 test('a healthy follower whose claim is being deleted may go, and its deleter is told that it comes back empty', async () => {
