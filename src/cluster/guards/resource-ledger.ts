@@ -52,8 +52,8 @@ export class ResourceLedger {
   readonly #api: LedgerApi;
   readonly #nowMs: () => number;
   readonly #withinMs: number;
-  /** Under way, by the guard's uid and the version that they rest on. */
-  readonly #swaps = new Map<string, Promise<'superseded' | 'unclear'>>();
+  /** The swaps under way, by the guard's uid and the version that they rest on. */
+  readonly #swaps = new Map<string, Promise<unknown>>();
 
   constructor(api: LedgerApi, nowMs: () => number, withinMs: number) {
     this.#api = api;
@@ -138,35 +138,19 @@ export class ResourceLedger {
     return this.#api.get(guardsIn(namespace), name, this.#withinMs);
   }
 
-  /** Of those that rest on one version only the first can win: the others needn't ask to be told so. */
-  async #swap(
-    object: KubernetesObject,
-    ledger: Ledger,
-    more: Json = {},
-  ): Promise<'kept' | 'conflict'> {
-    const { uid, resourceVersion } = object.metadata;
-    const base = `${uid} ${resourceVersion}`;
-    const endsAt = performance.now() + this.#withinMs;
-    for (let other = this.#swaps.get(base); other !== undefined; other = this.#swaps.get(base)) {
-      // Several that end unclear, one after the other, may outlast the review that waits.
-      const outcome = await Promise.race([
-        other,
-        delay(endsAt - performance.now(), null, { ref: false }),
-      ]);
-      if (outcome === 'superseded') return 'conflict';
-      if (performance.now() >= endsAt) throw outwaited(object);
-    }
-    const swapping = this.#put(object, { ...more, disruptedPods: ledger });
-    const superseded = swapping.then(
-      () => 'superseded' as const,
-      () => 'unclear' as const,
+  /**
+   * Writes the ledger if the guard is still as it was read. Of swaps that rest on one version only the first can win:
+   * the others wait for it, and then read anew.
+   */
+  #swap(object: KubernetesObject, ledger: Ledger, more: Json = {}): Promise<'kept' | 'conflict'> {
+    const base = `${object.metadata.uid} ${object.metadata.resourceVersion}`;
+    const rival = this.#swaps.get(base);
+    if (rival !== undefined) return Promise.allSettled([rival]).then(() => 'conflict');
+    const swap = this.#put(object, { ...more, disruptedPods: ledger }).finally(() =>
+      this.#swaps.delete(base),
     );
-    this.#swaps.set(base, superseded);
-    try {
-      return await swapping;
-    } finally {
-      if (this.#swaps.get(base) === superseded) this.#swaps.delete(base);
-    }
+    this.#swaps.set(base, swap);
+    return swap;
   }
 
   /** Replaces the whole status, which only the resourceVersion that it was read with allows. */
@@ -183,11 +167,6 @@ export class ResourceLedger {
       throw error;
     }
   }
-}
-
-function outwaited({ metadata: { namespace = '', name } }: KubernetesObject): ApiError {
-  const what = `other writes to EtcdGuard ${namespace}/${name}`;
-  return new ApiError('timeout', `the API server did not answer ${what} in time`);
 }
 
 /** The request may have been carried out. */

@@ -100,7 +100,7 @@ describe('reserve', () => {
     expect(api.calls.filter(({ verb }) => verb === 'replace')).toHaveLength(1);
   });
 
-  test('that fails says nothing about the next that rests on the same reading', async () => {
+  test('that fails has the next that rests on the same reading try again', async () => {
     const reading = read();
     const faults = [new ApiError('unreachable', 'gone'), null];
     api.fault = ({ verb }) => (verb === 'replace' ? (faults.shift() ?? null) : null);
@@ -108,7 +108,8 @@ describe('reserve', () => {
       ledger.reserve(reading, TARGET, plain),
       ledger.reserve(reading, { uid: 'b', name: 'etcd-1' }, plain),
     ]);
-    expect(both.map(({ status }) => status)).toEqual(['rejected', 'fulfilled']);
+    expect(both).toMatchObject([{ status: 'rejected' }, { value: 'conflict' }]);
+    await ledger.reserve(reading, { uid: 'b', name: 'etcd-1' }, plain);
     expect(Object.keys(entries())).toEqual(['b']);
   });
 
@@ -121,7 +122,7 @@ describe('reserve', () => {
     api.fault = () => null;
     await vi.advanceTimersByTimeAsync(API_MS);
     const timeout = { status: 'rejected', reason: { code: 'timeout' } };
-    expect(await all).toMatchObject([timeout, timeout, timeout]);
+    expect(await all).toMatchObject([timeout, { value: 'conflict' }, { value: 'conflict' }]);
     expect(api.calls.filter(({ verb }) => verb === 'replace')).toHaveLength(1);
     expect(entries()).toEqual({});
   });
