@@ -14,7 +14,7 @@ import {
   type MemberEndpoint,
   type RoundOptions,
 } from './port.ts';
-import { ASK, askMember, PROOF, type Question } from './questions.ts';
+import { askProof, askStatus, type Question } from './questions.ts';
 import { SingleFlight } from './single-flight.ts';
 
 /** What tests and commands change. */
@@ -53,8 +53,8 @@ export function connectEtcd(
   const authentication = new Authentication(auth, clock);
 
   /** Asks all members at once. */
-  async function round<Said, A>(
-    question: Question<Said, A>,
+  async function round<A>(
+    question: Question<A>,
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
     keepMs: number,
@@ -62,18 +62,19 @@ export function connectEtcd(
     const window = requestWindow(clock, clock.now() + withinMs);
     const { promise: timeUp, resolve } = Promise.withResolvers<void>();
     const cancel = clock.after(withinMs, resolve);
+    const shared = { authentication, window, withinMs, timeUp };
     const answers = endpoints.map(async ({ address, ...endpoint }): Promise<[string, A]> => {
-      if (address === null) return [endpoint.pod, question.silent('no address yet')];
-      const answer = await connections.use({ ...endpoint, address }, keepMs, (connection) =>
-        askMember(question, connection, { authentication, window, withinMs, timeUp }),
-      );
-      return [endpoint.pod, answer];
+      const answer =
+        address === null
+          ? question(null, shared)
+          : connections.use({ ...endpoint, address }, keepMs, (one) => question(one, shared));
+      return [endpoint.pod, await answer];
     });
     return new Map(await Promise.all(answers).finally(cancel));
   }
 
   /** Calls share a round when they name the same time, and the same endpoints in the same order. */
-  function asking<Said, A>(question: Question<Said, A>) {
+  function asking<A>(question: Question<A>) {
     const flights = new SingleFlight<ReadonlyMap<string, A>>(ROUND_SLOTS, clock);
     return (
       endpoints: readonly MemberEndpoint[],
@@ -86,8 +87,8 @@ export function connectEtcd(
   }
 
   return {
-    ask: asking(ASK),
-    prove: asking(PROOF),
+    ask: asking(askStatus),
+    prove: asking(askProof),
     async moveLeader({ address, ...leader }, to, withinMs) {
       if (address === null) {
         throw new EtcdRequestError('unreachable', `MoveLeader: ${leader.pod} has no address yet`);

@@ -43,77 +43,62 @@ export interface RoundContext {
   readonly timeUp: Promise<void>;
 }
 
-/** What a round asks of each member, and what it makes of what that has said. */
-export interface Question<Said, A> {
-  readonly unheard: () => Said;
-  /** Fills in `said` as answers come. */
-  readonly ask: (connection: Connection, said: Said, context: RoundContext) => Promise<unknown>;
-  /** Makes the answer of whatever has come within that many milliseconds. */
-  readonly answerOf: (said: Said, withinMs: number, connection: Connection) => A;
-  readonly isSilent: (said: Said) => boolean;
-  /** Of one that has said nothing, for this reason. */
-  readonly silent: (cause: string) => A;
+/** Asks one member; `connection` is null while it has no address. */
+export type Question<A> = (connection: Connection | null, context: RoundContext) => Promise<A>;
+
+const NO_ADDRESS = 'no address yet';
+
+/** Whether the round's time is up before the member has said all. */
+function isLate(saying: Promise<unknown>, { timeUp }: RoundContext): Promise<boolean> {
+  return Promise.race([saying.then(() => false), timeUp.then(() => true)]);
 }
 
-/** Gives what one member has said when it has no more to say, or when the round's time is up. */
-export async function askMember<Said, A>(
-  { unheard, ask, answerOf, isSilent }: Question<Said, A>,
-  connection: Connection,
-  context: RoundContext,
-): Promise<A> {
-  const said = unheard();
-  const isLate = await Promise.race([
-    ask(connection, said, context).then(() => false),
-    context.timeUp.then(() => true),
+/** What a member has said so far. */
+interface Said {
+  /** Still without its list. */
+  status?: Outcome<StatusAnswer>;
+  list?: Outcome<readonly ListedMember[] | null>;
+  /** It refused, and the request is being tried again. */
+  refusal?: Failure;
+}
+
+/** Asks for Status and MemberList side by side. Answers are read as they come, while others are still waited for. */
+export const askStatus: Question<Answer> = async (connection, context) => {
+  if (connection === null) return { kind: 'silent', cause: NO_ADDRESS };
+  const { authentication, window, withinMs } = context;
+  const said: Said = {};
+  const send = <T>(request: MemberRequest<T>) =>
+    authentication.request(connection, request, window, (failure) => (said.refusal = failure));
+  const saying = Promise.all([
+    send(STATUS).then((outcome) => (said.status = statusFrom(outcome))),
+    send(MEMBER_LIST).then(
+      (one) => (said.list = one.ok ? { ok: true, value: listIn(one.value) } : one),
+    ),
   ]);
   // Its requests end at this moment too, but the next round must not be sent over the same connection.
-  if (isLate && isSilent(said)) connection.discard();
-  return answerOf(said, context.withinMs, connection);
-}
-
-interface Asked {
-  /** Still without its list. */
-  status: Outcome<StatusAnswer> | null;
-  list: Outcome<readonly ListedMember[] | null> | null;
-  /** It refused, and the request is being tried again. */
-  refusal: Failure | null;
-}
-
-/** Status and MemberList, side by side. Answers are read as they come, while others are still waited for. */
-export const ASK: Question<Asked, Answer> = {
-  unheard: () => ({ status: null, list: null, refusal: null }),
-  async ask(connection, said, { authentication, window }) {
-    const note = (failure: Failure): void => {
-      said.refusal = failure;
-    };
-    await Promise.all([
-      authentication.request(connection, STATUS, window, note).then((outcome) => {
-        const value = outcome.ok ? statusIn(outcome.value) : null;
-        const failure = outcome.ok ? WITHOUT_ID : outcome.failure;
-        said.status = value === null ? { ok: false, failure } : { ok: true, value };
-        return null;
-      }),
-      authentication.request(connection, MEMBER_LIST, window, note).then((outcome) => {
-        said.list = outcome.ok ? { ok: true, value: listIn(outcome.value) } : outcome;
-        return null;
-      }),
-    ]);
-  },
-  answerOf(said, withinMs, connection) {
-    const { status, list } = said;
-    if (status?.ok) return { ...status.value, list: list?.ok ? list.value : null };
-    if (status?.failure.kind === 'refused') return { kind: 'refused', cause: status.failure.words };
-    const silent = silence(connection, status?.failure, withinMs);
-    const heard = heardOtherwise(said);
-    return heard === null ? silent : { kind: 'refused', cause: `${heard}; then ${silent.cause}` };
-  },
-  isSilent: ({ status }) => status === null,
-  silent: (cause) => ({ kind: 'silent', cause }),
+  if ((await isLate(saying, context)) && said.status === undefined) connection.discard();
+  return answerOf(said, connection, withinMs);
 };
 
+/** Makes the answer of whatever has come within that many milliseconds. */
+function answerOf(said: Said, connection: Connection, withinMs: number): Answer {
+  const { status, list } = said;
+  if (status?.ok) return { ...status.value, list: list?.ok ? list.value : null };
+  if (status?.failure.kind === 'refused') return { kind: 'refused', cause: status.failure.words };
+  const silent = silence(connection, status?.failure, withinMs);
+  const heard = heardOtherwise(said);
+  return heard === null ? silent : { kind: 'refused', cause: `${heard}; then ${silent.cause}` };
+}
+
+function statusFrom(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswer> {
+  if (!outcome.ok) return outcome;
+  const value = statusIn(outcome.value);
+  return value === null ? { ok: false, failure: WITHOUT_ID } : { ok: true, value };
+}
+
 /** What it said beside its Status: a member that said anything is not silent. */
-function heardOtherwise({ refusal, list }: Asked): string | null {
-  if (refusal !== null) return refusal.words;
+function heardOtherwise({ refusal, list }: Said): string | null {
+  if (refusal !== undefined) return refusal.words;
   if (list?.ok) return list.value === null ? null : 'it told its member list';
   return list?.failure.kind === 'refused' ? list.failure.words : null;
 }
@@ -129,34 +114,27 @@ function silence(
   return { kind: 'silent', cause, timedOut: true };
 }
 
-interface Proving {
-  read: Outcome<IRangeResponse> | null;
-  /** Who it is and whom it names; null: it did not say. */
-  after: Outcome<ProofAnswer['after']> | null;
-}
-
-/** A linearizable read that the member serves itself, then its Status. */
-export const PROOF: Question<Proving, ProofAnswer> = {
-  unheard: () => ({ read: null, after: null }),
-  async ask(connection, said, { authentication, window }) {
+/** Has the member serve a linearizable read itself, then asks for its Status. */
+export const askProof: Question<ProofAnswer> = async (connection, context) => {
+  if (connection === null) return { served: false, after: null, cause: NO_ADDRESS };
+  const { authentication, window, withinMs } = context;
+  const said: { read?: Outcome<IRangeResponse>; status?: Outcome<IStatusResponse> } = {};
+  const prove = async (): Promise<void> => {
     // Without a token: none can have expired, and etcd's complaint comes after the read index.
     said.read = await connection.request(LINEARIZABLE_READ, window, null);
     if (!served(said.read)) return;
-    const after = await authentication.request(connection, STATUS, window, () => undefined);
-    said.after = after.ok ? { ok: true, value: identityIn(after.value) } : after;
-  },
-  answerOf({ read, after }, withinMs) {
-    if (read === null || !served(read)) {
-      return { served: false, after: null, cause: `linearizable read: ${causeOf(read, withinMs)}` };
-    }
-    if (after?.ok !== true) {
-      return { served: true, after: null, cause: `Status: ${causeOf(after, withinMs)}` };
-    }
-    const { value } = after;
-    return { served: true, after: value, cause: value === null ? WITHOUT_ID.words : null };
-  },
-  isSilent: ({ after }) => after === null,
-  silent: (cause) => ({ served: false, after: null, cause }),
+    said.status = await authentication.request(connection, STATUS, window, () => undefined);
+  };
+  if ((await isLate(prove(), context)) && said.status === undefined) connection.discard();
+  const { read, status } = said;
+  if (read === undefined || !served(read)) {
+    return { served: false, after: null, cause: `linearizable read: ${causeOf(read, withinMs)}` };
+  }
+  if (status?.ok !== true) {
+    return { served: true, after: null, cause: `Status: ${causeOf(status, withinMs)}` };
+  }
+  const after = identityIn(status.value);
+  return { served: true, after, cause: after === null ? WITHOUT_ID.words : null };
 };
 
 // etcd checks rights once the read index is confirmed; any other error may have come before.
@@ -172,7 +150,7 @@ function served(read: Outcome<IRangeResponse>): boolean {
   return read.ok || (read.failure.kind === 'refused' && AFTER_READ_INDEX.has(read.failure.words));
 }
 
-function causeOf(outcome: Outcome<unknown> | null, withinMs: number): string {
+function causeOf(outcome: Outcome<unknown> | undefined, withinMs: number): string {
   if (outcome?.ok !== false || outcome.failure.kind === 'timeout') return noAnswerWithin(withinMs);
   return outcome.failure.words;
 }

@@ -6,7 +6,7 @@ import { failureOf } from '../../src/etcd/failure.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
 import { requestWindow } from '../../src/etcd/member-connection.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
-import { askMember, PROOF } from '../../src/etcd/questions.ts';
+import { askProof } from '../../src/etcd/questions.ts';
 import { systemClock } from '../../src/sharing/clock.ts';
 
 const CLIENT = new Etcd3();
@@ -32,7 +32,7 @@ async function served(words: string): Promise<boolean | undefined> {
   const window = requestWindow(systemClock, systemClock.now() + 1000);
   const { promise: timeUp } = Promise.withResolvers<void>();
   const context = { authentication, window, withinMs: 1000, timeUp };
-  return (await askMember(PROOF, member(words), context)).served;
+  return (await askProof(member(words), context)).served;
 }
 
 describe('a linearizable read that fails', () => {

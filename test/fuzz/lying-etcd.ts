@@ -1,12 +1,6 @@
 import type { IMember, IStatusResponse } from 'etcd3';
 import { quorumOf } from '../../src/decision/cluster-view.ts';
-import {
-  ASK,
-  askMember,
-  PROOF,
-  type Question,
-  type RoundContext,
-} from '../../src/etcd/questions.ts';
+import { askProof, askStatus, type Question, type RoundContext } from '../../src/etcd/questions.ts';
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { failureOf, type Outcome } from '../../src/etcd/failure.ts';
 import { requestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
@@ -70,22 +64,18 @@ export class LyingEtcd implements EtcdCluster {
   }
 
   async ask(endpoints: readonly MemberEndpoint[], withinMs: number) {
-    return this.#round(ASK, endpoints, withinMs);
+    return this.#round(askStatus, endpoints, withinMs);
   }
 
   async prove(endpoints: readonly MemberEndpoint[], withinMs: number) {
-    return this.#round(PROOF, endpoints, withinMs);
+    return this.#round(askProof, endpoints, withinMs);
   }
 
-  async #round<Said, A>(
-    question: Question<Said, A>,
-    endpoints: readonly MemberEndpoint[],
-    withinMs: number,
-  ) {
+  async #round<A>(question: Question<A>, endpoints: readonly MemberEndpoint[], withinMs: number) {
     const { promise: timeUp } = Promise.withResolvers<void>();
     const context = { ...this.#context, window: this.#window(withinMs), withinMs, timeUp };
     const answers = this.#asked(endpoints).map(
-      async ({ pod, connection }) => [pod, await askMember(question, connection, context)] as const,
+      async ({ pod, connection }) => [pod, await question(connection, context)] as const,
     );
     return new Map(await Promise.all(answers));
   }
