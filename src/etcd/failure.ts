@@ -1,5 +1,6 @@
 import { CONNECTION_REFUSED } from '../decision/situation.ts';
 import { shortLine } from '../text/plain.ts';
+import { messageOf } from '../text/error.ts';
 
 /** The longest text that is taken over from a member. */
 const LONGEST = 200;
@@ -82,7 +83,7 @@ function unresolved(words: string): Failure {
 
 /** etcd3 keeps of a gRPC error only its text: code, name of the code, details. */
 function grpcError(error: unknown): { readonly code: string; readonly details: string } {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   const groups = GRPC_ERROR.exec(message)?.groups;
   return { code: groups?.['code'] ?? '', details: groups?.['details'] ?? message };
 }

@@ -4,6 +4,7 @@ import type { Clock } from '../sharing/clock.ts';
 import { failureOf, failureOfLookUp, TIMED_OUT, type Failure, type Outcome } from './failure.ts';
 import type { EtcdMethod, EtcdRequestObserver, TlsSettings } from './port.ts';
 import { clientOptions, hostOf, Session, type MemberTarget } from './session.ts';
+import { messageOf } from '../text/error.ts';
 
 /** What grpc-js takes with each call; etcd3 does not export the type. */
 type CallOptions = NonNullable<Parameters<Etcd3['maintenance']['status']>[0]>;
@@ -155,8 +156,7 @@ export class MemberConnection {
       this.#session = new Session(clientOptions(this.#target, tls), clock);
       return this.#session;
     } catch (error) {
-      const cause = error instanceof Error ? error.message : String(error);
-      return refusal(`TLS settings that cannot be used: ${cause}`);
+      return refusal(`TLS settings that cannot be used: ${messageOf(error)}`);
     }
   }
 }

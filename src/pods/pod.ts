@@ -95,6 +95,11 @@ export function decodePod(value: unknown, defaultNamespace = ''): PodSnapshot | 
   };
 }
 
+/** Whether a pod of this phase is over for good. */
+export function isFinished({ phase }: { readonly phase: unknown }): boolean {
+  return phase === 'Succeeded' || phase === 'Failed';
+}
+
 function ownerIn(metadata: Json): PodSnapshot['owner'] {
   const owner = listOf(metadata['ownerReferences'])
     .map(recordOf)

@@ -4,15 +4,11 @@ import type { RecordEvent } from '../webhook/admission/events.ts';
 import { connectTo, OR_FILES } from '../cli/guards/from-cluster.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import type { KnownGuard } from '../status/watched-guards.ts';
-import type { KubernetesApi } from '../cluster/api/api.ts';
+import { type KubernetesApi, API_MS } from '../cluster/api/api.ts';
 import { findClusterAccess } from '../cluster/api/kube-config.ts';
 import { withSharedReads } from '../cluster/api/shared-reads.ts';
 import { Events } from '../cluster/events/events.ts';
-import {
-  ClusterReader,
-  type ClusterReaderContext,
-  API_MS,
-} from '../cluster/guards/cluster-reader.ts';
+import { ClusterReader, type ClusterReaderContext } from '../cluster/guards/cluster-reader.ts';
 import { nodeFilesReader } from '../cluster/connections/connection-sources.ts';
 import { guardsIn } from '../cluster/guards/guard-resource.ts';
 import { KubernetesSource } from '../cluster/guards/kubernetes-source.ts';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fieldOf } from '../text/json.ts';
-import type { PodSnapshot } from '../pods/pod.ts';
-import { type LabelSelector, matchesLabels } from '../cluster/guards/label-selector.ts';
+import { type PodSnapshot, isFinished } from '../pods/pod.ts';
+import type { LabelSelector } from '../cluster/guards/label-selector.ts';
 import type {
   ApiError,
   KubernetesApi,
@@ -11,7 +11,7 @@ import type {
 } from '../cluster/api/api.ts';
 import { Informer } from '../cluster/api/informer.ts';
 import type { ProtectedNamespaces } from './protected-namespaces.ts';
-import type { WatchedGuards } from './watched-guards.ts';
+import { type WatchedGuards, maySelect } from './watched-guards.ts';
 import { podsIn } from '../cluster/api/resources.ts';
 
 export interface KnownPod extends Pick<PodSnapshot, 'namespace' | 'labels' | 'uid'> {
@@ -107,17 +107,16 @@ export class PodWatches {
 
 function knownPod({ metadata, status }: KubernetesObject): KnownPod {
   const { uid, namespace = '', labels = {}, deletionTimestamp } = metadata;
-  const phase = fieldOf(status, 'phase');
-  const runs = deletionTimestamp === undefined && phase !== 'Succeeded' && phase !== 'Failed';
+  const runs = deletionTimestamp === undefined && !isFinished({ phase: fieldOf(status, 'phase') });
   return { uid, namespace, labels, runs };
 }
 
 /** What a list keeps of a pod until all of its pages have come. */
 function narrowed({ metadata, status }: KubernetesObject): KubernetesObject {
   const { name, namespace = '', uid, resourceVersion, labels = {}, deletionTimestamp } = metadata;
-  const going = deletionTimestamp !== undefined && { deletionTimestamp };
+  const terminating = deletionTimestamp !== undefined && { deletionTimestamp };
   return {
-    metadata: { name, namespace, uid, resourceVersion, labels, ...going },
+    metadata: { name, namespace, uid, resourceVersion, labels, ...terminating },
     status: { phase: fieldOf(status, 'phase') },
   };
 }
@@ -136,10 +135,7 @@ export function unguardedPods(
   const counts = new Map<string, number>();
   if (!guards.complete) return counts;
   for (const { namespace, labels, runs } of pods.likeEtcd.values()) {
-    // A guard that can't be read may mean this pod too, and says so in its own status.
-    const isGuarded = guards
-      .in(namespace)
-      .some(({ selector }) => selector === null || matchesLabels(selector, labels));
+    const isGuarded = guards.in(namespace).some((guard) => maySelect(guard, labels));
     if (!runs || isGuarded || !namespaces.isProtected(namespace)) continue;
     counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
   }

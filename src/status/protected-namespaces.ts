@@ -13,7 +13,7 @@ import {
   type Scope,
   type Unprotected,
 } from '../cluster/guards/protection.ts';
-import { unaskedAmong } from '../cluster/guards/unprotected-pods.ts';
+import { unprotectedAmong } from '../cluster/guards/unprotected-pods.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import { WorkQueue } from '../sharing/work-queue.ts';
 import { NAMESPACES } from '../cluster/api/resources.ts';
@@ -24,7 +24,7 @@ interface NamespaceEvents {
   readonly onFailed: (error: ApiError) => void;
 }
 
-/** How often the webhook's configuration is read: RBAC can't allow a watch by name. */
+/** How often the webhook's configuration is read: not every role of the guard may watch it. */
 const CONFIGURATION_MS = 30_000;
 /** The same while there is none: it may be being installed. */
 const MISSING_MS = 2_000;
@@ -89,7 +89,7 @@ export class ProtectedNamespaces {
   unprotected(name: string, pods: readonly PodSnapshot[]): Unprotected | null {
     if (this.#scope === null || !this.#namespaces.complete) return null;
     const namespace = this.#namespaces.get({ name }) ?? { name, labels: {} };
-    return unprotectedIn(this.#scope, namespace) ?? unaskedAmong(this.#scope, namespace, pods);
+    return unprotectedAmong(this.#scope, namespace, pods);
   }
 
   /** Whether deletions there are judged, for certain, and it is there to stay. */

@@ -1,9 +1,8 @@
 import { leads, type ClusterView } from '../decision/cluster-view.ts';
-import { matchesLabels } from '../cluster/guards/label-selector.ts';
-import { reportable } from '../cluster/api/api.ts';
-import { API_MS, type ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
+import { reportable, API_MS } from '../cluster/api/api.ts';
+import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import { livePod, type LivePod } from '../cluster/members/live-pod.ts';
-import type { KnownGuard } from './watched-guards.ts';
+import { maySelect, type WatchedGuards } from './watched-guards.ts';
 import type { FollowerContext } from './look-follower.ts';
 import { podsIn } from '../cluster/api/resources.ts';
 
@@ -35,16 +34,13 @@ export async function labelRoles(
   }
 }
 
-/** Takes the label from pods that none of all these guards selects any more. */
-export async function sweepRoles(
-  guards: readonly KnownGuard[],
-  writing: FollowerContext,
-): Promise<void> {
+/** Takes the label from pods that no guard selects any more. */
+export async function sweepRoles(guards: WatchedGuards, writing: FollowerContext): Promise<void> {
   try {
     const labelled = await writing.api.list(podsIn(null), { labelSelector: ROLE_LABEL }, API_MS);
     const stray = labelled
       .flatMap((object) => livePod(object) ?? [])
-      .filter((pod) => !guards.some((guard) => selects(guard, pod)));
+      .filter((pod) => !guards.in(pod.namespace).some((guard) => maySelect(guard, pod.labels)));
     for (const pod of stray) await label(pod, null, writing);
   } catch (error) {
     isGone(error, writing);
@@ -82,9 +78,4 @@ function roleOf({ name }: LivePod, view: ClusterView): Role | null {
   if (member === undefined) return null;
   if (leads(view, member.id)) return 'leader';
   return member.learner ? 'learner' : 'follower';
-}
-
-function selects(guard: KnownGuard, pod: LivePod): boolean {
-  if (guard.namespace !== pod.namespace) return false;
-  return guard.selector === null || matchesLabels(guard.selector, pod.labels);
 }

@@ -4,12 +4,8 @@ import type { Guard } from '../decision/situation.ts';
 import { UNTIL_NEXT_LOOK_MS } from '../etcd/port.ts';
 import { guardKey, guardOf, type GuardName } from '../cluster/guards/guard-name.ts';
 import { matchesLabels, mayOverlap } from '../cluster/guards/label-selector.ts';
-import { reportable, type KubernetesObject } from '../cluster/api/api.ts';
-import {
-  API_MS,
-  type ClusterReader,
-  type ResolvedGuard,
-} from '../cluster/guards/cluster-reader.ts';
+import { reportable, type KubernetesObject, API_MS } from '../cluster/api/api.ts';
+import type { ClusterReader, ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../cluster/guards/guard-resource.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
 import { guardStatus } from './cluster-snapshot.ts';
@@ -212,7 +208,7 @@ export class StatusReconciler {
     clearTimeout(this.#sweep);
     this.#sweep = setTimeout(() => {
       const { guards } = this.#context;
-      if (guards.complete) void sweepRoles(guards.all, this.#context);
+      if (guards.complete) void sweepRoles(guards, this.#context);
     }, SWEEP_MS);
     this.#sweep.unref();
   }

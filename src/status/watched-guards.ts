@@ -1,7 +1,7 @@
 import type { Standing } from './weaknesses.ts';
 import type { GuardName } from '../cluster/guards/guard-name.ts';
 import { isAutoMade } from '../cluster/guards/auto-made.ts';
-import type { LabelSelector } from '../cluster/guards/label-selector.ts';
+import { type LabelSelector, matchesLabels } from '../cluster/guards/label-selector.ts';
 import type { KubernetesApi, KubernetesObject } from '../cluster/api/api.ts';
 import { Informer, type InformerEvents } from '../cluster/api/informer.ts';
 import {
@@ -44,6 +44,14 @@ export function knownGuard(object: KubernetesObject): KnownGuard {
   const standing = standingIn(guard?.status ?? shownIn(object));
   const autoMade = isAutoMade(object.metadata);
   return { namespace, name, uid, resourceVersion, generation, selector, autoMade, standing };
+}
+
+/** Whether the guard selects a pod of these labels, or may: its selector can't be read, which its own status says. */
+export function maySelect(
+  { selector }: KnownGuard,
+  labels: Readonly<Record<string, string>>,
+): boolean {
+  return selector === null || matchesLabels(selector, labels);
 }
 
 const UNSAFE: ReadonlySet<string> = new Set(['Accepted', 'Resilient', 'DataKept']);

@@ -1,12 +1,12 @@
 import { timeLeft } from '../../webhook/admission/deadline.ts';
 import { GuardSourceError, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { prevailing } from '../../cluster/guards/auto-made.ts';
-import { API_MS, unreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
+import { unreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { decodeGuard, guardsIn, type EtcdGuard } from '../../cluster/guards/guard-resource.ts';
 import { podFacts, type LivePod } from '../../cluster/members/live-pod.ts';
 import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
 import { isSuspended, selectingOf } from '../../cluster/guards/selecting-guards.ts';
-import type { KubernetesObject } from '../../cluster/api/api.ts';
+import { type KubernetesObject, API_MS } from '../../cluster/api/api.ts';
 import { keepsDataOn, losesDataAnyway, podToCome } from './claim-users.ts';
 import type { ClaimRequest } from './claim-request.ts';
 

@@ -1,7 +1,7 @@
 import { oneLine } from '../../text/plain.ts';
 import { EVENT_TYPES } from '../../webhook/admission/events.ts';
 import { deadlineFor, inTime, type Deadline } from '../../webhook/admission/deadline.ts';
-import { faultOf, type GuardedCluster, causeOf } from '../../webhook/admission/guard-source.ts';
+import { faultOf, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { allowed, denied } from '../../webhook/admission/response.ts';
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../webhook/admission/review-handler.ts';
 import { ReviewRounds } from '../../webhook/admission/review-rounds.ts';
@@ -21,6 +21,7 @@ import { claimIn, type ClaimRequest } from './claim-request.ts';
 import { readClaim, type GuardedClaim } from './read-claim.ts';
 import { decideClaim, type ClaimSituation, type ClaimDecision } from './table.ts';
 import { toldOf } from './words.ts';
+import { messageOf } from '../../text/error.ts';
 
 /** `data-etcd-0`, as a StatefulSet names the claims of its pods. */
 const NAMED_AS_ETCD = /\betcd\b.*-\d+$/;
@@ -124,7 +125,7 @@ async function reserve(
     const held = await inTime(deadline, writing, 'it was not written');
     return held === 'conflict' ? held : null;
   } catch (error) {
-    return { kind: 'LedgerUnavailable', cause: causeOf(error) };
+    return { kind: 'LedgerUnavailable', cause: messageOf(error) };
   }
 }
 

@@ -13,7 +13,7 @@ import {
 import { judgeByCluster, judgeEarly, type ShrinkingVerdict } from './shrinking.ts';
 import type { Answer, PodFacts } from '../../decision/situation.ts';
 import { names } from '../../decision/words/wording.ts';
-import { API_MS, unreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
+import { unreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../../cluster/guards/guard-resource.ts';
 import { orRefuse } from '../../cluster/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
@@ -28,6 +28,7 @@ import {
   type StatefulSetFacts,
 } from './shrink-request.ts';
 import { statefulSetsIn } from '../../cluster/api/resources.ts';
+import { API_MS } from '../../cluster/api/api.ts';
 
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {

@@ -94,6 +94,9 @@ export interface KubernetesApi {
   close(): void;
 }
 
+/** The longest that one request to the API server may take, milliseconds. */
+export const API_MS = 3_000;
+
 /** The part of it that reads one object, and the part that reads any. */
 export type ApiGetter = Pick<KubernetesApi, 'get'>;
 export type ApiReader = Pick<KubernetesApi, 'get' | 'list'>;

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { recordOf, stringOf, type Json } from '../../text/json.ts';
 import { utf8 } from '../../text/decode.ts';
-import { ApiError, mayPass, orApiError, type KubernetesApi } from '../api/api.ts';
+import { ApiError, mayPass, orApiError, type ApiGetter } from '../api/api.ts';
 import { errorCode } from '../../text/error.ts';
 import { configMapsIn, secretsIn } from '../api/resources.ts';
 
@@ -37,7 +37,7 @@ export class Unusable extends Error {
 const RESOURCES = { Secret: secretsIn, ConfigMap: configMapsIn };
 
 export interface SourceReaders {
-  readonly api: Pick<KubernetesApi, 'get'>;
+  readonly api: ApiGetter;
   readonly nodeFiles: ReadNodeFiles;
 }
 

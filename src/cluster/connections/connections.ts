@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ConnectionSettings, EtcdCluster, TlsSettings } from '../../etcd/port.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../guards/guard-name.ts';
 import { faultOfLine, faultOfTls, lineIn } from './credentials.ts';
-import type { KubernetesApi } from '../api/api.ts';
+import type { ApiGetter } from '../api/api.ts';
 import {
   readSources,
   Unusable,
@@ -45,7 +45,7 @@ export class Connections {
   readonly #kept = new Map<string, PooledConnection>();
 
   constructor(
-    api: Pick<KubernetesApi, 'get'>,
+    api: ApiGetter,
     connect: (settings: ConnectionSettings) => EtcdCluster,
     nodeFiles: ReadNodeFiles = noNodeFiles,
     readsAllSecrets = false,

@@ -12,6 +12,9 @@ import {
   orApiError,
   type KubernetesApi,
   type KubernetesObject,
+  type ApiGetter,
+  type ApiReader,
+  API_MS,
 } from '../api/api.ts';
 import { askableBy } from './auto-made.ts';
 import { ClaimReads } from '../members/claims.ts';
@@ -53,9 +56,7 @@ export interface ClusterReaderContext {
   readonly viewed: (guard: Guard, view: ClusterView) => void;
 }
 
-/** The longest that one request to the API server may take, milliseconds. */
-export const API_MS = 3_000;
-/** The same for a Node, without which every decision can be made. */
+/** The longest wait for a Node, without which every decision can be made. */
 const NODE_MS = 1_000;
 
 /** A guard, its pods and how to reach their members: read in this order. */
@@ -66,7 +67,7 @@ export interface ClusterReading extends LedgerReading {
   /** Where the data of those is that lose it with their pods, by pod. */
   readonly losing: ReadonlyMap<string, string>;
   /** The API, with the claims as they were read beside the pods. */
-  readonly reads: Pick<KubernetesApi, 'get'>;
+  readonly reads: ApiGetter;
 }
 
 const NOBODY: ReadTarget = { uid: '', name: '' };
@@ -84,7 +85,7 @@ export interface ResolvedGuard extends NamedGuard {
 /** Reads, live, what belongs to one guard, and writes its ledger. */
 export class ClusterReader {
   /** Whatever a review rests on is read through this. */
-  readonly reads: Pick<KubernetesApi, 'get' | 'list'>;
+  readonly reads: ApiReader;
   readonly #context: ClusterReaderContext;
   readonly #connections: Connections;
   readonly #ledger: ResourceLedger;

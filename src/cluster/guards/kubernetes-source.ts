@@ -8,9 +8,8 @@ import {
 import type { Subject } from '../../webhook/admission/request.ts';
 import type { DownCause, TargetFacts } from '../../decision/situation.ts';
 import { factsOfName, factsOfPod, isOfJob } from '../members/pod-facts.ts';
-import { ApiError, type KubernetesObject, type ApiGetter } from '../api/api.ts';
+import { ApiError, type KubernetesObject, type ApiGetter, API_MS } from '../api/api.ts';
 import {
-  API_MS,
   unreadCluster,
   withoutPods,
   type ClusterReader,

@@ -16,10 +16,7 @@ export function matchesLabels(
   selector: LabelSelector,
   labels: Readonly<Record<string, string>>,
 ): boolean {
-  const equal = Object.entries(selector.matchLabels ?? {}).every(
-    ([key, value]) => valueOf(labels, key) === value,
-  );
-  return equal && (selector.matchExpressions ?? []).every((r) => meets(r, valueOf(labels, r.key)));
+  return unmetBy(labels, selector).length === 0;
 }
 
 function valueOf(labels: Readonly<Record<string, string>>, key: string): string | undefined {

@@ -3,12 +3,14 @@ import { PATHS } from '../../webhook/admission/review-handler.ts';
 import { matchesLabels, unmetBy, type LabelRequirement } from './label-selector.ts';
 import { labelSelector } from './schema.ts';
 import {
-  type KubernetesApi,
   type KubernetesObject,
   type Resource,
   ApiError,
   onApiError,
   orApiError,
+  type ApiGetter,
+  type ApiReader,
+  API_MS,
 } from '../api/api.ts';
 import { NAMESPACES } from '../api/resources.ts';
 
@@ -17,9 +19,6 @@ const WEBHOOK_CONFIGURATIONS: Resource = {
   plural: 'validatingwebhookconfigurations',
   namespace: null,
 };
-
-/** The longest that one read may take, milliseconds. */
-const READ_MS = 3_000;
 
 /** Why deletions are not judged, and what to do, in a sentence without its full stop. */
 export interface Unprotected {
@@ -113,21 +112,21 @@ export function scopeOf(
  * certificates by others. Rejects with any other ApiError.
  */
 export async function readScope(
-  api: Pick<KubernetesApi, 'get'>,
+  api: ApiGetter,
   configuration: string,
   wanted: keyof typeof PATHS = 'reviews',
   unread: Scope['webhooks'] = [assumed(wanted)],
 ): Promise<Scope> {
   return api
-    .get(WEBHOOK_CONFIGURATIONS, configuration, READ_MS)
+    .get(WEBHOOK_CONFIGURATIONS, configuration, API_MS)
     .then((object) => scopeOf(object, configuration, wanted))
     .catch(onApiError({ configuration, webhooks: unread }, 'forbidden'));
 }
 
 /** Reads the scope without a name: of the standard configuration, and of all others with a webhook of ours. */
-export async function findScope(api: Pick<KubernetesApi, 'get' | 'list'>): Promise<Scope> {
+export async function findScope(api: ApiReader): Promise<Scope> {
   const configuration = 'etcd-guard';
-  const all = await orApiError(api.list(WEBHOOK_CONFIGURATIONS, {}, READ_MS));
+  const all = await orApiError(api.list(WEBHOOK_CONFIGURATIONS, {}, API_MS));
   if (all instanceof ApiError) {
     const unread = { configuration, webhooks: [assumed('reviews')] };
     // The guard's own account, which commands in its pod have, may read its configuration alone.
@@ -231,7 +230,7 @@ function isPositive({ operator }: LabelRequirement): boolean {
  * its pods have to go before they do. One that can't be read is taken as staying.
  */
 export async function isNamespaceTerminating(
-  reads: Pick<KubernetesApi, 'get'>,
+  reads: ApiGetter,
   namespace: string,
   withinMs: number,
 ): Promise<boolean> {

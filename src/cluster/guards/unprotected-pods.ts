@@ -1,7 +1,7 @@
 import { isOfJob } from '../members/pod-facts.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
-import { onApiError, type KubernetesApi } from '../api/api.ts';
+import { onApiError, type ApiGetter, API_MS } from '../api/api.ts';
 import {
   looksForEtcdIn,
   unprotectedIn,
@@ -11,18 +11,17 @@ import {
 } from './protection.ts';
 import { NAMESPACES } from '../api/resources.ts';
 
-const READ_MS = 3_000;
-
 /** Any label with that value is a sign; this one stands in nobody's selector. */
 const LABEL = 'etcd-guard.io/runs=etcd';
 
-/** Names the guarded pods whose deletion nobody judges since they don't look like etcd; null: none. */
-export function unaskedAmong(
+/** Tells why deletions of these pods are not judged: their namespace is left out, or they don't look like etcd. null: they are. */
+export function unprotectedAmong(
   scope: Scope,
   namespace: NamespaceLabels,
   pods: readonly PodSnapshot[],
 ): Unprotected | null {
-  if (!looksForEtcdIn(scope, namespace)) return null;
+  const ofNamespace = unprotectedIn(scope, namespace);
+  if (ofNamespace !== null || !looksForEtcdIn(scope, namespace)) return ofNamespace;
   const unasked = pods.filter((pod) => !looksLikeMember(pod) && !isOfJob(pod));
   if (unasked.length === 0) return null;
   const names = unasked.map(({ name }) => name);
@@ -37,14 +36,13 @@ export function unaskedAmong(
 
 /** Why deletions of these pods of a namespace are not judged; null: they are, or there is no telling. */
 export async function unprotectedNow(
-  reads: Pick<KubernetesApi, 'get'>,
+  reads: ApiGetter,
   name: string,
   scope: Promise<Scope>,
   pods: readonly PodSnapshot[],
 ): Promise<Unprotected | null> {
-  const reading = Promise.all([scope, reads.get(NAMESPACES, name, READ_MS)]);
+  const reading = Promise.all([scope, reads.get(NAMESPACES, name, API_MS)]);
   const [asked, namespace] = await reading.catch(onApiError([null, null]));
   if (namespace === null) return null;
-  const labelled = { name, labels: namespace.metadata.labels ?? {} };
-  return unprotectedIn(asked, labelled) ?? unaskedAmong(asked, labelled, pods);
+  return unprotectedAmong(asked, { name, labels: namespace.metadata.labels ?? {} }, pods);
 }

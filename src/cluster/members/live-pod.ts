@@ -1,6 +1,6 @@
 import { fieldOf, listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
 import { lastingContainers } from '../../pods/containers.ts';
-import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
+import { decodePod, type PodSnapshot, isFinished } from '../../pods/pod.ts';
 import type { PodFacts } from '../../decision/situation.ts';
 import { hostOf, withPort } from '../connections/address.ts';
 import type { KubernetesObject } from '../api/api.ts';
@@ -139,10 +139,6 @@ export function withoutReusedIps(
       podIps: hasEnded(pod) && !membersRunOnNodes ? [] : pod.podIps.filter((ip) => !used.has(ip)),
     };
   });
-}
-
-function isFinished({ phase }: LivePod): boolean {
-  return phase === 'Succeeded' || phase === 'Failed';
 }
 
 /** Pods of a node that is gone are marked Failed while their containers may still run: those are asked. */

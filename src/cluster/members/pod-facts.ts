@@ -1,4 +1,4 @@
-import type { PodSnapshot } from '../../pods/pod.ts';
+import { type PodSnapshot, isFinished } from '../../pods/pod.ts';
 import {
   BREAK_GLASS_ANNOTATION,
   BREAK_GLASS_UNTIL_ANNOTATION,
@@ -37,7 +37,7 @@ export function factsOfPod(pod: PodSnapshot, memberPort: number | null): TargetF
     mirror: pod.mirror,
     ...(pod.nodeName !== null && { node: pod.nodeName }),
     unscheduled: pod.neverScheduled,
-    finished: pod.phase === 'Succeeded' || pod.phase === 'Failed',
+    finished: isFinished(pod),
     breakGlass: breakGlassIn(pod.annotations),
     data: dataPlaceOf(pod, memberPort),
     looksLikeEtcd: isLabelledAsEtcd(labels) && !isOfJob(pod),

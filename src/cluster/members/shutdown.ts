@@ -1,12 +1,12 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { fieldOf, listOf } from '../../text/json.ts';
-import type { KubernetesApi } from '../api/api.ts';
+import type { ApiGetter } from '../api/api.ts';
 import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 
 /** Whether the pod's StatefulSet is scaled to 0, or deleted with its pods. One that can't be read stays. */
 export async function isShutDown(
   { namespace, owner }: Pick<PodSnapshot, 'namespace' | 'owner'>,
-  reads: Pick<KubernetesApi, 'get'>,
+  reads: ApiGetter,
   withinMs: number,
 ): Promise<boolean> {
   if (owner === null || !isStatefulSet(owner)) return false;

@@ -29,11 +29,6 @@ export class GuardSourceError extends Error {
   override readonly name = 'GuardSourceError';
 }
 
-/** What went wrong, in words. */
-export function causeOf(error: unknown): string {
-  return error instanceof Error ? error.message : 'unknown';
-}
-
 /** What one read found. */
 export interface GuardedTarget {
   readonly target: TargetFacts;

@@ -3,12 +3,8 @@ import type { HandOffState, Reservation, Situation } from '../../decision/situat
 import type { HandOff } from '../../decision/verdict.ts';
 import { EtcdRequestError } from '../../etcd/port.ts';
 import { inTime, passing, type Deadline } from './deadline.ts';
-import {
-  causeOf,
-  type GuardedCluster,
-  type NewReservation,
-  type OwnReservation,
-} from './guard-source.ts';
+import type { GuardedCluster, NewReservation, OwnReservation } from './guard-source.ts';
+import { messageOf } from '../../text/error.ts';
 
 /** How often a move of leadership is looked for while its confirmation is waited for. */
 const CONFIRM_EVERY_MS = 20;
@@ -63,7 +59,7 @@ export class LeadershipTransfer {
       this.#state = { kind: 'moved' };
     } catch (error) {
       await this.release();
-      this.#state = { kind: 'failed', cause: causeOf(error) };
+      this.#state = { kind: 'failed', cause: messageOf(error) };
     }
   }
 

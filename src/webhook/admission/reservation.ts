@@ -1,8 +1,9 @@
 import type { Obstacle, Situation } from '../../decision/situation.ts';
 import type { Allow, HandOff } from '../../decision/verdict.ts';
 import { inTime, type Deadline } from './deadline.ts';
-import { causeOf, type GuardedCluster, type NewReservation } from './guard-source.ts';
+import type { GuardedCluster, NewReservation } from './guard-source.ts';
 import type { GuardedRequest } from './request.ts';
+import { messageOf } from '../../text/error.ts';
 
 /** The ledger's entry for a request that is allowed, or that gets a hand-off. */
 export function reservationFor(
@@ -33,7 +34,7 @@ export async function secureAllow(
     const givesUp = isOptional && deadline.remainingMs() <= 0;
     return outcome === 'conflict' && !givesUp ? 'conflict' : 'secured';
   } catch (error) {
-    return isOptional ? 'secured' : { kind: 'LedgerUnavailable', cause: causeOf(error) };
+    return isOptional ? 'secured' : { kind: 'LedgerUnavailable', cause: messageOf(error) };
   }
 }
 

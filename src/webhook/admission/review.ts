@@ -5,7 +5,6 @@ import type { Allow, Step, Verdict } from '../../decision/verdict.ts';
 import { inTime, OutOfTimeError, passing, type Deadline } from './deadline.ts';
 import { guardExpecting, hasLostVoters } from './expected-voters.ts';
 import {
-  causeOf,
   faultOf,
   GuardSourceError,
   referenceTo,
@@ -20,6 +19,7 @@ import { LeadershipTransfer } from './leadership-transfer.ts';
 import type { GuardedRequest } from './request.ts';
 import { reservationFor, secureAllow } from './reservation.ts';
 import { ReviewRounds } from './review-rounds.ts';
+import { messageOf } from '../../text/error.ts';
 
 /** What a review came to. */
 export interface ReviewResult {
@@ -280,7 +280,7 @@ function asObstacle(error: unknown): Obstacle {
   if (error instanceof OutOfTimeError) return OUT_OF_TIME;
   if (!(error instanceof GuardSourceError)) throw error;
   // Its own message is a refusal, with advice of its own.
-  return { kind: 'Unread', cause: causeOf(error.cause ?? error) };
+  return { kind: 'Unread', cause: messageOf(error.cause ?? error) };
 }
 
 function withObstacle(situation: Situation, obstacle: Obstacle): Situation {

@@ -1,9 +1,9 @@
 import { viewOf, type ClusterView, type MemberView } from '../../../decision/cluster-view.ts';
 import type { Answer } from '../../../decision/situation.ts';
 import { whyNoList } from '../../../decision/words/wording.ts';
-import { ApiError, onApiError, orApiError } from '../../../cluster/api/api.ts';
+import { ApiError, onApiError, orApiError, API_MS } from '../../../cluster/api/api.ts';
 import { isFalse, isTrue, isUnknown, type ConditionState } from '../../../cluster/api/metav1.ts';
-import { API_MS, type ResolvedGuard } from '../../../cluster/guards/cluster-reader.ts';
+import type { ResolvedGuard } from '../../../cluster/guards/cluster-reader.ts';
 import { conditionOf, type LivePod } from '../../../cluster/members/live-pod.ts';
 import type { FollowerContext, LookFollower } from '../../../status/look-follower.ts';
 import { oneLine } from '../../../text/plain.ts';

@@ -11,8 +11,7 @@ import {
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../../webhook/admission/review-handler.ts';
 import { allowed, patched } from '../../../webhook/admission/response.ts';
 import { MIRROR_ANNOTATION } from '../../../pods/pod.ts';
-import { ApiError, orApiError, type ApiReader } from '../../../cluster/api/api.ts';
-import { API_MS } from '../../../cluster/guards/cluster-reader.ts';
+import { ApiError, orApiError, type ApiReader, API_MS } from '../../../cluster/api/api.ts';
 import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
 import { selectingOf } from '../../../cluster/guards/selecting-guards.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';

@@ -5,6 +5,7 @@ import {
   type ApiError,
   type KubernetesApi,
   type KubernetesObject,
+  API_MS,
 } from '../../../cluster/api/api.ts';
 import type { ResourceDiscovery } from '../../../cluster/api/discovery.ts';
 import { Informer } from '../../../cluster/api/informer.ts';
@@ -16,7 +17,6 @@ import type { AddOnContext } from '../../../serve/add-on.ts';
 import { watchRegistrations } from '../../../serve/certificates/registration-watch.ts';
 import type { Registration } from '../../../serve/certificates/context.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
-import { API_MS } from '../../../cluster/guards/cluster-reader.ts';
 import { LockCounting } from './counting.ts';
 import { decodeLock, locksIn, type LockObject, type LockStatus } from './resource.ts';
 import { isCovered, lockStatusOf, whyNotHeld, type LockFindings } from './status.ts';
