@@ -106,6 +106,7 @@ class Review {
     }
   }
 
+  /** Reads and decides, again and again. Where a later read fails, it decides by the last one, with that obstacle. */
   async #untilVerdict(): Promise<ReviewResult> {
     let found = await this.#read();
     let obstacle: Obstacle | null = null;
@@ -150,6 +151,7 @@ class Review {
     return 'again';
   }
 
+  /** Does what the decision asks for before there can be a verdict. */
   async #take(
     step: Step,
     cluster: GuardedCluster | undefined,
@@ -173,6 +175,7 @@ class Review {
     }
   }
 
+  /** Asks all members, and sees whether what was read before them is enough to decide by. */
   async #ask(cluster: GuardedCluster, situation: Situation): Promise<Progress> {
     const { asksAll } = this.#rounds;
     const answers = await this.#rounds.ask(cluster);
@@ -181,13 +184,14 @@ class Review {
     this.#lastWord.note(heard);
     const view = viewIn(heard);
     if (view === null || this.#rounds.isCutShort) return withObstacle(situation, OUT_OF_TIME);
-    if ((await this.#recordFirstQuorum(cluster, view)) === 'again') return 'again';
+    if (await this.#recordFirstQuorum(cluster, view)) return 'again';
     // A silence from before the ledger was read says nothing of its entries.
     if (asksAll && cluster.endReservations(answers, view)) return 'again';
     const own = answers.get(situation.target.name);
     return needsAllPods(cluster, view, own) ? this.#listAll() : heard;
   }
 
+  /** Has the next read list guards and pods, instead of reading them by name. */
   #listAll(): 'again' {
     this.#readBy = 'list';
     return 'again';
@@ -206,19 +210,17 @@ class Review {
   /**
    * Writes down the first quorum that is ever seen of an etcd before anything is decided by it, so that no later
    * review takes this etcd for one that was never reached. Where that fails, what etcd says stands all the same.
+   * True: the guard has changed, and is to be read anew.
    */
-  async #recordFirstQuorum({ recordQuorum }: GuardedCluster, view: ClusterView) {
-    if (recordQuorum === undefined || this.#request.dryRun || !showsQuorum(view))
-      return 'unchanged';
+  async #recordFirstQuorum({ recordQuorum }: GuardedCluster, view: ClusterView): Promise<boolean> {
+    if (recordQuorum === undefined || this.#request.dryRun || !showsQuorum(view)) return false;
     // An older CRD drops what was written.
-    if (this.#hasRecordedQuorum) return 'unchanged';
-    try {
-      const written = await inTime(this.#deadline, recordQuorum(), 'it was not written');
-      this.#hasRecordedQuorum = written === 'recorded';
-      return 'again';
-    } catch {
-      return 'unchanged';
-    }
+    if (this.#hasRecordedQuorum) return false;
+    const written = await inTime(this.#deadline, recordQuorum(), 'it was not written').catch(
+      () => null,
+    );
+    this.#hasRecordedQuorum = written === 'recorded';
+    return written !== null;
   }
 
   /** Reads which members are on cordoned nodes, once, before a successor is chosen. */
