@@ -118,6 +118,6 @@ function ageless({ message }: Condition): string {
 /** The entries as they stand in the object, with what another version has added to them. */
 function keptEntries(entries: Json, { reading }: StatusUpdate): Json {
   if (reading === null) return entries;
-  const living = activeReservations(reading.guard.ledger, reading.pods, reading.readAtMs);
-  return Object.fromEntries(Object.entries(entries).filter(([uid]) => Object.hasOwn(living, uid)));
+  const active = activeReservations(reading.guard.ledger, reading.pods, reading.readAtMs);
+  return Object.fromEntries(Object.entries(entries).filter(([uid]) => Object.hasOwn(active, uid)));
 }

@@ -38,7 +38,7 @@ export function statusOf(value: unknown): Partial<z.infer<typeof statusSchema>> 
 }
 
 /** `get pods/etcd-0 in namespace default` */
-export function describeSubject({ verb, resource, name, subresource }: ApiAction): string {
+export function describeAction({ verb, resource, name, subresource }: ApiAction): string {
   const what = `${resource.plural}${groupOf(resource, '.')}`;
   const which = name === undefined ? '' : ` ${name}`;
   const part = subresource === undefined ? '' : ` (${subresource})`;
@@ -61,20 +61,20 @@ export function saysNoSuchObject(answer: ApiReply, name: string): boolean {
 }
 
 /** The error for an answer of 300 or above. */
-export function refusal(subject: ApiAction, answer: ApiReply): ApiError {
+export function refusal(action: ApiAction, answer: ApiReply): ApiError {
   const { reason, message, details } = statusOf(parseJson(answer.text));
   const said = withoutSecrets(message ?? answer.text) || `HTTP ${answer.status}`;
-  const asked = describeSubject(subject);
+  const asked = describeAction(action);
   switch (answer.status) {
     case 401: {
       const why = `the API server does not accept our credentials (${asked}: ${said})`;
       return new ApiError('forbidden', why);
     }
     case 403:
-      return new ApiError('forbidden', forbidden(subject, said));
+      return new ApiError('forbidden', forbidden(action, said));
     case 404:
       if (details?.name !== undefined) return new ApiError('not-found', `can't ${asked}: ${said}`);
-      return new ApiError('not-found', notServed(subject, said));
+      return new ApiError('not-found', notServed(action, said));
     case 409: {
       const code = reason === 'AlreadyExists' ? 'exists' : 'conflict';
       return new ApiError(code, `can't ${asked}: ${said}`);
@@ -87,9 +87,9 @@ export function refusal(subject: ApiAction, answer: ApiReply): ApiError {
 }
 
 /** RBAC's refusals name the permission to grant; an admission webhook or a quota says 403 too. */
-function forbidden(subject: ApiAction, said: string): string {
-  if (!/ cannot \w+ /.test(said)) return `may not ${describeSubject(subject)}: ${said}`;
-  const { verb, resource, subresource } = subject;
+function forbidden(action: ApiAction, said: string): string {
+  if (!/ cannot \w+ /.test(said)) return `may not ${describeAction(action)}: ${said}`;
+  const { verb, resource, subresource } = action;
   const part = subresource === undefined ? '' : `/${subresource}`;
   const what = `"${verb}" on "${resource.plural}${part}"`;
   const group = groupOf(resource, ' of API group ');
@@ -97,13 +97,13 @@ function forbidden(subject: ApiAction, said: string): string {
   return `missing permission ${what}${group}${place}: ${said}`;
 }
 
-function notServed(subject: ApiAction, said: string): string {
-  const { prefix, plural } = subject.resource;
-  return `can't ${describeSubject(subject)}: the API server does not serve ${plural} at ${prefix}; is their CustomResourceDefinition installed? (${said})`;
+function notServed(action: ApiAction, said: string): string {
+  const { prefix, plural } = action.resource;
+  return `can't ${describeAction(action)}: the API server does not serve ${plural} at ${prefix}; is their CustomResourceDefinition installed? (${said})`;
 }
 
-export function unreachable(subject: ApiAction, server: string, error: unknown): ApiError {
-  const where = `the API server at ${server} (${describeSubject(subject)})`;
+export function unreachable(action: ApiAction, server: string, error: unknown): ApiError {
+  const where = `the API server at ${server} (${describeAction(action)})`;
   return new ApiError('unreachable', `can't reach ${where}: ${reasonOf(error)}`, error);
 }
 
@@ -116,13 +116,13 @@ function reasonOf(error: unknown): string {
   return code === '' || message.includes(code) ? message : `${message} (${code})`;
 }
 
-export function noAnswer(subject: ApiAction, withinMs: number): ApiError {
-  const why = `no answer from the API server within ${withinMs} ms (${describeSubject(subject)})`;
+export function noAnswer(action: ApiAction, withinMs: number): ApiError {
+  const why = `no answer from the API server within ${withinMs} ms (${describeAction(action)})`;
   return new ApiError('timeout', why);
 }
 
-export function nonsense(subject: ApiAction, what: string): ApiError {
-  const why = `the API server's answer to ${describeSubject(subject)} is ${what}`;
+export function nonsense(action: ApiAction, what: string): ApiError {
+  const why = `the API server's answer to ${describeAction(action)} is ${what}`;
   return new ApiError('refused', why);
 }
 

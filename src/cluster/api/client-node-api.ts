@@ -3,7 +3,7 @@ import { refusal, saysNoSuchObject, type ApiReply } from './api-failure.ts';
 import type { KubernetesApi, KubernetesObject, WriteAs } from './api.ts';
 import { CredentialSource } from './credentials.ts';
 import { discover, type ResourceDiscovery } from './discovery.ts';
-import { dryRun, dryRunSubject, type DryRunAnswer, type DryRunRequest } from './dry-run.ts';
+import { dryRun, dryRunAction, type DryRunAnswer, type DryRunRequest } from './dry-run.ts';
 import type { ClusterAccess } from './kube-config.ts';
 import { listAll, objectIn } from './objects.ts';
 import { readAnswer, Transport, type Call } from './transport.ts';
@@ -78,7 +78,7 @@ export async function connectKubernetes(
       return watch;
     },
     dryRun: (request, withinMs) =>
-      transport.within(dryRunSubject(request), withinMs, ({ signal }) =>
+      transport.within(dryRunAction(request), withinMs, ({ signal }) =>
         dryRun(request, (call) => transport.open(call, signal, readAnswer)),
       ),
     served(group, withinMs) {

@@ -44,7 +44,7 @@ export type DryRunAnswer =
 type Send = (call: Call) => Promise<ApiReply>;
 
 /** What is asked, in the words of RBAC. */
-export function dryRunSubject({ namespace, name, operation }: DryRunRequest): ApiAction {
+export function dryRunAction({ namespace, name, operation }: DryRunRequest): ApiAction {
   const resource = podsIn(namespace);
   return operation === 'delete'
     ? { verb: 'delete', resource, name }
@@ -53,7 +53,7 @@ export function dryRunSubject({ namespace, name, operation }: DryRunRequest): Ap
 
 /** Rejects with an ApiError where the caller may not ask, or there is no answer. */
 export async function dryRun(request: DryRunRequest, send: Send): Promise<DryRunAnswer> {
-  const subject = dryRunSubject(request);
+  const action = dryRunAction(request);
   const { namespace, name, uid, operation } = request;
   // Said twice, since whichever of the two a proxy loses, the pod must stay.
   const query = { dryRun: 'All' };
@@ -62,12 +62,12 @@ export async function dryRun(request: DryRunRequest, send: Send): Promise<DryRun
     operation === 'delete'
       ? { apiVersion: 'v1', kind: 'DeleteOptions', ...options }
       : {
-          apiVersion: await evictionVersion(subject, send),
+          apiVersion: await evictionVersion(action, send),
           kind: 'Eviction',
           metadata: { name, namespace },
           deleteOptions: options,
         };
-  return read(await send({ ...subject, query, body }), request, subject);
+  return read(await send({ ...action, query, body }), request, action);
 }
 
 const resourcesSchema = z.object({
@@ -77,8 +77,8 @@ const resourcesSchema = z.object({
 });
 
 /** policy/v1 from Kubernetes 1.22 on, policy/v1beta1 before. */
-async function evictionVersion(subject: ApiAction, send: Send): Promise<string> {
-  const answer = await send({ ...subject, path: '/api/v1' });
+async function evictionVersion(action: ApiAction, send: Send): Promise<string> {
+  const answer = await send({ ...action, path: '/api/v1' });
   const list = resourcesSchema.safeParse(parseJson(answer.text)).data;
   const found = list?.resources.find(({ name }) => name === 'pods/eviction');
   return `${found?.group ?? 'policy'}/${found?.version ?? 'v1'}`;
@@ -91,7 +91,7 @@ const ANOTHER_POD = /UID in (the )?precondition/i;
 /** RBAC's way to say it; admission says 403 too. */
 const NO_RIGHT = / cannot \w+ resource /;
 
-function read(answer: ApiReply, { name }: DryRunRequest, subject: ApiAction): DryRunAnswer {
+function read(answer: ApiReply, { name }: DryRunRequest, action: ApiAction): DryRunAnswer {
   if (answer.status < 300) {
     const warnings = warningsIn(answer);
     const reasons = warnings.map(noticedReason);
@@ -107,7 +107,7 @@ function read(answer: ApiReply, { name }: DryRunRequest, subject: ApiAction): Dr
   if (isAnother || saysNoSuchObject(answer, name)) return { kind: 'gone' };
   const causes = new Set(details?.causes.map(({ reason }) => reason));
   const refused = refusedBy(answer, said, causes);
-  if (refused === null) throw refusal(subject, answer);
+  if (refused === null) throw refusal(action, answer);
   return refused;
 }
 

@@ -35,7 +35,7 @@ interface Cached<T> {
 /** Objects as a watch shows them, of which no more is kept than is needed: there may be thousands, of 10 KB each. */
 export class Informer<T> {
   readonly #api: Pick<KubernetesApi, 'watch'>;
-  readonly #followed: InformerSource<T>;
+  readonly #source: InformerSource<T>;
   readonly #events: InformerEvents<T>;
   /** By namespace, then by name. */
   readonly #kept = new Map<string, Map<string, Cached<T>>>();
@@ -44,16 +44,16 @@ export class Informer<T> {
 
   constructor(
     api: Pick<KubernetesApi, 'watch'>,
-    followed: InformerSource<T>,
+    source: InformerSource<T>,
     events: InformerEvents<T>,
   ) {
     this.#api = api;
-    this.#followed = followed;
+    this.#source = source;
     this.#events = events;
   }
 
   start(): void {
-    const { resource, options = {} } = this.#followed;
+    const { resource, options = {} } = this.#source;
     this.#watch = this.#api.watch(resource, options, {
       onListed: (objects) => this.#listed(objects),
       onChanged: (object) => this.#changed(object),
@@ -111,7 +111,7 @@ export class Informer<T> {
     const neighbours = this.#kept.get(namespace) ?? new Map<string, Cached<T>>();
     const before = neighbours.get(name);
     if (before?.uid === uid && before.version === version) return;
-    const value = this.#followed.read(object);
+    const value = this.#source.read(object);
     if (value === null) return this.#gone({ namespace, name });
     this.#kept.set(namespace, neighbours.set(name, { uid, version, value }));
     this.#events.onChanged(value, before?.value ?? null);

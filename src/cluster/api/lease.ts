@@ -24,7 +24,7 @@ export interface LeaseClaim {
   readonly identity: string;
 }
 
-/** What becomes of a claim; held and lost take turns. */
+/** What becomes of a claim; starting and stopping take turns. */
 interface LeaseEvents {
   readonly onStartedLeading: () => void;
   readonly onStoppedLeading: () => void;
@@ -54,8 +54,8 @@ export class Lease {
   /** The attempt under way; it never rejects. */
   #attempt = Promise.resolve(0);
   #stopped = false;
-  /** `onStartedLeading` was the last that was told. */
-  #told = false;
+  /** `onStartedLeading` was called, and `onStoppedLeading` has not been since. */
+  #isLeading = false;
   /** Before the request that last renewed it; null: it is another's. */
   #renewedAt: number | null = null;
   /** As it was written last by this process. */
@@ -156,16 +156,16 @@ export class Lease {
     const leftMs = startedAt + RENEW_DEADLINE_MS - performance.now();
     this.#expiry = setTimeout(() => this.#lose(), Math.max(0, leftMs));
     this.#expiry.unref();
-    if (this.#told || this.#stopped) return;
-    this.#told = true;
+    if (this.#isLeading || this.#stopped) return;
+    this.#isLeading = true;
     this.#events.onStartedLeading();
   }
 
   #lose(): void {
     clearTimeout(this.#expiry);
     this.#renewedAt = null;
-    if (!this.#told) return;
-    this.#told = false;
+    if (!this.#isLeading) return;
+    this.#isLeading = false;
     this.#events.onStoppedLeading();
   }
 

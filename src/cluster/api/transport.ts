@@ -11,9 +11,9 @@ import type { ApiCredentials, CredentialSource } from './credentials.ts';
 /** The parameters of a URL; those that are undefined are left out. */
 export type Query = Readonly<Record<string, string | undefined>>;
 
-/** One request: its subject has its method and its path. */
+/** One request: its action has its method and its path. */
 export interface Call extends ApiAction {
-  /** To GET this, for the subject's sake. */
+  /** To GET this, for the action's sake. */
   readonly path?: string;
   readonly query?: Query;
   readonly body?: unknown;
@@ -76,7 +76,7 @@ export class Transport {
 
   /** Ends the work with an ApiError when time runs out, on `close`, and when `stop` aborts. */
   async within<T>(
-    subject: ApiAction,
+    action: ApiAction,
     withinMs: number,
     work: (deadline: CallDeadline) => Promise<T>,
     stop: AbortSignal = this.closing,
@@ -84,9 +84,9 @@ export class Transport {
     const ms = Math.max(0, Math.round(withinMs));
     const controller = new AbortController();
     const forget = onAbort([this.closing, stop], (reason) => controller.abort(reason));
-    const timer = setTimeout(() => controller.abort(noAnswer(subject, ms)), ms);
+    const timer = setTimeout(() => controller.abort(noAnswer(action, ms)), ms);
     // A server nearby can answer before a timer of no time at all.
-    if (ms === 0) controller.abort(noAnswer(subject, ms));
+    if (ms === 0) controller.abort(noAnswer(action, ms));
     try {
       return await work({ signal: controller.signal, atMs: performance.now() + ms });
     } finally {
@@ -130,12 +130,12 @@ export class Transport {
   }
 
   /** What has gone wrong on the way; names the server, and the proxy in between: either may be what is not reached. */
-  failure(subject: ApiAction, error: unknown): ApiError {
+  failure(action: ApiAction, error: unknown): ApiError {
     if (error instanceof ApiError) return error;
     const { proxy } = this.#credentials.config;
     const { protocol, host } = new URL(proxy ?? this.#server);
     const through = proxy === null ? '' : ` through the proxy ${protocol}//${host}`;
-    return unreachable(subject, `${this.#server}${through}`, error);
+    return unreachable(action, `${this.#server}${through}`, error);
   }
 
   close(): void {

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { onAbort } from '../../sharing/abort.ts';
 import { parseJson } from '../../text/json.ts';
-import { describeSubject, nonsense, refusal, statusOf, withoutSecrets } from './api-failure.ts';
+import { describeAction, nonsense, refusal, statusOf, withoutSecrets } from './api-failure.ts';
 import { ApiError, reportable, type ListOptions, type Resource, type WatchEvents } from './api.ts';
 import { isObject, listAll } from './objects.ts';
 import { readAnswer, type Call, type Transport } from './transport.ts';
@@ -231,7 +231,7 @@ export class Watch {
 function failureIn(call: Call, object: unknown): ApiError | null {
   const { code, reason = '', message = 'no reason given' } = statusOf(object);
   if (code === 410 || reason === 'Expired' || reason === 'Gone') return null;
-  const why = `the API server ended a watch (${describeSubject(call)}): ${withoutSecrets(message)}`;
+  const why = `the API server ended a watch (${describeAction(call)}): ${withoutSecrets(message)}`;
   return new ApiError('refused', why);
 }
 

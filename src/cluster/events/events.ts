@@ -19,7 +19,7 @@ interface EventsObserver {
 interface QueuedSeries {
   series: Series;
   /** How many of the count the API server knows of; 0: it does not have this Event. */
-  told: number;
+  written: number;
   /** How many have come since it was written, or given up. */
   waiting: number;
   /** The pause after the next write: twice as long after each. */
@@ -89,7 +89,7 @@ export class Events {
     const lastMs = Date.now();
     const kept = this.#kept.get(key) ?? {
       series: { name: newEventName(on), on, newEvent, firstMs: lastMs, lastMs, count: 0 },
-      told: 0,
+      written: 0,
       waiting: 0,
       gapMs: FIRST_GAP_MS,
       dueMs: 0,
@@ -151,15 +151,15 @@ export class Events {
 
   async #put(kept: QueuedSeries): Promise<void> {
     let sent = kept.series;
-    if (kept.told > 0 && !(await this.#patch(sent))) {
+    if (kept.written > 0 && !(await this.#patch(sent))) {
       // API servers forget Events after an hour or so: the new one counts what no other has told.
-      const count = kept.series.count - kept.told;
+      const count = kept.series.count - kept.written;
       sent = { ...kept.series, name: newEventName(sent.on), firstMs: sent.lastMs, count };
       kept.series = sent;
-      kept.told = 0;
+      kept.written = 0;
     }
-    if (kept.told === 0) await this.#create(sent);
-    kept.told = sent.count;
+    if (kept.written === 0) await this.#create(sent);
+    kept.written = sent.count;
   }
 
   async #create(series: Series): Promise<void> {

@@ -42,6 +42,7 @@ import {
 import type { ReadNodeFiles } from '../connections/connection-sources.ts';
 import { explainingSilence } from '../members/stopped-member.ts';
 import { podsIn, NODES } from '../api/resources.ts';
+import type { TimeLeft } from '../../webhook/admission/deadline.ts';
 
 export interface ClusterReaderContext {
   readonly api: Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
@@ -112,7 +113,7 @@ export class ClusterReader {
   }
 
   /** Reads the pods and Secrets of a guard that was just read, and asks no etcd; never rejects because of what it finds. */
-  async resolve(object: KubernetesObject, left: () => number): Promise<ResolvedGuard> {
+  async resolve(object: KubernetesObject, left: TimeLeft): Promise<ResolvedGuard> {
     const readAtMs = this.#context.nowMs();
     const { guard = null, fault = '' } = decodeGuard(object);
     const decoded = { object, guard, fault, recorded: guard?.status ?? shownIn(object) };
@@ -130,7 +131,7 @@ export class ClusterReader {
    */
   async read(
     read: ReadGuard,
-    left: () => number,
+    left: TimeLeft,
     target: LivePod | null = null,
     names: ReadonlySet<string> | null = null,
   ): Promise<ClusterReading | ApiError> {

@@ -1,4 +1,4 @@
-import { timeLeft } from '../../webhook/admission/deadline.ts';
+import { timeLeft, type TimeLeft } from '../../webhook/admission/deadline.ts';
 import {
   GuardSourceError,
   type GuardedTarget,
@@ -37,9 +37,6 @@ import { podsIn } from '../api/resources.ts';
 
 /** How much of the time allowed one read may take: who reads has to say what was not read. */
 const SHARE = 0.9;
-
-/** Milliseconds that the next request to the API server may take. */
-type TimeLeft = () => number;
 
 /** What one read is about. */
 interface TargetRead {

@@ -75,10 +75,10 @@ export class ResourceLedger {
       ...(handOffTo !== null && { handOffTo }),
       ...(target.claim !== undefined && { claim: target.claim }),
     };
-    const living = activeReservations(guard.ledger, pods, readAtMs);
-    const release = () => this.#release(guard, target.uid, { entry, replaced: living[target.uid] });
+    const active = activeReservations(guard.ledger, pods, readAtMs);
+    const release = () => this.#release(guard, target.uid, { entry, replaced: active[target.uid] });
     try {
-      const swapped = await this.#swap(object, { ...living, [target.uid]: entry });
+      const swapped = await this.#swap(object, { ...active, [target.uid]: entry });
       return swapped === 'conflict' ? swapped : { release };
     } catch (error) {
       // It may stand all the same, and would keep its candidate for a hand-off that is never made.

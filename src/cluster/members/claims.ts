@@ -10,6 +10,7 @@ import {
   type ApiGetter,
 } from '../api/api.ts';
 import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
+import type { TimeLeft } from '../../webhook/admission/deadline.ts';
 
 /** What is to be known of a claim's volume instead of what its pod says; null: the pod is right. */
 type Fate = Pick<Mount['volume'], 'outlivesPod' | 'type'> | null;
@@ -85,7 +86,7 @@ export async function readFates(
   reads: ApiGetter,
   pod: PodSnapshot,
   memberPort: number,
-  left: () => number,
+  left: TimeLeft,
 ): Promise<Fates> {
   const found = claimNamesOf(pod, memberPort).map(
     async (name): Promise<readonly [string, Fate]> => {
@@ -108,7 +109,7 @@ export async function readFates(
 async function whyItGoes(
   claim: KubernetesObject | null,
   reads: ApiGetter,
-  left: () => number,
+  left: TimeLeft,
 ): Promise<string | null> {
   if (claim === null) return 'which is gone';
   const { namespace = '', deletionTimestamp } = claim.metadata;

@@ -14,6 +14,7 @@ import type { GuardSpec } from '../guards/guard-resource.ts';
 import { memberPort, type LivePod } from './live-pod.ts';
 import { activeReservations, type ReadGuard } from '../guards/resource-ledger.ts';
 import { claimsIn, configMapsIn } from '../api/resources.ts';
+import type { TimeLeft } from '../../webhook/admission/deadline.ts';
 
 /** What is known of a pod before its data is looked for. */
 export interface PodState {
@@ -27,7 +28,7 @@ export async function dataPlaceNow(
   pod: LivePod,
   { spec: { members, policy }, port, down, fates }: PodState & { readonly fates: Fates },
   reads: ApiGetter,
-  left: () => number,
+  left: TimeLeft,
 ): Promise<DataPlace> {
   // What stands for a member has none of its data.
   if (members.runOn === 'Nodes') return { kind: 'stays' };
@@ -62,7 +63,7 @@ export async function losingPods(
   pods: readonly LivePod[],
   { guard: { namespace, spec, ledger }, readAtMs }: Pick<ReadGuard, 'guard' | 'readAtMs'>,
   reads: ClaimReads,
-  left: () => number,
+  left: TimeLeft,
 ): Promise<ReadonlyMap<string, string>> {
   if (spec.members.runOn === 'Nodes') return new Map();
   const claims = pods.flatMap((pod) => claimNamesOf(pod, memberPort(spec, pod)));

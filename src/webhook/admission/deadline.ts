@@ -57,8 +57,11 @@ export function passing(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** The milliseconds that the next of several requests may take: what is left for all of them, and `mostMs` at most. */
-export function timeLeft(withinMs: number, mostMs: number): () => number {
+/** Gives the milliseconds that the next of several requests may take. */
+export type TimeLeft = () => number;
+
+/** Allows each request what is left of `withinMs` for all of them, and `mostMs` at most. */
+export function timeLeft(withinMs: number, mostMs: number): TimeLeft {
   const endsAtMs = performance.now() + withinMs;
   return () => Math.max(0, Math.min(mostMs, endsAtMs - performance.now()));
 }

@@ -78,15 +78,15 @@ export function eventsFor(
 ): readonly NewEvent[] {
   if (request.dryRun || result.guard === null) return [];
   const { about, verdict } = result;
-  const told: NewEvent[] = [];
-  if (handOff === 'moved') told.push(moved(request, result, result.guard));
+  const events: NewEvent[] = [];
+  if (handOff === 'moved') events.push(moved(request, result, result.guard));
   const reason = verdict.kind === 'deny' ? refusal(verdict, handOff) : LET_THROUGH[verdict.reason];
   if (reason !== undefined) {
     const action = verdict.kind === 'deny' ? 'Refused' : 'Allowed';
     const message = `${asked(request)} ${action.toLowerCase()}: ${verdict.message}`;
-    told.push({ about, type: EVENT_TYPES[reason] ?? 'Warning', reason, action, message });
+    events.push({ about, type: EVENT_TYPES[reason] ?? 'Warning', reason, action, message });
   }
-  return told;
+  return events;
 }
 
 /** What there is to tell of a request that was refused without a result, for the reason given. */
