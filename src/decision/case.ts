@@ -33,7 +33,7 @@ export interface Case {
 /** How long a repeated request goes through under the reservation that the first one made. */
 const OWN_RESERVATION_MS = 60_000;
 
-/** It was allowed to go longer ago than that, and is still there. */
+/** Whether the target was allowed to go longer ago than that, and is still there. */
 export function isOverdue({ own }: Case): boolean {
   return own !== null && own.ageMs > OWN_RESERVATION_MS;
 }

@@ -232,7 +232,7 @@ function viewOfList(
   };
 }
 
-/** Confirmed by a quorum of voters, whether or not the one that they name answers. */
+/** Finds the leader that a quorum of voters confirms, whether or not the one that they name answers. */
 function leaderOf(fromVoters: readonly PodStatus[], voterIds: ReadonlySet<MemberId>): LeaderView {
   if (namesNobody(fromVoters)) return { kind: 'leaderless' };
   const named = [...voterIds].map((voter) =>
@@ -245,7 +245,7 @@ function leaderOf(fromVoters: readonly PodStatus[], voterIds: ReadonlySet<Member
   return { kind: 'unclear' };
 }
 
-/** null as well if one member answers through two pods and names two leaders. */
+/** Gives the leader that one member names; null as well if it answers through two pods and names two leaders. */
 function leaderNamedBy(own: readonly PodStatus[]): MemberId | null {
   const named = own[0]?.leader ?? null;
   return own.every(({ leader }) => leader === named) ? named : null;
@@ -326,7 +326,7 @@ function faultsOf(
   return { faults, leavingBecause: terminating || reserved || null };
 }
 
-/** Why a member with a living reservation does not count, in a few words. */
+/** Why a member with an active reservation does not count, in a few words. */
 function deletionAllowed({ ageMs, endsInMs }: Reservation): string {
   const allowed = `its deletion was allowed ${Math.round(ageMs / 1000)} s ago`;
   if (endsInMs === undefined) return allowed;

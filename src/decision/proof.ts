@@ -11,7 +11,7 @@ export interface Proof {
 }
 
 /**
- * The proof of docs/decision.md: members of `after`, at least a quorum of
+ * The proof of docs/decision.md: remaining healthy voters, at least a quorum of
  * them (all, where fewer are left), each served a linearizable read themselves, and a Status asked
  * of each after its read still names the same leader, who is neither terminating nor reserved.
  */
@@ -57,7 +57,7 @@ export function lagDecides(c: Case): boolean {
   return hasTooFewVoters(c) && quorumCanProve(c);
 }
 
-/** Those that can serve a read as this member; a silent pod that only matches it can't. */
+/** Gives the pods that can serve a read as this member; a silent pod that only matches it can't. */
 function podsThatAnswer({ pods }: MemberView, { situation }: Case): readonly string[] {
   return pods.filter((pod) => situation.answers?.get(pod)?.kind === 'status');
 }

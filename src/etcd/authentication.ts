@@ -117,7 +117,7 @@ export class Authentication {
     return { ok: true, value: this.#token };
   }
 
-  /** Shared by member: one that cannot authenticate must not hold up the others. */
+  /** Logs in, once at a time for each member: one that cannot authenticate must not hold up the others. */
   #logIn(connection: Requester, credentials: Credentials): Promise<Outcome<Interceptor>> {
     const running = this.#running.get(connection);
     if (running !== undefined) return running;
@@ -172,7 +172,7 @@ function curable(failure: Failure, token: Interceptor | null): boolean {
   }
 }
 
-/** Not as grpc-js' own call credentials: those are for TLS only, which etcd does not insist on. */
+/** Puts a token into requests. grpc-js' own call credentials are for TLS only, which etcd does not insist on. */
 function tokenOf(value: string): Interceptor {
   return (options, nextCall) => {
     const call = nextCall(options);

@@ -14,7 +14,7 @@ export const WITHOUT_ID: Failure = {
 const MAX_MEMBERS = 100;
 const MAX_ID = 2n ** 64n - 1n;
 
-/** Without a list; null from something without a member id. */
+/** Reads a Status, which has no list yet; null from something without a member id. */
 export function statusIn(status: IStatusResponse): StatusAnswer | null {
   const identity = identityIn(status);
   if (identity === null) return null;
@@ -42,7 +42,7 @@ export function identityIn(status: IStatusResponse): ProofAnswer['after'] {
   return { id, clusterId, leader: idOf(status.leader) };
 }
 
-/** null for what no etcd gives: a member without an id, one id twice, more members than any has. */
+/** Reads a member list; null for what no etcd gives: a member without an id, one id twice, more members than any has. */
 export function listIn(members: readonly IMember[]): readonly ListedMember[] | null {
   if (members.length > MAX_MEMBERS) return null;
   const list = members.flatMap((member) => {
@@ -54,7 +54,7 @@ export function listIn(members: readonly IMember[]): readonly ListedMember[] | n
   return ids.size === members.length ? list : null;
 }
 
-/** The server's text; from some versions on with two spaces between the fields. */
+/** Finds the members with an alarm in the server's text, where some versions put two spaces between the fields. */
 function alarmed(errors: readonly string[], alarm: string): readonly MemberId[] {
   return errors.flatMap((error) => {
     const match = /memberID:(?<id>\d{1,20})\s+alarm:(?<alarm>\w+)/.exec(error)?.groups;
@@ -63,7 +63,7 @@ function alarmed(errors: readonly string[], alarm: string): readonly MemberId[] 
   });
 }
 
-/** In a text there may be more digits than an id has. */
+/** Reads an id; null too for more digits than an id has, as a text may have them. */
 function idOf(decimal: string): MemberId | null {
   return BigInt(decimal) > MAX_ID ? null : memberIdFromDecimal(decimal);
 }

@@ -62,7 +62,10 @@ export class MemberConnection {
     return this.#opening !== null;
   }
 
-  /** With a token where one is given. Never rejects; may outlive the window only while a name is being looked up. */
+  /**
+   * Sends a request, with the token if one is given. Never rejects; may outlive the window only while a name is
+   * being looked up.
+   */
   async request<T>(
     request: MemberRequest<T>,
     window: RequestWindow,

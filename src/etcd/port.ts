@@ -57,7 +57,7 @@ export interface EtcdCluster {
     withinMs: number,
   ): Promise<ReadonlyMap<string, ProofAnswer>>;
 
-  /** Sent to the leader's own endpoint; rejects with an EtcdRequestError. */
+  /** Moves leadership, by a request to the leader's own endpoint; rejects with an EtcdRequestError. */
   moveLeader(leader: MemberEndpoint, to: MemberId, withinMs: number): Promise<void>;
 
   /** Lets running requests end, then closes all connections. */
@@ -78,7 +78,7 @@ export class EtcdRequestError extends Error {
 /** The requests that `etcdguard_etcd_request_duration_seconds` counts. */
 export type EtcdMethod = 'Status' | 'MemberList' | 'Range' | 'MoveLeader' | 'Alarm';
 
-/** Told about every request to etcd, once it has ended. */
+/** Hears of every request to etcd, once it has ended. */
 export interface EtcdRequestObserver {
   etcdRequest(
     method: EtcdMethod,

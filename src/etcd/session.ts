@@ -146,7 +146,7 @@ export function clientOptions(target: MemberTarget, tls: TlsSettings | null): IO
   };
 }
 
-/** Any of them will do, and the last is told where none does. */
+/** Gives the names that a certificate may have; an error tells of the last. */
 function namesOf({ address, serverName, dnsNames = [] }: MemberTarget): readonly string[] {
   return serverName === null ? [...dnsNames, hostOf(address) ?? address] : [serverName];
 }
@@ -201,7 +201,7 @@ export function oneChannel(secure: ChannelCredentials | null): ChannelFactory {
   };
 }
 
-/** May be closed by each service that has it: etcd3 asks for its state before, and closes all of them. */
+/** A channel that each service may close: etcd3 asks for its state before, and closes all of them. */
 class SessionChannel extends Channel {
   #closed = false;
 

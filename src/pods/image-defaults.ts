@@ -14,7 +14,7 @@ const BITNAMI: ImageDefaults = { workingDir: '/opt/bitnami/etcd', dataDir: '/bit
 /** The name of etcd's own image, also where a mirror has put its path into one word. */
 const OFFICIAL = /(^|\/)([\w-]*(coreos|etcd-development)-)?etcd$/;
 
-/** Told by the image's name and tag, which mirrors keep. */
+/** Tells the defaults by the image's name and tag, which mirrors keep. */
 export function imageDefaultsOf({ image, command, args }: Json): ImageDefaults {
   const [named = ''] = stringOf(image).split('@');
   const [, repository = '', tag = ''] = /^(.*?)(?::([\w.-]+))?$/.exec(named) ?? [];

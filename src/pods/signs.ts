@@ -25,7 +25,7 @@ export function looksLikeMember({ labels, containers }: PodSnapshot): boolean {
   );
 }
 
-/** As charts and operators label members, with `app`, `app.kubernetes.io/name`, `component` or another key. */
+/** Whether it is labelled as charts and operators do it, with `app`, `app.kubernetes.io/name`, `component` or another key. */
 export function isLabelledAsEtcd(labels: PodSnapshot['labels']): boolean {
   return Object.values(labels).includes('etcd');
 }

@@ -19,7 +19,7 @@ export class Semaphore {
     }
   }
 
-  /** Rejects with the signal's reason, and then nothing has been taken. */
+  /** Waits for a slot. Rejects with the signal's reason, and then none has been taken. */
   async acquire(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     if (this.#free > 0) {

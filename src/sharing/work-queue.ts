@@ -85,7 +85,7 @@ export class WorkQueue {
     return entry;
   }
 
-  /** Never later than it is due already. */
+  /** Has it run at that time, unless it is due earlier. */
   #schedule(entry: WorkItem, at: number): void {
     if (entry.state === 'queued' || at >= entry.dueAt) return;
     entry.dueAt = at;

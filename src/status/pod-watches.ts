@@ -126,7 +126,7 @@ function isLikeEtcd(selector: LabelSelector | null): boolean {
   return LIKE_ETCD.some(([key, value]) => selector?.matchLabels?.[key] === value);
 }
 
-/** Running pods that look like etcd, in protected namespaces, and that no guard selects: how many, by namespace. */
+/** Counts, for each protected namespace, the running pods that look like etcd and that no guard selects. */
 export function unguardedPods(
   guards: WatchedGuards,
   pods: Pick<PodWatches, 'likeEtcd'>,

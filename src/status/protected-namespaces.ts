@@ -32,7 +32,7 @@ const MISSING_MS = 2_000;
 const SETTLE_MS = 5_000;
 
 /**
- * In which namespaces the webhook is asked, for any number of guards by one watch of all namespaces, and one read
+ * Knows in which namespaces the webhook is asked, for any number of guards by one watch of all namespaces, and one read
  * of the webhook's configuration every 30 s.
  */
 export class ProtectedNamespaces {

@@ -47,7 +47,7 @@ export async function sweepRoles(guards: WatchedGuards, writing: FollowerContext
   }
 }
 
-/** null takes it away. */
+/** Writes the label, or takes it away (null); false: that failed. */
 async function label(
   { namespace, name, uid }: LivePod,
   role: Role | null,

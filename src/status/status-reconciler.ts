@@ -119,7 +119,7 @@ export class StatusReconciler {
     return counts;
   }
 
-  /** Told of all guards, kept or not. */
+  /** Hears of every change of a guard, whichever replica keeps its status. */
   guardChanged(guard: KnownGuard, before: KnownGuard | null): void {
     if (!this.#leading) return;
     const key = guardKey(guard);
@@ -152,7 +152,7 @@ export class StatusReconciler {
     this.#sweepLater();
   }
 
-  /** What a review saw; a view that the last look did not give is a reason for another look. */
+  /** Hears what a review saw; a view that the last look did not give is a reason for another look. */
   reviewed(guard: Guard, view: ClusterView): void {
     const key = guardKey(guard);
     if (this.#states.get(key)?.lastGist !== gist(view)) this.#changed(key);

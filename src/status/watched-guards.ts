@@ -56,7 +56,7 @@ export function maySelect(
 
 const UNSAFE: ReadonlySet<string> = new Set(['Accepted', 'Resilient', 'DataKept']);
 
-/** Trouble too if it can't be told while a replica keeps the status. */
+/** Reads the standing from a written status; a health that is Unknown there is trouble too. */
 function standingIn({ conditions = [] }: GuardStatus): Standing {
   const isWrong = conditions.some(({ type, status }) => status === 'False' && UNSAFE.has(type));
   if (isWrong) return 'trouble';

@@ -127,7 +127,7 @@ export class ApiError extends Error {
   }
 }
 
-/** Any failure as one that can be reported: what runs in the background must not end the process. */
+/** Makes any failure one that can be reported: what runs in the background must not end the process. */
 export function reportable(error: unknown, message: string): ApiError {
   return error instanceof ApiError ? error : new ApiError('refused', message, error);
 }

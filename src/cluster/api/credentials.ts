@@ -63,7 +63,7 @@ export class CredentialSource {
     return this.#loaded.resolved;
   }
 
-  /** May run a credential plugin, so it may take long; rejects with an ApiError. */
+  /** Gives the credentials to use now. It may run a credential plugin, so it may take long; rejects with an ApiError. */
   async current(): Promise<ApiCredentials> {
     const now = performance.now();
     if (this.#derived !== null && now - this.#derivedAt < FRESH_MS) return this.#derived;
@@ -79,7 +79,7 @@ export class CredentialSource {
     return this.#deriving.promise;
   }
 
-  /** After a 401: other credentials than those, if there are any. */
+  /** Gives other credentials than those that got a 401, if there are any. */
   async insteadOf(refused: ApiCredentials): Promise<ApiCredentials | null> {
     if (this.#derived === refused) {
       const now = performance.now();

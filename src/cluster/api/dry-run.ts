@@ -51,7 +51,7 @@ export function dryRunAction({ namespace, name, operation }: DryRunRequest): Api
     : { verb: 'create', resource, name, subresource: 'eviction' };
 }
 
-/** Rejects with an ApiError where the caller may not ask, or there is no answer. */
+/** Sends the request as a dry run. Rejects with an ApiError where the caller may not ask, or there is no answer. */
 export async function dryRun(request: DryRunRequest, send: Send): Promise<DryRunAnswer> {
   const action = dryRunAction(request);
   const { namespace, name, uid, operation } = request;
@@ -76,7 +76,7 @@ const resourcesSchema = z.object({
   ),
 });
 
-/** policy/v1 from Kubernetes 1.22 on, policy/v1beta1 before. */
+/** Finds the version of evictions: policy/v1 from Kubernetes 1.22 on, policy/v1beta1 before. */
 async function evictionVersion(action: ApiAction, send: Send): Promise<string> {
   const answer = await send({ ...action, path: '/api/v1' });
   const list = resourcesSchema.safeParse(parseJson(answer.text)).data;
@@ -129,7 +129,7 @@ function refusedBy(
   return { kind: 'refused', reason, message: shown, warnings: warningsIn(answer) };
 }
 
-/** Admission built into the API server: a quota, a ValidatingAdmissionPolicy. */
+/** Whether admission that is built into the API server refused: a quota, a ValidatingAdmissionPolicy. */
 function isPolicy({ status }: ApiReply, said: string): boolean {
   return status === 422 || (status === 403 && !NO_RIGHT.test(said));
 }

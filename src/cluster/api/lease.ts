@@ -71,7 +71,10 @@ export class Lease {
     this.#place = { prefix: '/apis/coordination.k8s.io/v1', plural: 'leases', namespace };
   }
 
-  /** By the clock, not by a timer: a process that was suspended must not write before it looks. */
+  /**
+   * Whether this replica holds it, by the clock and not by a timer: a process that was suspended must not write
+   * before it looks.
+   */
   get held(): boolean {
     return this.#renewedAt !== null && performance.now() - this.#renewedAt < RENEW_DEADLINE_MS;
   }

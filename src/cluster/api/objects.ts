@@ -20,7 +20,7 @@ const listSchema = z.object({
   items: z.array(z.unknown()).nullish(),
 });
 
-/** Checked but not copied: the parsed JSON itself, with all that we don't know of. */
+/** Checks without copying, so that the parsed JSON stays, with all that we don't know of. */
 export function isObject(content: unknown): content is KubernetesObject {
   return objectSchema.safeParse(content).success;
 }

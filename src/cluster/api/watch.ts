@@ -204,7 +204,7 @@ export class Watch {
     if (failure !== null) this.#failed(failure);
   }
 
-  /** Whoever has stopped it hears nothing more. A listener that throws must not end the watch. */
+  /** Calls a listener, unless the watch was stopped. A listener that throws must not end the watch. */
   #tell(listener: () => void): void {
     if (this.#stopped.aborted) return;
     try {
@@ -235,7 +235,7 @@ function failureIn(call: Call, object: unknown): ApiError | null {
   return new ApiError('refused', why);
 }
 
-/** Whole lines; what is cut off at the end was no event. */
+/** Yields whole lines; what is cut off at the end was no event. */
 async function* linesOf(response: IncomingMessage): AsyncGenerator<string> {
   let rest = '';
   for await (const chunk of response.setEncoding('utf8')) {
@@ -249,7 +249,7 @@ function randomIn([least, most]: readonly [number, number]): number {
   return least + Math.random() * (most - least);
 }
 
-/** Decimal numbers of any length; what is none is never older. */
+/** Compares decimal numbers of any length; what is none is never older. */
 function isOlder(version: string, than: string): boolean {
   if (!/^\d+$/.test(version) || !/^\d+$/.test(than)) return false;
   return BigInt(version) < BigInt(than);

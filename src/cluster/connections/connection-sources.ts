@@ -117,7 +117,7 @@ interface NodeFiles {
 /** Reads them as a ConfigMap with the usual keys; rejects with an ApiError. */
 export type ReadNodeFiles = () => Promise<Json>;
 
-/** They are read at every call, so that renewed ones count at once. */
+/** Reads the node's files at every call, so that renewed ones count at once. */
 export function nodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadNodeFiles {
   return async () => {
     const [ca, cert, key] = await Promise.all([caFile, certFile, keyFile].map(contentOf));
@@ -125,7 +125,7 @@ export function nodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadN
   };
 }
 
-/** Rejects: it reads the node's files for commands, which run anywhere. */
+/** Stands in for the node's files in commands, which run anywhere: it always rejects. */
 export function noNodeFiles(): Promise<never> {
   const message =
     'only a guard that runs on the control plane has them (serve --control-plane-cert); --via=webhook asks it';

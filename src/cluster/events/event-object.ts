@@ -81,7 +81,7 @@ function timestamp(ms: number): string {
 
 const ELLIPSIS = '…';
 
-/** Well-formed and of at most so many bytes of UTF-8; what is cut ends in an ellipsis, never inside a character. */
+/** Cuts a text to so many bytes of well-formed UTF-8; what is cut ends in an ellipsis, never inside a character. */
 export function cutToBytes(text: string, most: number): string {
   const bytes = Buffer.from(text.toWellFormed());
   if (bytes.length <= most) return bytes.toString();

@@ -12,7 +12,7 @@ export function isAutoMade({ labels }: Pick<ObjectMeta, 'labels'>): boolean {
   return labels?.[KEY] === VALUE;
 }
 
-/** Of the guards of one pod, those that count. */
+/** Picks the guards that count among those of one pod. */
 export function prevailing<T extends { readonly object: KubernetesObject }>(
   guards: readonly T[],
 ): readonly T[] {

@@ -126,7 +126,7 @@ export class ClusterReader {
   }
 
   /**
-   * Gives an ApiError if the pods can't be read; `left` are the milliseconds that a request has, `target`
+   * Reads a guard's pods, their claims and its Secrets; gives an ApiError if the pods can't be read. `target` is
    * a pod that counts among them whether or not it is selected. Without `names` the pods are listed.
    */
   async read(
@@ -154,12 +154,12 @@ export class ClusterReader {
     return { ...read, pods, live, losing, reads: claims, connection, mayLackPods: names !== null };
   }
 
-  /** null: there is none, it is not ours to see, or it did not come in time. */
+  /** Reads a Node; null: there is none, it is not ours to see, or it did not come in time. */
   async node(name: string, withinMs: number): Promise<KubernetesObject | null> {
     return this.reads.get(NODES, name, Math.min(NODE_MS, withinMs)).catch(() => null);
   }
 
-  /** What a review needs of it; without a target there is nothing that could be reserved. */
+  /** Makes of a reading what a review needs; without a target there is nothing that could be reserved. */
   cluster(reading: ClusterReading, target: ReadTarget = NOBODY): GuardedCluster {
     const { guard, live, connection, readAtMs } = reading;
     const decided = decisionGuard(guard);
@@ -204,7 +204,7 @@ export class ClusterReader {
     };
   }
 
-  /** Those that the guard selects; or those of these names that there are, whatever their labels. */
+  /** Lists the pods that the guard selects; or reads those of these names, whatever their labels. */
   async #podsOf(
     { namespace, spec }: EtcdGuard,
     names: ReadonlySet<string> | null,
@@ -218,7 +218,7 @@ export class ClusterReader {
     return objects.flatMap((object) => (object === null ? [] : (livePod(object) ?? [])));
   }
 
-  /** The names of those pods; each node is read once. */
+  /** Names those of the pods whose nodes are cordoned; each node is read once. */
   async #onCordonedNodes(pods: readonly LivePod[], withinMs: number): Promise<ReadonlySet<string>> {
     const byNode = Map.groupBy(pods, ({ nodeName }) => nodeName);
     const found = await Promise.all(
@@ -231,7 +231,7 @@ export class ClusterReader {
   }
 }
 
-/** The pod of a DELETE may be gone from the list already, or its labels may have changed since. */
+/** Adds the target where the list lacks it: it may be gone already, or its labels may have changed. */
 function withTarget(pods: readonly LivePod[], target: LivePod): readonly LivePod[] {
   const known = pods.some(({ name }) => name === target.name);
   return known ? pods : [...pods, target];

@@ -139,7 +139,7 @@ function fieldsAt(place: string, root: unknown): readonly string[] {
   return Object.keys(shapeOf(schema));
 }
 
-/** Empty for what is no object with fields of its own. */
+/** Gives the fields of a schema; none if it is no object with fields of its own. */
 function shapeOf(schema: unknown): Readonly<Record<string, unknown>> {
   if (schema instanceof z.ZodOptional || schema instanceof z.ZodPrefault) {
     return shapeOf(schema.unwrap());

@@ -1,4 +1,4 @@
-/** No two guards have the same. */
+/** What names a guard; no two have the same. */
 export interface GuardName {
   readonly namespace: string;
   readonly name: string;

@@ -78,7 +78,7 @@ export class KubernetesSource implements GuardSource {
     return found === null || mayGoUnasked(found) ? this.#read(subject, left, 'list') : found;
   }
 
-  /** Gives none if they can't be read for a pod that goes anyway: the kubelet's last DELETE must not hang. */
+  /** Lists the guards. A pod that goes anyway has none if that fails: the kubelet's last DELETE must not hang. */
   async #guardsFor({ namespace, pod }: Subject, cached: boolean, left: TimeLeft) {
     try {
       return await this.#reader.reads.list(guardsIn(namespace), cached ? { cached } : {}, left());
@@ -111,6 +111,7 @@ export class KubernetesSource implements GuardSource {
     return this.#readGuarded(selectingOf([live], read.pod), read);
   }
 
+  /** Reads the cluster where exactly one valid guard selects the pod; other guards are only named. */
   async #readGuarded(selecting: readonly NamedGuard[], read: TargetRead): Promise<GuardedTarget> {
     const { pod, left } = read;
     const [only, another] = selecting;
@@ -165,7 +166,7 @@ export class KubernetesSource implements GuardSource {
     };
   }
 
-  /** Its node tells a dead member from an unreachable one; it is read only for a pod that is not well. */
+  /** Tells a dead member from an unreachable one by its node, which is read only for a pod that is not well. */
   async #whyDown(pod: LivePod, port: number, left: TimeLeft): Promise<DownCause | null> {
     const stopped = containersAreDown(pod, port);
     const { nodeName } = pod;
@@ -223,7 +224,7 @@ export async function orRefuse<T>(
   }
 }
 
-/** Terminating, or nothing that runs: allowed before any guard is looked at. */
+/** Whether it is allowed before any guard is looked at: it is terminating, or nothing that runs. */
 function needsNoGuard(pod: NonNullable<Subject['pod']>): boolean {
   return pod.terminating || pod.mirror || pod.neverScheduled;
 }

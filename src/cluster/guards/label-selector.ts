@@ -82,7 +82,7 @@ function canBeMet(requirements: readonly LabelRequirement[]): boolean {
 }
 
 /**
- * In the text form that lists and watches take. Of a selector that was read by its schema: in a key or value that
+ * Writes a selector as lists and watches take it. It must have passed its schema: in a key or value that
  * no label can have, the API server would read a comma as another value.
  */
 export function selectorText({ matchLabels = {}, matchExpressions = [] }: LabelSelector): string {

@@ -95,7 +95,7 @@ function assumed(wanted: keyof typeof PATHS): Webhook {
   return webhook.parse({ rules: [EVERYTHING], ...(wanted === 'reviews' && ofPods) });
 }
 
-/** null is a configuration that is not there. */
+/** Reads the scope from a configuration; null is one that is not there. */
 export function scopeOf(
   object: KubernetesObject | null,
   configuration: string,

@@ -61,7 +61,7 @@ export class ResourceLedger {
     this.#withinMs = withinMs;
   }
 
-  /** Rejects with an ApiError; a guard that is gone meanwhile is a conflict too: read anew. */
+  /** Enters the target, and drops entries that have ended. A guard that is gone is a conflict too; rejects with an ApiError. */
   async reserve(
     { object, guard, pods, readAtMs }: LedgerReading,
     target: ReadTarget,
@@ -89,7 +89,7 @@ export class ResourceLedger {
   }
 
   /**
-   * The entry still stands as it was read. One of a hand-off, which its writer takes back if the move
+   * Makes sure that the entry still stands as it was read. One of a hand-off, which its writer takes back if the move
    * fails, is written anew, so that its writer no longer finds it.
    */
   async confirm({ guard }: LedgerReading, uid: string): Promise<'kept' | 'conflict'> {
@@ -110,7 +110,7 @@ export class ResourceLedger {
     return written === 'kept' ? 'recorded' : written;
   }
 
-  /** What can't be taken back ends by itself after two minutes. */
+  /** Takes an entry back, with several tries; one that stays ends by itself after two minutes. */
   async #release(guard: EtcdGuard, uid: string, written: Written): Promise<void> {
     for (let attempt = 1; attempt <= RELEASE_ATTEMPTS; attempt += 1) {
       try {
@@ -169,7 +169,7 @@ export class ResourceLedger {
   }
 }
 
-/** The request may have been carried out. */
+/** Whether the request may have been carried out all the same. */
 function isUnclear(error: unknown): boolean {
   return error instanceof ApiError && mayPass(error);
 }
@@ -225,7 +225,7 @@ export function isSameEntry(a: LedgerEntry | undefined, b: LedgerEntry | undefin
 }
 
 /**
- * RFC 3339. What stands below the milliseconds is random: two entries of one user for one pod,
+ * Gives an entry's time in RFC 3339, random below the milliseconds: two entries of one user for one pod,
  * written in the same millisecond by two replicas, must not be taken for each other.
  */
 export function entryTime(atMs: number): string {
@@ -238,7 +238,7 @@ export function rewritten(entry: LedgerEntry): LedgerEntry {
   return { ...entry, time: entryTime(Date.parse(entry.time)) };
 }
 
-/** A time that can't be read must not end what it stands for: the pod goes, or the entry is mended. */
+/** Gives an entry's age. A time that can't be read must not end it: the pod goes, or the entry is mended. */
 function ageMs({ time }: LedgerEntry, atMs: number): number {
   const writtenMs = Date.parse(time);
   return Number.isNaN(writtenMs) ? 0 : Math.max(0, atMs - writtenMs);

@@ -14,7 +14,10 @@ import { NAMESPACES } from '../api/resources.ts';
 /** Any label with that value is a sign; this one stands in nobody's selector. */
 const LABEL = 'etcd-guard.io/runs=etcd';
 
-/** Tells why deletions of these pods are not judged: their namespace is left out, or they don't look like etcd. null: they are. */
+/**
+ * Tells why deletions of these pods are not judged: their namespace is left out, or they don't look like etcd.
+ * null: they are.
+ */
 export function unprotectedAmong(
   scope: Scope,
   namespace: NamespaceLabels,

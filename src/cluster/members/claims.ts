@@ -15,7 +15,7 @@ import type { TimeLeft } from '../../webhook/admission/deadline.ts';
 /** What is to be known of a claim's volume instead of what its pod says; null: the pod is right. */
 type Fate = Pick<Mount['volume'], 'outlivesPod' | 'type'> | null;
 
-/** By the claim's name. */
+/** The fates of a pod's claims, by their names. */
 export type Fates = ReadonlyMap<string, Fate>;
 
 /** The claims that etcd sees in that pod, by name: most have one. */

@@ -7,7 +7,7 @@ import type { DataPlace } from '../../decision/situation.ts';
 import { dataPlaceOf, etcdContainers } from './data-place.ts';
 import { ApiError, orApiError, type KubernetesObject } from '../api/api.ts';
 
-/** Of the pod's namespace, by name. */
+/** Reads a ConfigMap of the pod's namespace. */
 type ReadConfigMap = (name: string) => Promise<KubernetesObject | null>;
 
 /**

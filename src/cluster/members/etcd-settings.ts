@@ -18,7 +18,7 @@ export interface EtcdSettings extends ToldOptions {
   readonly isPartial: boolean;
 }
 
-/** `container` runs the etcd, `pod` is the whole object. */
+/** Reads what an etcd is told; `container` runs it, `pod` is the whole object. */
 export function settingsOf(container: Json, pod: Json, configMaps: ConfigMaps): EtcdSettings {
   const whole = withConfigMaps(container, pod, configMaps);
   const isPartial = listOf(whole['envFrom']).length > 0;
@@ -84,14 +84,14 @@ function textsIn(value: unknown): readonly string[] {
   return Object.values(asRecord(value) ?? listOf(value)).flatMap(textsIn);
 }
 
-/** null: it is none of etcd's. */
+/** Parses a config file; null: it is none of etcd's. */
 function configFileIn(text: string): Json | null {
   if (!/listen-client-urls|initial-cluster/.test(text)) return null;
   const file = recordIn(text);
   return file !== null && ('listen-client-urls' in file || 'initial-cluster' in file) ? file : null;
 }
 
-/** null: it is no YAML, or only a text. */
+/** Parses a mapping; null: it is no YAML, or only a text. */
 function recordIn(text: string): Json | null {
   try {
     return asRecord(parse(text, { logLevel: 'silent' }));

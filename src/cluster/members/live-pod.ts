@@ -30,7 +30,7 @@ export interface LivePod extends PodSnapshot {
   readonly hostNetwork?: true;
 }
 
-/** null for an object without a name, which the API server does not send. */
+/** Decodes a pod; null for an object without a name, which the API server does not send. */
 export function livePod(object: KubernetesObject): LivePod | null {
   const pod = decodePod(object);
   if (pod === null) return null;
@@ -105,7 +105,7 @@ export function podFacts(pod: LivePod, spec: GuardSpec): PodFacts {
 }
 
 /**
- * From `spec.members.addresses`, by the node of a stand-in or by the pod. Not for a pod that does not run any more,
+ * Looks in `spec.members.addresses`, by the node of a stand-in or by the pod. There is none for a pod that does not run any more,
  * or that has not begun to: then its predecessor answers there, deleted by force and about to end.
  */
 function givenAddress(pod: LivePod, { members }: GuardSpec): string | null {
@@ -201,7 +201,7 @@ export function isCordoned(node: KubernetesObject): boolean {
   return fieldOf(fieldOf(node, 'spec'), 'unschedulable') === true;
 }
 
-/** First those that are not on loopback, where only the pod itself reaches it. */
+/** Gives the ports of these URLs, first those that are not on loopback, where only the pod itself reaches it. */
 function portsIn(urls: string | null): readonly number[] {
   const all = urls?.split(',') ?? [];
   const outside = all.filter((url) => !/\/\/(127\.|localhost\b|\[::1\])/.test(url));

@@ -29,7 +29,7 @@ export function narrowed(pod: KubernetesObject): KubernetesObject {
   return mayRunEtcd(pod) ? pod : { metadata: pod.metadata };
 }
 
-/** null: it runs no member, whatever its labels say. */
+/** Finds the member in a pod; null: it runs none, whatever its labels say. */
 export function memberIn(object: Json, configMaps: ConfigMaps): Member | null {
   const pod = decodePod(object);
   // Pods of Jobs take snapshots or defragment, and end.
@@ -46,7 +46,7 @@ export function memberIn(object: Json, configMaps: ConfigMaps): Member | null {
   return candidates.find(({ container }) => seemsMember(container, pod)) ?? null;
 }
 
-/** Of a pod, a node or whatever else. */
+/** Reads the labels of any object. */
 export function labelsOf(object: Json): Readonly<Record<string, string>> {
   return stringsOf(recordOf(object['metadata'])['labels']);
 }
@@ -58,7 +58,7 @@ function ownerOf(object: Json): string | null {
   return owner === undefined ? null : `${stringOf(owner['kind'])}/${stringOf(owner['name'])}`;
 }
 
-/** Of others most take a snapshot and end, but some operators replace members instead of restarting them. */
+/** Whether its containers are restarted. Most other pods take a snapshot and end, though some operators run members so. */
 function isRestarted(object: Json): boolean {
   return (nonEmpty(recordOf(object['spec'])['restartPolicy']) ?? 'Always') === 'Always';
 }

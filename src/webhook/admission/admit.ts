@@ -144,7 +144,7 @@ function report(
   for (const one of eventsFor(request, result, outcome)) context.recordEvent(one);
 }
 
-/** Whatever comes of it: the review is answered and counted, and stays so. */
+/** Logs and records without ever throwing: the review is answered and counted, and stays so. */
 function tell({ log }: AdmitContext, telling: () => void): void {
   try {
     telling();
@@ -157,12 +157,15 @@ function tell({ log }: AdmitContext, telling: () => void): void {
   }
 }
 
-/** The caller's terminal had these words; the log needs them as well. */
+/** Whether the log needs the words that the caller's terminal had. */
 function needsWords({ kind, reason }: ReviewResult['verdict']): boolean {
   return kind === 'deny' || UNCHECKED.has(reason);
 }
 
-/** Refused: the caller was entitled to a hand-off, but the leader could not be spared as a follower. */
+/**
+ * Tells what came of a hand-off. `refused`: the caller was entitled to one, but the leader could not be spared as
+ * a follower.
+ */
 function handOffOutcome(
   { operation, user, dryRun }: GuardedRequest,
   { verdict, guard, handOff }: ReviewResult,

@@ -19,14 +19,14 @@ export class Deadline {
     return Math.max(0, this.#endsAtMs - this.#nowMs());
   }
 
-  /** For any other single call: as much as a member has, and never more than is left. */
+  /** Gives the time for any other single call: as much as a member has, and never more than is left. */
   callMs(): number {
     return Math.min(this.fullMemberMs, this.remainingMs());
   }
 }
 
 /**
- * A tenth of the time allowed, a second at most, is kept for the way back. On a busy node timers are late by half a
+ * Keeps a tenth of the time allowed, a second at most, for the way back. On a busy node timers are late by half a
  * second, and a drain tries again after a refusal, but gives up after an answer that came too late.
  */
 export function deadlineFor(timeoutMs: number, arrivedAtMs: number, nowMs: () => number): Deadline {

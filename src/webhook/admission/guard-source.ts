@@ -46,7 +46,7 @@ export interface ObjectReference {
   readonly uid: string | null;
 }
 
-/** To the EtcdGuard of a cluster. */
+/** Refers to the EtcdGuard of a cluster. */
 export function referenceTo({ guard, uid }: GuardedCluster): ObjectReference {
   return { kind: 'EtcdGuard', namespace: guard.namespace, name: guard.name, uid: uid ?? null };
 }
@@ -67,7 +67,7 @@ export interface GuardedCluster {
   readonly uid?: string;
   /** Why its cluster can't be asked, however it answers: a Secret is missing, the guard is wrong. */
   readonly fault?: string;
-  /** It passes by itself: retried. */
+  /** The fault passes by itself, so the caller is told to retry. */
   readonly faultPasses?: boolean;
   /** Its pods were read by name, so there may be more. */
   readonly mayLackPods?: boolean;
@@ -105,8 +105,8 @@ export interface GuardedCluster {
    */
   readonly recordQuorum?: () => Promise<'recorded' | 'conflict'>;
   /**
-   * Hears of every round that asked all members, and of what it amounts to.
-   * True: that has ended entries among `reservations`, so the review should read anew.
+   * Hears of every round that asked all members. Guards from files end reservations by it; EtcdGuards end theirs by
+   * their pods alone. True: entries among `reservations` have ended, so the review should read anew.
    */
   endReservations(answers: ReadonlyMap<string, Answer>, view: ClusterView): boolean;
 }

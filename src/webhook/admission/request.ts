@@ -79,7 +79,7 @@ export function decodeRequest(uid: string, request: Json): GuardedRequest | stri
   return isUpdate ? decodeUpdate(uid, request) : null;
 }
 
-/** Judged like an eviction. */
+/** Decodes an update that ends or restarts etcd as an eviction; null for any other. */
 function decodeUpdate(uid: string, request: Json): GuardedRequest | string | null {
   const { oldObject, object } = request;
   const endsAtMs = newEndOf(oldObject, object);

@@ -7,7 +7,7 @@ export interface ReviewId {
   readonly uid: string;
 }
 
-/** For the API server's audit log; values should not change between two reviews of one request. */
+/** Notes for the API server's audit log; values should not change between two reviews of one request. */
 export type AuditNotes = Partial<
   Readonly<Record<'decision' | 'reason' | 'guard' | 'member' | 'lock', string>>
 >;

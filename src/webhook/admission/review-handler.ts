@@ -22,12 +22,12 @@ export interface ReceivedReview<Request> {
 
 /** What one webhook makes of its reviews. */
 interface Judge<Request extends object> {
-  /** null: nothing that is judged here, so it is allowed. A string says why it can't be judged. Never throws. */
+  /** Decodes it. null: nothing that is judged here, so it is allowed. A string says why it can't be judged. Never throws. */
   read(uid: string, request: Json): Request | string | null;
   judge(review: ReceivedReview<Request>): Promise<ReviewAnswer>;
   /** The answer when `judge` failed; `message` is for the caller, and may be null if the failure is our own. */
   failed(review: ReceivedReview<Request>, error: unknown, message: string | null): ReviewAnswer;
-  /** Told of a review that could not be judged. */
+  /** Hears of a review that could not be read. */
   unreadable(error: string): void;
 }
 

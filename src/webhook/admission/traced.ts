@@ -56,7 +56,7 @@ function outcomeOf({ status, body }: Reply, asked: Attributes): SpanResult {
 
 const LONGEST = 256;
 
-/** Of values as they came, unchecked: what is no short text is left out. */
+/** Keeps the short texts of values that nobody has checked. */
 function texts(values: Json): Attributes {
   return Object.fromEntries(Object.entries(values).filter(isShortText));
 }
