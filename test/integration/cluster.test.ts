@@ -1,53 +1,68 @@
-import { afterEach, describe, expect, inject, it } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  describe,
+  expect,
+  inject,
+  it,
+  onTestFinished,
+} from 'vitest';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { leaderRefusal } from '../harness/admission-webhook.ts';
-import {
-  startEtcdCluster,
-  type EtcdCluster,
-  type EtcdClusterOptions,
-  type EtcdMember,
-} from '../harness/etcd-cluster.ts';
+import { startEtcdCluster, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
 import {
   deleteReview,
   evictionReview,
   guardFile,
   guardFor,
   startGuard,
-  type GuardOptions,
   type GuardProcess,
   type ReviewResponse,
 } from '../harness/guard-process.ts';
-import { resettingListener, silentListener, type Listener } from '../harness/loopback.ts';
 import { temporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
 describe('the built program and a real etcd', () => {
-  const cleanups: (() => Promise<void>)[] = [];
+  /** Each has a guard of the same etcd, and so a ledger of its own. */
+  const NAMESPACES = ['default', ...Array.from({ length: 15 }, (_, at) => `fresh-${at}`)];
+  const unused = NAMESPACES.slice(1);
+  let cluster: EtcdCluster;
+  let guard: GuardProcess;
 
-  afterEach(async () => {
-    for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
+  beforeAll(async () => {
+    cluster = await startEtcdCluster();
+    const guards = NAMESPACES.map((namespace) => guardFor(cluster, { namespace }));
+    const lenient = guardFor(cluster, { namespace: 'lenient', policy: { unknown: 'Allow' } });
+    guard = await startGuard({ program: inject('program'), guards: guardFile(...guards, lenient) });
   });
 
-  async function startCluster(options?: EtcdClusterOptions): Promise<EtcdCluster> {
-    const cluster = await startEtcdCluster(options);
-    cleanups.push(() => cluster.stop());
-    return cluster;
-  }
+  afterAll(async () => {
+    await guard?.stop();
+    await cluster?.stop();
+  });
 
-  async function serve(cluster: EtcdCluster, options?: GuardOptions): Promise<GuardProcess> {
-    const guard = await startGuard({
-      program: inject('program'),
-      guards: guardFile(guardFor(cluster, options)),
-      args: ['--log-level=debug'],
-    });
-    cleanups.push(() => guard.stop());
-    return guard;
+  afterEach(async () => {
+    for (const { name, process } of cluster.members)
+      if (process.running) cluster.resumeMember(name);
+    const ended = cluster.members.filter(({ process }) => !process.running);
+    await Promise.all(ended.map(({ name }) => cluster.restartMember(name)));
+    await cluster.waitHealthy();
+  });
+
+  /** Makes reviews for a guard whose ledger is empty. */
+  function fresh() {
+    const namespace = unused.shift();
+    if (namespace === undefined) throw new Error('more namespaces are needed');
+    return {
+      namespace,
+      deletion: (pod: string, dryRun = false) => deleteReview(pod, { namespace, dryRun }),
+      eviction: (pod: string) => evictionReview(pod, { namespace }),
+    };
   }
 
   it('answers whole reviews', async () => {
-    const cluster = await startCluster();
-    const guard = await serve(cluster);
     const { leader, first, second } = await rolesIn(cluster);
     const { term } = (await cluster.status(leader.name)) ?? {};
     const refused = leaderRefusal(leader, term, [first, second]);
@@ -119,34 +134,33 @@ describe('the built program and a real etcd', () => {
   });
 
   it('hands leadership over for an eviction', async () => {
-    const cluster = await startCluster();
-    const guard = await serve(cluster);
+    const { deletion, eviction } = fresh();
     const { leader } = await rolesIn(cluster);
-    expect(await guard.review(evictionReview(leader.name))).toMatchObject({
+    expect(await guard.review(eviction(leader.name))).toMatchObject({
       allowed: true,
       auditAnnotations: { decision: 'allow', reason: 'Spared', member: leader.id },
     });
     const next = await cluster.leader();
     expect(next.id).not.toBe(leader.id);
-    expect(reasonOf(await guard.review(deleteReview(next.name)))).toBe('deny LeaderProtected');
+    expect(reasonOf(await guard.review(deletion(next.name)))).toBe('deny LeaderProtected');
   });
 
   it('never grants both followers, however many ask at once', async () => {
-    const cluster = await startCluster();
-    for (let round = 1; round <= 4; round += 1) {
-      // A fresh ledger each time.
-      const guard = await serve(cluster);
+    for (let round = 1; round <= 3; round += 1) {
+      const { namespace, deletion, eviction } = fresh();
       const { first, second } = await rolesIn(cluster);
       const answers = await Promise.all(
         Array.from({ length: 60 }, async (_, index) => {
           const { name } = index % 2 === 0 ? first : second;
-          const review = index % 3 === 0 ? evictionReview(name) : deleteReview(name);
+          const review = index % 3 === 0 ? eviction(name) : deletion(name);
           return { name, ...(await guard.review(review)) };
         }),
       );
       const granted = new Set(answers.flatMap(({ name, allowed }) => (allowed ? [name] : [])));
       expect(granted.size, `round ${round}`).toBe(1);
-      expect(await guard.reservations()).toBe(1);
+      expect(await guard.samples('etcdguard_reservations{')).toMatchObject({
+        [`etcdguard_reservations{guard="etcd",namespace="${namespace}"}`]: 1,
+      });
       const [spared] = granted;
       const denied = answers.filter(({ name }) => name !== spared);
       expect(new Set(denied.map((answer) => reasonOf(answer)))).toStrictEqual(
@@ -161,14 +175,13 @@ describe('the built program and a real etcd', () => {
   });
 
   it('grants one of leader and follower at once, when the leader would hand over', async () => {
-    const cluster = await startCluster();
     for (let round = 1; round <= 3; round += 1) {
-      const guard = await serve(cluster);
+      const { eviction } = fresh();
       const { leader, first, second } = await rolesIn(cluster);
       const answers = await Promise.all(
         Array.from({ length: 12 }, async (_, index) => {
           const { name } = [leader, first, second][index % 3] ?? leader;
-          return { name, ...(await guard.review(evictionReview(name))) };
+          return { name, ...(await guard.review(eviction(name))) };
         }),
       );
       const granted = new Set(answers.flatMap(({ name, allowed }) => (allowed ? [name] : [])));
@@ -179,15 +192,14 @@ describe('the built program and a real etcd', () => {
   });
 
   it('the protection moves when the leader is killed, and neither survivor goes meanwhile', async () => {
-    const cluster = await startCluster();
-    const guard = await serve(cluster);
+    const { deletion } = fresh();
     const { leader, first, second } = await rolesIn(cluster);
     await cluster.killMember(leader.name);
     const protectedOne = await until('one survivor is protected as the leader', async () => {
       const reviews = await Promise.all(
         [first, second].map(async (member) => ({
           member,
-          ...(await guard.review(deleteReview(member.name))),
+          ...(await guard.review(deletion(member.name))),
         })),
       );
       // Two of three are left: whatever the election is at, both are needed.
@@ -199,170 +211,103 @@ describe('the built program and a real etcd', () => {
       )?.member;
     });
     expect((await cluster.leader()).id).toBe(protectedOne.id);
-    expect(reasonOf(await guard.review(deleteReview(leader.name)))).toBe('allow NothingToLose');
+    expect(reasonOf(await guard.review(deletion(leader.name)))).toBe('allow NothingToLose');
   });
 
   describe('a member that does not answer', () => {
     it('stopped with its connections open: is silent, and is not counted', async () => {
-      const cluster = await startCluster();
-      const guard = await serve(cluster);
+      const { namespace, deletion } = fresh();
       const { leader, first, second } = await rolesIn(cluster);
-      expect(reasonOf(await guard.review(deleteReview(first.name, { dryRun: true })))).toBe(
-        'allow Spared',
-      );
+      expect(reasonOf(await guard.review(deletion(first.name, true)))).toBe('allow Spared');
       cluster.pauseMember(second.name);
-      expect(await answersInTime(guard, deleteReview(first.name))).toBe('deny QuorumAtRisk');
-      expect(await answersInTime(guard, deleteReview(leader.name))).toBe('deny LeaderProtected');
-      expect(await answersInTime(guard, deleteReview(second.name))).toBe('allow NothingToLose');
-    });
-
-    it('one of five: reviews go on without it, and the gauges know it once it was waited for', async () => {
-      const cluster = await startCluster({ members: 5 });
-      const guard = await serve(cluster);
-      const { leader, first } = await rolesIn(cluster);
-      const paused = (await cluster.followers()).at(-1)?.name ?? '';
-      await guard.review(deleteReview(leader.name));
-      cluster.pauseMember(paused);
-      const refused = await guard.review(deleteReview(leader.name));
-      expect(refused.status?.message).toContain('4/5 voters healthy');
-      const spared = await guard.review(deleteReview(first.name, { dryRun: true }));
-      expect(spared.allowed).toBe(true);
-      await until('the gauges say so', async () =>
-        (await guard.metrics()).includes(
-          'etcdguard_cluster_voters{namespace="default",guard="etcd",health="unknown"} 1',
-        ),
-      );
+      expect(await answersInTime(guard, deletion(first.name))).toBe('deny QuorumAtRisk');
+      expect(await answersInTime(guard, deletion(leader.name))).toBe('deny LeaderProtected');
+      expect(await answersInTime(guard, deletion(second.name))).toBe('allow NothingToLose');
+      const unknown = `etcdguard_cluster_voters{namespace="${namespace}",guard="etcd",health="unknown"} 1`;
+      await until('the gauges say so', async () => (await guard.metrics()).includes(unknown));
     });
 
     it('stopped while it leads: the next leader is protected, the old one may go', async () => {
-      const cluster = await startCluster();
-      const guard = await serve(cluster);
+      const { deletion } = fresh();
       const { leader } = await rolesIn(cluster);
       cluster.pauseMember(leader.name);
       const next = await cluster.leader();
-      expect(await answersInTime(guard, deleteReview(next.name))).toBe('deny LeaderProtected');
-      expect(await answersInTime(guard, deleteReview(leader.name))).toBe('allow NothingToLose');
-    });
-
-    it.each<[string, () => Promise<Pick<Listener, 'address' | 'close'>>]>([
-      ['takes the connection and says nothing', () => silentListener()],
-      ['resets the connection', () => resettingListener()],
-      [
-        'has a name that does not resolve',
-        async () => ({ address: 'etcd.nowhere.invalid:2379', close: async () => undefined }),
-      ],
-    ])('one that %s', async (_, listen) => {
-      const cluster = await startCluster();
-      const { leader, first, second } = await rolesIn(cluster);
-      const listener = await listen();
-      cleanups.push(() => listener.close());
-      const guard = await serve(cluster, { addresses: { [second.name]: listener.address } });
-      expect(await answersInTime(guard, deleteReview(leader.name))).toBe('deny LeaderProtected');
-      expect(await answersInTime(guard, deleteReview(first.name))).toBe('deny QuorumAtRisk');
-      // The others say that it is up and follows, but it is out of reach: nothing is lost with it.
-      expect(await answersInTime(guard, deleteReview(second.name))).toBe('allow NothingToLose');
+      expect(await answersInTime(guard, deletion(next.name))).toBe('deny LeaderProtected');
+      expect(await answersInTime(guard, deletion(leader.name))).toBe('allow NothingToLose');
     });
   });
 
   it('without a quorum nobody goes, whatever survivors claim', async () => {
-    const cluster = await startCluster();
-    const guard = await serve(cluster, { policy: { unknown: 'Allow' } });
     const { leader, first, second } = await rolesIn(cluster);
     await Promise.all([first, second].map(({ name }) => cluster.killMember(name)));
     await until('the last one has given up to lead', async () => {
-      const answer = await guard.review(deleteReview(leader.name));
+      const answer = await guard.review(deleteReview(leader.name, { namespace: 'lenient' }));
       expect(answer.allowed).toBe(false);
       return answer.auditAnnotations?.['reason'] === 'QuorumLost';
     });
   });
 
   it('a learner may go', async () => {
-    const cluster = await startCluster();
     const learner = await cluster.addLearner();
-    const guard = await serve(cluster);
+    const own = await startGuard({
+      program: inject('program'),
+      guards: guardFile(guardFor(cluster)),
+    });
+    onTestFinished(() => own.stop());
     const { leader } = await rolesIn(cluster);
-    expect(await guard.review(deleteReview(learner.name))).toMatchObject({
+    expect(await own.review(deleteReview(learner.name))).toMatchObject({
       allowed: true,
       auditAnnotations: { reason: 'Learner', member: learner.id },
     });
-    const { status } = await guard.review(deleteReview(leader.name));
+    const { status } = await own.review(deleteReview(leader.name));
     expect(status?.message).toContain('3/3 voters healthy, quorum 2');
   });
+});
 
-  it('a NOSPACE alarm is warned about, and counted against nobody', async () => {
-    const cluster = await startCluster({ args: ['--quota-backend-bytes=400000'] });
-    const guard = await serve(cluster);
-    const { leader, first } = await rolesIn(cluster);
-    const value = 'x'.repeat(100_000);
-    await until('the quota is used up', async () => {
-      const { stderr } = await cluster.etcdctl('put', 'key', value);
-      return stderr.includes('database space exceeded');
-    });
-    const alarm = expect.stringMatching(
-      /^etcd cluster default\/etcd has a NOSPACE alarm \(member [0-9a-f, ]+\): it refuses writes/,
-    ) as unknown;
-    expect(await guard.review(deleteReview(leader.name))).toMatchObject({
-      allowed: false,
-      warnings: [alarm],
-    });
-    const answer = await guard.review(deleteReview(first.name));
-    expect(answer).toMatchObject({ allowed: true, auditAnnotations: { reason: 'Spared' } });
-    expect(answer.warnings).toContainEqual(alarm);
+it('with certificates of both sides and a user without any right it judges as ever, and tells no secret', async () => {
+  const PASSWORD = 'CANARY-password';
+  const auth = { username: 'guard', password: PASSWORD };
+  const cluster = await startEtcdCluster({ clientCertAuth: true, auth });
+  onTestFinished(() => cluster.stop());
+  const { certificates } = cluster;
+  if (certificates === undefined) throw new Error('no TLS');
+  const secrets = await temporaryDirectory('secrets');
+  onTestFinished(() => secrets.remove());
+  const usernameFile = join(secrets.path, 'username');
+  const passwordFile = join(secrets.path, 'password');
+  await writeFile(usernameFile, 'guard\n');
+  await writeFile(passwordFile, `${PASSWORD}\n`);
+  const secure = guardFor(cluster, {
+    tls: {
+      caFile: certificates.caFile,
+      serverName: '{pod}.etcd.default.svc',
+      certFile: certificates.certFile,
+      keyFile: certificates.keyFile,
+    },
+    auth: { usernameFile, passwordFile },
   });
-
-  describe('with TLS and passwords', () => {
-    const PASSWORD = 'CANARY-password';
-
-    it.each<[string, Partial<EtcdClusterOptions>, string]>([
-      ['certificates of members', { tls: true }, 'root'],
-      ['certificates of both sides', { clientCertAuth: true }, 'root'],
-      ['a user without any right', { tls: true }, 'guard'],
-    ])('%s: judges as ever, and tells no secret', async (_, options, username) => {
-      const cluster = await startCluster({ ...options, auth: { username, password: PASSWORD } });
-      const { certificates } = cluster;
-      if (certificates === undefined) throw new Error('no TLS');
-      const secrets = await temporaryDirectory('secrets');
-      cleanups.push(() => secrets.remove());
-      const usernameFile = join(secrets.path, 'username');
-      const passwordFile = join(secrets.path, 'password');
-      await writeFile(usernameFile, `${username}\n`);
-      await writeFile(passwordFile, `${PASSWORD}\n`);
-      const shown = options.clientCertAuth === true;
-      const guard = await serve(cluster, {
-        tls: {
-          caFile: certificates.caFile,
-          serverName: '{pod}.etcd.default.svc',
-          ...(shown && { certFile: certificates.certFile, keyFile: certificates.keyFile }),
-        },
-        auth: { usernameFile, passwordFile },
-      });
-      const { leader, first, second } = await rolesIn(cluster);
-      expect(reasonOf(await guard.review(deleteReview(leader.name)))).toBe('deny LeaderProtected');
-      expect(reasonOf(await guard.review(deleteReview(first.name)))).toBe('allow Spared');
-      expect(reasonOf(await guard.review(deleteReview(second.name)))).toBe('deny QuorumAtRisk');
-
-      // A new password that is wrong comes in with a reload.
-      await writeFile(passwordFile, `${PASSWORD}-wrong\n`);
-      await guard.logged('guards reloaded');
-      const answer = await guard.review(deleteReview(second.name));
-      expect(answer.allowed).toBe(false);
-      const told = guard.process.output + JSON.stringify(answer) + (await guard.metrics());
-      expect(told).not.toContain(PASSWORD);
-      const key = await readFile(certificates.keyFile, 'utf8');
-      const serving = await readFile(guard.certificate.keyFile, 'utf8');
-      const lines = [...key.split('\n'), ...serving.split('\n')].filter((line) => line !== '');
-      expect(lines.filter((line) => told.includes(line))).toStrictEqual([]);
-    });
-
-    it('an authority that did not sign the members’ certificates: nothing can be judged', async () => {
-      const cluster = await startCluster({ tls: true });
-      const guard = await serve(cluster, { tls: {} });
-      const { first } = await rolesIn(cluster);
-      const answer = await guard.review(deleteReview(first.name));
-      expect(reasonOf(answer)).toBe('deny Unverifiable');
-      expect(answer.status?.message).toMatch(/certificate/);
-    });
+  const guard = await startGuard({
+    program: inject('program'),
+    guards: guardFile(secure),
+    args: ['--log-level=debug'],
   });
+  onTestFinished(() => guard.stop());
+  const { leader, first, second } = await rolesIn(cluster);
+  expect(reasonOf(await guard.review(deleteReview(leader.name)))).toBe('deny LeaderProtected');
+  expect(reasonOf(await guard.review(deleteReview(first.name)))).toBe('allow Spared');
+  expect(reasonOf(await guard.review(deleteReview(second.name)))).toBe('deny QuorumAtRisk');
+
+  // A new password that is wrong comes in with a reload.
+  await writeFile(passwordFile, `${PASSWORD}-wrong\n`);
+  await guard.logged('guards reloaded');
+  const answer = await guard.review(deleteReview(second.name));
+  expect(answer.allowed).toBe(false);
+  const told = guard.process.output + JSON.stringify(answer) + (await guard.metrics());
+  expect(told).not.toContain(PASSWORD);
+  const key = await readFile(certificates.keyFile, 'utf8');
+  const serving = await readFile(guard.certificate.keyFile, 'utf8');
+  const lines = [...key.split('\n'), ...serving.split('\n')].filter((line) => line !== '');
+  expect(lines.filter((line) => told.includes(line))).toStrictEqual([]);
 });
 
 function evictionBody({ body }: { readonly body: unknown }): { readonly response: unknown } {

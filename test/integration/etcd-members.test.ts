@@ -9,6 +9,7 @@ import { FakeClock } from '../sharing/fake-clock.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import { until } from '../harness/until.ts';
+import { freePort } from '../harness/loopback.ts';
 
 const PLAIN = { tls: null, auth: null };
 
@@ -209,7 +210,11 @@ describe('moving the leadership', () => {
       etcd.moveLeader({ pod: 'etcd-9', address: null }, memberId('abc'), 5000),
     ).rejects.toMatchObject({ code: 'unreachable' });
     await expect(
-      etcd.moveLeader({ pod: 'etcd-9', address: '127.0.0.1:1' }, memberId('abc'), 5000),
+      etcd.moveLeader(
+        { pod: 'etcd-9', address: `127.0.0.1:${await freePort()}` },
+        memberId('abc'),
+        5000,
+      ),
     ).rejects.toMatchObject({
       code: 'unreachable',
       message: 'MoveLeader at etcd-9: connection refused',

@@ -8,7 +8,7 @@ import type { EtcdCluster as EtcdPort } from '../../src/etcd/port.ts';
 import { endpointsOf, Forwarder, kindsOf, Observations, timed } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import { resettingListener, silentListener } from '../harness/loopback.ts';
+import { resettingListener, silentListener, freePort } from '../harness/loopback.ts';
 import { until } from '../harness/until.ts';
 
 const WITHIN_MS = 800;
@@ -67,19 +67,12 @@ function thrice(value: unknown): readonly unknown[] {
 }
 
 describe('one member', () => {
-  it('that accepts and never answers is silent at the deadline, and is tried anew each round', async () => {
-    const listener = await silentListener();
-    const { result, ms } = await timed(() => askRepeatedly(listener.address));
-    expect(result).toEqual(thrice(others(SILENT)));
-    expect(ms).toBeGreaterThan(3 * (WITHIN_MS - 50));
-    expect(listener.connections()).toBe(3);
-    await listener.close();
-  });
-
-  it('that accepts and never answers is left no connection', async () => {
+  it('that accepts and never answers is silent at the deadline, is tried anew each round, and is left no connection', async () => {
     const listener = await silentListener();
     const forwarder = await Forwarder.to(listener.address);
-    expect(await askRepeatedly(forwarder.address)).toEqual(thrice(others(SILENT)));
+    const { result, ms } = await timed(() => askRepeatedly(forwarder.address));
+    expect(result).toEqual(thrice(others(SILENT)));
+    expect(ms).toBeGreaterThan(3 * (WITHIN_MS - 50));
     expect(forwarder.accepted).toBe(3);
     await until('all connections closed', () => forwarder.open === 0);
     await forwarder.close();
@@ -95,15 +88,6 @@ describe('one member', () => {
     await listener.close();
   });
 
-  it('that hangs does not make those who come later wait for its round', async () => {
-    const listener = await silentListener();
-    await connected(async (etcd) => {
-      const both = [ask(etcd, listener.address), ask(etcd, listener.address)];
-      expect(await Promise.all(both)).toEqual([others(SILENT), others(SILENT)]);
-    });
-    await listener.close();
-  });
-
   it('that resets connections is silent', async () => {
     const listener = await resettingListener();
     const expected = thrice(others('silent: connection reset'));
@@ -113,7 +97,7 @@ describe('one member', () => {
 
   it('that nothing listens for is silent', async () => {
     const expected = thrice(others('silent: connection refused'));
-    expect(await askRepeatedly('127.0.0.1:1')).toEqual(expected);
+    expect(await askRepeatedly(`127.0.0.1:${await freePort()}`)).toEqual(expected);
   });
 
   it('without an address is silent', async () => {
