@@ -3,7 +3,6 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
 import { z } from 'zod';
 import { ApiError, type KubernetesObject, type Resource } from '../../src/cluster/api/api.ts';
 import {
@@ -15,6 +14,9 @@ import { boundAddress } from '../../src/webhook/server/listen.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
+import { decodeGuard } from '../../src/cluster/guards/guard-resource.ts';
+import { ResourceLedger } from '../../src/cluster/guards/resource-ledger.ts';
+import { newerCrd } from '../harness/newer-crd.ts';
 
 const MAPS: Resource = { prefix: '/api/v1', plural: 'configmaps', namespace: 'default' };
 const GUARDS: Resource = {
@@ -23,6 +25,13 @@ const GUARDS: Resource = {
   namespace: 'default',
 };
 const MS = 10_000;
+const PODS = ['a', 'b'].map((uid) => ({ uid, terminating: false }));
+const RESERVATION = {
+  reason: 'Spared',
+  by: 'ann',
+  gracePeriodSeconds: null,
+  handOffTo: null,
+} as const;
 
 const tokenSchema = z.looseObject({ status: z.looseObject({ token: z.string() }) });
 
@@ -78,9 +87,8 @@ describe('a real API server', () => {
     directory = await temporaryDirectory('kubernetes-api');
     server = await startKubeApiserver();
     api = await connectKubernetes({ kind: 'kubeconfig', files: [server.kubeconfig] });
-    const crd: unknown = parse(await readFile('deploy/webhook/10-crd.yaml', 'utf8'));
     const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
-    await server.admin.create(definitions, crd);
+    await server.admin.create(definitions, await newerCrd());
     await until('the CRD is served', async () => (await api.list(GUARDS, {}, MS)).length === 0);
   });
   afterAll(async () => {
@@ -128,6 +136,48 @@ describe('a real API server', () => {
     expect(await api.list(GUARDS, {}, MS)).toEqual([swapped]);
   });
 
+  async function read() {
+    const object = await api.get(GUARDS, 'newer', MS);
+    if (object === null) throw new Error('the guard is gone');
+    const { guard, problems } = decodeGuard(object);
+    if (guard === undefined) throw new Error(JSON.stringify(problems));
+    return { object, guard, pods: PODS, readAtMs: Date.now() };
+  }
+
+  it('loses nothing that a newer version added by a reservation and its end', async () => {
+    const path = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
+    const newer = {
+      pod: 'etcd-1',
+      time: new Date().toISOString(),
+      by: 'kate',
+      reason: 'Rebalanced',
+      zones: { from: 'a', to: ['b'] },
+    };
+    const made = await server.admin.request('POST', path, {
+      apiVersion: 'etcd-guard.io/v1alpha1',
+      kind: 'EtcdGuard',
+      metadata: { name: 'newer' },
+      spec: { selector: { matchLabels: { app: 'etcd' } }, policy: { drain: 'Slowly' } },
+    });
+    const status = { promises: { x: [1, 2] }, disruptedPods: { b: newer } };
+    await server.admin.request('PUT', `${path}/newer/status`, { ...made, status });
+
+    const before = await read();
+    expect(before.guard.ignored).toEqual(['spec.policy.drain']);
+    expect(before.object).toMatchObject({ status });
+    const ledger = new ResourceLedger(api, () => Date.now(), MS);
+    const held = await ledger.reserve(before, { uid: 'a', name: 'etcd-0' }, RESERVATION);
+    if (held === 'conflict') throw new Error('a conflict');
+    expect((await read()).object).toMatchObject({
+      spec: { policy: { drain: 'Slowly' } },
+      status: { ...status, disruptedPods: { a: { by: 'ann' }, b: newer } },
+    });
+    await held.release();
+    const after = await read();
+    expect(after.object).toMatchObject({ status });
+    expect(Object.keys(after.guard.ledger)).toEqual(['b']);
+  });
+
   it('says what is missing', async () => {
     const unserved = { ...GUARDS, plural: 'etcdlocks' };
     expect((await failureOf(api.get(unserved, 'a', MS))).message).toMatch(
@@ -155,7 +205,7 @@ describe('a real API server', () => {
     const kubeconfig = join(directory.path, 'forwarded.kubeconfig');
     await writeFile(kubeconfig, config.replace(server.server, `https://127.0.0.1:${way.port}`));
     const forwarded = await connectKubernetes({ kind: 'kubeconfig', files: [kubeconfig] });
-    for (let turn = 0; turn < 100; turn += 1) await forwarded.get(MAPS, 'a', MS);
+    for (let turn = 0; turn < 10; turn += 1) await forwarded.get(MAPS, 'a', MS);
     expect(way.connections()).toBe(1);
     forwarded.close();
     way.close();

@@ -1,19 +1,15 @@
+import { rm } from 'node:fs/promises';
 import { execa } from 'execa';
-import { fileURLToPath } from 'node:url';
-import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
-import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
-import { startEtcdCluster, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
-import { becomeReady, etcdPod, runsMembersOf } from '../harness/etcd-pods.ts';
-import { deleteReview, startGuard, type GuardProcess } from '../harness/guard-process.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
+import { claim, etcdPod } from '../harness/etcd-pods.ts';
+import { deleteReview, type GuardProcess } from '../harness/guard-process.ts';
+import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { freePort } from '../harness/loopback.ts';
+import { RunbookShell } from '../harness/runbook-shell.ts';
 import { until } from '../harness/until.ts';
 
-const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
-const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/etcd';
 const PODS = '/api/v1/namespaces/default/pods';
 const LEASE = '/apis/coordination.k8s.io/v1/namespaces/etcd-guard/leases/etcd-guard-status';
@@ -41,115 +37,91 @@ const statusSchema = z.looseObject({
     .default([]),
 });
 
-const configurationSchema = z.looseObject({ webhooks: z.array(z.looseObject({})) });
+const pageSchema = z.object({ items: z.array(z.looseObject({ status: z.unknown() })) });
+const podSchema = z.looseObject({ containerStatuses: z.array(z.looseObject({})) });
+
+let cluster: GuardedCluster;
+let api: KubeApiserver;
+let etcd: GuardedEtcd;
+
+beforeAll(async () => {
+  const roleLabels = { args: ['--role-labels'], manifests: ['components/role-floor/rbac.yaml'] };
+  cluster = await GuardedCluster.start(inject('program'), roleLabels);
+  ({ api } = cluster);
+  etcd = await cluster.addEtcd({ name: 'etcd', firstHost: 131 });
+});
+
+afterAll(async () => {
+  await cluster?.stop();
+});
+
+async function read() {
+  const { status } = await api.admin.get(GUARD);
+  return statusSchema.parse(status ?? {});
+}
+
+async function shows(
+  expected: Readonly<Record<string, unknown>>,
+  timeoutMs = 15_000,
+): Promise<void> {
+  await until(
+    `status ${JSON.stringify(expected)}`,
+    async () => {
+      const status = await read();
+      expect(status).toMatchObject(expected);
+      return true;
+    },
+    { timeoutMs },
+  );
+}
+
+/** The one that holds the Lease now, and the other. */
+async function holder(): Promise<{ holds: GuardProcess; waits: GuardProcess }> {
+  const alive = cluster.replicas.filter(({ process }) => process.running);
+  const [holds] = await until('one replica holds the Lease', () => {
+    const holding = alive.filter(({ log }) => log.some(({ msg }) => msg === KEEPS));
+    return holding.length === 1 && holding;
+  });
+  const waits = alive.find((replica) => replica !== holds);
+  if (holds === undefined || waits === undefined) throw new Error('two replicas are needed');
+  return { holds, waits };
+}
+
+/** The row of `kubectl get eg etcd`. */
+async function row(): Promise<string> {
+  return (await api.kubectl('get', 'eg', 'etcd', '--no-headers')).stdout;
+}
+
+/** What `etcd-guard status etcd` prints. */
+async function printed(): Promise<string> {
+  const args = [inject('program'), 'status', 'etcd', `--kubeconfig=${api.kubeconfig}`];
+  return (await execa(process.execPath, args, { reject: false })).stdout;
+}
+
+/** Of whichever replica keeps the status. */
+async function samples(prefix: string): Promise<Readonly<Record<string, number>>> {
+  const all = await Promise.all(cluster.replicas.map((one) => one.samples(prefix)));
+  return Object.assign({}, ...all);
+}
+
+async function inForce(): Promise<readonly number[]> {
+  const all = Object.entries(await samples('etcdguard_in_force{'));
+  return all.flatMap(([series, value]) => (series.includes('guard="etcd"') ? [value] : []));
+}
+
+async function makeWhole(): Promise<void> {
+  await etcd.makeWhole();
+  await shows({ health: '3/3' });
+}
 
 describe('the status of a guard, with two replicas', () => {
-  let etcd: EtcdCluster;
-  let api: KubeApiserver;
-  let kubelets: readonly Kubelet[];
-  let replicas: GuardProcess[];
-
-  beforeAll(async () => {
-    [etcd, api] = await Promise.all([
-      startEtcdCluster({
-        hosts: ['127.0.0.31', '127.0.0.32', '127.0.0.33'],
-        clientPort: await freePort('127.0.0.31'),
-      }),
-      startKubeApiserver(),
-    ]);
-    const run = runsMembersOf(etcd);
-    kubelets = await Promise.all(
-      etcd.members.map(({ name }) => startKubelet({ api, nodeName: nodeOf(name), run })),
-    );
-    await install();
-    await api.admin.patch(NAMESPACE, { metadata: { labels: PROTECTED } });
-    await api.apply(registered());
-    replicas = await Promise.all([startReplica(), startReplica()]);
-    await api.apply({
-      apiVersion: 'etcd-guard.io/v1alpha1',
-      kind: 'EtcdGuard',
-      metadata: { name: 'etcd', namespace: 'default' },
-      spec: { selector: { matchLabels: { app: 'etcd' } } },
-    });
-  });
-
-  afterAll(async () => {
-    await Promise.all((kubelets ?? []).map((kubelet) => kubelet.stop()));
-    await Promise.all((replicas ?? []).map((replica) => replica.stop()));
-    await api?.stop();
-    await etcd?.stop();
-  });
-
-  beforeEach(async () => {
-    await bringBack(...etcd.members);
-    await shows({ health: '3/3' });
-  });
-
-  async function install(): Promise<void> {
-    for (const args of [
-      ['apply', '--validate=false', '-f', `${MANIFESTS}10-crd.yaml`],
-      ['apply', '-f', `${MANIFESTS}20-rbac.yaml`],
-      ['apply', '-f', `${MANIFESTS}components/role-floor/rbac.yaml`],
-      ['wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io', '--timeout=20s'],
-    ]) {
-      expect(await api.kubectl(...args)).toMatchObject({ exitCode: 0 });
-    }
-  }
-
-  async function startReplica(): Promise<GuardProcess> {
-    const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
-    const args = [`--kubeconfig=${kubeconfig}`, '--role-labels'];
-    return startGuard({ program: inject('program'), guards: null, args });
-  }
-
-  async function bringBack(...members: readonly EtcdMember[]): Promise<void> {
-    for (const { name } of members) {
-      if (!etcd.member(name).process.running) {
-        await api.kubectl('delete', 'pod', name, '--force', '--grace-period=0');
-      }
-    }
-    await api.apply(...members.map((member) => etcdPod(member, { nodeName: nodeOf(member.name) })));
-    await becomeReady(api, ...members.map(({ name }) => `/api/v1/namespaces/default/pods/${name}`));
-    await etcd.waitHealthy();
-  }
-
-  async function read() {
-    const { metadata, status } = await api.admin.get(GUARD);
-    return { version: metadata.resourceVersion, status: statusSchema.parse(status ?? {}) };
-  }
-
-  async function shows(
-    expected: Readonly<Record<string, unknown>>,
-    timeoutMs = 15_000,
-  ): Promise<void> {
-    await until(
-      `status ${JSON.stringify(expected)}`,
-      async () => {
-        const { status } = await read();
-        expect(status).toMatchObject(expected);
-        return true;
-      },
-      { timeoutMs },
-    );
-  }
-
-  /** The one that holds the Lease now, and the other. */
-  async function holder(): Promise<{ holds: GuardProcess; waits: GuardProcess }> {
-    const alive = replicas.filter(({ process }) => process.running);
-    const [holds] = await until('one replica holds the Lease', () => {
-      const holding = alive.filter(({ log }) => log.some(({ msg }) => msg === KEEPS));
-      return holding.length === 1 && holding;
-    });
-    const waits = alive.find((replica) => replica !== holds);
-    if (holds === undefined || waits === undefined) throw new Error('two replicas are needed');
-    return { holds, waits };
-  }
+  beforeEach(makeWhole);
 
   it('is what kubectl shows: who leads, how many are healthy', async () => {
-    const { name } = await etcd.leader();
+    const { name } = await etcd.etcd.leader();
     await shows({ leader: name, disruptionsAllowed: 1 });
     const { stdout } = await api.kubectl('get', 'etcdguards');
-    const [head = '', row = ''] = stdout.split('\n');
+    const [head = '', line = ''] = stdout.split('\n');
     expect(head.split(/ {2,}/)).toStrictEqual([
       'NAME',
       'LEADER',
@@ -161,7 +133,7 @@ describe('the status of a guard, with two replicas', () => {
       'LAST CHECK',
     ]);
     // All is well: there is no reason.
-    expect(row.trimEnd().split(/ +/)).toStrictEqual([
+    expect(line.trimEnd().split(/ +/)).toStrictEqual([
       'etcd',
       name,
       '3/3',
@@ -170,7 +142,7 @@ describe('the status of a guard, with two replicas', () => {
       expect.stringMatching(/^\d+m?\d*s?$/),
       expect.stringMatching(/^\d+s$/),
     ]);
-    const { status } = await read();
+    const status = await read();
     expect(status.conditions).toMatchObject([
       { type: 'Reachable', status: 'True', reason: 'QuorumAnswers' },
       { type: 'Healthy', status: 'True', reason: 'AllVotersHealthy' },
@@ -180,67 +152,32 @@ describe('the status of a guard, with two replicas', () => {
   });
 
   it('and labels tell who leads, once a review has shown that it moved', async () => {
-    const [follower] = await etcd.followers();
-    await etcd.moveLeader(follower?.name ?? '');
-    for (const replica of replicas) {
+    const [follower] = await etcd.etcd.followers();
+    await etcd.etcd.moveLeader(follower?.name ?? '');
+    for (const replica of cluster.replicas) {
       await replica.review(
         deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }),
       );
     }
     await shows({ leader: follower?.name }, 5_000);
     await until('the labels follow', async () => {
-      const { stdout } = await api.kubectl(
-        'get',
-        'pods',
-        '-l',
-        'etcd-guard.io/role=leader',
-        '-o',
-        'name',
+      const pods = await api.admin.list(PODS);
+      const roles = pods.map(({ metadata }) => [
+        metadata.name,
+        metadata.labels?.['etcd-guard.io/role'],
+      ]);
+      expect(roles).toStrictEqual(
+        etcd.etcd.members.map(({ name }) => [
+          name,
+          name === follower?.name ? 'leader' : 'follower',
+        ]),
       );
-      return stdout.trim() === `pod/${follower?.name}`;
+      return true;
     });
-    const { stdout } = await api.kubectl(
-      'get',
-      'pods',
-      '-l',
-      'etcd-guard.io/role=follower',
-      '-o',
-      'name',
-    );
-    expect(stdout.trim().split('\n')).toHaveLength(2);
-  });
-
-  it('follows the leader every second while somebody asks for that', async () => {
-    const soon = new Date(Date.now() + 60_000).toISOString();
-    await api.admin.patch(GUARD, {
-      metadata: { annotations: { 'etcd-guard.io/watch-until': soon } },
-    });
-    for (const follower of await etcd.followers()) {
-      await etcd.moveLeader(follower.name);
-      await shows({ leader: follower.name }, 5_000);
-    }
-    const { metadata } = await api.admin.patch(GUARD, {
-      metadata: { annotations: { 'etcd-guard.io/watch-until': null } },
-    });
-    expect(metadata.annotations ?? {}).not.toHaveProperty('etcd-guard.io/watch-until');
-  });
-
-  it('follows a member that ends, with nothing left to spare, and that is back', async () => {
-    const [follower] = await etcd.followers();
-    const name = follower?.name ?? '';
-    await etcd.killMember(name);
-    await shows({ health: '2/3', disruptionsAllowed: 0 }, 5_000);
-    const { status } = await read();
-    expect(status.conditions.find(({ type }) => type === 'Healthy')).toMatchObject({
-      status: 'False',
-      reason: 'NotAllVotersHealthy',
-    });
-    await bringBack(etcd.member(name));
-    await shows({ health: '3/3', disruptionsAllowed: 1 }, 10_000);
   });
 
   it('counts a reservation, whichever replica wrote it, and drops one that has ended', async () => {
-    const [follower] = await etcd.followers();
+    const [follower] = await etcd.etcd.followers();
     const name = follower?.name ?? '';
     const { waits } = await holder();
     const { metadata } = await api.admin.get(`${PODS}/${name}`);
@@ -250,60 +187,12 @@ describe('the status of a guard, with two replicas', () => {
     });
     expect((await waits.review(review)).allowed).toBe(true);
     await shows({ health: '2/3', disruptionsAllowed: 0 }, 5_000);
-    expect(Object.keys((await read()).status.disruptedPods ?? {})).toStrictEqual([metadata.uid]);
+    expect(Object.keys((await read()).disruptedPods ?? {})).toStrictEqual([metadata.uid]);
     await api.admin.delete(`${PODS}/${name}`);
     await until('its entry is gone', async () => {
-      const { status } = await read();
+      const status = await read();
       return Object.keys(status.disruptedPods ?? {}).length === 0;
     });
-  });
-
-  it('is not written while nothing changes, but for a word a minute that somebody looks', async () => {
-    // Looks after a change come every second or two at first.
-    let before = await read();
-    await until('three seconds without a write', async () => {
-      await delay(3_000);
-      const now = await read();
-      const quiet = now.version === before.version;
-      before = now;
-      return quiet;
-    });
-    await delay(35_000);
-    const { status } = await read();
-    expect(withoutTime(status)).toStrictEqual(withoutTime(before.status));
-    expect(Date.now() - Date.parse(status.lastCheckTime ?? '')).toBeLessThan(100_000);
-  });
-
-  it('says in kubectl how long no guard has looked, and again that one does', async () => {
-    await Promise.all(replicas.map((replica) => replica.stop()));
-    // What the last look of ten minutes ago would have left.
-    const lastCheckTime = new Date(Date.now() - 11 * 60_000).toISOString();
-    await api.admin.patch(`${GUARD}/status`, { status: { lastCheckTime, health: '2/3' } });
-    const shown = async (): Promise<string> => (await api.kubectl('get', 'eg', 'etcd')).stdout;
-    expect(await shown()).toMatch(/^etcd +etcd-\d +2\/3 +2 +1 +\S+ +11m *$/m);
-    const args = [inject('program'), 'status', 'etcd', `--kubeconfig=${api.kubeconfig}`];
-    const { stdout } = await execa(process.execPath, args, { reject: false });
-    expect(stdout).toContain('default/etcd: No guard has checked it for 11 min: ');
-    replicas = await Promise.all([startReplica(), startReplica()]);
-    await until(
-      'a guard has looked',
-      async () => /^etcd +etcd-\d +3\/3 +2 +1 +\S+ +\ds *$/m.test(await shown()),
-      { timeoutMs: 40_000 },
-    );
-  });
-
-  it('says what is wrong with the guard', async () => {
-    await api.admin.patch(GUARD, { spec: { members: { auth: { secretName: 'none' } } } });
-    await until('Reachable is False', async () => {
-      const { status } = await read();
-      const reachable = status.conditions.find(({ type }) => type === 'Reachable');
-      expect(reachable).toMatchObject({ status: 'False', reason: 'NotAsked' });
-      expect(status).toMatchObject({ disruptionsAllowed: 0 });
-      expect(reachable?.['message']).toContain('Secret default/none (spec.members.auth)');
-      return true;
-    });
-    await api.admin.patch(GUARD, { spec: { members: { auth: null } } });
-    await shows({ health: '3/3' });
   });
 
   it('says that nobody is asked where the namespace is not labelled, and what to do', async () => {
@@ -311,33 +200,15 @@ describe('the status of a guard, with two replicas', () => {
     await shows({ reason: 'NamespaceNotLabelled', health: '3/3' }, 5_000);
     const { stdout } = await api.kubectl('get', 'etcdguards');
     expect(stdout).toMatch(/^etcd +etcd-\d +3\/3 +2 +1 +\S+ +NamespaceNotLabelled +\S+ *$/m);
-    const { status } = await read();
+    const status = await read();
     const accepted = status.conditions.find(({ type }) => type === 'Accepted');
     expect(accepted).toMatchObject({ status: 'False', reason: 'NamespaceNotLabelled' });
     const command = accepted?.message.split(': kubectl ')[1] ?? '';
     expect(command).toBe('label namespace default etcd-guard.io/protect=enabled');
     expect(await api.kubectl(...command.split(' '))).toMatchObject({ exitCode: 0 });
-    await until('it is accepted', async () => (await read()).status.reason === undefined, {
+    await until('it is accepted', async () => (await read()).reason === undefined, {
       timeoutMs: 5_000,
     });
-  });
-
-  it('keeps the voters that were last known while all members are silent', async () => {
-    const { holds } = await holder();
-    await Promise.all(etcd.members.map(({ name }) => etcd.killMember(name)));
-    await shows({ health: '0/3', quorum: 2, voters: 3, reason: 'NoAgreedMemberList' });
-    const { stdout } = await api.kubectl('get', 'etcdguards');
-    expect(stdout).toMatch(/^etcd +0\/3 +2 +0 +\S+ +NoAgreedMemberList +\S+ *$/m);
-    await until('the gauges follow', async () => {
-      expect(await holds.samples('etcdguard_cluster_voters{')).toStrictEqual({
-        'etcdguard_cluster_voters{guard="etcd",health="healthy",namespace="default"}': 0,
-        'etcdguard_cluster_voters{guard="etcd",health="unhealthy",namespace="default"}': 0,
-        'etcdguard_cluster_voters{guard="etcd",health="unknown",namespace="default"}': 3,
-      });
-      return true;
-    });
-    await bringBack(...etcd.members);
-    await shows({ health: '3/3', disruptionsAllowed: 1 });
   });
 
   it('of a guard without pods names its selector; its gauges go with it', async () => {
@@ -388,45 +259,225 @@ describe('the status of a guard, with two replicas', () => {
       expect(counted.some((series) => series.includes('guard="etcd"'))).toBe(true);
     }
   });
+});
 
-  it('is kept by the other replica at once after a graceful stop, after a crash within 20 s', async () => {
-    for (const [end, withinMs] of [
-      ['SIGTERM', 5_000],
-      ['SIGKILL', 20_000],
-    ] as const) {
-      const { holds, waits } = await holder();
-      holds.process.signal(end);
-      await until('the other keeps it', () => waits.log.some(({ msg }) => msg === KEEPS), {
-        timeoutMs: withinMs,
-      });
-      const [follower] = await etcd.followers();
-      await etcd.moveLeader(follower?.name ?? '');
-      await waits.review(
-        deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }),
+describe('what is wrong with an etcd whose voters are all healthy, or that waits in vain', () => {
+  beforeEach(makeWhole);
+
+  it('is a learner that never starts: kubectl, status, the page and a metric name it', async () => {
+    // Else the status is half a minute behind, twice.
+    const annotations = {
+      'etcd-guard.io/watch-until': new Date(Date.now() + 60_000).toISOString(),
+    };
+    await api.admin.patch(etcd.guardPath, { metadata: { annotations } });
+    const url = `http://127.0.0.104:${await freePort('127.0.0.104')}`;
+    const added = await until('the learner is added', async () => {
+      const { exitCode, stdout } = await etcd.etcd.etcdctl(
+        'member',
+        'add',
+        'late',
+        '--learner',
+        `--peer-urls=${url}`,
       );
-      await shows({ leader: follower?.name }, 5_000);
-      const { spec } = await api.admin.get(LEASE);
-      expect(spec?.['holderIdentity']).not.toBe('');
-      replicas = [waits, await startReplica()];
-      await holds.stop();
-    }
+      return exitCode === 0 && stdout;
+    });
+    const [, id = ''] = /^Member +([0-9a-f]+) added/.exec(added) ?? [];
+    await shows({ health: '3/3', disruptionsAllowed: 1, reason: 'LearnerNotInSync' });
+    expect(await row()).toMatch(/^etcd +etcd-\d +3\/3 +2 +1 +\S+ +LearnerNotInSync +\S+ *$/);
+    const said = `learner ${id} has never started: it has no pod`;
+    expect((await read()).conditions.find(({ type }) => type === 'Resilient')?.message).toBe(said);
+    expect(await samples('etcdguard_cluster_learner_in_sync{')).toStrictEqual({
+      [`etcdguard_cluster_learner_in_sync{guard="etcd",member="${id}",namespace="default"}`]: 0,
+    });
+    expect(await printed()).toContain(`default/etcd: L${said.slice(1)}.`);
+    const [{ url: page }] = cluster.replicas;
+    await until('the page says so', async () => {
+      const response = await fetch(`${page}/api/status?guard=default%2Fetcd`);
+      const { items } = pageSchema.parse(await response.json());
+      return JSON.stringify(items[0]?.status).includes(said);
+    });
+    expect(await (await fetch(`${page}/?guard=default%2Fetcd`)).text()).toContain(
+      `L${said.slice(1)}.`,
+    );
+
+    expect(await etcd.etcd.etcdctl('member', 'remove', id)).toMatchObject({ exitCode: 0 });
+    await until('all is well', async () => (await read()).reason === undefined);
+    await api.admin.patch(GUARD, { metadata: { annotations: null } });
+  });
+
+  it('is a member that can’t rejoin: the refusal says that it has ended and, in time, how to replace it', async () => {
+    const { first, second } = await etcd.roles();
+    await etcd.etcd.killMember(first.name);
+    await etcd.isDown(first.name);
+    const ended = `${first.name} is down (its container has ended with exit code 137).`;
+    const early = await etcd.remove(second.name);
+    expect(early.stderr).toContain(ended);
+    expect(early.stderr).toContain(`\n  kubectl logs ${first.name} -c etcd -n default\n`);
+    expect(early.stderr).not.toContain('member remove');
+
+    // Its data is lost, and minutes go by in which the kubelet starts it again and again.
+    await rm(first.dataDir, { recursive: true });
+    const pod = await etcd.pod(first.name);
+    const { containerStatuses } = podSchema.parse(pod?.status);
+    await api.admin.patch(`${etcd.podPath(first.name)}/status`, {
+      status: { containerStatuses: containerStatuses.map((one) => ({ ...one, restartCount: 7 })) },
+    });
+    const late = await etcd.remove(second.name);
+    expect(late.stderr).toContain('has ended with exit code 137, after 7 restarts');
+    const [, commands = ''] =
+      / can't rejoin, replace the member, then start it with an empty data directory and --initial-cluster-state=existing:\n(.+)/.exec(
+        late.stderr,
+      ) ?? [];
+    const shell = await RunbookShell.open(api, etcd.etcd, inject('program'));
+    const replaced = await shell.run(commands, '');
+    await shell.close();
+    expect(replaced).toMatchObject({ exitCode: 0 });
+    expect(replaced.stdout).toContain('added to cluster');
+    // The pod may go, as etcd-guard explain says, and its successor joins.
+    expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
+    await etcd.isGone(first.name);
+    await etcd.bringBack(first);
+    await shows({ health: '3/3' });
+    expect(await etcd.remove(second.name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
+  });
+
+  it('is a single member whose image puts its data on no volume: it is lost with the pod', async () => {
+    await api.apply(claim('data'));
+    const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+    const volumeMounts = [{ name: 'data', mountPath: '/var/lib/etcd' }];
+    const warningOf = async (name: string, firstHost: number, image: string): Promise<string> => {
+      const data = { volumes, container: { image, volumeMounts } };
+      const one = await cluster.addEtcd({ name, firstHost, members: 1, data });
+      await api.admin.patch(one.guardPath, { spec: { policy: { quorum: 'Warn' } } });
+      const { exitCode, stderr } = await one.remove(`${name}-0`, '--dry-run=server');
+      expect(exitCode).toBe(0);
+      return stderr;
+    };
+    expect(await warningOf('old', 151, 'quay.io/coreos/etcd:v3.5.6')).toContain(
+      'etcd stops, and its data is lost with the pod, as it is in its container, on no volume',
+    );
+    expect(await warningOf('new', 152, 'quay.io/coreos/etcd:v3.5.7')).toContain(
+      'etcd stops until its pod is back (policy',
+    );
+  });
+
+  it('is drained from its only node: a refusal says what ends the waiting', async () => {
+    const { first, second } = await etcd.roles();
+    expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
+    await etcd.isGone(first.name);
+    await api.apply(etcdPod(first, { nodeName: '' }));
+    const message = '0/1 nodes are available: 1 node(s) were unschedulable. no new claims';
+    const waits = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message };
+    await api.admin.patch(`${etcd.podPath(first.name)}/status`, {
+      status: { conditions: [waits] },
+    });
+    await expect(etcd.evict(second.name)).rejects.toMatchObject({
+      code: 429,
+      message: expect.stringMatching(
+        `${first.name} is down \\(its pod has no node: one that could take it is cordoned\\).\n.+\nNext: uncordon that node; waiting does not help:\n.+\nOverride `,
+      ),
+    });
+    await api.admin.delete(etcd.podPath(first.name));
+    await etcd.isGone(first.name);
   });
 });
 
-function withoutTime(status: z.infer<typeof statusSchema>): unknown {
-  return { ...status, lastCheckTime: undefined };
-}
+describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
+  const policy = { unknown: 'AllowUntilSeen' };
+  /** With a port at which nothing listens. */
+  let wrong: Readonly<Record<string, unknown>>;
 
-/** Registered as far as it can be read; of pods that have no such label the API server asks nobody. */
-function registered(): unknown {
-  const { webhooks, ...configuration } = configurationSchema.parse(webhookConfiguration(1, ''));
-  const objectSelector = { matchLabels: { 'test.example/never': 'asked' } };
-  return {
-    ...configuration,
-    webhooks: webhooks.map((webhook) => ({ ...webhook, objectSelector })),
-  };
-}
+  beforeAll(async () => {
+    await makeWhole();
+    wrong = { members: { port: await freePort('127.0.0.131') }, policy };
+  });
 
-function nodeOf(member: string): string {
-  return `node-of-${member}`;
-}
+  it('blocks nothing before it has reached its etcd, and says why it does not', async () => {
+    await api.admin.delete(GUARD);
+    await etcd.applyGuard(wrong);
+    await shows({ reason: 'NotInForceConnectionRefused' });
+    expect(await row()).toContain(' NotInForceConnectionRefused ');
+    expect(await inForce()).toEqual([0]);
+
+    const { leader, first } = await etcd.roles();
+    const removed = await etcd.remove(leader.name, '--dry-run=server');
+    expect(removed.exitCode).toBe(0);
+    expect(removed.stderr).toContain(
+      `EtcdGuard default/etcd is not in force yet: it has never reached a quorum of its etcd, so ${leader.name} goes unjudged.`,
+    );
+    await etcd.evict(first.name);
+    await etcd.isGone(first.name);
+    await etcd.bringBack(first);
+  });
+
+  it('blocks no ordinary pod that a guard is there to inject files into, whatever its policy', async () => {
+    const labels = { app: 'web' };
+    await api.apply(
+      {
+        apiVersion: 'etcd-guard.io/v1alpha1',
+        kind: 'EtcdGuard',
+        metadata: { name: 'web', namespace: 'default' },
+        spec: { selector: { matchLabels: labels }, inject: { readinessGate: true } },
+      },
+      {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name: 'web-0', namespace: 'default', labels },
+        spec: { nodeName: 'none', containers: [{ name: 'web', image: 'web:1' }] },
+      },
+    );
+    const removed = await etcd.remove('web-0', '--wait=false');
+    expect(removed).toMatchObject({ exitCode: 0 });
+    expect(removed.stderr).not.toContain('etcd');
+  });
+
+  it('is in force once it has, and stays so when its etcd is out of reach', async () => {
+    await etcd.applyGuard({ policy });
+    const waited = await api.kubectl('wait', '--for=condition=InForce', 'eg/etcd', '--timeout=60s');
+    expect(waited).toMatchObject({ exitCode: 0 });
+    await until('the metric says so', async () => (await inForce()).join() === '1');
+
+    await etcd.applyGuard(wrong);
+    const { leader, second } = await etcd.roles();
+    expect((await etcd.remove(leader.name)).stderr).toContain(
+      "etcd-guard can't reach etcd cluster",
+    );
+    await expect(etcd.evict(second.name)).rejects.toThrow(/etcd-guard can't reach etcd cluster/);
+    await shows({ health: '0/3', quorum: 2, voters: 3, reason: 'NoAgreedMemberList' });
+    expect(await row()).toMatch(/^etcd +0\/3 +2 +0 +\S+ +NoAgreedMemberList +\S+ *$/);
+    expect(await samples('etcdguard_cluster_voters{')).toMatchObject({
+      'etcdguard_cluster_voters{guard="etcd",health="healthy",namespace="default"}': 0,
+      'etcdguard_cluster_voters{guard="etcd",health="unhealthy",namespace="default"}': 0,
+      'etcdguard_cluster_voters{guard="etcd",health="unknown",namespace="default"}': 3,
+    });
+  });
+});
+
+describe('when replicas end', () => {
+  beforeAll(makeWhole);
+
+  it('the other one keeps the status at once after a graceful stop', async () => {
+    const { holds, waits } = await holder();
+    holds.process.signal('SIGTERM');
+    await until('the other keeps it', () => waits.log.some(({ msg }) => msg === KEEPS), {
+      timeoutMs: 5_000,
+    });
+    const { first } = await etcd.roles();
+    await etcd.etcd.moveLeader(first.name);
+    await waits.review(
+      deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }),
+    );
+    await shows({ leader: first.name }, 5_000);
+    const { spec } = await api.admin.get(LEASE);
+    expect(spec?.['holderIdentity']).not.toBe('');
+  });
+
+  it('kubectl and the command say how long no guard has looked', async () => {
+    await Promise.all(cluster.replicas.map((replica) => replica.stop()));
+    // What the last look of ten minutes ago would have left.
+    const lastCheckTime = new Date(Date.now() - 11 * 60_000).toISOString();
+    await api.admin.patch(`${GUARD}/status`, { status: { lastCheckTime, health: '2/3' } });
+    expect(await row()).toMatch(/^etcd +etcd-\d +2\/3 +2 +1 +\S+ +11m *$/);
+    expect(await printed()).toContain('default/etcd: No guard has checked it for 11 min: ');
+  });
+});

@@ -645,6 +645,14 @@ describe('the conditions', () => {
     expect(conditionsOf()).toContain(`Accepted=${status}/${reason}`);
   });
 
+  test('say that the container of a silent member has ended', async () => {
+    const containerStatuses = [{ name: 'etcd', state: { terminated: { exitCode: 137 } } }];
+    api.put(podObject('etcd-2', { status: { containerStatuses } }));
+    etcd.stop('etcd-2');
+    await start();
+    expect(messages()).toContain('etcd-2: its container has ended with exit code 137');
+  });
+
   test('say that a Secret is missing', async () => {
     api.put(guardObject({ spec: { members: { auth: { secretName: 'none' } } } }));
     await start();
