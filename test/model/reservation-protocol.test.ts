@@ -59,7 +59,12 @@ const BY_GETS = ['0 GETs etcd-0', '0 GETs etcd-1', '0 GETs etcd-2'];
  * What is left out, and where that shows: in the surroundings as they are, unless others are named. First steps only
  * shorten the search, which would take hundreds of thousands of states from the beginning.
  */
-const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, string[]?][] = [
+const MUTATIONS: readonly [
+  string,
+  Partial<Protocol>,
+  Partial<Surroundings>?,
+  (readonly string[])?,
+][] = [
   ['the ledger is written whatever is in it by now', { compareAndSwap: false }, CALM],
   ['pods are read before the ledger', { order: ['pods', 'ledger'] }, CALM],
   ['who loses the swap reads the ledger alone', { readsAllAgain: false }, CALM],
