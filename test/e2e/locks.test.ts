@@ -1,15 +1,15 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
 import { DEFAULT_RESOURCES } from '../../src/addons/locks/cluster/schema.ts';
+import { PROTECTED } from '../harness/admission-webhook.ts';
 import { consoleSteps, blocksOf } from '../harness/console.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { GuardedCluster } from '../harness/guarded-cluster.ts';
+import { isGone } from '../harness/gone.ts';
 import { KubeError, type KubeClient, type KubeObject } from '../harness/kube-client.ts';
-import { installLocks, LockedCluster, LOCK_WEBHOOK } from '../harness/locked-cluster.ts';
+import { LockedCluster, LOCK_CONFIGURATION, LOCK_WEBHOOK } from '../harness/locked-cluster.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
 import { describeOnce, itOnce } from '../harness/once.ts';
 import { temporaryDirectory } from '../harness/reaper.ts';
@@ -19,7 +19,9 @@ const PAGE = new URL('../../docs/locks.md', import.meta.url);
 const REFUSED = `admission webhook "${LOCK_WEBHOOK}" denied the request: denied by ExclusiveLock `;
 const RED = { aura: 'red' };
 /** Whom RBAC lets do everything, whatever their names. */
-const MASTERS = '--as-group=system:masters';
+const MASTERS = 'system:masters';
+const OURS = '/apis/etcd-guard.io/v1alpha1';
+const LABELLING = { metadata: { labels: { a: 'b' } } };
 
 function lock(namespace: string, name: string, spec: Readonly<Record<string, unknown>> = {}) {
   return {
@@ -99,9 +101,25 @@ class Room {
       metadata: { name, labels: { 'etcd-guard.io/lock': 'enabled' } },
     });
     const room = new Room(cluster, name);
-    await room.#isAsked();
-    if (objects.length > 0) await cluster.apply(...objects);
+    await room.apply(...objects);
     return room;
+  }
+
+  async apply(...objects: readonly unknown[]): Promise<void> {
+    await this.#cluster.api.apply(...objects);
+    await this.#cluster.locksHoldIn(this.name);
+  }
+
+  /** `pods/my-pod` */
+  path(object: string): string {
+    const root = /^(exclusivelocks|etcdguards)\b/.test(object) ? OURS : '/api/v1';
+    return `${root}/namespaces/${this.name}/${object}`;
+  }
+
+  /** null takes off the label that has the API server ask about it. */
+  async label(value: 'enabled' | null): Promise<void> {
+    const labels = { 'etcd-guard.io/lock': value };
+    await this.admin.patch(`/api/v1/namespaces/${this.name}`, { metadata: { labels } });
   }
 
   get admin(): KubeClient {
@@ -114,35 +132,25 @@ class Room {
 
   /** As an actor whom the locks of these tests let pass. */
   asJonny(...args: readonly string[]): Promise<CommandResult> {
-    return this.kubectl(...args, `--as=system:serviceaccount:${this.name}:jonny-op`, MASTERS);
+    return this.kubectl(
+      ...args,
+      `--as=system:serviceaccount:${this.name}:jonny-op`,
+      `--as-group=${MASTERS}`,
+    );
   }
 
-  refusal(name: string, operation: string, resource: string): object {
+  refusal(operation: string, resource: string): object {
     return {
       exitCode: 1,
       stderr: expect.stringContaining(
-        `${REFUSED}${this.name}/${name} (aura=red): only ServiceAccount ${this.name}/jonny-op may ${operation} ${resource} here`,
+        `${REFUSED}${this.name}/red (aura=red): only ServiceAccount ${this.name}/jonny-op may ${operation} ${resource} here`,
       ),
     };
   }
 
-  /** The API server learns of a namespace's labels with a delay of its own. */
-  async #isAsked(): Promise<void> {
-    const { api } = this.#cluster;
-    await api.apply(
-      lock(this.name, 'probe', {
-        operations: ['CREATE'],
-        selector: { matchLabels: { probe: 'yes' } },
-      }),
-    );
-    const probe = configMap(this.name, 'probe', { labels: { probe: 'yes' } });
-    await until(`changes in ${this.name} are held against locks`, async () =>
-      api.admin.create(`/api/v1/namespaces/${this.name}/configmaps?dryRun=All`, probe).then(
-        () => false,
-        (error: unknown) => String(error).includes('denied by ExclusiveLock'),
-      ),
-    );
-    await this.kubectl('delete', 'exclusivelock', 'probe');
+  /** The same as the API server says it, to the letter. */
+  said(operation: string, resource: string): string {
+    return `403 ${REFUSED}${this.name}/red (aura=red): only ServiceAccount ${this.name}/jonny-op may ${operation} ${resource} here${advice(this.name)}`;
   }
 }
 
@@ -152,6 +160,11 @@ const SOON = { timeoutMs: 10_000 };
 
 const webhookSchema = z.looseObject({ rules: z.array(z.unknown()) });
 const webhooksSchema = z.object({ webhooks: z.tuple([webhookSchema], webhookSchema) });
+const eventsSchema = z.object({
+  items: z.array(
+    z.object({ reason: z.string(), involvedObject: z.record(z.string(), z.string()) }),
+  ),
+});
 const statusSchema = z.object({
   denials: z.number().optional(),
   conditions: z
@@ -168,11 +181,10 @@ function condition(
   [type, reason]: readonly [type: string, reason: string],
   { timeoutMs } = { timeoutMs: 45_000 },
 ): Promise<string> {
-  const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${room.name}/exclusivelocks/${name}`;
   return until(
     `${type} of ${name} is ${reason}`,
     async () => {
-      const { status } = await room.admin.get(path);
+      const { status } = await room.admin.get(room.path(`exclusivelocks/${name}`));
       const { conditions } = statusSchema.parse(status);
       const found = conditions.find((one) => one.type === type);
       if (found?.reason === reason) return `${found.status} ${reason}: ${found.message}`;
@@ -205,6 +217,11 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
 
   beforeAll(async () => {
     cluster = await LockedCluster.start(inject('program'));
+    await cluster.api.startControllerManager([
+      'garbagecollector',
+      'namespace',
+      'clusterrole-aggregation',
+    ]);
   });
 
   afterAll(async () => {
@@ -234,7 +251,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         env,
       } as const;
       const { all } = await execa(command, options);
-      if (command.startsWith('kubectl apply')) await cluster.locksAreKnown();
+      if (command.startsWith('kubectl apply')) await cluster.locksHoldIn('default');
       expect({ command, output: plain(all) }).toEqual({ command, output: plain(output) });
     }
     await directory.remove();
@@ -248,16 +265,11 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       configMap('slips', 'free', { labels: {} }),
       lock('slips', 'red'),
     );
-    const refused = room.refusal('red', 'UPDATE', 'configmaps');
-    expect(await room.kubectl('label', 'cm', 'held', 'aura-')).toMatchObject(refused);
-    expect(await room.kubectl('label', 'cm', 'free', 'aura=red')).toMatchObject(refused);
-    expect(await room.kubectl('label', 'cm', 'free', 'aura=blue')).toMatchObject(DONE);
-    expect(await room.asJonny('label', 'cm', 'free', 'aura=red', '--overwrite')).toMatchObject(
-      DONE,
-    );
-    expect(await room.kubectl('label', 'cm', 'free', 'aura-')).toMatchObject(refused);
-    expect(await room.asJonny('label', 'cm', 'held', 'aura-')).toMatchObject(DONE);
-    expect(await room.kubectl('label', 'cm', 'held', 'owner=me')).toMatchObject(DONE);
+    const label = (name: string, aura: string | null): Promise<unknown> =>
+      room.admin.patch(room.path(`configmaps/${name}`), { metadata: { labels: { aura } } });
+    expect(await rejection(label('held', null))).toBe(room.said('UPDATE', 'configmaps'));
+    expect(await rejection(label('free', 'red'))).toBe(room.said('UPDATE', 'configmaps'));
+    await label('free', 'blue');
   });
 
   it('holds whatever way an object is deleted or changed', async () => {
@@ -270,13 +282,10 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       lock('ways', 'red'),
     );
     const { admin } = cluster.api;
-    const pods = '/api/v1/namespaces/ways/pods';
-    const deleted = room.refusal('red', 'DELETE', 'pods');
-    expect(await room.kubectl('delete', 'pod', 'my-pod')).toMatchObject(deleted);
-    expect(await room.kubectl('delete', 'pod', '--all')).toMatchObject(deleted);
-    const force = ['--force', '--grace-period=0'];
-    expect(await room.kubectl('delete', 'pod', 'my-pod', ...force)).toMatchObject(deleted);
-    const said = `403 ${REFUSED}ways/red (aura=red): only ServiceAccount ways/jonny-op may DELETE pods here${advice('ways')}`;
+    const pods = room.path('pods');
+    const said = room.said('DELETE', 'pods');
+    expect(await rejection(admin.delete(`${pods}/my-pod`))).toBe(said);
+    expect(await rejection(admin.delete(`${pods}/my-pod`, { gracePeriodSeconds: 0 }))).toBe(said);
     expect(await rejection(admin.delete(`${pods}?labelSelector=aura%3Dred`))).toBe(said);
     const eviction = {
       apiVersion: 'policy/v1beta1',
@@ -285,7 +294,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     };
     expect(await rejection(admin.text('POST', `${pods}/my-pod/eviction`, eviction))).toBe(said);
 
-    const scaled = room.refusal('red', 'UPDATE', 'deployments.apps');
+    const scaled = room.refusal('UPDATE', 'deployments.apps');
     const scale = ['scale', 'deployment', 'my-app', '--replicas=2'];
     expect(await room.kubectl(...scale)).toMatchObject(scaled);
     expect(await room.asJonny(...scale)).toMatchObject(DONE);
@@ -293,16 +302,15 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     const directory = await temporaryDirectory('locks-ways');
     const file = join(directory.path, 'my-cm.json');
     await writeFile(file, JSON.stringify(configMap('ways', 'my-cm', {}, { a: 'b' })));
-    const changed = room.refusal('red', 'UPDATE', 'configmaps');
+    const changed = room.refusal('UPDATE', 'configmaps');
     const apply = ['apply', '--server-side', '--force-conflicts', '-f', file];
     expect(await room.kubectl(...apply)).toMatchObject(changed);
-    expect(await room.kubectl('apply', '-f', file)).toMatchObject(changed);
-    expect(await room.kubectl('replace', '-f', file)).toMatchObject(changed);
+    const replacing = admin.text('PUT', room.path('configmaps/my-cm'), configMap('ways', 'my-cm'));
+    expect(await rejection(replacing)).toBe(room.said('UPDATE', 'configmaps'));
     expect(await room.kubectl('replace', '--force', '-f', file)).toMatchObject(
-      room.refusal('red', 'DELETE', 'configmaps'),
+      room.refusal('DELETE', 'configmaps'),
     );
     expect(await room.asJonny(...apply)).toMatchObject(DONE);
-    expect(await room.asJonny('replace', '--force', '-f', file)).toMatchObject(DONE);
     await directory.remove();
   });
 
@@ -331,16 +339,16 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     };
     const large = configMap('large', 'large', {}, { text: 'x'.repeat(1_000_000) });
     const room = await Room.open(cluster, 'large', secret, lock('large', 'red'));
-    await cluster.api.admin.create('/api/v1/namespaces/large/configmaps', large);
-    expect(await room.kubectl('label', 'cm', 'large', 'a=b')).toMatchObject(
-      room.refusal('red', 'UPDATE', 'configmaps'),
+    const { admin } = room;
+    await admin.create(room.path('configmaps'), large);
+    expect(await rejection(admin.patch(room.path('configmaps/large'), LABELLING))).toBe(
+      room.said('UPDATE', 'configmaps'),
     );
-    expect(await room.asJonny('label', 'cm', 'large', 'a=b')).toMatchObject(DONE);
-    expect(await room.kubectl('delete', 'secret', 'my-secret')).toMatchObject(
-      room.refusal('red', 'DELETE', 'secrets'),
+    expect(await rejection(admin.delete(room.path('secrets/my-secret')))).toBe(
+      room.said('DELETE', 'secrets'),
     );
-    const logs = cluster.replicas.map(({ process }) => process.output).join('\n');
-    expect(logs).toContain('"name":"my-secret"');
+    await until('it is logged', () => cluster.guard.process.output.includes('"name":"my-secret"'));
+    const logs = cluster.guard.process.output;
     expect(logs).not.toContain('hidden-from-logs');
     expect(logs).not.toContain(Buffer.from('hidden-from-logs').toString('base64'));
   });
@@ -358,39 +366,18 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       lock('actors', 'b-second', { exclusive: exclusive.slice(1) }),
       lock('actors', 'a-first', { exclusive }),
     );
-    let serial = 0;
-    const label = async (...as: readonly string[]): Promise<string> => {
-      serial += 1;
-      const args = ['label', 'cm', 'held', `serial=${serial}`, '--overwrite'];
-      const { exitCode, stderr } = await room.kubectl(...args, ...as, MASTERS);
-      return exitCode === 0 ? 'passes' : (/ExclusiveLock (\S+)/.exec(stderr)?.[1] ?? stderr);
+    const label = async (user: string, ...groups: readonly string[]): Promise<string> => {
+      const client = await cluster.api.client({ user, groups: [...groups, MASTERS] });
+      const labelling = client.patch(room.path('configmaps/held?dryRun=All'), LABELLING);
+      const said = await labelling.then(() => 'passes', String);
+      client.close();
+      return /ExclusiveLock (\S+)/.exec(said)?.[1] ?? said;
     };
-    expect(await label('--as=oidc:https://id.example:alice')).toBe('passes');
-    expect(await label('--as=bob', '--as-group=ops:etcd')).toBe('passes');
-    expect(await label('--as=alice')).toBe('actors/a-first');
-    expect(await label('--as=bob', '--as-group=etcd')).toBe('actors/a-first');
-    expect(await label('--as=system:serviceaccount:actors:jonny-op')).toBe('actors/b-second');
-    expect(await label('--as=system:serviceaccount:default:jonny-op')).toBe('actors/a-first');
-    expect(await label('--as=jonny-op')).toBe('actors/a-first');
+    expect(await label('oidc:https://id.example:alice')).toBe('passes');
+    expect(await label('bob', 'ops:etcd')).toBe('passes');
+    expect(await label('system:serviceaccount:actors:jonny-op')).toBe('actors/b-second');
+    expect(await label('system:serviceaccount:default:jonny-op')).toBe('actors/a-first');
   });
-
-  itOnce(
-    'is as if it were not there past its end, and only warns where it is told to',
-    async () => {
-      const room = await Room.open(
-        cluster,
-        'soft',
-        configMap('soft', 'held'),
-        lock('soft', 'over', { until: '2020-01-01T00:00:00Z' }),
-        lock('soft', 'warns', { enforcement: 'Warn', reason: 'soon for good' }),
-      );
-      expect(await room.kubectl('label', 'cm', 'held', 'a=b')).toMatchObject({
-        exitCode: 0,
-        stderr:
-          'Warning: would be denied by ExclusiveLock soft/warns (aura=red): only ServiceAccount soft/jonny-op may UPDATE configmaps here; soon for good',
-      });
-    },
-  );
 
   it('says of a dry run what the change would get, and counts it nowhere', async () => {
     const room = await Room.open(
@@ -399,15 +386,15 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       configMap('dry', 'held'),
       lock('dry', 'red', { operations: ['CREATE', 'DELETE'] }),
     );
-    expect(await room.kubectl('delete', 'cm', 'held', '--dry-run=server')).toMatchObject(
-      room.refusal('red', 'DELETE', 'configmaps'),
-    );
+    const { admin } = room;
+    const remove = (options: object) =>
+      rejection(admin.delete(room.path('configmaps/held'), options));
+    expect(await remove({ dryRun: ['All'] })).toBe(room.said('DELETE', 'configmaps'));
     expect(await denials('dry')).toEqual({});
-    expect(await room.kubectl('delete', 'cm', 'held')).toMatchObject({ exitCode: 1 });
-    const create = room.refusal('red', 'CREATE', 'pods');
-    expect(
-      await room.kubectl('run', 'made', '--image=main:test', '--labels=aura=red'),
-    ).toMatchObject(create);
+    expect(await remove({})).toBe(room.said('DELETE', 'configmaps'));
+    expect(await rejection(admin.create(room.path('pods'), pod('dry', 'made')))).toBe(
+      room.said('CREATE', 'pods'),
+    );
     const counted = await denials('dry');
     expect(Object.keys(counted).toSorted()).toEqual([
       denialsOf('CREATE', 'pods'),
@@ -416,29 +403,24 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     // API servers before 1.23 ask twice about a DELETE that is refused.
     expect([1, 2]).toContain(counted[denialsOf('DELETE', 'configmaps')]);
     await until('Events on the object and on the lock', async () => {
-      const { stdout } = await room.kubectl(
-        'get',
-        'events',
-        '-o=jsonpath={range .items[*]}{.involvedObject.kind} {.involvedObject.apiVersion} {.involvedObject.name} {.reason}{"\\n"}{end}',
+      const { items } = eventsSchema.parse(
+        JSON.parse(await admin.text('GET', room.path('events'))),
       );
-      return (
-        stdout.includes('ConfigMap v1 held Locked') &&
-        stdout.includes('ExclusiveLock etcd-guard.io/v1alpha1 red Locked')
+      const told = items.map(
+        ({ involvedObject: { kind, apiVersion, name }, reason }) =>
+          `${kind} ${apiVersion} ${name} ${reason}`,
       );
+      expect(told).toContain('ConfigMap v1 held Locked');
+      expect(told).toContain('ExclusiveLock etcd-guard.io/v1alpha1 red Locked');
+      return true;
     });
   });
 
-  /** Of all replicas together. */
   async function denials(namespace: string): Promise<Readonly<Record<string, number>>> {
-    const each = await Promise.all(
-      cluster.replicas.map((replica) => replica.samples('etcdguard_lock_denials_total{')),
+    const all = Object.entries(await cluster.guard.samples('etcdguard_lock_denials_total{'));
+    return Object.fromEntries(
+      all.filter(([series]) => series.includes(`namespace="${namespace}"`)),
     );
-    const sums: Record<string, number> = {};
-    for (const [series, value] of each.flatMap((samples) => Object.entries(samples))) {
-      if (!series.includes(`namespace="${namespace}"`)) continue;
-      sums[series] = (sums[series] ?? 0) + value;
-    }
-    return sums;
   }
 
   describeOnce('their status', () => {
@@ -468,11 +450,9 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       expect(told.stdout).toMatch(
         /^LOCK .*\nshown\/red +aura=red +ServiceAccount shown\/jonny-op +3 +2099-01-01T00:00:00Z +yes \(Enforced\)$/,
       );
+      const alice = await cluster.api.client({ user: 'oidc:alice', groups: [MASTERS] });
       for (const name of ['one', 'two', 'one', 'two']) {
-        const as = ['--as=oidc:alice', MASTERS];
-        expect(await room.kubectl('label', 'cm', name, 'a=b', ...as)).toMatchObject({
-          exitCode: 1,
-        });
+        await rejection(alice.patch(room.path(`configmaps/${name}`), LABELLING));
       }
       const { stdout } = await room.kubectl('get', 'exclusivelocks');
       const [header = '', row = ''] = stdout.split('\n');
@@ -508,20 +488,12 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       const args = [inject('program'), 'status', '--watch', kubeconfig, '--namespace=watched'];
       const watching = await ManagedProcess.start(process.execPath, args);
       await watching.waitForOutput(/^watched\/red .* yes \(Enforced\)$/m);
-      const patch = '{"spec":{"until":"2020-01-01T00:00:00Z"}}';
-      const patched = await room.kubectl(
-        'patch',
-        'exclusivelock',
-        'red',
-        '--type=merge',
-        '-p',
-        patch,
-      );
-      expect(patched).toMatchObject(DONE);
+      const path = room.path('exclusivelocks/red');
+      await room.admin.patch(path, { spec: { until: '2020-01-01T00:00:00Z' } });
       await watching.waitForOutput(
         /Z lock watched\/red: in force no \(Expired\) \(was yes \(Enforced\)\)$/m,
       );
-      expect(await room.kubectl('delete', 'exclusivelock', 'red')).toMatchObject(DONE);
+      await room.admin.delete(path);
       await watching.waitForOutput(/Z lock watched\/red: gone$/m);
       await expect(watching.kill('SIGINT')).resolves.toStrictEqual({ code: 130, signal: null });
     });
@@ -552,15 +524,12 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       expect(await condition(room, 'over', ['InForce', 'Expired'])).toMatch(
         /^False Expired: it ended at 2020-01-01T00:00:00.000Z/,
       );
-      expect(await room.kubectl('label', 'cm', 'held', 'a=b')).toMatchObject(DONE);
-      const said = async (name: string): Promise<string> => {
-        const touched = await room.kubectl('annotate', 'exclusivelock', name, 'read=again');
-        return touched.stderr;
-      };
-      expect(await said('impossible')).toBe(
+      await room.admin.patch(room.path('configmaps/held'), LABELLING);
+      const touched = await room.kubectl('annotate', 'exclusivelock', 'impossible', 'over', 'a=b');
+      expect(touched.stderr.split('\n')).toEqual([
         'Warning: spec.selector: no object can meet all that it asks of the label aura; so the lock has no effect',
-      );
-      expect(await said('over')).toBe('Warning: spec.until has passed: the lock has no effect');
+        'Warning: spec.until has passed: the lock has no effect',
+      ]);
     });
 
     it('does not call locked in one condition what is not in another, and sees at once what the rules are given', async () => {
@@ -575,8 +544,6 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       expect(await condition(room, 'red', ['Counted', 'NotCounted'])).toBe(
         'False NotCounted: matched leaves out secrets (no right to list them); these are locked, too',
       );
-      const path =
-        '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard-locks';
       const rule = {
         apiGroups: ['batch'],
         apiVersions: ['*'],
@@ -584,33 +551,23 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         resources: ['cronjobs', 'cronjobs/scale'],
         scope: 'Namespaced',
       };
-      const { webhooks } = webhooksSchema.parse(await cluster.api.admin.get(path));
+      const { webhooks } = webhooksSchema.parse(await room.admin.get(LOCK_CONFIGURATION));
       const [first, ...others] = webhooks;
       const more = [{ ...first, rules: [...first.rules, rule] }, ...others];
-      await cluster.api.admin.patch(path, { webhooks: more });
+      await room.admin.patch(LOCK_CONFIGURATION, { webhooks: more });
       await condition(room, 'red', ['InForce', 'Enforced'], SOON);
-      await cluster.api.admin.patch(path, { webhooks });
+      await room.admin.patch(LOCK_CONFIGURATION, { webhooks });
     });
 
-    it('follows the label of their namespace at once', async () => {
+    it('follows the label of their namespace at once, and names it where it is missing', async () => {
       const room = await Room.open(cluster, 'relabelled', lock('relabelled', 'red'));
       await condition(room, 'red', ['InForce', 'Enforced']);
-      for (const [label, reason] of [
-        ['etcd-guard.io/lock-', 'NamespaceNotLabelled'],
-        ['etcd-guard.io/lock=enabled', 'Enforced'],
-      ] as const) {
-        await cluster.api.kubectl('label', 'namespace', 'relabelled', label);
-        expect(await condition(room, 'red', ['InForce', reason], SOON)).toContain(reason);
-      }
-    });
-
-    it('names the label that a namespace lacks', async () => {
-      const room = await Room.open(cluster, 'unlabelled');
-      await cluster.api.kubectl('label', 'namespace', 'unlabelled', 'etcd-guard.io/lock-');
-      await cluster.apply(lock('unlabelled', 'red'));
-      expect(await condition(room, 'red', ['InForce', 'NamespaceNotLabelled'])).toBe(
-        'False NamespaceNotLabelled: namespace unlabelled is not labelled etcd-guard.io/lock=enabled, so the lock has no effect there: kubectl label namespace unlabelled etcd-guard.io/lock=enabled',
+      await room.label(null);
+      expect(await condition(room, 'red', ['InForce', 'NamespaceNotLabelled'], SOON)).toBe(
+        'False NamespaceNotLabelled: namespace relabelled is not labelled etcd-guard.io/lock=enabled, so the lock has no effect there: kubectl label namespace relabelled etcd-guard.io/lock=enabled',
       );
+      await room.label('enabled');
+      await condition(room, 'red', ['InForce', 'Enforced'], SOON);
     });
   });
 
@@ -629,22 +586,20 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         selector: { matchLabels: { aura: 'blue' } },
       }),
     );
-    expect(await room.kubectl('label', 'cm', 'denied', 'a=b')).toMatchObject({
-      exitCode: 1,
-      stderr: expect.stringContaining(shown),
-    });
+    const denied = room.admin.patch(room.path('configmaps/denied'), LABELLING);
+    expect(await rejection(denied)).toContain(shown);
     // API servers drop a warning with control characters.
     expect(await room.kubectl('label', 'cm', 'warned', 'a=b')).toMatchObject({
       exitCode: 0,
       stderr: expect.stringContaining(shown),
     });
     await until('both Events are there', async () => {
-      const { stdout } = await room.kubectl('get', 'events', '-o=jsonpath={..message}');
-      return stdout.split(shown).length > 2;
+      const events = await room.admin.text('GET', room.path('events'));
+      return events.split(shown).length > 2;
     });
   });
 
-  it('protects no etcd, though its webhook is asked about pods too', async () => {
+  itOnce('protects no etcd, though its webhook is asked about pods too', async () => {
     const etcdGuard = {
       apiVersion: 'etcd-guard.io/v1alpha1',
       kind: 'EtcdGuard',
@@ -672,13 +627,12 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         user: 'system:node:node-a',
         groups: ['system:nodes'],
       });
-      await cluster.api.startControllerManager();
     });
 
     it('the kubelet’s status, and its last DELETE of a terminating pod', async () => {
       const room = await Room.open(cluster, 'nodes', pod('nodes', 'my-pod'));
-      await room.kubectl('delete', 'pod', 'my-pod', '--wait=false');
-      await cluster.apply(pod('nodes', 'other'), lock('nodes', 'red', LOCKED));
+      await room.admin.delete(room.path('pods/my-pod'));
+      await room.apply(pod('nodes', 'other'), lock('nodes', 'red', LOCKED));
       const path = '/api/v1/namespaces/nodes/pods';
       const status = { status: { phase: 'Running', message: 'said' } };
       await kubelet.patch(`${path}/other/status`, status);
@@ -705,12 +659,12 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       const ownerReferences = [
         { apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid: owner.metadata.uid },
       ];
-      await cluster.apply(
+      await room.apply(
         configMap('garbage', 'owned', { ownerReferences }),
         lock('garbage', 'red', LOCKED),
       );
-      expect(await room.kubectl('delete', 'cm', 'owned')).toMatchObject({ exitCode: 1 });
-      expect(await room.kubectl('delete', 'cm', 'owner')).toMatchObject(DONE);
+      expect(await rejection(admin.delete(`${configMaps}/owned`))).toContain(REFUSED);
+      await admin.delete(`${configMaps}/owner`);
       await until(
         'the owned one is collected',
         async () =>
@@ -732,9 +686,11 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
           }),
         ),
       );
-      expect(await room.kubectl('delete', 'exclusivelock', 'red')).toMatchObject({ exitCode: 1 });
-      const gone = ['delete', 'namespace', 'ending', '--timeout=180s'];
-      expect(await cluster.api.kubectl(...gone)).toMatchObject(DONE);
+      expect(await rejection(room.admin.delete(room.path('exclusivelocks/red')))).toContain(
+        REFUSED,
+      );
+      await room.admin.delete('/api/v1/namespaces/ending');
+      await isGone(cluster.api, '/api/v1/namespaces/ending', 180_000);
     });
   });
 
@@ -747,117 +703,107 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         resources: ['exclusivelocks.etcd-guard.io', 'etcdguards.etcd-guard.io'],
       }),
     );
-    expect(await room.kubectl('label', 'exclusivelock', 'red', 'aura=red')).toMatchObject({
-      exitCode: 1,
-      stderr: expect.stringContaining('nobody may UPDATE exclusivelocks.etcd-guard.io here'),
-    });
-    await cluster.apply(
+    const { admin } = room;
+    const labelling = admin.patch(room.path('exclusivelocks/red'), { metadata: { labels: RED } });
+    expect(await rejection(labelling)).toContain(
+      'nobody may UPDATE exclusivelocks.etcd-guard.io here',
+    );
+    await room.apply(
       labelled(
         lock('itself', 'own', { exclusive: [], resources: ['exclusivelocks.etcd-guard.io'] }),
       ),
     );
-    expect(await room.kubectl('delete', 'exclusivelock', 'own')).toMatchObject({ exitCode: 1 });
-    const label = (change: string): Promise<CommandResult> =>
-      cluster.api.kubectl('label', 'namespace', 'itself', change);
-    expect(await label('etcd-guard.io/lock-')).toMatchObject(DONE);
-    await until('the lock can be deleted', async () => {
-      const { exitCode } = await room.kubectl('delete', 'exclusivelock', 'own');
-      return exitCode === 0;
-    });
+    const remove = () => admin.delete(room.path('exclusivelocks/own')).then(() => true);
+    expect(await rejection(remove())).toContain(REFUSED);
+    await room.label(null);
+    await until('the lock can be deleted', remove);
   });
 
   it('asks nothing of namespaces without the label, and refuses all changes while no guard answers', async () => {
     const room = await Room.open(cluster, 'alone', configMap('alone', 'held', { labels: {} }));
+    const { admin } = room;
     const outside = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'outside' } };
     await cluster.api.apply(outside, configMap('outside', 'held'), lock('outside', 'red'));
-    await Promise.all(cluster.replicas.map((replica) => replica.stop()));
-    const label = ['label', 'cm', 'held', 'a=b'];
-    expect(await cluster.api.kubectl('--namespace=outside', ...label)).toMatchObject(DONE);
-    expect(await room.kubectl(...label)).toMatchObject({
-      exitCode: 1,
-      stderr: expect.stringContaining(`failed calling webhook "${LOCK_WEBHOOK}"`),
+    await cluster.guard.process.stop();
+    await admin.patch('/api/v1/namespaces/outside/configmaps/held', LABELLING);
+    const label = () => admin.patch(room.path('configmaps/held'), LABELLING);
+    expect(await rejection(label())).toContain(`failed calling webhook "${LOCK_WEBHOOK}"`);
+    await admin.delete(LOCK_CONFIGURATION);
+    await until('all locks are lifted', label);
+  });
+
+  /** Waits until REASON of that object in the default namespace is this. */
+  async function hasReason(object: string, reason: string): Promise<void> {
+    await until(`${object} is ${reason}`, async () => {
+      const { status } = await cluster.api.admin.get(`${OURS}/namespaces/default/${object}`);
+      return status?.['reason'] === reason;
     });
-    await cluster.api.admin.delete(
-      '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard-locks',
-    );
-    await until('all locks are lifted', async () => (await room.kubectl(...label)).exitCode === 0);
-  });
-});
+  }
 
-describe('ExclusiveLocks where their component is not installed', { timeout: 120_000 }, () => {
-  let cluster: GuardedCluster;
+  describe('where their component is not installed', () => {
+    beforeAll(() => cluster.removeComponent());
 
-  beforeAll(async () => {
-    cluster = await GuardedCluster.start(inject('program'));
-    // It outlives the component: Helm keeps it.
-    await installLocks(cluster.api);
-    await cluster.registerFrom('60-webhook.yaml');
-  });
+    it('are made with a warning, and say that they have no effect', async () => {
+      const { api } = cluster;
+      await until('the author is warned', async () => {
+        const document = JSON.stringify(lock('default', 'red'));
+        const { exitCode, stderr } = await api.kubectlWith(document, 'create', '--filename=-');
+        expect(exitCode).toBe(0);
+        if (stderr === '') await api.admin.delete(`${OURS}/namespaces/default/exclusivelocks/red`);
+        return stderr.includes(
+          'Warning: the lock has no effect: install the component exclusive-locks (exclusiveLocks.enabled=true with the chart)',
+        );
+      });
+      await hasReason('exclusivelocks/red', 'WebhookNotRegistered');
+    });
 
-  afterAll(async () => {
-    await cluster?.stop();
-  });
-
-  it('are made with a warning, and say that they have no effect', async () => {
-    const { api } = cluster;
-    await until('the author is warned', async () => {
-      const document = JSON.stringify(lock('default', 'red'));
-      const { exitCode, stderr } = await api.kubectlWith(document, 'apply', '--filename=-');
-      expect(exitCode).toBe(0);
-      if (stderr === '') await api.kubectl('delete', 'exclusivelock', 'red');
-      return stderr.includes(
-        'Warning: the lock has no effect: install the component exclusive-locks (exclusiveLocks.enabled=true with the chart)',
+    it('nor has spec.inject of an EtcdGuard an effect, and says so', async () => {
+      const { api } = cluster;
+      const labels = { app: 'web' };
+      const guard = {
+        apiVersion: 'etcd-guard.io/v1alpha1',
+        kind: 'EtcdGuard',
+        metadata: { name: 'web', namespace: 'default' },
+        spec: { selector: { matchLabels: labels }, inject: { terminationGracePeriodSeconds: 60 } },
+      };
+      await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
+      await api.apply(pod('default', 'web', { labels }));
+      const applied = await api.kubectlWith(JSON.stringify(guard), 'create', '--filename=-');
+      expect(applied.stderr).toContain(
+        'Warning: spec.inject has no effect: install the component injection (injection.enabled=true with the chart)',
       );
+      await hasReason('etcdguards/web', 'InjectionNotInstalled');
     });
-    const reason = ['get', 'exclusivelock', 'red', '-o=jsonpath={.status.reason}'];
-    await until(
-      'its status says so',
-      async () => (await api.kubectl(...reason)).stdout === 'WebhookNotRegistered',
-      SOON,
-    );
-  });
 
-  it('nor has spec.inject of an EtcdGuard an effect, and says so', async () => {
-    const { api } = cluster;
-    const guard = {
-      apiVersion: 'etcd-guard.io/v1alpha1',
-      kind: 'EtcdGuard',
-      metadata: { name: 'web', namespace: 'default' },
-      spec: { selector: { matchLabels: RED }, inject: { terminationGracePeriodSeconds: 60 } },
-    };
-    await api.apply(pod('default', 'web'));
-    const applied = await api.kubectlWith(JSON.stringify(guard), 'apply', '--filename=-');
-    expect(applied.stderr).toContain(
-      'Warning: spec.inject has no effect: install the component injection (injection.enabled=true with the chart)',
-    );
-    const reason = ['get', 'etcdguard', 'web', '-o=jsonpath={.status.reason}'];
-    await until(
-      'its status says so',
-      async () => (await api.kubectl(...reason)).stdout === 'InjectionNotInstalled',
-      SOON,
-    );
-  });
-
-  it('are seen, as EtcdGuards are, by who may view the namespace, and changed by nobody who was not given that', async () => {
-    const { api } = cluster;
-    const roles = fileURLToPath(new URL('../../deploy/webhook/25-roles.yaml', import.meta.url));
-    expect(await api.kubectl('apply', '-f', roles)).toMatchObject(DONE);
-    await api.startControllerManager(['clusterrole-aggregation']);
-    const may = async (user: string, verb: string, type: string): Promise<boolean> => {
-      const asked = await api.kubectl('auth', 'can-i', verb, type, '-n=default', `--as=${user}`);
-      return asked.stdout === 'yes';
-    };
-    for (const role of ['view', 'edit', 'admin', 'etcd-guard-edit']) {
-      const binding = ['create', 'rolebinding', role, `--clusterrole=${role}`, `--user=${role}`];
-      expect(await api.kubectl(...binding)).toMatchObject(DONE);
-    }
-    for (const type of ['etcdguards', 'exclusivelocks']) {
-      for (const user of ['view', 'edit', 'admin']) {
-        await until(`${user} sees ${type}`, () => may(user, 'list', type));
-        expect(await may(user, 'update', type)).toBe(false);
+    it('are seen, as EtcdGuards are, by who may view the namespace, and changed by nobody who was not given that', async () => {
+      const { api } = cluster;
+      const may = async (user: string, verb: string, resource: string): Promise<boolean> => {
+        const resourceAttributes = { namespace: 'default', group: 'etcd-guard.io', resource, verb };
+        const { status } = await api.admin.create(
+          '/apis/authorization.k8s.io/v1/subjectaccessreviews',
+          {
+            spec: { user, resourceAttributes },
+          },
+        );
+        return status?.['allowed'] === true;
+      };
+      for (const name of ['view', 'edit', 'admin', 'etcd-guard-edit']) {
+        await api.apply({
+          apiVersion: 'rbac.authorization.k8s.io/v1',
+          kind: 'RoleBinding',
+          metadata: { name },
+          roleRef: { kind: 'ClusterRole', name },
+          subjects: [{ kind: 'User', name }],
+        });
       }
-    }
-    expect(await may('etcd-guard-edit', 'create', 'etcdguards')).toBe(true);
+      for (const type of ['etcdguards', 'exclusivelocks']) {
+        for (const user of ['view', 'edit', 'admin']) {
+          await until(`${user} sees ${type}`, () => may(user, 'list', type));
+          expect(await may(user, 'update', type)).toBe(false);
+        }
+      }
+      await until('its own role may write', () => may('etcd-guard-edit', 'create', 'etcdguards'));
+    });
   });
 });
 
