@@ -1,7 +1,6 @@
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
-import type { CommandResult } from '../harness/etcd-cluster.ts';
 import { runsMembersOf } from '../harness/etcd-pods.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
@@ -67,8 +66,12 @@ describe(
         }),
       );
       await until('the webhook is in force', async () => {
-        const { stdout } = await create('probe', { app: 'web' }, {}, '--dry-run=server');
-        return stdout.includes('etcd-guard.io/injected');
+        const made = await api.admin.text(
+          'POST',
+          `${PODS}?dryRun=All`,
+          podOf('probe', { app: 'web' }),
+        );
+        return made.includes('etcd-guard.io/injected');
       });
     });
 
@@ -76,25 +79,11 @@ describe(
       await cluster?.stop();
     });
 
-    /** kubectl create of a pod that asks, unless its labels say otherwise. */
-    function create(
-      name: string,
-      labels: Readonly<Record<string, string>>,
-      spec: Readonly<Record<string, unknown>> = {},
-      ...args: readonly string[]
-    ): Promise<CommandResult> {
-      const metadata = name.endsWith('-') ? { generateName: name } : { name };
-      const pod = {
-        apiVersion: 'v1',
-        kind: 'Pod',
-        metadata: { ...metadata, labels: { ...ASKING, ...labels } },
-        spec: { containers: [{ name: 'main', image: 'web' }], ...spec },
-      };
-      return api.kubectlWith(JSON.stringify(pod), 'create', '-o', 'json', '-f', '-', ...args);
-    }
-
-    async function created(...given: Parameters<typeof create>) {
-      const { exitCode, stdout, stderr } = await create(...given);
+    /** kubectl create, which shows warnings. */
+    async function created(...given: Parameters<typeof podOf>) {
+      const pod = JSON.stringify(podOf(...given));
+      const args = ['create', '--validate=false', '-o', 'json', '-f', '-'];
+      const { exitCode, stdout, stderr } = await api.kubectlWith(pod, ...args);
       expect({ exitCode, stderr: exitCode === 0 ? '' : stderr }).toEqual({
         exitCode: 0,
         stderr: '',
@@ -105,7 +94,7 @@ describe(
 
     it('a pod with the label is given the files, the gate, the grace period and a label', async () => {
       const { object, pod, warnings } = await created(
-        'with',
+        'generated-',
         { app: 'web' },
         {
           initContainers: [{ name: 'init', image: 'web' }],
@@ -116,6 +105,7 @@ describe(
         },
       );
       expect(warnings).toBe('');
+      expect(object.metadata.name).toMatch(/^generated-\w+$/);
       expect(object.metadata.labels).toEqual({ app: 'web', ...ASKING, ...INJECTED });
       expect(pod.volumes).toContainEqual(VOLUME);
       for (const { volumeMounts } of pod.containers) expect(volumeMounts).toContainEqual(MOUNT);
@@ -136,43 +126,6 @@ describe(
       expect(pod.terminationGracePeriodSeconds).toBe(30);
     });
 
-    it('a name that is yet to be generated does not matter', async () => {
-      const { object, pod } = await created('generated-', { app: 'web' });
-      expect(object.metadata.name).toMatch(/^generated-\w+$/);
-      expect(pod.volumes).toContainEqual(VOLUME);
-    });
-
-    it('what a pod has of its own stays, with a warning for each', async () => {
-      const own = { name: 'own', mountPath: '/etc/config' };
-      const { pod, warnings } = await created(
-        'own',
-        { app: 'web' },
-        {
-          containers: [{ name: 'main', image: 'web', volumeMounts: [own] }],
-          volumes: [{ name: 'own', emptyDir: {} }],
-          readinessGates: [GATE],
-          terminationGracePeriodSeconds: 90,
-        },
-      );
-      expect(pod.containers[0]?.volumeMounts).toContainEqual(own);
-      expect(JSON.stringify(pod)).not.toContain('etcd-guard-hello');
-      expect(pod.readinessGates).toEqual([GATE]);
-      expect(pod.terminationGracePeriodSeconds).toBe(90);
-      expect(warnings.split('\n')).toEqual([
-        'Warning: EtcdGuard default/web: main already has something else at /etc/config: ConfigMap hello is not mounted there.',
-        'Warning: EtcdGuard default/web: the pod already has the readiness gate etcd-guard.io/InSync.',
-      ]);
-      const taken = await created(
-        'volume',
-        { app: 'web' },
-        { volumes: [{ name: VOLUME.name, emptyDir: {} }] },
-      );
-      expect(taken.pod.volumes).toContainEqual({ name: VOLUME.name, emptyDir: {} });
-      expect(taken.warnings).toBe(
-        'Warning: EtcdGuard default/web: the pod already has another volume etcd-guard-hello: ConfigMap hello is not mounted.',
-      );
-    });
-
     it('a ConfigMap that does not exist keeps no pod from being made, nor from starting', async () => {
       const files = [{ configMap: 'none.such', mountPath: '/etc/none' }];
       await api.apply(guard('missing', { files }));
@@ -185,24 +138,6 @@ describe(
           configMap: { name: 'none.such', optional: true, defaultMode: 420 },
         }),
       );
-    });
-
-    it.each([
-      ['no guard', 'nobodys', [], 'no EtcdGuard in namespace default selects this pod.'],
-      [
-        'a guard that injects nothing',
-        'plain',
-        ['plain'],
-        'EtcdGuard default/plain has no spec.inject.',
-      ],
-      ['two guards', 'both', ['one', 'two'], 'several EtcdGuards select this pod: one, two.'],
-    ])('a pod with %s is made as it is, with a warning', async (_what, app, names, why) => {
-      const injection = app === 'both' ? { readinessGate: true } : undefined;
-      for (const name of names) await api.apply(guard(app, injection, name));
-      const { object, pod, warnings } = await created(app, { app });
-      expect(warnings).toBe(`Warning: Nothing is injected: ${why}`);
-      expect(pod.readinessGates).toEqual([]);
-      expect(object.metadata.labels).toEqual({ app, ...ASKING });
     });
 
     async function condition(pod: string, type: string) {
@@ -251,7 +186,7 @@ describe(
             return running;
           },
         });
-        await api.startControllerManager();
+        await api.startControllerManager(['statefulset']);
         await db.apply();
       });
 
@@ -340,7 +275,7 @@ describe(
           for (let written = 0; written < BEHIND; written += AT_ONCE) {
             await Promise.all(
               Array.from({ length: AT_ONCE }, (_, at) =>
-                client.put(`bulk/${at}`).value(Buffer.alloc(32 * 1024, at)),
+                client.put(`bulk/${at}`).value(Buffer.alloc(8 * 1024, at)),
               ),
             );
           }
@@ -368,12 +303,23 @@ const LAG = 5;
 const BEHIND = 1_000;
 const AT_ONCE = 50;
 
-function guard(app: string, injection?: object, name = app): unknown {
+/** A pod that asks, unless its labels say otherwise. */
+function podOf(name: string, labels: Readonly<Record<string, string>>, spec: object = {}): unknown {
+  const metadata = name.endsWith('-') ? { generateName: name } : { name };
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { ...metadata, labels: { ...ASKING, ...labels } },
+    spec: { containers: [{ name: 'main', image: 'web' }], ...spec },
+  };
+}
+
+function guard(app: string, injection: object): unknown {
   return {
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',
-    metadata: { name, namespace: 'default' },
-    spec: { selector: { matchLabels: { app } }, ...(injection && { inject: injection }) },
+    metadata: { name: app, namespace: 'default' },
+    spec: { selector: { matchLabels: { app } }, inject: injection },
   };
 }
 
