@@ -1,10 +1,11 @@
 import { rm } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
+import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
 import { bindClaim, CLAIM_PROTECTION, CLAIMS, onClaims } from '../harness/claims.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import { runsMembersOf } from '../harness/etcd-pods.ts';
+import { claim as claimManifest, runsMembersOf } from '../harness/etcd-pods.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
@@ -17,6 +18,9 @@ import { until } from '../harness/until.ts';
 const REFUSED = 'admission webhook "claims.etcd-guard.io" denied the request: ';
 /** How often somebody deletes all claims. */
 const SLIPS = 8;
+const PODS = '/api/v1/namespaces/default/pods';
+const STATEFUL_SETS = '/apis/apps/v1/namespaces/default/statefulsets';
+const DRY_RUN = { dryRun: ['All'] };
 const CONFIGURATION =
   '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const configurationSchema = z.object({ webhooks: z.array(z.looseObject({ name: z.string() })) });
@@ -85,8 +89,8 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
   }
 
   /** What is said of the deletion. */
-  async function remove(claim: string): Promise<string> {
-    return (await api.kubectl('delete', 'pvc', claim, '--dry-run=server')).stderr;
+  function remove(claim: string): Promise<string> {
+    return api.admin.delete(`${CLAIMS}/${claim}`, DRY_RUN).then(() => '', String);
   }
 
   it('are replaced with the commands that the refusal names', async () => {
@@ -111,11 +115,20 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     const said: string[] = [];
     const over = new AbortController();
     const write = async (): Promise<void> => {
+      const hosts = db.etcd.members.map(({ clientUrl }) => clientUrl);
+      const client = new Etcd3({
+        hosts,
+        defaultCallOptions: () => ({ deadline: Date.now() + 2_000 }),
+      });
       for (let n = 0; !over.signal.aborted; n += 1) {
-        const { exitCode } = await db.etcd.etcdctl('put', `key-${n}`, 'value');
-        if (exitCode === 0) written.push(`key-${n}`);
+        const putting = client.put(`key-${n}`).value('value').exec();
+        await putting.then(
+          () => written.push(`key-${n}`),
+          () => undefined,
+        );
         await delay(100);
       }
+      client.close();
     };
     const slip = async (): Promise<void> => {
       for (let n = 0; n < SLIPS; n += 1) {
@@ -128,8 +141,8 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
       while (!over.signal.aborted) {
         await replaceThose(await api.admin.list(CLAIMS));
         // Its controller waits longer after each claim that it finds Terminating, up to a quarter of an hour.
-        const now = `at=${Date.now()}`;
-        await api.kubectl('annotate', 'statefulset', 'db', now, '--overwrite');
+        const annotations = { at: `${Date.now()}` };
+        await api.admin.patch(`${STATEFUL_SETS}/db`, { metadata: { annotations } });
         await delay(1_000);
       }
     };
@@ -153,13 +166,46 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     expect(written.filter((key) => !kept.has(key))).toEqual([]);
   });
 
-  async function mayGo(pod: string): Promise<boolean> {
-    return (await api.kubectl('delete', 'pod', pod, '--dry-run=server')).exitCode === 0;
+  function mayGo(pod: string): Promise<boolean> {
+    return api.admin.delete(`${PODS}/${pod}`, DRY_RUN).then(
+      () => true,
+      () => false,
+    );
   }
 
-  async function unjudged(...args: readonly string[]): Promise<void> {
-    await until(args.join(' '), async () => (await api.kubectl(...args)).exitCode === 0);
-  }
+  it('of ordinary pods that a guard only injects files into go', async () => {
+    const labels = { app: 'web' };
+    const container = {
+      name: 'web',
+      image: 'web:1',
+      volumeMounts: [{ name: 'data', mountPath: '/data' }],
+    };
+    await api.apply(
+      claimManifest('uploads'),
+      {
+        apiVersion: 'etcd-guard.io/v1alpha1',
+        kind: 'EtcdGuard',
+        metadata: { name: 'web' },
+        spec: { selector: { matchLabels: labels }, inject: { readinessGate: true } },
+      },
+      {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name: 'web', labels },
+        spec: {
+          nodeName: 'none',
+          containers: [container],
+          volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'uploads' } }],
+        },
+      },
+    );
+    await bindClaim(api, await api.admin.get(`${CLAIMS}/uploads`));
+    await api.admin.delete(`${CLAIMS}/uploads`);
+    const line = await until('it is logged', () =>
+      cluster.replicas.flatMap(({ log }) => log).find((one) => one['claim'] === 'uploads'),
+    );
+    expect(line).toMatchObject({ decision: 'allow', reason: 'NotAMember' });
+  });
 
   describe('that has lost its quorum', () => {
     let down: StatefulEtcd;
@@ -190,7 +236,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     it('keep a dead member whose claim goes with it when the StatefulSet is scaled down', async () => {
       const since = new Date();
       const spec = { replicas: 2, persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } };
-      await unjudged('patch', 'statefulset', 'down', '-p', JSON.stringify({ spec }));
+      await until('it passes unjudged', () => api.admin.patch(`${STATEFUL_SETS}/down`, { spec }));
       expect(await cluster.decided('down-2', since)).toMatchObject({
         user: 'system:serviceaccount:kube-system:statefulset-controller',
         decision: 'deny',
@@ -199,7 +245,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
 
     it('keep a dead member whose claim is Terminating', async () => {
       expect(await mayGo('down-1')).toBe(true);
-      await unjudged('delete', 'pvc', 'data-down-1', '--wait=false');
+      await until('it passes unjudged', () => api.admin.text('DELETE', `${CLAIMS}/data-down-1`));
       expect(await api.kubectl('delete', 'pod', 'down-1')).toMatchObject({
         exitCode: 1,
         stderr: expect.stringContaining('claim data-down-1'),
@@ -218,14 +264,16 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
   async function replaceThose(claims: readonly KubeObject[]): Promise<void> {
     for (const { metadata } of claims) {
       if (metadata.deletionTimestamp === undefined) continue;
-      await api.kubectl('delete', 'pod', metadata.name.replace('data-', ''), '--wait=false');
+      // Refused while another one is being replaced.
+      await api.admin
+        .delete(`${PODS}/${metadata.name.replace('data-', '')}`)
+        .catch(() => undefined);
     }
   }
 
   async function evict(name: string): Promise<boolean> {
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } };
-    const path = `/api/v1/namespaces/default/pods/${name}/eviction`;
-    await api.admin.text('POST', path, eviction);
+    await api.admin.text('POST', `${PODS}/${name}/eviction`, eviction);
     return true;
   }
 });
