@@ -153,7 +153,7 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
         firstHost: 131,
         podManagementPolicy: 'Parallel',
       });
-      await api.startControllerManager();
+      await api.startControllerManager(['statefulset', 'garbagecollector']);
     });
 
     afterAll(async () => {
@@ -225,36 +225,6 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
       await isGone(api, path, 90_000);
       expect(await db.pods()).toStrictEqual([]);
       expect(db.refusals).toStrictEqual([]);
-    });
-
-    it('whose owner is deleted runs on until its EtcdGuard is suspended, as docs/operating.md says', async () => {
-      await cluster.registerFrom('60-webhook.yaml');
-      const owner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'owner' };
-      const { name, ...type } = owner;
-      await api.apply({ ...type, metadata: { name, namespace: 'default' } });
-      const { metadata } = await api.admin.get(`/api/v1/namespaces/default/configmaps/${name}`);
-      const path = '/apis/apps/v1/namespaces/default/statefulsets/db';
-      const ownerReferences = [{ ...owner, uid: metadata.uid }];
-      await api.admin.patch(path, { metadata: { ownerReferences } });
-      expect(await api.kubectl('delete', 'configmap', name)).toMatchObject({ exitCode: 0 });
-      await until('the garbage collector is refused the StatefulSet', () =>
-        cluster.replicas
-          .flatMap(({ log }) => log)
-          .some(
-            (line) =>
-              line['statefulSet'] === 'db' &&
-              line['user'] === COLLECTOR &&
-              line['decision'] === 'deny',
-          ),
-      );
-      expect(await db.pods()).toHaveLength(3);
-
-      const suspend = JSON.stringify({ spec: { suspend: true } });
-      await api.kubectl('patch', 'etcdguard', 'db', '--type=merge', '-p', suspend);
-      await isGone(api, path, 90_000);
-      await until('its pods are gone', async () => (await db.pods()).length === 0, {
-        timeoutMs: 90_000,
-      });
     });
   });
 });

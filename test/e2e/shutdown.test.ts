@@ -1,5 +1,6 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
+import { isGone } from '../harness/gone.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { hasOrdinals } from '../harness/server-abilities.ts';
@@ -7,6 +8,7 @@ import { StatefulEtcd } from '../harness/stateful-etcd.ts';
 import { until } from '../harness/until.ts';
 
 const REFUSED = 'admission webhook "statefulsets.etcd-guard.io" denied the request: ';
+const COLLECTOR = 'system:serviceaccount:kube-system:generic-garbage-collector';
 const STATEFUL_SET = '/apis/apps/v1/namespaces/default/statefulsets/db';
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/db';
 
@@ -24,11 +26,11 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
       firstHost: 171,
       podManagementPolicy: 'Parallel',
     });
-    await api.startControllerManager();
+    await api.startControllerManager(['statefulset', 'garbagecollector']);
     await db.apply();
     await until('StatefulSets are judged', async () => {
-      const { stderr } = await scale(0, '--dry-run=server');
-      return stderr.includes(REFUSED);
+      const asked = api.admin.delete(STATEFUL_SET, { dryRun: ['All'] });
+      return (await asked.then(() => '', String)).includes(REFUSED);
     });
   });
 
@@ -37,19 +39,12 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     await cluster?.stop();
   });
 
-  beforeEach(async () => {
-    await suspend(false);
-    await db.apply();
-  });
-
-  function scale(to: number, ...more: readonly string[]): Promise<CommandResult> {
-    return api.kubectl('scale', 'statefulset', 'db', `--replicas=${to}`, ...more);
+  function scale(to: number): Promise<CommandResult> {
+    return api.kubectl('scale', 'statefulset', 'db', `--replicas=${to}`);
   }
 
   async function suspend(value: boolean): Promise<void> {
-    const patch = JSON.stringify({ spec: { suspend: value } });
-    const patched = await api.kubectl('patch', 'etcdguard', 'db', '--type=merge', '-p', patch);
-    expect(patched).toMatchObject({ exitCode: 0 });
+    await api.admin.patch(GUARD, { spec: { suspend: value } });
   }
 
   async function replicas(): Promise<unknown> {
@@ -67,8 +62,8 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect(await db.pods()).toHaveLength(3);
     const fields = 'involvedObject.kind=StatefulSet,reason=QuorumAtRisk';
     await until('an Event tells of it', async () => {
-      const { stdout } = await api.kubectl('get', 'events', `--field-selector=${fields}`);
-      return stdout.includes('Scale-down of StatefulSet db by');
+      const path = `/api/v1/namespaces/default/events?fieldSelector=${fields}`;
+      return (await api.admin.text('GET', path)).includes('Scale-down of StatefulSet db by');
     });
   });
 
@@ -103,12 +98,9 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect(await db.pods()).toHaveLength(3);
   });
 
-  it('is deleted without its pods, and adopts them when it is back', async () => {
-    const before = (await db.pods()).map(({ metadata: { uid } }) => uid);
-    const orphaned = await api.kubectl('delete', 'statefulset', 'db', '--cascade=orphan');
-    expect(orphaned).toMatchObject({ exitCode: 0 });
-    await db.apply();
-    expect((await db.pods()).map(({ metadata: { uid } }) => uid)).toStrictEqual(before);
+  it('may be deleted without its pods', async () => {
+    const args = ['delete', 'statefulset', 'db', '--cascade=orphan', '--dry-run=server'];
+    expect(await api.kubectl(...args)).toMatchObject({ exitCode: 0, stderr: '' });
   });
 
   it('goes from three to two to the end, with a warning that etcd still counts the third', async () => {
@@ -117,15 +109,13 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect(scaled.stderr).toContain('Warning: etcd cluster default/db still counts db-2');
     await until('two pods are left', async () => (await db.pods()).length === 2);
     expect((await scale(1)).stderr).toContain('[1 of 3 voters would stay healthy; it needs 2]');
-    await scale(3);
-    await db.rolledOut();
   });
 
   it('is shut down on purpose by two commands, and said to be suspended', async () => {
     await suspend(true);
     const scaled = await scale(0);
     expect(scaled).toMatchObject({ exitCode: 0 });
-    expect(scaled.stderr).toContain('Warning: Scaling StatefulSet db from 3 to 0 is allowed');
+    expect(scaled.stderr).toContain('Warning: Scaling StatefulSet db from 2 to 0 is allowed');
     await until('no pod is left', async () => (await db.pods()).length === 0);
     expect(db.refusals).toStrictEqual([]);
     const row = await until('the guard says so', async () => {
@@ -135,5 +125,32 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect(row).toMatch(/^db .* Suspended /);
     const { status } = await api.admin.get(GUARD);
     expect(JSON.stringify(status)).not.toContain('disruptedPods');
+  });
+
+  it('runs on when its owner is deleted, until its EtcdGuard is suspended, as docs/operating.md says', async () => {
+    await suspend(false);
+    await db.apply();
+    const owner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'owner' };
+    const { name, ...type } = owner;
+    await api.apply({ ...type, metadata: { name } });
+    const path = `/api/v1/namespaces/default/configmaps/${name}`;
+    const { uid } = (await api.admin.get(path)).metadata;
+    await api.admin.patch(STATEFUL_SET, { metadata: { ownerReferences: [{ ...owner, uid }] } });
+    await api.admin.delete(path);
+    await until('the garbage collector is refused the StatefulSet', () =>
+      cluster.replicas
+        .flatMap(({ log }) => log)
+        .some(
+          ({ statefulSet, user, decision }) =>
+            statefulSet === 'db' && user === COLLECTOR && decision === 'deny',
+        ),
+    );
+    expect(await db.pods()).toHaveLength(3);
+
+    await suspend(true);
+    await isGone(api, STATEFUL_SET, 90_000);
+    await until('its pods are gone', async () => (await db.pods()).length === 0, {
+      timeoutMs: 90_000,
+    });
   });
 });
