@@ -324,6 +324,23 @@ describe('/events', () => {
     follower.close();
   });
 
+  it('tells within two seconds of what changes right after a look', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
+    try {
+      put(guardLook());
+      const follower = await Follower.open();
+      await until('a look', () => looked.length === 1);
+      put(guardLook({ silent: [2] }));
+      await vi.advanceTimersByTimeAsync(1_999);
+      const news = await follower.hears(({ guards: list }) => /2 of 3 voters/.test(list ?? ''));
+      expect(Object.keys(news)).toContain('guards');
+      follower.close();
+      await until('no clock', () => vi.getTimerCount() === 0);
+    } finally {
+      vi.useRealTimers();
+    }
+  });
+
   it('asks nobody, and has no clock, once nobody watches', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     try {
