@@ -102,8 +102,8 @@ export class Connections {
   }
 }
 
-type Members = GuardSpec['members'];
-type Tls = NonNullable<Members['tls']>;
+type MembersSpec = GuardSpec['members'];
+type Tls = NonNullable<MembersSpec['tls']>;
 type KeyOfObject = Pick<Source, 'name' | 'key'>;
 
 const DEFAULT_USER = 'root';
@@ -114,7 +114,7 @@ type NamedSources = Readonly<
 >;
 
 /** Collects the references in `spec.members.tls` and `spec.members.auth`. */
-function sourcesNamed(namespace: string, { tls = {}, auth = {} }: Members): NamedSources {
+function sourcesNamed(namespace: string, { tls = {}, auth = {} }: MembersSpec): NamedSources {
   const at = (kind: 'Secret' | 'ConfigMap', of: KeyOfObject | undefined, field: string) =>
     of === undefined
       ? null
@@ -143,7 +143,11 @@ function nodeFile(key: string): Source {
 }
 
 /** Throws an Unusable that names the object and key at fault. */
-function settingsFrom(members: Members, named: NamedSources, sources: Sources): ConnectionSettings {
+function settingsFrom(
+  members: MembersSpec,
+  named: NamedSources,
+  sources: Sources,
+): ConnectionSettings {
   const { tls, auth } = members;
   const { username, password } = named;
   const line = (source: Source): string => {

@@ -8,8 +8,8 @@ import { messageOf } from '../../text/error.ts';
  * What can't be used of certificates and key, and OpenSSL's words against it, which repeat nothing of the
  * content; null: all can.
  */
-export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, TlsPart>) {
-  const checks: Readonly<Record<TlsPart, () => unknown>> = {
+export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, PemName>) {
+  const checks: Readonly<Record<PemName, () => unknown>> = {
     ca: () => ca !== null && checkAuthorities(ca.toString('latin1')),
     cert: () => cert !== null && createSecureContext({ cert }),
     key: () => cert !== null && key !== null && checkKey(cert, key),
@@ -24,7 +24,7 @@ export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, TlsPart>) {
   return null;
 }
 
-type TlsPart = 'ca' | 'cert' | 'key';
+type PemName = 'ca' | 'cert' | 'key';
 
 /** Throws unless the key is the certificate's. Of one with a passphrase OpenSSL says now this, now that. */
 function checkKey(cert: Buffer, key: Buffer): void {
