@@ -43,6 +43,15 @@ run() {
 # serves TYPE: whether the server knows such objects; one that it does not know is not there either.
 serves() { [ -n "$dry_run" ] || "${kubectl[@]}" get "$1" -A --ignore-not-found >/dev/null 2>&1; }
 
+# granted_by_init: "NAMESPACE NAME" of each Role that init has printed, and bound to the guard alone. Whoever
+# made the namespace etcd-guard anew could else read these Secrets.
+granted_by_init() {
+  if [ -n "$dry_run" ]; then echo 'NAMESPACE etcd-guard-NAME'; return; fi
+  local each='{.metadata.namespace} {.metadata.name} {.roleRef.kind}/{.roleRef.name} {.subjects[*].namespace}/{.subjects[*].name}'
+  "${kubectl[@]}" get rolebindings -A -o "jsonpath={range .items[*]}$each{\"\\n\"}{end}" |
+    awk '$2 ~ /^etcd-guard-/ && $3 == "Role/" $2 && $4 == "etcd-guard/etcd-guard" && NF == 4 { print $1, $2 }'
+}
+
 if [ -z "$dry_run" ]; then
   "${kubectl[@]}" get namespaces >/dev/null || { say 'the API server does not answer: nothing was changed'; exit 1; }
 fi
@@ -84,6 +93,10 @@ if [ -z "$keep_guards" ]; then
   for name in etcd-guard-secrets etcd-guard-client-tls; do
     run 'the rights to Secrets' delete rolebinding,role -A --field-selector="metadata.name=$name"
   done
+  granted="$(granted_by_init)" || { say 'failed: the rights that init has printed'; failed=1; }
+  while read -r namespace name; do
+    [ -z "$name" ] || run 'the rights to Secrets' delete rolebinding,role -n "$namespace" "$name" --ignore-not-found
+  done <<<"$granted"
   run 'the EtcdGuards and their definition' delete crd etcdguards.etcd-guard.io --ignore-not-found
   run 'the ExclusiveLocks and their definition' delete crd exclusivelocks.etcd-guard.io --ignore-not-found
   for label in etcd-guard.io/protect etcd-guard.io/lock; do

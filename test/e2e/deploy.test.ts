@@ -394,6 +394,13 @@ describe('on a real API server', () => {
     return result.stderr;
   }
 
+  /** A Role in the namespace etcd, and a binding of that name for these service accounts. */
+  async function grant(name: string, ...accounts: readonly string[]): Promise<void> {
+    await done('create', 'role', name, '-n=etcd', '--verb=get', '--resource=secrets');
+    const subjects = accounts.map((account) => `--serviceaccount=${account}`);
+    await done('create', 'rolebinding', name, '-n=etcd', `--role=${name}`, ...subjects);
+  }
+
   /** Until etcd's pods are there, made by the StatefulSet controller; nothing runs them. */
   async function etcdPods(): Promise<void> {
     await until('etcd has its three pods', async () => {
@@ -658,7 +665,16 @@ describe('on a real API server', () => {
       expect(await done('get', 'etcdguards', '-n', 'etcd', '-o', 'name')).toContain('etcd');
 
       await done('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/injected=true');
+      // As init prints it, and two that people have made.
+      await grant('etcd-guard-kv', 'etcd-guard:etcd-guard');
+      await grant('etcd-guard-shared', 'etcd-guard:etcd-guard', 'backup:backup');
+      await grant('mine', 'etcd-guard:etcd-guard');
       const first = await uninstall();
+      expect((await done('get', 'roles,rolebindings', '-n=etcd', '-o=name')).split('\n')).toEqual(
+        ['role', 'rolebinding'].flatMap((kind) =>
+          ['etcd-guard-shared', 'mine'].map((name) => `${kind}.rbac.authorization.k8s.io/${name}`),
+        ),
+      );
       expect(first).toContain('until they are replaced: 1. They');
       expect(first).toContain('etcd-guard is gone, and nothing else of it is left');
       await done('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/injected-');
