@@ -82,13 +82,13 @@ export class Authentication {
     if (refusal === 'user name not found') {
       return this.#credentials === null
         ? `this etcd wants a user for ${method}: the client certificate's common name is not one, and no other is configured (${refusal})`
-        : `this etcd has no user '${this.#credentials.username}' (${refusal})`;
+        : `this etcd has no user '${shownName(this.#credentials)}' (${refusal})`;
     }
     if (refusal !== 'permission denied') return refusal;
     const user =
       this.#credentials === null
         ? "the client certificate's user"
-        : `user '${this.#credentials.username}'`;
+        : `user '${shownName(this.#credentials)}'`;
     return `${user} lacks the root role, which this etcd wants for ${method} (${refusal})`;
   }
 
@@ -130,8 +130,9 @@ export class Authentication {
 
   async #authenticate(
     connection: Requester,
-    { username, password }: Credentials,
+    credentials: Credentials,
   ): Promise<Outcome<Interceptor>> {
+    const { username, password } = credentials;
     const window = requestWindow(this.#clock, this.#clock.now() + AUTHENTICATE_MS);
     const outcome = await connection.request(
       {
@@ -141,10 +142,15 @@ export class Authentication {
       window,
       null,
     );
-    if (!outcome.ok) return { ok: false, failure: failedToAuthenticate(username, outcome.failure) };
+    if (!outcome.ok)
+      return { ok: false, failure: failedToAuthenticate(shownName(credentials), outcome.failure) };
     this.#token = tokenOf(outcome.value.token);
     return { ok: true, value: this.#token };
   }
+}
+
+function shownName({ username, shownAs = username }: Credentials): string {
+  return shownAs;
 }
 
 /** etcd had answered before it was asked to authenticate: whatever went wrong then, it is not silent. */

@@ -12,7 +12,12 @@ export interface MemberEndpoint {
 /** How to reach the members of one cluster; file contents, already read. */
 export interface ConnectionSettings {
   readonly tls: TlsSettings | null;
-  readonly auth: { readonly username: string; readonly password: string } | null;
+  readonly auth: {
+    readonly username: string;
+    readonly password: string;
+    /** What messages have in place of the name, where that must not be shown. */
+    readonly shownAs?: string;
+  } | null;
 }
 
 /** PEM contents, and the name that members' certificates are checked against. */

@@ -96,14 +96,27 @@ interface ContainerVariables {
   inShell(text: string): string;
 }
 
+/** Variables that each name the one before twice come to gigabytes within thirty lines. */
+const MOST_INSERTED = 65_536;
+
+/** Passes values on until they are too much together; the rest is unknown. */
+function sparingly(): (value: string) => string {
+  let left = MOST_INSERTED;
+  return (value) => {
+    left -= value.length;
+    return left < 0 ? UNKNOWN_VALUE : value;
+  };
+}
+
 function environmentOf(container: Json, pod: Json): ContainerVariables {
   const values = new Map<string, string>();
   // Whatever comes from there may define any variable.
   const elsewhere = listOf(container['envFrom']).length > 0 ? UNKNOWN_VALUE : undefined;
+  const inserted = sparingly();
   const expand = (text: string): string =>
     text.includes('$')
       ? text.replaceAll(/\$(?:\$|\(([^)]*)\))/g, (whole, name?: string) =>
-          name === undefined ? '$' : (values.get(name) ?? elsewhere ?? whole),
+          name === undefined ? '$' : inserted(values.get(name) ?? elsewhere ?? whole),
         )
       : text;
   for (const entry of listOf(container['env'])) {
@@ -117,12 +130,14 @@ function environmentOf(container: Json, pod: Json): ContainerVariables {
     value: (name) => values.get(name),
     expand,
     // What a command prints, and what a variable's default is, can't be told here.
-    inShell: (text) =>
-      text
+    inShell: (text) => {
+      const insertedHere = sparingly();
+      return text
         .replace(/(?:`|\$\(|\$\{\w*\W(?<!\})).*/s, UNKNOWN_VALUE)
         .replaceAll(/\$(?:\{(\w+)\}|(\w+))/g, (_whole, braced?: string, plain?: string) =>
-          inShell(braced ?? plain ?? ''),
-        ),
+          insertedHere(inShell(braced ?? plain ?? '')),
+        );
+    },
   };
 }
 

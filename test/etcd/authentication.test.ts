@@ -149,6 +149,15 @@ describe('Authentication', () => {
     });
   });
 
+  it.each(['user name not found', 'permission denied'])(
+    'names no hidden user after "%s"',
+    async (words) => {
+      const hidden = new Authentication({ ...CREDENTIALS, shownAs: 'hidden' }, systemClock);
+      const outcome = await ask(hidden, new FakeMember('user name is empty', words));
+      expect(JSON.stringify(outcome)).toContain("user 'hidden'");
+    },
+  );
+
   it('says that the user is gone', async () => {
     const member = new FakeMember('user name is empty', 'user name not found');
     expect(await ask(new Authentication(CREDENTIALS, systemClock), member)).toEqual({

@@ -68,7 +68,7 @@ export class Connections {
     const all = Object.values(named).filter((source) => source !== null);
     const sources = await readSources(this.#readers, namespace, all, withinMs);
     try {
-      const settings = settingsFrom(spec.members, named, sources);
+      const settings = settingsFrom(spec.members, named, sources, this.#readsAllSecrets);
       return { etcd: this.#connection(guard.uid, settings, named) };
     } catch (error) {
       if (error instanceof Unusable) return { fault: error.message, passes: error.passes };
@@ -147,6 +147,7 @@ function settingsFrom(
   members: MembersSpec,
   named: NamedSources,
   sources: Sources,
+  readsAllSecrets: boolean,
 ): ConnectionSettings {
   const { tls, auth } = members;
   const { username, password } = named;
@@ -161,6 +162,9 @@ function settingsFrom(
     auth: password && {
       username: username === null ? (auth?.user ?? DEFAULT_USER) : line(username),
       password: line(password),
+      // Else whoever may write an EtcdGuard could read any Secret of its namespace in the status.
+      ...(readsAllSecrets &&
+        username && { shownAs: `(${username.key} of Secret ${username.name})` }),
     },
   };
 }

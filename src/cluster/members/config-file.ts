@@ -7,6 +7,9 @@ import type { DataPlace } from '../../decision/situation.ts';
 import { dataPlaceOf, etcdContainers } from './data-place.ts';
 import { ApiError, orApiError, type KubernetesObject } from '../api/api.ts';
 
+/** Reviews wait while YAML is parsed, for minutes if it has 1 MiB. etcd's sample, with all comments, has 4 KiB. */
+export const LONGEST_CONFIG_FILE = 16_384;
+
 /** Reads a ConfigMap of the pod's namespace. */
 type ReadConfigMap = (name: string) => Promise<KubernetesObject | null>;
 
@@ -50,6 +53,7 @@ async function contentOf(
 
 /** Reads the paths from a config file, with which etcd heeds neither flags nor variables. */
 function pathsIn(text: string): Pick<EtcdOptions, 'dataDir' | 'walDir' | 'configFile'> | Error {
+  if (text.length > LONGEST_CONFIG_FILE) return new Error('it has more than 16 KiB');
   try {
     const options = recordOf(parse(text));
     const path = (name: string): string | null => nonEmpty(options[name]);

@@ -3,6 +3,7 @@ import { etcdOptionsOf, UNKNOWN_VALUE, type ToldOptions } from '../../pods/etcd-
 import { asRecord, listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
 import { filledFrom, sourceOfFile } from '../../pods/mounted-file.ts';
 import { mountsIn } from '../../pods/volumes.ts';
+import { LONGEST_CONFIG_FILE } from './config-file.ts';
 
 /**
  * What ConfigMaps of one namespace hold, by name; those that are missing were not read. Secrets may stand beside
@@ -31,6 +32,9 @@ export function settingsOf(container: Json, pod: Json, configMaps: ConfigMaps): 
   return path === null ? told : { ...inFile({}), hidden: shown(path) };
 }
 
+/** Of the files that may be its config file. */
+const MOST_PARSED = 4;
+
 /**
  * The file at that path; else, as a script may copy it or a wrapper fetch it from a sidecar, another one of the
  * pod's: rather one that the command names.
@@ -39,7 +43,9 @@ function configFileOf(path: string | null, { container, pod, configMaps }: Files
   const [own] = path === null ? [] : filesAt([path], { container, pod, configMaps });
   if (own !== undefined) return recordIn(own);
   const all = configMapsOf(pod).flatMap((name) => Object.values(configMaps.get(name) ?? {}));
-  const likely = [...filesNamedBy({ container, pod, configMaps }), ...all];
+  const likely = [...new Set([...filesNamedBy({ container, pod, configMaps }), ...all])]
+    .filter((text) => /listen-client-urls|initial-cluster/.test(text))
+    .slice(0, MOST_PARSED);
   return likely.map(configFileIn).find((file) => file !== null) ?? null;
 }
 
@@ -86,15 +92,15 @@ function textsIn(value: unknown): readonly string[] {
 
 /** Parses a config file; null: it is none of etcd's. */
 function configFileIn(text: string): Json | null {
-  if (!/listen-client-urls|initial-cluster/.test(text)) return null;
   const file = recordIn(text);
   return file !== null && ('listen-client-urls' in file || 'initial-cluster' in file) ? file : null;
 }
 
-/** Parses a mapping; null: it is no YAML, or only a text. */
+/** Parses a mapping; null: it is no YAML, only a text, or too long. */
 function recordIn(text: string): Json | null {
+  if (text.length > LONGEST_CONFIG_FILE) return null;
   try {
-    return asRecord(parse(text, { logLevel: 'silent' }));
+    return asRecord(parse(text, { logLevel: 'silent', uniqueKeys: false }));
   } catch {
     return null;
   }
@@ -144,7 +150,7 @@ interface Files {
 function filesNamedBy({ container, pod, configMaps }: Files): readonly string[] {
   const words = [...listOf(container['command']), ...listOf(container['args'])].map(stringOf);
   const paths = words.flatMap((word) => word.match(/(?<![^\s;&|"'])\/[^\s;&|"']+/g) ?? []);
-  return filesAt(paths, { container, pod, configMaps });
+  return filesAt([...new Set(paths)], { container, pod, configMaps });
 }
 
 /** What is at these paths, as far as it was read. */

@@ -76,6 +76,13 @@ describe('what is connected with', () => {
     });
   });
 
+  test('a user from a Secret that messages do not name, while all Secrets may be read', async () => {
+    const connect = vi.fn<(settings: ConnectionSettings) => FakeEtcd>(() => new FakeEtcd([]));
+    connections = new Connections(api, connect, undefined, true);
+    await connections.to(guard({ auth: AUTH }), 1_000);
+    expect(connect.mock.lastCall?.[0].auth?.shownAs).toBe('(username of Secret auth)');
+  });
+
   test('no certificate of our own, where the Secret has none', async () => {
     api.put(secretObject('tls', { 'ca.crt': pem['ca.crt'] }));
     await connections.to(guard({ tls: { secretName: 'tls' } }), 1_000);
