@@ -193,6 +193,8 @@ export interface Reservation {
   readonly reason: Reason;
   /** The member that leadership is handed to, while this entry lives. */
   readonly handOffTo: MemberId | null;
+  /** Nobody has asked for it: a check of a drain supposes that this pod goes first. It changes words alone. */
+  readonly supposed?: true;
 }
 
 /** Why nothing more can be found out, in words. */

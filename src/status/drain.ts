@@ -23,6 +23,7 @@ export function assumingGone(
         ageMs: 0,
         reason: 'Spared',
         handOffTo: null,
+        supposed: true,
       }));
       const clusters = found.clusters.map((cluster) => ({
         ...cluster,

@@ -63,6 +63,7 @@ function leaving(member: MemberView, { situation }: Case): Absence | null {
   if (isDeleted || entry === undefined) {
     return { cause: `${name} is being deleted`, next: [[retry]], passes: true };
   }
+  if (entry.supposed) return { cause: `${name} would go first`, next: [[retry]], passes: true };
   return {
     cause: `the deletion of ${name} was allowed ${say.ago(entry)}`,
     next: [[`${retry}, or ${say.onceEnded(entry)} if it was never deleted`]],

@@ -55,6 +55,14 @@ it('does not take a member that stays for gone', async () => {
   ]);
 });
 
+it('tells of no deletion that nobody has asked for', async () => {
+  const { pods } = await setUp(3).check('one', 'etcd-0', 'etcd-1', 'etcd-2');
+  for (const { finding } of pods.slice(1)) {
+    expect(finding.message).toContain('etcd-1 would go first');
+    expect(finding.message).not.toMatch(/was allowed|never deleted/);
+  }
+});
+
 it('puts nodes into one round as long as the quorum stays, and that of the leader last', async () => {
   const { context, check } = setUp(5);
   const nodes = await Promise.all([0, 1, 2, 3, 4].map((at) => check(`node-${at}`, `etcd-${at}`)));
