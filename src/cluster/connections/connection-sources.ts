@@ -125,10 +125,10 @@ export function nodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadN
   };
 }
 
-/** Stands in for the node's files in commands, which run anywhere: it always rejects. */
+/** Stands in for the node's files in commands, and in a guard that has none: it always rejects. */
 export function noNodeFiles(): Promise<never> {
   const message =
-    'only a guard that runs on the control plane has them (serve --control-plane-cert); --via=webhook asks it';
+    'only a guard that runs on the control plane has them (the component control-plane); commands ask it with --via=webhook';
   return Promise.reject(new ApiError('refused', message));
 }
 
