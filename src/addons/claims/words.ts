@@ -117,7 +117,7 @@ function replace(c: JudgedClaim): Advice {
   const empty = `kubectl -n ${namespace} delete pvc/${name} pod/${pod}`;
   const add = `${etcdctl} member add ${member.name} --peer-urls=${member.peerUrls.join(',')}`;
   return [
-    'to replace the member, run this (its new pod needs --initial-cluster-state=existing)',
+    'to replace the member, first have its pod start with --initial-cluster-state=existing, or it never joins. Then run this',
     `${first}${remove} && ${empty} && ${add}`,
   ];
 }
