@@ -6,6 +6,7 @@ import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
 import { CertificateAuthority, type Certificate } from '../harness/certificates.ts';
+import { runCommand } from '../harness/command-line.ts';
 import { DemandingMember } from '../harness/demanding-member.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { deleteReview, startGuard, type GuardProcess } from '../harness/guard-process.ts';
@@ -396,7 +397,9 @@ describe('guards from a cluster, whatever fails', () => {
       );
     }
     for (const { name } of traps) {
-      said.set(`check ${name}`, await cli('check', `${name}-0`, '--via=direct', '--output=yaml'));
+      const args = ['check', `${name}-0`, '--via=direct', '--output=yaml'];
+      const { stdout, stderr } = await runCommand(args, { KUBECONFIG: api.kubeconfig });
+      said.set(`check ${name}`, `${stdout}\n${stderr}`);
     }
     expect(said.get('check wrong')).toContain('authentication failed');
     expect(said.get('check garbage-key')).toContain('unusable tls.key');

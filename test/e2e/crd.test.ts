@@ -152,15 +152,15 @@ describe('EtcdGuards on a real API server', () => {
   });
 
   async function answerTo(spec: unknown): Promise<string> {
-    const answer = await apply(guard('invalid', spec), '--validate=false', '--dry-run=server');
-    return withoutIndexes(answer);
+    const creating = api.admin.create(`${GUARDS}?dryRun=All`, guard('invalid', spec));
+    return withoutIndexes(await creating.then(() => 'created', String));
   }
 
   it.each(INVALID_SPECS.filter(({ cel }) => cel === undefined))(
     'are refused with $name',
     async ({ spec, field }) => {
       const answer = await answerTo(spec);
-      expect(answer).toContain('The EtcdGuard "invalid" is invalid: ');
+      expect(answer).toContain('EtcdGuard.etcd-guard.io "invalid" is invalid: ');
       expect(answer).toContain(withoutIndexes(`${field}: `));
     },
   );
@@ -168,11 +168,8 @@ describe('EtcdGuards on a real API server', () => {
   it.each(INVALID_SPECS.filter(({ cel }) => cel === true))(
     'are refused by CEL, or else by the program, with $name',
     async ({ spec, field }) => {
-      expect(await answerTo(spec)).toContain(
-        keepsCel
-          ? withoutIndexes(`${field}: Invalid value`)
-          : 'etcdguard.etcd-guard.io/invalid created',
-      );
+      const refusal = expect.stringContaining(withoutIndexes(`${field}: Invalid value`));
+      expect(await answerTo(spec)).toEqual(keepsCel ? refusal : 'created');
     },
   );
 
@@ -295,7 +292,7 @@ describe('EtcdGuards on a real API server', () => {
       ['a member that is neither well nor unwell', { members: [{ health: 'Fine' }] }],
       ['a decimal id', { members: [{ health: 'Healthy', id: '18446744073709551615' }] }],
     ])('is refused with %s', async (_, content) => {
-      await apply(guard('refused'));
+      await api.apply(guard('refused'));
       const refused = putStatus('refused', content);
       await expect(refused).rejects.toBeInstanceOf(KubeError);
       await expect(refused).rejects.toMatchObject({ code: 422 });

@@ -152,17 +152,17 @@ describe('what is in deploy, by the schemas of its kinds', () => {
   });
 
   it('has no field that could be misspelt without notice', async () => {
-    // Each field of each object once, whichever overlay has it.
+    // Each field of each kind once, whichever object, entry of a list or property of a schema has it.
     const byField = new Map(
       objects.flatMap((object) =>
         misspellings(object).map(({ document, path }) => {
-          const { kind, metadata } = object;
-          return [`${kind} ${metadata.namespace ?? ''}/${metadata.name} ${path}`, document];
+          const field = path.replaceAll(/(?<=\.)\d+\b|(?<=\.properties\.)[^.]+(?=\.)/g, '*');
+          return [`${object.apiVersion} ${object.kind} ${field}`, document];
         }),
       ),
     );
     const faults = await faultsOf([...byField.values()], definitions);
-    expect(byField.size).toBeGreaterThan(1000);
+    expect(byField.size).toBeGreaterThan(600);
     expect([...byField.keys()].filter((_, index) => !faults.has(index))).toEqual([]);
   });
 
