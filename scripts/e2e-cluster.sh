@@ -136,7 +136,8 @@ start_local() {
 
 load_local_images() {
   local etcd
-  etcd="$(etcd --version | sed -n 's/^etcd Version: //p')" || die 'etcd is not installed here'
+  setup_etcd || die 'without etcd and etcdctl there is no image of etcd'
+  etcd="$(etcd --version | sed -n 's/^etcd Version: //p')"
   story_say "building $guard_image"
   # Programs keep their paths, and these may be in a cache.
   "$local/image-from-host" --user 65532:65532 --copy "$(command -v etcd):/usr/local/bin/etcd" \
@@ -724,6 +725,8 @@ removed() {
 command -v curl >/dev/null || die 'curl is not installed'
 # shellcheck source=scripts/lib/setup.sh
 . "$root/scripts/lib/setup.sh"
+# shellcheck source=scripts/lib/etcd.sh
+. "$root/scripts/lib/etcd.sh"
 kubectl=(kubectl --context "$context")
 # shellcheck source=scripts/lib/cluster-story.sh
 . "$root/scripts/lib/cluster-story.sh"
