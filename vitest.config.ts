@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { SEED } from './test/fakes/seed.ts';
 import { LongestFirst } from './test/harness/longest-first.ts';
 import {
   leaveOutIncomplete,
@@ -6,6 +7,10 @@ import {
   needsIn,
   onOldestKubernetes,
 } from './test/harness/parts.ts';
+
+// Workers inherit the number, so that the printed seed repeats the whole run.
+if (process.env['FUZZ_SEED'] === 'random') process.stderr.write(`FUZZ_SEED=${SEED}\n`);
+process.env['FUZZ_SEED'] = String(SEED);
 
 /** Tests that search at random for what nobody thought of. */
 const MODEL = [
