@@ -24,8 +24,6 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
 . "$root/scripts/lib/etcd.sh"
 
 etcd_release=3.5.16
-suite=trixie
-keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 
 quick=''
 case "${1:-}" in
@@ -37,11 +35,8 @@ esac
 # Where the tests look for etcd, too, if it is nowhere else.
 PATH="$PATH${KUBEBUILDER_ASSETS:+:$KUBEBUILDER_ASSETS}"
 
-# version_of ETCD: as 3.4.23; nothing if it does not run.
-version_of() { "$1" --version 2>/dev/null | sed -n 's/^etcd Version: \([0-9][0-9.]*\).*/\1/p'; }
-
 is_newer() {
-  case "$(version_of "$1/etcd")" in
+  case "$(etcd_version "$1/etcd")" in
     "$wanted".*) "$1/etcdctl" version >/dev/null 2>&1 ;;
     *) return 1 ;;
   esac
@@ -49,39 +44,7 @@ is_newer() {
 
 found() { printf '%s\n' "$1"; exit 0; }
 
-# Debian's mirrors among the sources of this machine, whichever release of Debian they are asked for.
-# shellcheck disable=SC2317  # programs_keep calls it
-mirrors() {
-  # shellcheck disable=SC2016  # apt-get fills these in
-  apt-get indextargets --format '$(REPO_URI) $(COMPONENT)' 'Created-By: Packages' |
-    awk '$2 == "main" && $1 !~ /security/ && !seen[$1]++ { print $1 }'
-}
-
-# In the directory that programs_keep has made.
-# shellcheck disable=SC2317  # programs_keep calls it
-unpack_debian() {
-  local mirror options=(
-    -o "Dir::Etc::SourceList=$PWD/apt/sources.list" -o Dir::Etc::SourceParts=-
-    -o "Dir::State::Lists=$PWD/apt/lists" -o "Dir::Cache=$PWD/apt/cache"
-    -o Acquire::Languages=none -o APT::Sandbox::User=root
-  )
-  mkdir -p apt/lists/partial apt/cache/archives/partial
-  for mirror in $(mirrors); do
-    printf 'deb [signed-by=%s] %s %s main\n' "$keyring" "$mirror" "$suite"
-  done >apt/sources.list
-  apt-get -qq "${options[@]}" update >&2 </dev/null &&
-    apt-get -qq "${options[@]}" download "etcd-server/$suite" "etcd-client/$suite" >&2 </dev/null &&
-    rm -r apt &&
-    etcd_unpack_packages
-}
-
-from_debian() {
-  command -v apt-get >/dev/null && command -v dpkg-deb >/dev/null && [ -e "$keyring" ] || return 1
-  setup_say "fetching etcd 3.5 from Debian 13's packages"
-  programs_keep newer-etcd-debian 'etcd etcdctl' unpack_debian >/dev/null
-}
-
-installed="$(version_of etcd || true)"
+installed="$(etcd_version etcd || true)"
 case "$installed" in
   3.*.*) ;;
   '') setup_say 'no etcd is installed, which the newer one is to be newer than'; exit 1 ;;
@@ -108,7 +71,7 @@ case "$etcd_release" in
     exit 1
     ;;
 esac
-if from_debian && is_newer "$programs/newer-etcd-debian"; then
+if etcd_from_suite newer-etcd-debian trixie && is_newer "$programs/newer-etcd-debian"; then
   found "$programs/newer-etcd-debian"
 fi
 if why="$(etcd_from_release "newer-etcd-$etcd_release")" && is_newer "$programs/newer-etcd-$etcd_release"; then

@@ -7,6 +7,7 @@
 
 etcd_release=3.6.16
 etcd_release_url="${ETCD_DOWNLOAD:-https://github.com/etcd-io/etcd/releases/download}"
+etcd_keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 
 # setup_etcd: etcd and etcdctl in the PATH. The first that has them: the PATH, the cache,
 # the archive of Debian or Ubuntu (unpacked, not installed), dnf, brew, the official release.
@@ -26,6 +27,9 @@ setup_etcd() {
 }
 
 etcd_there() { command -v etcd >/dev/null && command -v etcdctl >/dev/null; }
+
+# etcd_version ETCD: prints its version, such as 3.4.23, or nothing if it does not run.
+etcd_version() { "$1" --version 2>/dev/null | sed -n 's/^etcd Version: \([0-9][0-9.]*\).*/\1/p'; }
 
 etcd_use() {
   programs_run "$1" etcd etcdctl >/dev/null && export PATH="$1:$PATH"
@@ -54,6 +58,37 @@ etcd_unpack_packages() {
   for package in ./*.deb; do
     dpkg-deb --fsys-tarfile "$package" | tar -x ./usr/bin && rm "$package" || return 1
   done
+}
+
+# etcd_from_suite NAME SUITE: unpacks the packages of another release of Debian into the cache under that name.
+etcd_from_suite() {
+  command -v apt-get >/dev/null && command -v dpkg-deb >/dev/null && [ -e "$etcd_keyring" ] || return 1
+  setup_say "fetching etcd from the packages of Debian $2"
+  programs_keep "$1" 'etcd etcdctl' etcd_unpack_suite "$2" >/dev/null
+}
+
+# Keeps apt's sources and lists in the current directory, so that the machine's own stay as they are.
+etcd_unpack_suite() {
+  local suite="$1" mirror options=(
+    -o "Dir::Etc::SourceList=$PWD/apt/sources.list" -o Dir::Etc::SourceParts=-
+    -o "Dir::State::Lists=$PWD/apt/lists" -o "Dir::Cache=$PWD/apt/cache"
+    -o Acquire::Languages=none -o APT::Sandbox::User=root
+  )
+  mkdir -p apt/lists/partial apt/cache/archives/partial
+  for mirror in $(etcd_debian_mirrors); do
+    printf 'deb [signed-by=%s] %s %s main\n' "$etcd_keyring" "$mirror" "$suite"
+  done >apt/sources.list
+  apt-get -qq "${options[@]}" update >&2 </dev/null &&
+    apt-get -qq "${options[@]}" download "etcd-server/$suite" "etcd-client/$suite" >&2 </dev/null &&
+    rm -r apt &&
+    etcd_unpack_packages
+}
+
+# Prints Debian's mirrors among this machine's apt sources.
+etcd_debian_mirrors() {
+  # shellcheck disable=SC2016  # apt-get fills these in
+  apt-get indextargets --format '$(REPO_URI) $(COMPONENT)' 'Created-By: Packages' |
+    awk '$2 == "main" && $1 !~ /security/ && !seen[$1]++ { print $1 }'
 }
 
 etcd_from_dnf() {

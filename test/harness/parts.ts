@@ -3,6 +3,7 @@ import { currentKubectl } from './current-kubectl.ts';
 import { requireHistory } from './earlier-program.ts';
 import { helmBinary } from './helm.ts';
 import { kubernetesBinaries } from './kubernetes-binaries.ts';
+import { loginEtcd } from './login-etcd.ts';
 import { newerEtcd } from './newer-etcd.ts';
 import { otherNode } from './other-node.ts';
 import { requirePlatform } from './platform.ts';
@@ -18,6 +19,7 @@ const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
   'oldest kubernetes': () => kubernetes('--oldest'),
   'current kubectl': currentKubectl,
   helm: helmBinary,
+  'login etcd': loginEtcd,
   'newer etcd': newerEtcd,
   'other Nodes': () => Promise.all([otherNode(20), otherNode(22), otherNode(26)]),
   history: requireHistory,
