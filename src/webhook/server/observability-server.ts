@@ -2,9 +2,10 @@ import { createHash } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
-import express from 'express';
+import type express from 'express';
 import { htmlText } from '../../text/plain.ts';
 import { secureContextOf, type ServingCertificate } from './certificate.ts';
+import { createExpressApp } from './express-app.ts';
 
 interface ObservabilityOptions {
   /** In whichever format the Accept header asks for. */
@@ -43,7 +44,7 @@ const CONTENT_SECURITY_POLICY = [
 
 /** The side of `/metrics`, `/healthz`, `/readyz` and the status page, for GET and HEAD. */
 export function createObservabilityServer(options: ObservabilityOptions): Server | TlsServer {
-  const app = bareApp();
+  const app = createExpressApp();
   const makeRoom = unreadLimit();
   app.use((request, response, next) => {
     makeRoom(request.socket);
@@ -115,16 +116,6 @@ function signpost(version: string, unready: string | null): string {
 </body>
 </html>
 `;
-}
-
-/** Gives nothing away, keeps no tags, and reads no queries. */
-function bareApp(): express.Express {
-  const app = express();
-  app.disable('x-powered-by');
-  app.disable('etag');
-  app.set('query parser', false);
-  app.set('env', 'production');
-  return app;
 }
 
 /**

@@ -37,23 +37,15 @@ const ROUNDING_MS = 1_000;
  * with, and exact; anything shorter may be over up to a second earlier.
  */
 export class RequestTimeouts {
-  readonly #longestMs = new Map<string, number>();
+  #longestMs = 0;
 
   /** The time that the caller surely waits, by the `timeout` in the URL; 10 s where it is unreadable or missing. */
   of(url: string): number {
-    const path = pathOf(url);
     const timeoutMs = timeoutIn(url);
-    const longestMs = Math.max(timeoutMs, this.#longestMs.get(path) ?? 0);
-    this.#longestMs.set(path, longestMs);
-    if (timeoutMs === longestMs) return timeoutMs;
+    this.#longestMs = Math.max(timeoutMs, this.#longestMs);
+    if (timeoutMs === this.#longestMs) return timeoutMs;
     return Math.max(timeoutMs - ROUNDING_MS, timeoutMs / 2);
   }
-}
-
-/** Gives the path of a request's target, which may be a whole URL; capitals and a last slash make no difference. */
-export function pathOf(target: string): string {
-  const [path = ''] = target.toLowerCase().split('?', 1);
-  return path.replace(/^https?:\/\/[^/]*/, '').replace(/\/$/, '');
 }
 
 function timeoutIn(url: string): number {

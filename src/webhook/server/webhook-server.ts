@@ -1,7 +1,8 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { TLSSocket, type SecureContextOptions } from 'node:tls';
+import type { ErrorRequestHandler, Handler } from 'express';
 import type { ReviewHandler } from '../admission/review-handler.ts';
 import type { Reply } from '../admission/response.ts';
 import type { ReviewContext } from '../admission/request.ts';
@@ -10,6 +11,7 @@ import { ByteBudget, MAX_VALUES, isTooDense, readBody, type Body } from './body.
 import { secureContextOf, type ServingCertificate } from './certificate.ts';
 import { ClientGate } from './client-authority.ts';
 import { isUnused, trackConnections, type ClientSockets } from './connections.ts';
+import { createExpressApp } from './express-app.ts';
 import {
   refusalOf,
   refuse,
@@ -18,7 +20,7 @@ import {
   type BadRequestKind,
   type HttpRefusal,
 } from './refusal.ts';
-import { pathOf, RequestTimeouts } from './request-timeout.ts';
+import { RequestTimeouts } from './request-timeout.ts';
 
 export interface WebhookOptions {
   /** By path; a path that is not here is not found. What one throws all the same becomes HTTP 500. */
@@ -86,11 +88,9 @@ type RequestResult = Reply | HttpRefusal | 'gone';
 export class WebhookServer {
   readonly server: Server;
   readonly connections: ClientSockets;
-  readonly #handlers: ReadonlyMap<string, ReviewHandler>;
   readonly #events: NonNullable<WebhookOptions['events']>;
   readonly #limits: typeof LIMITS;
   readonly #budget = new ByteBudget(BODIES_BYTES);
-  readonly #timeouts = new RequestTimeouts();
   /** null: all clients. */
   readonly #gate: ClientGate | null;
   #clientCa: string | null;
@@ -98,12 +98,11 @@ export class WebhookServer {
   #draining = false;
 
   constructor(options: WebhookOptions) {
-    this.#handlers = options.handlers;
     this.#events = options.events ?? {};
     this.#limits = { ...LIMITS, ...options.limits };
     this.#gate = options.clients ? new ClientGate(options.clients.names) : null;
     this.#clientCa = options.clients?.ca ?? null;
-    this.server = this.#createServer();
+    this.server = this.#createServer(this.#createApp(options.handlers));
     this.connections = trackConnections(this.server, this.#limits.connections);
   }
 
@@ -135,7 +134,7 @@ export class WebhookServer {
     this.#draining = true;
   }
 
-  #createServer(): Server {
+  #createServer(app: RequestListener): Server {
     const { senderMs, idleMs } = this.#limits;
     // Node looks for slow senders at intervals; one interval less, so that none stays longer.
     const checkMs = Math.max(10, Math.floor(senderMs / 40));
@@ -152,7 +151,7 @@ export class WebhookServer {
         connectionsCheckingInterval: checkMs,
         keepAliveTimeout: idleMs,
       },
-      (request, response) => this.#dispatch(request, response),
+      app,
     );
     server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
       this.#onClientError(error, socket);
@@ -165,35 +164,55 @@ export class WebhookServer {
     return { ...secureContextOf(this.#certificate), ...(ca && { ca }) };
   }
 
-  #dispatch(request: IncomingMessage, response: ServerResponse): void {
-    const arrivedAtMs = performance.now();
-    const unauthorized = this.#gate?.clientCertificateError(request.socket) ?? null;
-    const handle = this.#handlers.get(pathOf(request.url ?? ''));
-    // A client that may not ask may not hold a connection either.
-    if (unauthorized !== null) return this.#refuse(request, response, unauthorized, true);
-    if (handle === undefined) return this.#refuse(request, response, NOT_FOUND);
-    const wrong = wrongWith(request);
-    if (wrong !== null) return this.#refuse(request, response, wrong);
-    // Nothing that waits for the handler may hold the body: what is in flight when the young
-    // generation fills up is copied and kept, at 60 KB a review.
-    readBody(request, BODY_BYTES, this.#budget, (body) => {
-      const context = { timeoutMs: this.#timeouts.of(request.url ?? ''), arrivedAtMs };
-      answerTo(body, context, handle)
-        .then((result) => this.#send(request, response, result))
-        .catch((error: unknown) => this.#fail(error, response));
-    });
+  #createApp(handlers: WebhookOptions['handlers']): RequestListener {
+    const app = createExpressApp();
+    app.use((request, response, next) => this.#authenticate(request, response, next));
+    for (const [path, handle] of handlers) {
+      app
+        .route(path)
+        .post(this.#createReviewRoute(handle))
+        .all((request, response) => this.#refuse(request, response, NOT_ALLOWED));
+    }
+    app.use((request, response) => this.#refuse(request, response, NOT_FOUND));
+    const onError: ErrorRequestHandler = (error, _request, response, _next) => {
+      this.#events.onHandlerFailed?.(error);
+      if (response.headersSent) response.destroy();
+      else sendJson(response, 500, { error: 'internal error' }, this.#draining);
+    };
+    app.use(onError);
+    // For a URL that it can't parse, express skips all middleware and calls `done`, by default an HTML page.
+    const route: (request: IncomingMessage, response: ServerResponse, done: () => void) => void =
+      app;
+    return (request, response) =>
+      route(request, response, () => {
+        this.#authenticate(request, response, () => this.#refuse(request, response, NOT_FOUND));
+      });
   }
 
-  #send(request: IncomingMessage, response: ServerResponse, result: RequestResult): void {
-    if (result === 'gone') return;
-    if ('error' in result) this.#refuse(request, response, result);
-    else sendJson(response, result.status, result.body, this.#closes(request));
+  /** Calls `next` if the client may send reviews. Otherwise rejects the request and closes the connection. */
+  #authenticate(request: IncomingMessage, response: ServerResponse, next: () => void): void {
+    const rejection = this.#gate?.clientCertificateError(request.socket) ?? null;
+    if (rejection === null) next();
+    else this.#refuse(request, response, rejection, true);
   }
 
-  #fail(error: unknown, response: ServerResponse): void {
-    this.#events.onHandlerFailed?.(error);
-    if (response.headersSent) response.destroy();
-    else sendJson(response, 500, { error: 'internal error' }, this.#draining);
+  #createReviewRoute(handle: ReviewHandler): Handler {
+    const timeouts = new RequestTimeouts();
+    return async (request, response) => {
+      const arrivedAtMs = performance.now();
+      const rejection = checkContentHeaders(request);
+      if (rejection !== null) return this.#refuse(request, response, rejection);
+      // Only the callback sees the body. A variable here would keep it alive while the handler waits,
+      // and the garbage collector would promote it to the old generation, at 60 KB per review.
+      const result = await new Promise<RequestResult>((resolve) => {
+        readBody(request, BODY_BYTES, this.#budget, (body) => {
+          resolve(answerTo(body, { timeoutMs: timeouts.of(request.url), arrivedAtMs }, handle));
+        });
+      });
+      if (result === 'gone') return;
+      if ('error' in result) this.#refuse(request, response, result);
+      else sendJson(response, result.status, result.body, this.#closes(request));
+    };
   }
 
   #refuse(
@@ -245,9 +264,8 @@ function isAnswerable(code: string): boolean {
   return code.startsWith('HPE_') && code !== 'HPE_INVALID_EOF_STATE';
 }
 
-/** What can be told before the body is read. */
-function wrongWith({ method, headers }: IncomingMessage): HttpRefusal | null {
-  if (method !== 'POST') return NOT_ALLOWED;
+/** Returns the rejection for a body that is not uncompressed JSON according to its headers, or null. */
+function checkContentHeaders({ headers }: IncomingMessage): HttpRefusal | null {
   if (!JSON_TYPE.test(headers['content-type'] ?? '')) return WRONG_TYPE;
   const encoding = headers['content-encoding'] ?? 'identity';
   return encoding.toLowerCase() === 'identity' ? null : COMPRESSED;

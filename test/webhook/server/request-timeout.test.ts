@@ -56,10 +56,4 @@ describe('the time that a caller waits', () => {
       expect(timeouts.of(`${path}?timeout=5s`)).toBe(4_000);
     },
   );
-
-  it('is known for each path by itself', () => {
-    const timeouts = new RequestTimeouts();
-    expect(timeouts.of('/validate?timeout=10s')).toBe(10_000);
-    expect(timeouts.of('/mutate?timeout=5s')).toBe(5_000);
-  });
 });

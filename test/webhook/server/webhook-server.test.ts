@@ -49,6 +49,7 @@ describe('the webhook server', () => {
   it.each([
     ['a charset', { 'content-type': 'application/json; charset=utf-8' }, '/validate?timeout=5s'],
     ['another spelling', { 'content-type': 'Application/JSON' }, '/validate/'],
+    ['capitals in the path', JSON_HEADERS, '/VALIDATE/?timeout=5s'],
     ['identity as encoding', { ...JSON_HEADERS, 'content-encoding': 'identity' }, '/validate?'],
   ])('takes %s', async (_what, headers, path) => {
     const answer = await send({ port: started.port, headers, path, body: REVIEW });
@@ -176,14 +177,17 @@ describe('the webhook server', () => {
     expect(bad).toEqual(['MethodNotAllowed']);
   });
 
-  it.each(['/', '/validated', '/validate/x', '/metrics'])('answers 404 to %s', async (path) => {
-    await expect(send({ port: started.port, path, body: REVIEW })).resolves.toEqual({
-      status: 404,
-      headers: { 'content-type': 'application/json', connection: 'close' },
-      body: { error: 'not found' },
-    });
-    expect(bad).toEqual(['NotFound']);
-  });
+  it.each(['/', '/validated', '/validate/x', '/validate//', '/%zz', '/metrics', 'https://[/x'])(
+    'answers 404 to %s',
+    async (path) => {
+      await expect(send({ port: started.port, path, body: REVIEW })).resolves.toEqual({
+        status: 404,
+        headers: { 'content-type': 'application/json', connection: 'close' },
+        body: { error: 'not found' },
+      });
+      expect(bad).toEqual(['NotFound']);
+    },
+  );
 
   it('answers a path that cannot be decoded without a stack', async () => {
     const answer = await send({ port: started.port, path: '/%', body: REVIEW });
@@ -291,7 +295,24 @@ describe('what is answered beside /validate', () => {
   });
 });
 
+const echoTimeout: ReviewHandler = (_review, { timeoutMs }) =>
+  Promise.resolve({ status: 200, body: timeoutMs });
+
 describe('the time allowed and own failures', () => {
+  it('are tracked for each path separately', async () => {
+    const handlers = new Map([
+      ['/validate', echoTimeout],
+      ['/mutate', echoTimeout],
+    ]);
+    const { port, close } = await startWebhook({ handlers });
+    const timeoutsMs: unknown[] = [];
+    for (const path of ['/validate?timeout=10s', '/mutate?timeout=5s', '/Validate/?timeout=5s']) {
+      timeoutsMs.push((await send({ port, path, body: '{}' })).body);
+    }
+    await close();
+    expect(timeoutsMs).toEqual([10_000, 5_000, 4_000]);
+  });
+
   it('reach and leave the handler', async () => {
     const contexts: ReviewContext[] = [];
     const handle = async (_review: unknown, context: ReviewContext): Promise<Reply> => {
