@@ -8,7 +8,10 @@ import { fileSnapshot } from './file-snapshot.ts';
 import { type LoadedGuard, loadGuardFiles, type Fingerprints } from './file-guards.ts';
 import { problemText } from './document.ts';
 
-/** The guards of these files; throws a CommandError that names every problem. */
+/**
+ * Opens the guards in these files for a CLI command. Throws a CommandError that lists every
+ * problem.
+ */
 export async function openFiles(
   files: readonly string[],
   namespace: string | null,
@@ -34,7 +37,7 @@ export async function openFiles(
   };
 }
 
-/** Throws a CommandError that names every problem. */
+/** Loads the guard files. Throws a CommandError that lists every problem. */
 export async function loadGuards(
   files: readonly string[],
   read?: Fingerprints,

@@ -7,7 +7,10 @@ import type { GuardDocument, Problem } from './document.ts';
 
 type FileMembers = GuardDocument['spec']['members'];
 
-/** Certificates and credentials that a guard names, read and checked, or what is wrong with them. */
+/**
+ * Reads and validates the certificates and credentials that a guard references. Returns the
+ * settings or the problems.
+ */
 export async function readConnection(
   { tls, auth }: FileMembers,
   at: { readonly file: string; readonly document: number },

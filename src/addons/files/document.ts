@@ -5,44 +5,44 @@ import { pastedIn, tabBehind, type Pasted } from '../../text/pasted.ts';
 import { faultsIn, type Fault } from '../../cluster/guards/faults.ts';
 import { guardDocument } from './schema.ts';
 
-/** An EtcdGuard as a file gives it, defaults filled in; every address has a port. */
+/** An EtcdGuard parsed from a file, with defaults applied and a port on every address. */
 export type GuardDocument = z.output<typeof guardDocument>;
 
-/** What is wrong where; `path` is empty if it concerns the document or the file as a whole. */
+/** A problem in a guard file. `path` is empty if it concerns a whole document or file. */
 export interface Problem extends Fault {
   readonly file: string;
-  /** From 1; null if the file can't be split into documents. */
+  /** The document's number, starting at 1, or null if the problem concerns the whole file. */
   readonly document: number | null;
 }
 
-/** One problem a line: `guards.yaml: document 2: spec.policy.quorum: …`. */
+/** Formats a problem as one line: `guards.yaml: document 2: spec.policy.quorum: …`. */
 export function problemText({ file, document: number, path, message }: Problem): string {
   const where = [file, number === null ? '' : `document ${number}`, path];
   return [...where.filter((part) => part !== ''), message].join(': ');
 }
 
-/** A guard, and which document of its file it is, from 1. */
+/** A guard and the number of its document in the file, starting at 1. */
 interface NumberedGuard {
   readonly guard: GuardDocument;
   readonly number: number;
 }
 
-/** All guards of a file or several, or everything that is wrong with them. */
+/** The result of validation: either all guards or all problems. */
 export type Checked<Guard> =
   | { readonly guards: readonly Guard[]; readonly problems?: never }
   | { readonly problems: readonly Problem[]; readonly guards?: never };
 
-/** Further syntax errors of one document are mostly echoes of the first ones. */
+/** Later syntax errors in a document usually follow from the first ones. */
 const SYNTAX_ERRORS_SHOWN = 3;
 
-/** Reads YAML (or JSON) text with any number of documents; empty ones are passed over. */
+/** Parses multi-document YAML (or JSON) into guards. Empty documents are skipped. */
 export function parseGuards(file: string, text: string): Checked<NumberedGuard> {
   const lineCounter = new LineCounter();
   const parser = new Parser(lineCounter.addNewLine);
   const composer = new Composer({
     lineCounter,
     prettyErrors: false,
-    // Its warnings would stand in the log, not as JSON, and with what the file holds.
+    // The library would print warnings that are not JSON and that quote the file's content.
     logLevel: 'error',
   });
   const problems: Problem[] = [];
@@ -53,7 +53,7 @@ export function parseGuards(file: string, text: string): Checked<NumberedGuard> 
   };
   let number = 0;
   let end = 0;
-  // One at a time: parsed, documents take tens of times the memory of their text.
+  // Handle one document at a time: a parsed document needs tens of times the memory of its text.
   for (const one of composer.compose(parser.parse(text))) {
     number += 1;
     const start = end;
@@ -89,7 +89,7 @@ function syntaxErrors(
     .map(({ pos: [at], message }) => ({ at, what: firstLine(message) }));
 }
 
-/** Checks one document; null: the document is empty. */
+/** Validates one document. Returns null if the document is empty. */
 function checkDocument(
   one: Pick<Document.Parsed, 'toJS'>,
 ): { readonly guard: GuardDocument } | { readonly faults: readonly Fault[] } | null {
@@ -97,7 +97,7 @@ function checkDocument(
   try {
     content = one.toJS();
   } catch (error) {
-    // Aliases that expand without bound, or lead nowhere, are refused by the library only here.
+    // The library detects unresolved or excessively expanding aliases only at this point.
     const why = error instanceof Error ? firstLine(error.message) : 'unknown';
     return { faults: [{ path: '', message: `can't be read: ${why}` }] };
   }

@@ -7,16 +7,19 @@ import { readConnection } from './connection.ts';
 import { parseGuards, type Checked, type GuardDocument, type Problem } from './document.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 
-/** A guard from a file, with everything that it names read in. */
+/** A guard from a file, with the certificates and credentials that it references loaded. */
 export interface LoadedGuard {
   readonly document: GuardDocument;
   readonly settings: ConnectionSettings;
 }
 
-/** By path, the fingerprint of each file before it was read: what changes during a load is seen afterwards. */
+/**
+ * File fingerprints by path. Each is taken before the file is read, so the next poll detects a
+ * change made during a load.
+ */
 export type Fingerprints = Map<string, string>;
 
-/** Reads and checks all files together: a guard may not appear twice, in whichever files. */
+/** Loads and validates the files. A guard name must be unique across all of them. */
 export async function loadGuardFiles(
   files: readonly string[],
   read: Fingerprints = new Map(),
@@ -60,15 +63,15 @@ async function parseFile(file: string): Promise<ReturnType<typeof parseGuards>> 
 
 interface GuardFileEvents {
   readonly onLoaded: (guards: readonly LoadedGuard[]) => void;
-  /** Once for each distinct set of problems; the guards in force stay. */
+  /** Called once for each distinct set of problems. The current guards stay in force. */
   readonly onBroken: (problems: readonly Problem[]) => void;
 }
 
 const POLL_MS = 1_000;
 
 /**
- * Follows the guard files and all files that they name, by looking at them every second: that also
- * sees the symbolic links that Kubernetes swaps when a ConfigMap or Secret changes.
+ * Polls the guard files and the files that they reference every second, and reloads on a change.
+ * Polling also detects the symlink swap that Kubernetes does when a ConfigMap or Secret changes.
  */
 export function followGuardFiles(
   files: readonly string[],
@@ -115,7 +118,10 @@ async function hasChanged(read: Fingerprints): Promise<boolean> {
   return (await Promise.all(changes)).includes(true);
 }
 
-/** Changes with content, but not with access; a missing file has one too. */
+/**
+ * Returns a string that changes when the file is modified, replaced or removed, but not when it is
+ * read.
+ */
 function fingerprint(file: string): Promise<string> {
   return stat(file).then(
     ({ ino, size, mtimeMs }) => `${ino}:${size}:${mtimeMs}`,

@@ -4,7 +4,7 @@ import { namedPod } from '../../status/dry-run.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { accepted, overlapping, suspended } from '../../status/spec-acceptance.ts';
 
-/** The snapshot of a guard from a file. */
+/** Builds the status snapshot of a guard from a file. */
 export function fileSnapshot(one: FileGuard): GuardSnapshot {
   const { namespace, name } = one.guard;
   const cluster = one.clusterFor(null);
@@ -15,7 +15,7 @@ export function fileSnapshot(one: FileGuard): GuardSnapshot {
     object: { metadata: { name, namespace }, spec: one.loaded.document.spec },
     cluster,
     pods: pods.map((pod) => namedPod(namespace, pod.name)),
-    // Files say nothing of namespaces and their labels.
+    // Namespace labels are unknown without an API server.
     unprotected: null,
     accepted: acceptance,
     statusOf: (answered, now) =>

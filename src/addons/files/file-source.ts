@@ -17,29 +17,35 @@ import { matchesLabels } from '../../cluster/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
 import { factsOfName, factsOfPod, isOfJob } from '../../cluster/members/pod-facts.ts';
 
-/** A process that was busy for so long since it asked may have heard a member too late. */
+/** If this process was busy for this long during a round, a timeout may be its own doing. */
 const BUSY_MS = 1_000;
 
 export interface FileSourceContext {
   readonly connect: (settings: ConnectionSettings) => EtcdCluster;
   readonly activeMs: ActiveMs;
-  /** Hears of every view that a whole round gave. */
+  /** Called with the cluster view after each complete round. */
   readonly viewed: (guard: Guard, view: ClusterView) => void;
 }
 
-/** One guard from a file, its connections and its ledger. */
+/** A guard loaded from a file, with its etcd connections and its ledger. */
 export interface FileGuard {
   readonly guard: Guard;
   readonly ledger: MemoryLedger;
   readonly loaded: LoadedGuard;
   readonly etcd: EtcdCluster;
-  /** Other guards that name one of its pods; which pods a selector means only labels tell. */
+  /**
+   * Other guards that list one of this guard's pods. Overlaps by selector need pod labels, so they
+   * are not included.
+   */
   readonly rivals: readonly string[];
-  /** The cluster as it would be read for this pod; null asks for no pod in particular. */
+  /** Returns the guarded cluster for a review of this pod, or for no particular pod if null. */
   clusterFor(pod: string | null): GuardedCluster;
 }
 
-/** Guards from files: the keys of `addresses` are the pods, and the ledger is in memory. */
+/**
+ * A GuardSource backed by files. The keys of `addresses` are the pod names, and the ledger is in
+ * memory.
+ */
 export class FileSource implements GuardSource {
   readonly #context: FileSourceContext;
   #guards = new Map<string, FileGuard>();
@@ -54,7 +60,10 @@ export class FileSource implements GuardSource {
     return [...this.#guards.values()];
   }
 
-  /** Takes over a new version of the files. Ledgers stay, connections too where nothing changed. */
+  /**
+   * Switches to newly loaded guards. Keeps the ledgers, and the connections whose settings are
+   * unchanged.
+   */
   replace(loaded: readonly LoadedGuard[]): void {
     const next = new Map<string, FileGuard>();
     const naming = Map.groupBy(loaded.flatMap(namedPods), ({ pod }) => pod);
@@ -144,7 +153,8 @@ function fileGuard(
         },
         confirmReservation: async () => (ledger.keep(pod ?? '', readAt) ? 'kept' : 'conflict'),
         endReservations(answers, view) {
-          // Whom this process was too busy to hear has not gone: its reservation would end too soon.
+          // A member that timed out while this process was busy may be up. Counting it as down
+          // would end its reservation too early.
           const heardAll = ![...answers.values()].some(({ kind }) => kind === 'silent');
           const trusted = heardAll || context.activeMs() - activeSinceMs < BUSY_MS;
           const states = ledger.size > 0 && trusted ? statesIn(answers, pods, guard) : null;
@@ -163,7 +173,10 @@ function podAt(name: string, address: string | null): PodFacts {
   return { name, address, hosts, terminating: false, cordoned: false };
 }
 
-/** Silent, or a healthy voter if reservations are left out of account. */
+/**
+ * Returns a function that gives the state of a pod's member: silent, a healthy voter (ignoring
+ * reservations), or other.
+ */
 function statesIn(
   answers: ReadonlyMap<string, Answer>,
   pods: readonly PodFacts[],
@@ -175,7 +188,8 @@ function statesIn(
       .filter(({ learner, health }) => !learner && health === 'Healthy')
       .flatMap((member) => member.pods),
   );
-  // If no member answers it is rather the guard's own network, and then no member has gone.
+  // If no member answers, the guard's own network is the likelier cause, so no member counts as
+  // silent.
   const heard = answers.size === 1 || [...answers.values()].some(({ kind }) => kind === 'status');
   return (pod) => {
     if (answers.get(pod)?.kind === 'silent') return heard ? 'silent' : 'other';

@@ -2,10 +2,13 @@ import type { NewReservation } from '../../webhook/admission/guard-source.ts';
 import type { Reason, Reservation } from '../../decision/situation.ts';
 import type { MemberId } from '../../decision/member-id.ts';
 
-/** How long an entry lives beyond the pod's grace period: the API server's own limits, with room. */
+/**
+ * How long a reservation outlives the pod's grace period. Covers the API server's timeouts, with a
+ * margin.
+ */
 const RESERVATION_MS = 120_000;
 
-/** The grace period of an eviction that names none, as Kubernetes defaults it. */
+/** Kubernetes' default grace period, used if an eviction specifies none. */
 const DEFAULT_GRACE_SECONDS = 30;
 
 interface MemoryReservation {
@@ -15,23 +18,29 @@ interface MemoryReservation {
   readonly madeAtMs: number;
   readonly endsAtMs: number;
   readonly madeAt: number;
-  /** Its member was seen silent since: once it is a healthy voter again, the deletion is over. */
+  /**
+   * Logical time at which the member was first seen silent. Once it is a healthy voter again, the
+   * deletion is complete.
+   */
   silentAt: number | null;
-  /** Another request was allowed under it last, so it can't be taken back. */
+  /**
+   * Logical time at which another request was last allowed under this reservation. If set, it can't
+   * be released.
+   */
   reliedOnAt: number | null;
 }
 
-/** A ledger as it was read; `reservations` are those that live. */
+/** A snapshot of the ledger, without expired reservations. */
 interface LedgerSnapshot {
   readonly version: number;
-  /** Orders reads and writes: greater than that of all that was written before. */
+  /** Logical time of the read. It is greater than that of every earlier write. */
   readonly readAt: number;
   readonly reservations: readonly Reservation[];
 }
 
 /**
- * The reservations of one guard within this process, by pod name. Every write changes the version,
- * and a write counts only against the version it was decided on.
+ * Holds the reservations of one guard in memory, by pod name. It uses optimistic concurrency: every
+ * write increments the version, and a write based on an older version fails.
  */
 export class MemoryLedger {
   readonly #entries = new Map<string, MemoryReservation>();
@@ -58,8 +67,9 @@ export class MemoryLedger {
   }
 
   /**
-   * Answers with a function that takes the entry back, or `conflict` if the ledger has changed. An
-   * entry that was replaced stands again then: a request may have been allowed under it.
+   * Adds a reservation and returns a function that releases it, or `conflict` if the version is
+   * stale. Releasing restores the entry that was replaced, because a request may have been allowed
+   * under it.
    */
   reserve(pod: string, version: number, entry: NewReservation): (() => void) | 'conflict' {
     if (version !== this.#version) return 'conflict';
@@ -75,7 +85,10 @@ export class MemoryLedger {
     };
   }
 
-  /** Makes the pod's entry as it was read then one that can't be taken back; false if it is gone. */
+  /**
+   * Marks the pod's reservation as relied on, so that it can't be released. Returns false if it has
+   * been removed or replaced since `readAt`.
+   */
   keep(pod: string, readAt: number): boolean {
     const entry = this.#entries.get(pod);
     if (entry === undefined || entry.madeAt > readAt) return false;
@@ -85,9 +98,10 @@ export class MemoryLedger {
   }
 
   /**
-   * Ends the entries whose members have been silent and are healthy voters again; true if it ended
-   * any. What was asked before an entry last let its pod go, or before its member was seen silent,
-   * says nothing about it: `readAt` is of the read that preceded the round.
+   * Ends the reservations whose members were silent and are healthy voters again, and returns true
+   * if it ended any. `readAt` is the ledger read that preceded the round. A round is ignored for an
+   * entry if it began before the entry last allowed a deletion, or before its member was seen
+   * silent.
    */
   observe(readAt: number, stateOf: (pod: string) => 'silent' | 'healthy' | 'other'): boolean {
     const version = this.#version;
@@ -107,7 +121,7 @@ export class MemoryLedger {
     { reason, handOffTo, gracePeriodSeconds }: NewReservation,
   ): MemoryReservation {
     const madeAtMs = performance.now();
-    // The API server takes a negative grace period for one second.
+    // The API server treats a negative grace period as one second.
     const graceMs = Math.max(0, gracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000;
     return {
       pod,

@@ -6,8 +6,8 @@ import type { FileGuard, FileSource } from './file-source.ts';
 const MEMBER_MS = 2_000;
 
 /**
- * Keeps the gauges fresh without reviews. A cluster is looked at every second while it has reservations, so that a
- * member that is back ends its own.
+ * Polls the clusters so that the gauges stay fresh without reviews. A cluster with reservations is
+ * polled every second, so that a reservation ends soon after its member is back.
  */
 export function refreshClusters(
   source: Pick<FileSource, 'guards'>,
@@ -43,7 +43,7 @@ async function lookAt(guard: FileGuard): Promise<void> {
   const cluster = guard.clusterFor(null);
   const keepMs = isPressing(guard) ? UNTIL_NEXT_LOOK_MS : 0;
   const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_MS, { keepMs });
-  // Read after the answers: what was reserved meanwhile must not look free.
+  // Read the ledger again after the answers, so that reservations made in the meantime count.
   const { reservations } = guard.clusterFor(null);
   cluster.endReservations(answers, viewOf({ ...cluster, reservations }, answers));
 }

@@ -10,7 +10,7 @@ import {
 
 const DNS_LABEL = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/;
 
-/** Content given in place of its path must not end up in a log. */
+/** Rejects file content pasted in place of a path, so that a key can't end up in the log. */
 const filePath = z
   .string()
   .regex(/^(?!-----BEGIN)[^\n\r\0]{1,4096}$/, 'must name a file, not hold its content');
@@ -36,7 +36,7 @@ const members = z.strictObject({
     .refine((value) => Object.keys(value).length > 0, 'must name at least one pod'),
 });
 
-/** An EtcdGuard in a file. */
+/** The schema of an EtcdGuard in a file. */
 export const guardDocument = z.strictObject({
   apiVersion: z.literal('etcd-guard.io/v1alpha1'),
   kind: z.literal('EtcdGuard'),

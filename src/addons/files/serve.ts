@@ -11,12 +11,18 @@ import { activeOfThisProcess } from '../../sharing/clock.ts';
 import type { Backend, Observers } from '../../serve/backend.ts';
 import { loadGuards } from './commands.ts';
 
-/** Guards from files, which are followed; throws a CommandError that names every problem. */
+/**
+ * Serves guards from files and reloads them on change. Throws a CommandError that lists every
+ * problem.
+ */
 export async function serveFiles(files: readonly string[], context: Observers): Promise<Backend> {
   const read: Fingerprints = new Map();
   const guards = await loadGuards(files, read);
   const { metrics, traces } = context;
-  /** How each guard's cluster stood at the last look: no more, since there may be thousands. */
+  /**
+   * The last known health of each guard's cluster. Only this summary is kept, as there may be
+   * thousands of guards.
+   */
   const standings = new WeakMap<Guard, Standing>();
   const source = new FileSource(guards, {
     connect: (settings) => traces.connect(settings, metrics),
@@ -31,7 +37,7 @@ export async function serveFiles(files: readonly string[], context: Observers): 
   return {
     source,
     status: statusFromFiles(source, standings),
-    // Events need an API to be kept in; the log says the same.
+    // There is no API server to store Events in. The log has the same information.
     recordEvent: () => undefined,
     start() {
       running.push(refreshClusters(source), followGuards(files, read, { ...context, source }));
@@ -85,7 +91,7 @@ function followGuards(
   });
 }
 
-/** The status page's view of guards from files. */
+/** Builds the status page's data source for guards from files. */
 function statusFromFiles(source: FileSource, standings: WeakMap<Guard, Standing>): StatusSource {
   return {
     looksPerSecond: 20,

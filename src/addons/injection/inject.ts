@@ -3,44 +3,44 @@ import { posix } from 'node:path';
 import { asRecord, listOf, recordOf, stringsOf, stringOf, type Json } from '../../text/json.ts';
 import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
 
-/** What a guard wants its pods to be given; `terminationGracePeriodSeconds` is a floor. */
+/** What a guard injects into its pods. `terminationGracePeriodSeconds` is a minimum. */
 export type Injection = NonNullable<GuardSpec['inject']>;
 
-/** A ConfigMap of the pod's namespace, and the directory that shows it in every container. */
+/** A ConfigMap in the pod's namespace, and the directory where every container mounts it. */
 export type InjectedFile = Injection['files'][number];
 
-/** The label, and its value, by which a pod asks to be given what its guard names. */
+/** The label with which a pod opts in to injection. */
 export const ASKING = { label: 'etcd-guard.io/inject', value: 'enabled' } as const;
-/** On pods that were given something. */
+/** The label that marks pods that were injected. */
 const INJECTED_LABEL = 'etcd-guard.io/injected';
-/** The pod condition that a readiness gate waits for. */
+/** The pod condition that the readiness gate waits for. */
 export const IN_SYNC = 'etcd-guard.io/InSync';
 
-/** One operation of a JSON Patch (RFC 6902); `add` replaces a member that is there. */
+/** One operation of a JSON Patch (RFC 6902). `add` replaces an existing object member. */
 interface PatchOperation {
   readonly op: 'add';
   readonly path: string;
   readonly value: unknown;
 }
 
-/** What is to be changed in a pod; the warnings say what was left as it was. */
+/** The patch for a pod, with warnings about what could not be injected. */
 export interface Injected {
   readonly operations: readonly PatchOperation[];
   readonly warnings: readonly string[];
 }
 
-/** What one part of an injection comes to in a pod. */
+/** The result of injecting one feature: files, the readiness gate or the grace period. */
 interface InjectedPart extends Injected {
-  /** The pod then has something of what was asked for. */
+  /** True if the patched pod has at least some of the feature. */
   readonly holds: boolean;
 }
 
-/** Nothing was asked for. */
+/** The result if there is nothing to inject. */
 const NO_PART: InjectedPart = { operations: [], warnings: [], holds: false };
 
 /**
- * Appends to a list, which may be absent. Nothing where something else stands in its place: no API
- * server sends that, and it is not ours to repair.
+ * Returns the operations that append to a list, which may be absent. Returns none if the field is
+ * not a list, which no API server sends.
  */
 function append(parent: Json, path: string, added: readonly unknown[]): PatchOperation[] {
   if (added.length === 0) return [];
@@ -50,12 +50,12 @@ function append(parent: Json, path: string, added: readonly unknown[]): PatchOpe
   return added.map((value) => ({ op: 'add', path: `${path}/-`, value }));
 }
 
-/** The API server's default, where a pod says nothing. */
+/** The API server's default for pods that specify no grace period. */
 const DEFAULT_GRACE_SECONDS = 30;
 
 /**
- * Gives a pod that is about to be made what the injection names; pure, and empty for a pod that has it
- * already. Never throws, whatever the pod is.
+ * Computes the patch that applies the injection to a new pod. The patch is empty if the pod already
+ * has everything. Pure, and never throws.
  */
 export function inject(pod: Json, injection: Injection): Injected {
   const metadata = asRecord(pod['metadata']);
@@ -74,7 +74,10 @@ export function inject(pod: Json, injection: Injection): Injected {
   };
 }
 
-/** `before`: it may be ours, since the pod was given something already. */
+/**
+ * Adds the readiness gate. Warns if the pod already has it, unless an earlier injection may have
+ * added it.
+ */
 function gatePart(spec: Json, wanted: boolean, before: boolean): InjectedPart {
   if (!wanted) return NO_PART;
   const gates = listOf(spec['readinessGates']).map(recordOf);
@@ -98,7 +101,7 @@ function gracePart(spec: Json, floor: number | undefined): InjectedPart {
   return { operations: given < floor ? [raise] : [], warnings: [], holds: true };
 }
 
-/** Marks the pod as injected; nothing where something else stands in the place of labels. */
+/** Returns the operations that label the pod as injected, or none if its labels are not an object. */
 function labelled({ labels = null }: Json): readonly PatchOperation[] {
   const path = '/metadata/labels';
   if (labels === null) return [{ op: 'add', path, value: { [INJECTED_LABEL]: 'true' } }];
@@ -106,7 +109,7 @@ function labelled({ labels = null }: Json): readonly PatchOperation[] {
   return asRecord(labels) === null ? [] : [{ op: 'add', path: `${path}/${key}`, value: 'true' }];
 }
 
-/** A container that may be given mounts. */
+/** A container, and the volume mounts to add to it. */
 interface Container {
   readonly path: string;
   readonly name: string;
@@ -115,15 +118,15 @@ interface Container {
   readonly added: Json[];
 }
 
-/** What files are planned into. */
+/** The volumes and mounts planned so far. */
 interface MountPlan {
   readonly containers: readonly Container[];
-  /** By name of a volume: the ConfigMap that it shows, empty for anything else. */
+  /** Maps each volume name to the ConfigMap that it mounts in full, or to '' for any other volume. */
   readonly shown: Map<string, string>;
   readonly addedVolumes: Json[];
 }
 
-/** Volumes and mounts for these files; `spec` is the pod's. */
+/** Adds the volumes and mounts for these files to the pod spec. */
 function filesPart(spec: Json, files: readonly InjectedFile[]): InjectedPart {
   if (!isList(spec['volumes'])) return NO_PART;
   const shown = new Map(listOf(spec['volumes']).map(recordOf).map(shownBy));
@@ -143,7 +146,7 @@ function filesPart(spec: Json, files: readonly InjectedFile[]): InjectedPart {
 
 function shownBy(volume: Json): [name: string, configMap: string] {
   const configMap = recordOf(volume['configMap']);
-  // With a choice of keys, or other paths for them, it is another directory.
+  // A volume with `items` selects or renames keys, so its content differs from the whole ConfigMap.
   const whole = listOf(configMap['items']).length === 0;
   return [stringOf(volume['name']), whole ? stringOf(configMap['name']) : ''];
 }
@@ -162,7 +165,7 @@ function placed(file: InjectedFile, plan: MountPlan): Omit<InjectedPart, 'operat
   for (const { added } of free) added.push({ name, mountPath, readOnly: true });
   if (free.length > 0 && there === undefined) {
     plan.shown.set(name, configMap);
-    // Optional: without it the kubelet would keep the pod from starting until the ConfigMap exists.
+    // The volume is optional so that the pod can start before the ConfigMap exists.
     plan.addedVolumes.push({ name, configMap: { name: configMap, optional: true } });
   }
   const what = `${taken.map((one) => one.name).join(', ')} already has something else at ${mountPath}`;
@@ -184,7 +187,7 @@ function containersOf(spec: Json): readonly Container[] {
   return [...at('initContainers'), ...at('containers')];
 }
 
-/** What a container has at the path of a file: nothing, the file, or something else. */
+/** Returns what the container has at the file's mount path: nothing, the file, or something else. */
 function usesOf(
   container: Json,
   { configMap, mountPath }: InjectedFile,
@@ -192,7 +195,7 @@ function usesOf(
   const path = normal(mountPath);
   const mounts = listOf(container['volumeMounts']).map(recordOf);
   const there = mounts.filter((mount) => normal(stringOf(mount['mountPath'])) === path);
-  // The API server refuses a pod that has a device and a mount at one path.
+  // The API server rejects a pod that has a device and a mount at the same path.
   const devices = listOf(container['volumeDevices']).map(recordOf);
   if (devices.some((device) => normal(stringOf(device['devicePath'])) === path)) return 'other';
   if (there.length === 0) return 'none';
@@ -214,11 +217,14 @@ function isList(value: unknown): boolean {
 }
 
 const PREFIX = 'etcd-guard-';
-/** The longest DNS label, which a volume's name has to be. */
+/** A volume name must be a DNS label, which has at most 63 characters. */
 const LONGEST = 63;
 const DIGITS = 8;
 
-/** The volume that shows a ConfigMap: a DNS label, and another one for each name of a ConfigMap. */
+/**
+ * Returns the volume name for a ConfigMap: a valid DNS label that is unique for each ConfigMap
+ * name.
+ */
 export function volumeName(configMap: string): string {
   const plain = `${PREFIX}${configMap}`;
   if (plain.length <= LONGEST && !configMap.includes('.')) return plain;

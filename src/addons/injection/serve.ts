@@ -3,7 +3,10 @@ import { recordOf } from '../../text/json.ts';
 import { NOTHING_INJECTED } from '../../webhook/admission/components.ts';
 import { serveInjection } from './cluster/webhook.ts';
 
-/** Injects where the component is installed; elsewhere warns those who ask for it. */
+/**
+ * Serves injection if the component is installed. Otherwise warns about guards that set
+ * spec.inject.
+ */
 export function serveCluster(context: AddOnContext): RunningAddOn {
   if (context.config.capabilities.includes('injection')) return serveInjection(context);
   return { advise: ({ spec }) => (recordOf(spec)['inject'] ? NOTHING_INJECTED : null) };

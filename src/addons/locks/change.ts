@@ -9,17 +9,17 @@ import {
   type Json,
 } from '../../text/json.ts';
 
-/** What a lock can forbid; scale, eviction and the like count as one of these. */
+/** An operation that a lock can deny. Scale, eviction and other subresources map to one of these. */
 type LockOperation = 'CREATE' | 'UPDATE' | 'DELETE';
 
-/** What a lock looks at in an object. */
+/** The parts of an object's metadata that locks depend on. */
 export interface ObjectFacts {
   readonly labels: Readonly<Record<string, string>>;
   readonly terminating: boolean;
   readonly owned: boolean;
 }
 
-/** Reads an object that the review does not carry. */
+/** Locates an object, so that it can be read if the review does not include it. */
 export interface ObjectPlace {
   readonly group: string;
   readonly version: string;
@@ -28,48 +28,48 @@ export interface ObjectPlace {
   readonly name: string;
 }
 
-/** Which object it is, where there is one; the uid is null where it is not known. */
+/** Identifies an existing object. The uid is null if it is unknown. */
 export interface ObjectIdentity {
   readonly apiVersion: string;
   readonly kind: string;
   readonly uid: string | null;
 }
 
-/** A request that would change an object. */
+/** An admission request that would change an object. */
 export interface Change {
-  /** The review's uid. */
+  /** The uid of the AdmissionReview request. */
   readonly requestId: string;
   readonly operation: LockOperation;
   readonly place: ObjectPlace;
-  /** Empty for the object itself. */
+  /** Empty if the request is for the object itself. */
   readonly subresource: string;
-  /** null: it is only being made, or the review carries something else. */
+  /** Null if the object is being created, or if the review does not include it. */
   readonly object: ObjectIdentity | null;
-  /** The object as it is; null for one that is made. `unread`: the review carries something else. */
+  /** The old object. Null on creation, and `unread` if the review does not include it. */
   readonly before: ObjectFacts | 'unread' | null;
-  /** The object as it would be; null for one that is deleted, and where nothing of it changes but its parts. */
+  /** The new object. Null on deletion, and for subresources whose reviews do not include it. */
   readonly after: ObjectFacts | null;
   readonly user: ReturnType<typeof userIn>;
   readonly dryRun: boolean;
 }
 
-/** The resource as locks name it. */
+/** Formats a resource the way locks name it: `pods`, `statefulsets.apps`. */
 export function resourceName({ group, resource }: Pick<ObjectPlace, 'group' | 'resource'>): string {
   return group === '' ? resource : `${resource}.${group}`;
 }
 
-/** The other way round. */
+/** Splits a name such as `statefulsets.apps` into resource and group. */
 export function namedResource(name: string): Pick<ObjectPlace, 'group' | 'resource'> {
   const [resource = '', ...group] = name.split('.');
   return { resource, group: group.join('.') };
 }
 
-/** `pods/status` */
+/** Formats the resource with its subresource: `pods/status`. */
 export function targetName({ place, subresource }: Change): string {
   return `${resourceName(place)}${subresource === '' ? '' : `/${subresource}`}`;
 }
 
-/** What a review's request would do; null: nothing that a lock could forbid. Never throws. */
+/** Parses an admission request. Returns null if no lock could deny it. Never throws. */
 export function changeIn(requestId: string, request: Json): Change | null {
   const subresource = stringOf(request['subResource']);
   const operation = countsAs(stringOf(request['operation']), subresource);
@@ -97,7 +97,10 @@ export function changeIn(requestId: string, request: Json): Change | null {
   };
 }
 
-/** Subresources whose reviews carry the whole object; others carry something of another kind. */
+/**
+ * Subresources whose reviews include the whole object. The others include a different kind, such as
+ * Scale.
+ */
 const CARRIES_THE_OBJECT: ReadonlySet<string> = new Set([
   '',
   'status',
@@ -105,7 +108,10 @@ const CARRIES_THE_OBJECT: ReadonlySet<string> = new Set([
   'resize',
 ]);
 
-/** Placing a pod on its node completes its making; tokens, logs and consoles change no object. */
+/**
+ * Subresources that locks ignore: a binding is part of creating a pod, and tokens and logs change
+ * no object.
+ */
 const NO_CHANGE: ReadonlySet<string> = new Set(['binding', 'token', 'log']);
 
 function countsAs(operation: string, subresource: string): LockOperation | null {
@@ -115,21 +121,21 @@ function countsAs(operation: string, subresource: string): LockOperation | null 
   return operation === 'UPDATE' || operation === 'DELETE' ? operation : null;
 }
 
-/** request.name is empty for a delete-collection, and for one that is made with generateName. */
+/** Returns the object's name. request.name is empty for a delete-collection and with generateName. */
 function nameIn(request: Json, before: Json | null, after: Json | null): string {
   const named = nonEmpty(request['name']) ?? nonEmpty(recordOf(before?.['metadata'])['name']);
   const metadata = recordOf(after?.['metadata']);
   return named ?? nonEmpty(metadata['name']) ?? stringOf(metadata['generateName']);
 }
 
-/** Which object it is that was read or that a review carries; null: it does not say. */
+/** Returns the object's identity, or null if it lacks apiVersion or kind. */
 export function identityOf(object: Json): ObjectIdentity | null {
   const { apiVersion, kind } = object;
   if (typeof apiVersion !== 'string' || typeof kind !== 'string' || kind === '') return null;
   return { apiVersion, kind, uid: nonEmpty(recordOf(object['metadata'])['uid']) };
 }
 
-/** What a lock looks at, in an object that was read or that a review carries. */
+/** Extracts the metadata that locks depend on. */
 export function factsOf(object: Json): ObjectFacts {
   const metadata = recordOf(object['metadata']);
   return {

@@ -1,17 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
 import { resourceName, type Change, type ObjectFacts } from './change.ts';
 
-/** A change whose object was read where the review did not carry it. */
+/** A change whose old object is known, either from the review or from a separate read. */
 export type KnownChange = Change & { readonly before: ObjectFacts | null };
 
-/** A request that no lock may stop, lest the cluster hang; each is named in docs/locks.md. */
+/**
+ * A kind of request that locks never deny, because Kubernetes would get stuck. docs/locks.md lists
+ * them.
+ */
 export interface Essential {
   readonly id: string;
   readonly why: string;
   readonly applies: (change: KnownChange) => boolean;
 }
 
-/** The changes that always pass, in the order in which they are tried. */
+/** The changes that are always allowed, in the order in which they are checked. */
 export const ESSENTIALS: readonly Essential[] = [
   {
     id: 'status',
@@ -69,7 +72,7 @@ export const ESSENTIALS: readonly Essential[] = [
   },
 ];
 
-/** Whether it may pass whatever the locks say. */
+/** True if the change is allowed regardless of any lock. */
 export function isEssential(change: KnownChange): boolean {
   return ESSENTIALS.some((essential) => essential.applies(change));
 }
@@ -80,16 +83,19 @@ const ENDPOINT_CONTROLLERS = [
   'endpointslicemirroring-controller',
 ];
 
-/** Names a node's own credentials: any client could send the name alone. */
+/**
+ * True if the user has a node's credentials. The group is checked too, because the name alone
+ * proves nothing.
+ */
 function isKubelet({ user }: Change): boolean {
   return user.name.startsWith('system:node:') && user.groups.includes('system:nodes');
 }
 
 const SERVICE_ACCOUNTS = 'system:serviceaccount:kube-system:';
-/** The user of controllers that run without service accounts of their own. */
+/** The user that controllers run as if they have no service accounts of their own. */
 const CONTROLLER_MANAGER = 'system:kube-controller-manager';
 const SCHEDULER = 'system:kube-scheduler';
-/** The guard's own account, as shipped; it sets readiness gates of pods. */
+/** The guard's default service account, which sets the readiness gate conditions of pods. */
 const GUARD = 'system:serviceaccount:etcd-guard:etcd-guard';
 
 function isController({ user }: Change, name: string): boolean {
@@ -109,7 +115,10 @@ function isOfGarbage(change: KnownChange): boolean {
   return keepsLabels(change);
 }
 
-/** An update that no lock would see differently afterwards. */
+/**
+ * True if the change is an update that leaves the labels unchanged, so the same locks match
+ * afterwards.
+ */
 function keepsLabels({ operation, before, after }: KnownChange): boolean {
   if (operation !== 'UPDATE' || before === null) return false;
   return after === null || isDeepStrictEqual(before.labels, after.labels);

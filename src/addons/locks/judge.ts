@@ -8,52 +8,53 @@ import { refusalText, type Advice } from '../../text/refusal.ts';
 import { resourceName, type Change, type ObjectFacts } from './change.ts';
 import { isEssential, type KnownChange } from './essential.ts';
 
-/** An actor that may pass a lock. */
+/** A user, group or service account that may change locked objects. */
 export type Actor =
   | { readonly kind: 'User' | 'Group'; readonly name: string }
   | { readonly kind: 'ServiceAccount'; readonly namespace: string; readonly name: string };
 
-/** An ExclusiveLock: what carries these labels may be changed by these actors only. */
+/** An ExclusiveLock: only the listed actors may change objects that match the selector. */
 export interface Lock {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
   readonly operations: readonly Change['operation'][];
   readonly selector: LabelSelector;
-  /** Plural names, with their group where there is one: `pods`, `statefulsets.apps`. */
+  /** Plural resource names, with their API group if they have one: `pods`, `statefulsets.apps`. */
   readonly resources: readonly string[];
   readonly exclusive: readonly Actor[];
   readonly reason: string;
-  /** Milliseconds since the epoch from which on the lock is as if it were not there; null: never. */
+  /** When the lock expires, in milliseconds since the epoch, or null if it never does. */
   readonly untilMs: number | null;
   readonly enforcement: 'Deny' | 'Warn';
-  /** What of it can't be read, the first of its faults; null: all of it can. */
+  /** The first problem in the lock's spec, or null if the spec is valid. */
   readonly fault: string | null;
 }
 
-/** `ServiceAccount default/jonny-op`, `User alice` */
+/** Formats an actor: `ServiceAccount default/jonny-op`, `User alice`. */
 export function actorText(actor: Actor): string {
   const namespace = actor.kind === 'ServiceAccount' ? `${actor.namespace}/` : '';
   return `${actor.kind} ${namespace}${actor.name}`;
 }
 
-/** What the locks of a namespace say of a change. */
+/** The result of evaluating a change against the locks of its namespace. */
 export interface LockVerdict {
   readonly kind: 'allow' | 'deny';
-  /** `Essential`: whatever the locks say. `Exclusive`: its actor may pass all that hold. */
+  /** `Essential`: allowed regardless of locks. `Exclusive`: every matching lock lists the actor. */
   readonly reason: 'NotLocked' | 'Exclusive' | 'Essential' | 'Warned' | 'Locked';
-  /** Why it is denied; null: it is not. */
+  /** The denial message, or null if the change is allowed. */
   readonly message: string | null;
   readonly warnings: readonly string[];
-  /** The lock that denies, or else warns, or else holds; of several, the first by name. */
+  /** The lock that denies, or else warns, or else matches. Ties are broken by name. */
   readonly lock: Lock | null;
-  /** Those that it was held against. */
+  /** All locks that match the change. */
   readonly locks: readonly Lock[];
 }
 
 /**
- * Judges one change by all locks of its namespace: each that holds must let the actor pass. An update
- * is held against the labels before and after it, so that nothing slips out of a lock or into one.
+ * Evaluates a change against the locks of its namespace. Every matching lock must list the actor.
+ * An update is matched by both its old and its new labels, so relabelling can't move an object out
+ * of a lock or into one.
  */
 export function judgeChange(
   change: KnownChange,
@@ -77,7 +78,10 @@ export function judgeChange(
   return { ...allow('Locked', holding), kind: 'deny', message, warnings, lock: denying };
 }
 
-/** Whether any lock could hold a change, whatever its labels: else nothing needs to be read for it. */
+/**
+ * True if the lock could apply to the change, ignoring labels. If no lock could, the object need
+ * not be read.
+ */
 export function concerns(lock: Lock, change: Change, nowMs: number): boolean {
   return (
     isInForce(lock, nowMs) &&
@@ -87,12 +91,12 @@ export function concerns(lock: Lock, change: Change, nowMs: number): boolean {
   );
 }
 
-/** A lock past its end is as if it were not there. */
+/** True if the lock has not expired. */
 export function isInForce({ untilMs }: Lock, nowMs: number): boolean {
   return untilMs === null || nowMs < untilMs;
 }
 
-/** Lets a change pass without a word. */
+/** Builds a verdict that allows the change without warnings. */
 export function allow(reason: LockVerdict['reason'], locks: readonly Lock[] = []): LockVerdict {
   return { kind: 'allow', reason, message: null, warnings: [], lock: locks[0] ?? null, locks };
 }
@@ -104,7 +108,7 @@ function holds(lock: Lock, change: KnownChange): boolean {
 
 function isActor(actor: Actor, { user }: Change): boolean {
   if (actor.kind === 'ServiceAccount') {
-    // Whole, never the last part: any namespace can have an account of that name.
+    // Compare the full user name: any namespace can have a service account with the same name.
     return user.name === `system:serviceaccount:${actor.namespace}:${actor.name}`;
   }
   return actor.kind === 'User' ? user.name === actor.name : user.groups.includes(actor.name);

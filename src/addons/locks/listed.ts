@@ -21,13 +21,16 @@ const KIND: ShownObject['kind'] = {
   ],
 };
 
-/** The ExclusiveLocks of a namespace, or of all; none where that component is not installed. */
+/**
+ * Lists the ExclusiveLocks of a namespace, or of all if null. Returns none if the component is not
+ * installed.
+ */
 export async function listObjects(
   api: Pick<KubernetesApi, 'list'>,
   namespace: string | null,
   nowMs: number,
 ): Promise<readonly ShownObject[]> {
-  // The right to see locks is optional.
+  // Permission to list locks is optional.
   const objects = await readable(api.list(locksIn(namespace), {}, LIST_MS));
   return (objects ?? []).map((object) => shownLock(object, nowMs));
 }
@@ -42,7 +45,7 @@ function shownLock(object: KubernetesObject, nowMs: number): ShownObject {
     facts: {
       selector: oneLine(lock === null ? '?' : selectorText(lock.selector)),
       exclusive: oneLine(exclusiveText(lock?.exclusive ?? [])),
-      // Not counted yet.
+      // '?' until the status has a count.
       matched: `${status.matched ?? '?'}`,
       until: untilMs === null ? '' : new Date(untilMs).toISOString().replace('.000', ''),
       'in force': inForce(decoded, nowMs),
@@ -51,7 +54,7 @@ function shownLock(object: KubernetesObject, nowMs: number): ShownObject {
   };
 }
 
-/** Tells whether a lock is in force: by its spec where that is enough, else by its status. */
+/** Formats the IN FORCE column from the spec if that decides it, and otherwise from the status. */
 function inForce(
   { lock, terminating, status: { conditions = [] } }: ReturnType<typeof decodeLock>,
   nowMs: number,
@@ -60,7 +63,7 @@ function inForce(
   if (terminating) return 'no (Terminating)';
   if (!isInForce(lock, nowMs)) return 'no (Expired)';
   const written = conditions.find(({ type }) => type === 'InForce');
-  // An end that has been moved since is the only way out of it.
+  // The spec has not expired, so an Expired condition is stale: spec.until was changed since.
   if (written === undefined || written.reason === 'Expired') return '?';
   return `${written.status === 'True' ? 'yes' : 'no'} (${written.reason})`;
 }

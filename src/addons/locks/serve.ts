@@ -5,8 +5,8 @@ import { serveLocks } from './cluster/webhook.ts';
 import { LockStatusReconciler } from './cluster/status-reconciler.ts';
 
 /**
- * Enforces ExclusiveLocks where the component is installed. Their status is kept without it too: they can be made
- * wherever their definition is, and must not look as if they held anything.
+ * Enforces ExclusiveLocks if the component is installed. Their status is updated either way: locks
+ * can be created wherever the CRD exists, and must not appear to be enforced when they are not.
  */
 export function serveCluster(context: AddOnContext): RunningAddOn {
   const answers = context.config.capabilities.includes('exclusive-locks');

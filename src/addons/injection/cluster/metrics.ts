@@ -13,7 +13,7 @@ export const metricDescriptions = {
 
 type InjectionOutcome = (typeof metricDescriptions.injections.labels.outcome)[number];
 
-/** Begins to count what new pods are given; gives what it is told to. */
+/** Registers the injection counter and returns a function that increments it. */
 export function countInjections(
   metrics: Pick<Metrics, 'add'>,
 ): (outcome: InjectionOutcome) => void {

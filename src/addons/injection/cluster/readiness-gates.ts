@@ -12,22 +12,23 @@ import { IN_SYNC } from '../inject.ts';
 import { podsIn } from '../../../cluster/api/resources.ts';
 
 /**
- * A pod that is ready stays so until its member has been unfit for this long: unready it is taken out of
- * Services, and a burst of writes between two answers looks like a member that is behind.
+ * How long a member must be unhealthy before its ready pod is marked unready. An unready pod is
+ * removed from Services, and a burst of writes between two answers can make a healthy member appear
+ * to lag.
  */
 export const UNFIT_MS = 10_000;
 
-/** Sets the condition that the readiness gate of members' pods waits for. */
+/** Sets the pod condition that the injected readiness gate waits for. */
 export class ReadinessGates implements LookFollower {
   readonly #context: FollowerContext;
-  /** By guard, then by pod: since when a member whose pod is ready has been seen unfit. */
+  /** When the member of a ready pod was first seen unhealthy, by guard and then by pod uid. */
   readonly #unfitSince = new Map<string, ReadonlyMap<LivePod['uid'], number>>();
 
   constructor(context: FollowerContext) {
     this.#context = context;
   }
 
-  /** Nothing that was seen before counts any more. */
+  /** Forgets all earlier observations. */
   clear(): void {
     this.#unfitSince.clear();
   }
@@ -36,7 +37,10 @@ export class ReadinessGates implements LookFollower {
     this.#unfitSince.delete(guard);
   }
 
-  /** Writes what has changed; true while some pod waits, so that it should be looked at again soon. */
+  /**
+   * Updates the conditions that changed. Returns true if a pod's condition may change soon, so the
+   * caller should poll again.
+   */
   async follow(
     guard: string,
     { cluster, reading }: ResolvedGuard,
@@ -46,7 +50,7 @@ export class ReadinessGates implements LookFollower {
     this.forget(guard);
     const gated = (reading?.live ?? []).filter(isGated);
     if (gated.length === 0) return false;
-    // A reservation is a matter of ours: the member is as fit as it was.
+    // Ignore reservations: they are the guard's bookkeeping and do not affect a member's health.
     const view = viewOf({ ...cluster, reservations: [] }, answers);
     const seen = gated.map((pod) => ({ pod, state: stateOf(answers.get(pod.name), view) }));
     const now = performance.now();
@@ -57,7 +61,7 @@ export class ReadinessGates implements LookFollower {
       const unfitMs = now - (unfitSince.get(pod.uid) ?? now);
       if (isDue(pod, state, unfitMs)) await this.#write(pod, state);
     }
-    // It may become ready, or unready, without anything else being heard of it.
+    // These pods may become ready or unready without any watch event.
     return (
       unfit.length > 0 || seen.some(({ pod, state }) => !isReady(pod) && state.status !== 'True')
     );
@@ -73,12 +77,12 @@ export class ReadinessGates implements LookFollower {
       status,
       reason: state.reason,
       message: oneLine(state.message),
-      // One that stays is left out, and so kept.
+      // If the status is unchanged, omit the time so that the patch keeps the stored one.
       ...(conditionOf(pod, IN_SYNC)?.status !== status && {
         lastTransitionTime: new Date().toISOString(),
       }),
     };
-    // The uid makes it fail for a pod that has taken the other's name meanwhile.
+    // The uid makes the patch fail if the pod was replaced by another with the same name.
     const patch = { metadata: { uid }, status: { conditions: [condition] } };
     const options = { subresource: 'status', withinMs: API_MS } as const;
     const writing = api.patch(podsIn(namespace), name, patch, options);
@@ -87,9 +91,9 @@ export class ReadinessGates implements LookFollower {
   }
 }
 
-/** Whether the condition has to say something else. */
+/** True if the pod's condition must be rewritten. */
 function isDue(pod: LivePod, state: ConditionState, unfitMs: number): boolean {
-  // That etcd could not be asked is no reason to take a pod out of service.
+  // A failure to reach etcd is no reason to take a pod out of service.
   if (isReady(pod) && state.status !== 'True') return unfitMs >= UNFIT_MS;
   const written = conditionOf(pod, IN_SYNC);
   return written?.status !== statusOf(state) || written.reason !== state.reason;
@@ -103,14 +107,15 @@ function statusOf({ status }: ConditionState): 'True' | 'False' {
   return status === 'True' ? 'True' : 'False';
 }
 
-/** Whether its readiness gate is True. */
+/** True if the pod's readiness gate condition is True. */
 function isReady(pod: LivePod): boolean {
   return conditionOf(pod, IN_SYNC)?.status === 'True';
 }
 
 /**
- * Whether a pod's member is a healthy, caught-up voter, told by what the pod itself answered. Unknown: it could not
- * be asked, or who leads is not known; that says nothing of the member. The view must count no reservations.
+ * Returns whether a pod's member is a healthy, caught-up voter, based on the pod's own answer. The
+ * result is Unknown if the member did not answer or the leader is unknown. The view must not
+ * include reservations.
  */
 function stateOf(answer: Answer | undefined, view: ClusterView): ConditionState {
   if (answer?.kind !== 'status') {

@@ -24,13 +24,16 @@ type InjectionContext = Pick<AddOnContext, 'metrics' | 'log' | 'webhookConfigura
   readonly api: ApiReader;
 };
 
-/** What a pod that asked was given. */
+/** The patch for a pod that opted in. */
 interface PodPatch extends Injected {
-  /** `default/etcd`; null: none, or not one alone. */
+  /** The guard's key, such as `default/etcd`, or null if nothing is injected. */
   readonly guard: string | null;
 }
 
-/** Gives new pods what their EtcdGuards name, and refuses none. */
+/**
+ * Builds the webhook that injects into new pods what their EtcdGuard specifies. It never denies a
+ * pod.
+ */
 export function serveInjection({ api, metrics, log, webhookConfiguration }: InjectionContext) {
   const count = countInjections(metrics);
   const tell = ({ uid, namespace, name }: Creation, given: PodPatch): void => {
@@ -56,7 +59,8 @@ export function serveInjection({ api, metrics, log, webhookConfiguration }: Inje
       const given = await givenTo(request, Math.min(API_MS, readMs(at)), api);
       tell(request, given);
       const { guard, operations, warnings } = given;
-      // Nothing that a second review of the same pod would say otherwise.
+      // The audit annotations must be the same if the API server reinvokes the webhook for this
+      // pod.
       return patched(asked, operations, { warnings, audit: guard === null ? {} : { guard } });
     },
     failed({ asked, request }, error) {
@@ -78,7 +82,10 @@ export function serveInjection({ api, metrics, log, webhookConfiguration }: Inje
   };
 }
 
-/** Guards are read live, since a pod is made but once. */
+/**
+ * Computes the patch for a new pod. Guards are read uncached, because a pod can be injected only at
+ * creation.
+ */
 async function givenTo(creation: Creation, withinMs: number, api: ApiReader): Promise<PodPatch> {
   const { namespace, pod } = creation;
   const guards = selectingOf(await api.list(guardsIn(namespace), {}, withinMs), creation);
@@ -107,7 +114,7 @@ function nothing(why: string): PodPatch {
   return { guard: null, operations: [], warnings: [`Nothing is injected: ${why}.`] };
 }
 
-/** What there is to say of a ConfigMap besides that it is there; the pod is made all the same. */
+/** Returns a warning if the ConfigMap is missing or can't be read. The pod is created regardless. */
 async function doubtAbout(
   { configMap, mountPath }: InjectedFile,
   namespace: string,
@@ -122,23 +129,26 @@ async function doubtAbout(
   return found === null ? [`${what} does not exist: ${mountPath} is empty until it does.`] : [];
 }
 
-/** A pod that is about to be made, and asks to be given what its guard names. */
+/** A request to create a pod that opted in to injection. */
 interface Creation {
   readonly uid: string;
   readonly namespace: string;
-  /** For people: that of a pod with generateName ends with an asterisk. */
+  /** The name for logs. With generateName, it is the prefix followed by an asterisk. */
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly pod: Json;
 }
 
-/** What a review's request asks; null: nothing that anything is injected into. Never throws. */
+/**
+ * Parses an admission request. Returns null if it does not create a pod that opted in. Never
+ * throws.
+ */
 function creationIn(uid: string, request: Json): Creation | null {
   if (!makesAPod(request)) return null;
   const pod = asRecord(request['object']);
   const metadata = recordOf(pod?.['metadata']);
   const labels = stringsOf(metadata['labels']);
-  // The kubelet compares a mirror pod with the file that it stands for, and may name no ConfigMap.
+  // A mirror pod must match its manifest on the node, and may not reference a ConfigMap.
   const mirror = stringsOf(metadata['annotations'])[MIRROR_ANNOTATION] !== undefined;
   if (pod === null || mirror || labels[ASKING.label] !== ASKING.value) return null;
   const generated = nonEmpty(metadata['generateName']);

@@ -6,9 +6,9 @@ import type { Lock } from '../judge.ts';
 import { ExpiringCache } from '../../../sharing/expiring-cache.ts';
 import { resourceOf } from './resource.ts';
 
-/** What a lock holds, as far as it can be told. */
+/** The result of counting the objects that a lock matches. */
 export interface Counted {
-  /** Objects that it holds, of those that could be counted. */
+  /** The number of matching objects, among the resources that could be listed. */
   readonly matched: number;
   /** Resources that the API server does not serve: `statefulsets (is statefulsets.apps meant?)`. */
   readonly unknown: readonly string[];
@@ -16,31 +16,31 @@ export interface Counted {
   readonly uncounted: readonly string[];
 }
 
-/** What counting needs from outside. */
+/** The dependencies of the counter. */
 export interface CountingContext {
   readonly api: Pick<KubernetesApi, 'list'>;
   readonly discovery: ResourceDiscovery;
 }
 
 const WITHIN_MS = 5_000;
-/** How long what the API server serves is remembered. */
+/** How long API discovery results are cached. */
 const SERVED_MS = 30_000;
-/** The groups in which a resource is looked for that is named without one. */
+/** The API groups to search for a hint if a resource is named without a group. */
 const LIKELY_GROUPS = ['apps', 'batch', 'networking.k8s.io', 'policy', 'etcd-guard.io'];
 
 type Served = ReadonlyMap<string, ServedResource> | null;
 
-/** Counts what locks hold; asks for metadata and nothing else. */
+/** Counts the objects that locks match. Reads only their metadata. */
 export class LockCounting {
   readonly #context: CountingContext;
-  /** By group. */
+  /** Discovery results by API group. */
   readonly #served = new ExpiringCache<Promise<Served>>(SERVED_MS);
 
   constructor(context: CountingContext) {
     this.#context = context;
   }
 
-  /** Counts the objects that a lock holds. Rejects with an ApiError if discovery fails. */
+  /** Counts the objects that a lock matches. Rejects with an ApiError if discovery fails. */
   async count(lock: Lock, isHeld: (resource: string) => boolean): Promise<Counted> {
     const unknown: string[] = [];
     const uncounted: string[] = [];
@@ -61,7 +61,7 @@ export class LockCounting {
     return { matched, unknown, uncounted };
   }
 
-  /** The number, or why there is none. */
+  /** Returns the number of matching objects, or the reason why they can't be listed. */
   async #matching({ selector }: Lock, resource: Resource): Promise<number | string> {
     const options = { labelSelector: selectorText(selector), metadataOnly: true };
     try {

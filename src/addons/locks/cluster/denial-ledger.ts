@@ -12,37 +12,40 @@ import { decodeLock, locksIn, type LockStatus } from './resource.ts';
 
 type LastDenied = NonNullable<LockStatus['lastDenied']>;
 
-/** Denials by one lock. */
+/** The pending denials of one lock. */
 interface Tally {
   readonly lock: Pick<Lock, 'namespace' | 'name' | 'uid'>;
-  /** Not written yet. */
+  /** The number of denials not yet written. */
   count: number;
   last: LastDenied;
-  /** Writes that failed since one succeeded. */
+  /** The number of consecutive failed writes. */
   failures: number;
 }
 
-/** Between two writes to one lock by this replica. */
+/** The minimum interval between this replica's writes to one lock. */
 const SPACING_MS = 3_000;
 const RETRY_MS = 300;
 const ATTEMPTS = 8;
-/** Locks whose status is written at the same time. */
+/** How many locks' statuses are written concurrently. */
 const AT_ONCE = 4;
 const WRITE_MS = 3_000;
 const LONGEST_USER = 512;
 
 /**
- * Adds denials to the status of their locks: by whichever replica refused, compare-and-swap, one write
- * for many. No answer waits for it.
+ * Records denials in the status of their locks, in the background. Each replica batches its own
+ * denials and writes them with compare-and-swap.
  */
 export class DenialLedger {
   readonly #api: Pick<KubernetesApi, 'get' | 'replace'>;
   readonly #onDropped: (error: unknown, denials: number) => void;
-  // Not at once: the answer goes out first.
+  // The queue defers the write, so that the admission response is sent first.
   readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: AT_ONCE });
   readonly #tallies = new Map<string, Tally>();
 
-  /** `onDropped` hears of what could not be written: the metrics and the log have it. */
+  /**
+   * `onDropped` is called for denials that could not be written. They are still in the metrics and
+   * the log.
+   */
   constructor(
     api: Pick<KubernetesApi, 'get' | 'replace'>,
     onDropped: (error: unknown, denials: number) => void,
@@ -62,12 +65,12 @@ export class DenialLedger {
     this.#queue.add(key);
   }
 
-  /** Writes what waits, for no longer than this; never rejects. */
+  /** Flushes pending denials until the timeout. Never rejects. */
   close(withinMs: number): Promise<void> {
     return this.#queue.close(withinMs);
   }
 
-  /** Gives the milliseconds until the next write. */
+  /** Writes one lock's pending denials and returns the delay in milliseconds until the next write. */
   async #write(key: string): Promise<number> {
     const tally = this.#tallies.get(key);
     if (tally === undefined || tally.count === 0) {
@@ -95,7 +98,7 @@ export class DenialLedger {
   async #add({ lock, last }: Tally, count: number): Promise<void> {
     const resource = locksIn(lock.namespace);
     const object = await this.#api.get(resource, lock.name, WRITE_MS);
-    // Gone, or another by its name.
+    // The lock was deleted, or replaced by another with the same name.
     if (object === null || object.metadata.uid !== lock.uid) return;
     await this.#api.replace(resource, withDenials(object, count, last), {
       subresource: 'status',
@@ -104,7 +107,7 @@ export class DenialLedger {
   }
 }
 
-/** What another version shows besides stays. */
+/** Returns the object with the denials added. Keeps status fields that other versions wrote. */
 function withDenials(object: KubernetesObject, count: number, last: LastDenied): KubernetesObject {
   const { denials = 0, lastDenied: before } = decodeLock(object).status;
   const isLater = before !== undefined && Date.parse(before.time) > Date.parse(last.time);

@@ -23,10 +23,10 @@ interface Denial {
   readonly lock: string;
 }
 
-/** A replica without the Lease does not hear that a lock has gone. */
+/** Series expire after this time, because only the Lease holder learns that a lock was deleted. */
 const SERIES_MS = 86_400_000;
 
-/** Begins to count refusals; gives what they are told to. */
+/** Registers the denial counter and returns a function that increments it. */
 export function countDenials(metrics: Pick<Metrics, 'add' | 'atScrape'>): (denial: Denial) => void {
   const { lockDenials } = metrics.add(metricDescriptions);
   const last = new Map<string, { readonly labels: Denial; readonly at: number }>();

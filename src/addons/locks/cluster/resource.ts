@@ -10,12 +10,15 @@ import { lockSpec, lockStatus, readableSpec } from './schema.ts';
 
 export const API_VERSION = 'etcd-guard.io/v1alpha1';
 
-/** ExclusiveLocks of one namespace, or of all (null: for lists and watches only). */
+/**
+ * Returns the ExclusiveLock resource of a namespace. Null means all namespaces, for lists and
+ * watches only.
+ */
 export function locksIn(namespace: string | null): Resource {
   return { prefix: `/apis/${API_VERSION}`, plural: 'exclusivelocks', namespace };
 }
 
-/** Any other objects of a namespace. */
+/** Returns the API resource for an arbitrary namespaced object. */
 export function resourceOf(place: Omit<ObjectPlace, 'name'>): Resource {
   const { group, version, resource, namespace } = place;
   const prefix = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
@@ -25,28 +28,28 @@ export function resourceOf(place: Omit<ObjectPlace, 'name'>): Resource {
 /** `status` of an ExclusiveLock. */
 export type LockStatus = z.output<typeof lockStatus>;
 
-/** An ExclusiveLock as the API server has it. */
+/** A parsed ExclusiveLock object. */
 export interface LockObject {
-  /** As it is held against changes. null: whatever it means can't be read, so it holds nothing. */
+  /** The lock to enforce, or null if the spec is too invalid to have any effect. */
   readonly lock: Lock | null;
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
   readonly generation: number;
-  /** It has a deletionTimestamp, and so holds nothing. */
+  /** True if it has a deletionTimestamp. A terminating lock is not enforced. */
   readonly terminating: boolean;
-  /** Everything that is wrong with it. */
+  /** All problems in the spec. */
   readonly problems: readonly Fault[];
-  /** As last written; fields that another version wrote differently are left out. */
+  /** The stored status, without fields that another version wrote in a different format. */
   readonly status: LockStatus;
 }
 
 const specOnly = z.object({ spec: lockSpec });
 
 /**
- * Never throws, whatever the object is. What an older API server let through, or a newer version
- * wrote, holds as far as it can be read: what can't be never makes a lock hold less, except for its
- * selector, without which it is not known what it covers.
+ * Parses an ExclusiveLock. Never throws. A spec that an older API server accepted or a newer
+ * version wrote is enforced as far as it is valid. An invalid field never weakens the lock, except
+ * for the selector: without it, the locked objects are unknown.
  */
 export function decodeLock(object: KubernetesObject): LockObject {
   const { namespace = '', name, uid, generation = 0, deletionTimestamp } = object.metadata;
@@ -70,7 +73,7 @@ function lockOf(
 ): Lock | null {
   const { data } = readableSpec.safeParse(spec);
   if (data === undefined || problems.some(({ path }) => path.includes('__proto__'))) return null;
-  // Such a selector selects nothing by Kubernetes' own rules, and is no reason to refuse anything.
+  // In Kubernetes a contradictory selector matches nothing, so it must not deny anything.
   if (contradiction(data.selector) !== null) return null;
   const { exclusive, reason = '', until, ...rest } = data;
   const [first] = problems;
@@ -86,13 +89,15 @@ function lockOf(
   };
 }
 
-/** A fault, and what comes of it. */
+/** Describes a problem and its effect on the lock. */
 export function withEffect(fault: Fault, { lock }: Pick<LockObject, 'lock'>): string {
   const so = lock === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
   return `${faultText(fault)}; ${so}`;
 }
 
-/** Warnings for the author of this ExclusiveLock; it is not refused for that. */
+/**
+ * Returns admission warnings for an ExclusiveLock that is being written. They never cause a denial.
+ */
 export function adviceOn(object: Json): readonly string[] {
   const { name, namespace } = recordOf(object['metadata']);
   const identity = { name: stringOf(name), namespace: stringOf(namespace) };
@@ -105,7 +110,7 @@ export function adviceOn(object: Json): readonly string[] {
   return [...faults, 'spec.until has passed: the lock has no effect'];
 }
 
-/** `spec.until: must be a date and time (RFC 3339)` */
+/** Formats a problem: `spec.until: must be a date and time (RFC 3339)`. */
 export function faultText({ path, message }: Fault): string {
   return `${path}: ${message}`;
 }

@@ -7,8 +7,8 @@ import { allow, concerns, judgeChange, type Lock, type LockVerdict } from '../ju
 import { decodeLock, locksIn, resourceOf } from './resource.ts';
 
 /**
- * The longest that one request to the API server may take, milliseconds: a review waits for three at
- * most, the list, the object and the locks that hold it, and has 10 s.
+ * The timeout of one API request. A review has 10 s and makes at most three requests in sequence:
+ * the list of locks, the object, and the matching locks.
  */
 const API_MS = 2_500;
 
@@ -19,13 +19,16 @@ const HELP = {
     'install the CustomResourceDefinition of ExclusiveLock, or delete the webhook configuration etcd-guard-locks if locks are to go.',
 };
 
-/** The change with what had to be read for it, and what the locks say of it. Rejects with a GuardSourceError. */
+/**
+ * Evaluates a change against the locks. Returns the verdict, and the change with its object if that
+ * had to be read. Rejects with a GuardSourceError.
+ */
 export async function reviewChange(
   change: Change,
   api: ApiReader,
   readMs: number,
 ): Promise<readonly [Change, LockVerdict]> {
-  // Before anything is read: kubelets and controllers write status all the time.
+  // Check this before any API request, because kubelets and controllers write status constantly.
   if (isKnown(change) && isEssential(change)) return [change, allow('Essential')];
   const withinMs = Math.min(API_MS, readMs);
   const { namespace } = change.place;
@@ -33,9 +36,9 @@ export async function reviewChange(
   const cached = await orRefuse(listing, `which ExclusiveLocks there are in ${namespace}`, HELP);
   const concerned = cached.flatMap(holding).filter((lock) => concerns(lock, change, Date.now()));
   const whole = concerned.length > 0 ? await withObject(change, api, withinMs) : null;
-  // Where there is no object, the API server says so itself.
+  // If the object does not exist, the API server rejects the request itself.
   if (whole === null) return [change, allow('NotLocked')];
-  // A lock that holds is read as it is now: it may have been ended, or name other actors.
+  // Read each matching lock again, uncached: it may have been deleted or list other actors by now.
   const readings = judgeChange(whole, concerned, Date.now()).locks.map((lock) => {
     const reading = api.get(locksIn(namespace), lock.name, withinMs);
     return orRefuse(reading, `what ExclusiveLock ${guardKey(lock)} says`, HELP);
@@ -44,13 +47,13 @@ export async function reviewChange(
   return [whole, judgeChange(whole, live.flatMap(holding), Date.now())];
 }
 
-/** Gives the lock; none if it holds nothing, or not any more. */
+/** Returns the lock as a list of one, or an empty list if it is unusable or terminating. */
 function holding(object: KubernetesObject): readonly Lock[] {
   const { lock, terminating } = decodeLock(object);
   return lock === null || terminating ? [] : [lock];
 }
 
-/** Reads the object where the review does not carry it; null: there is none. */
+/** Reads the object if the review does not include it. Returns null if the object does not exist. */
 async function withObject(
   change: Change,
   api: ApiReader,

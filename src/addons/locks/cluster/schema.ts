@@ -9,11 +9,12 @@ import {
 } from '../../../cluster/api/metav1.ts';
 
 /*
- * The same as deploy/webhook/components/exclusive-locks/crd.yaml, where the fields are described. `meta`
- * gives the JSON Schema of what a refinement checks here, so that the two can be compared whole.
+ * These schemas mirror deploy/webhook/components/exclusive-locks/crd.yaml, which documents the
+ * fields. `meta` gives the JSON Schema equivalent of a refinement, so that a test can compare the
+ * two in full.
  */
 
-/** What a lock is about that does not say it. */
+/** The resources that a lock covers if its spec lists none. */
 export const DEFAULT_RESOURCES = [
   'pods',
   'configmaps',
@@ -60,7 +61,7 @@ const actor = z
 /** `spec` of an ExclusiveLock, with its defaults. */
 export const lockSpec = z.strictObject({
   operations: z.array(operation).min(1).max(3).default(['UPDATE', 'DELETE']),
-  // A lock on everything is asked for by `key: x, operator: DoesNotExist`.
+  // To lock every object, use `key: x, operator: DoesNotExist`.
   selector: selectorOfSome.superRefine(isSatisfiableBy('object')),
   resources: z
     .array(resource)
@@ -68,13 +69,13 @@ export const lockSpec = z.strictObject({
     .max(64)
     .default([...DEFAULT_RESOURCES]),
   exclusive: z.array(actor).max(64).default([]),
-  // No default: API servers before 1.21 take an empty one for null.
+  // No default, because API servers before 1.21 treat an empty default as null.
   reason: z.string().max(1024).optional(),
   until: dateTime.optional(),
   enforcement: z.enum(['Deny', 'Warn']).default('Deny'),
 });
 
-/** Reads those entries of a list that can be read, or these if none can. */
+/** Builds a list schema that drops invalid entries, and uses the fallback if none are valid. */
 function readable<T>(entry: z.ZodType<T>, otherwise: readonly NoInfer<T>[]) {
   return z
     .array(z.unknown())
@@ -85,7 +86,7 @@ function readable<T>(entry: z.ZodType<T>, otherwise: readonly NoInfer<T>[]) {
     });
 }
 
-/** What can be read of a spec, valid as a whole or not; without its selector, nothing. */
+/** Parses the valid parts of a spec. Fails only if the selector is invalid. */
 export const readableSpec = z.object({
   selector: selectorOfSome,
   operations: readable(operation, ['UPDATE', 'DELETE']),
@@ -96,7 +97,7 @@ export const readableSpec = z.object({
   enforcement: lockSpec.shape.enforcement.catch('Deny'),
 });
 
-/** `status`; no verdict rests on it. */
+/** `status` of an ExclusiveLock. No verdict depends on it. */
 export const lockStatus = z.object({
   observedGeneration: count.optional(),
   reason: conditionReason.optional(),

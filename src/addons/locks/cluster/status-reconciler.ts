@@ -22,31 +22,34 @@ import { decodeLock, locksIn, type LockObject, type LockStatus } from './resourc
 import { isCovered, lockStatusOf, whyNotHeld, type LockFindings } from './status.ts';
 import { NAMESPACES } from '../../../cluster/api/resources.ts';
 
-/** What keeping the status of locks needs from outside. */
+/** The dependencies of the status reconciler. */
 interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {
   readonly api: KubernetesApi;
   readonly discovery: ResourceDiscovery;
-  /** The webhook configuration that has the API server ask about changes. */
+  /** The webhook configuration that sends changes to this webhook. */
   readonly registration: Registration;
-  /** Whether this program answers it. If not, and if it may not be read either, there is none. */
+  /**
+   * True if this process serves that webhook. If false, a configuration that it may not read counts
+   * as absent.
+   */
   readonly answers: boolean;
 }
 
 const REFRESH_MS = 30_000;
 const CONFLICT_MS = 1_000;
-/** Lists of many objects: few at a time, and never often for one lock. */
+/** A reconcile lists many objects, so run few at a time and limit the rate for each lock. */
 const TIMING: QueueTiming = { settleMs: 100, spacingMs: 2_000, concurrency: 2 };
 
-/** Writes what is known of each lock to its status, while this replica holds the Lease. */
+/** Updates the status of each lock while this replica holds the Lease. */
 export class LockStatusReconciler {
   readonly #context: LockStatusContext;
   readonly #warnings: Warnings;
   readonly #locks: Informer<LockObject>;
   readonly #counting: LockCounting;
   readonly #queue = new WorkQueue((key) => this.#refresh(key), TIMING);
-  /** When this reconciler has written each, by its own clock. */
+  /** When this reconciler last wrote each lock's status, on the monotonic clock. */
   readonly #written = new Map<string, number>();
-  /** For their labels, which say where locks hold. */
+  /** Namespaces are watched for their labels, which decide where locks are enforced. */
   readonly #namespaces: Informer<NamespaceLabels>;
   #configurationWatch: { stop(): void } | null = null;
 
@@ -67,7 +70,8 @@ export class LockStatusReconciler {
           this.#queue.forget(guardKey(lock));
         },
         onFailed: (error) => {
-          // Without their definition there are none, and rights of an earlier version know none.
+          // Expected without the component: the CRD may be absent, and RBAC from earlier versions
+          // omits locks.
           if (!answers && (error.code === 'not-found' || error.code === 'forbidden')) return;
           this.#warnings.warn('ExclusiveLocks', "can't follow the ExclusiveLocks", error);
         },
@@ -92,7 +96,7 @@ export class LockStatusReconciler {
     const { api, registration, answers } = this.#context;
     const onChanged = (): void => this.#changed(this.#locks.all);
     this.#locks.start();
-    // Those that are known from an earlier time with the Lease.
+    // Queue the locks that are still cached from an earlier term as leader.
     onChanged();
     if (!answers) return;
     this.#namespaces.start();
@@ -116,7 +120,10 @@ export class LockStatusReconciler {
     this.#warnings.warn(about, "can't keep the status of locks", error);
   }
 
-  /** Gives the milliseconds until the next look; never rejects. */
+  /**
+   * Reconciles one lock and returns the delay in milliseconds until the next reconcile. Never
+   * rejects.
+   */
   async #refresh(key: string): Promise<number> {
     const { namespace, name } = guardOf(key);
     const { api, mayWrite } = this.#context;
@@ -139,7 +146,7 @@ export class LockStatusReconciler {
   }
 
   #failed(key: string, failure: ApiError): number {
-    // Another replica counted a denial meanwhile.
+    // Another replica recorded a denial in the meantime.
     if (failure.code === 'conflict') return CONFLICT_MS;
     if (failure.code !== 'not-found') this.#warn(key, failure);
     return REFRESH_MS;
@@ -165,7 +172,10 @@ function labelsOf({ metadata: { name, labels = {} } }: KubernetesObject): Namesp
   return { name, labels };
 }
 
-/** Gives the object to write; null: it would say nothing new. What another version shows besides stays. */
+/**
+ * Returns the object with the new status, or null if no write is needed. Keeps status fields that
+ * other versions wrote.
+ */
 function withStatus(
   object: KubernetesObject,
   lock: LockObject,

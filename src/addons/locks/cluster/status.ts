@@ -8,20 +8,23 @@ import { actorText, type Actor, type Lock } from '../judge.ts';
 import type { Counted } from './counting.ts';
 import { withEffect, type LockObject, type LockStatus } from './resource.ts';
 
-/** What was found out about a lock. */
+/** Everything that a lock's status is built from. */
 export interface LockFindings extends Counted {
   readonly lock: LockObject;
-  /** Why it holds less than it looks; null: it does not. */
+  /** Why the lock is not fully enforced, or null if it is. */
   readonly notHeld: ConditionState | null;
 }
 
-/** The reason of a lock that holds only some of its resources. */
+/** The condition reason for a lock that is enforced for only some of its resources. */
 const PARTLY = 'ResourceNotAsked';
 
 /** The longest message that the CRD allows. */
 const LONGEST_MESSAGE = 1_024;
 
-/** The status to be written, but for denials and the last of them, which the refusing replica writes. */
+/**
+ * Builds a lock's status. The denial fields are copied, because the replica that denies writes
+ * them.
+ */
 export function lockStatusOf(findings: LockFindings): LockStatus {
   const { lock, matched } = findings;
   const [Accepted, InForce] = [acceptance(findings), force(findings)];
@@ -49,7 +52,7 @@ export function lockStatusOf(findings: LockFindings): LockStatus {
   };
 }
 
-/** The actors as a column shows them. */
+/** Formats the actors for a table column. */
 export function exclusiveText(exclusive: readonly Actor[]): string {
   return exclusive.length === 0 ? 'nobody' : exclusive.map(actorText).join(', ');
 }
@@ -86,7 +89,10 @@ function counting({ uncounted }: Counted, { status, reason }: ConditionState): C
   return isFalse('NotCounted', `matched leaves out ${uncounted.join(', ')}${locked}`);
 }
 
-/** Whether changes of a resource are held against the lock, wherever its webhook is asked. */
+/**
+ * True if some webhook's rules cover the lock's operations on this resource, ignoring namespace
+ * selectors.
+ */
 export function isCovered({ webhooks }: Scope, lock: Lock, resource: string): boolean {
   return webhooks.some((one) => asksAbout(one, lock, resource));
 }
@@ -99,7 +105,7 @@ function asksAbout(
   return operations.every((operation) => isAskedAbout(webhook, operation, namedResource(resource)));
 }
 
-/** Why a lock holds less than it looks, or nothing; null: changes of everything that it names are held against it. */
+/** Returns a False condition that says why the lock is not fully enforced, or null if it is. */
 export function whyNotHeld(
   { configuration, webhooks }: Scope,
   lock: Lock,

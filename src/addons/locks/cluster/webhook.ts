@@ -14,7 +14,7 @@ import { countDenials } from './metrics.ts';
 import { adviceOn, API_VERSION } from './resource.ts';
 import { reviewChange } from './review.ts';
 
-/** The time that a replica has when it stops to write its denials to the status of locks. */
+/** How long a replica may spend at shutdown flushing denials to the status of locks. */
 const LAST_DENIALS_MS = 2_000;
 
 const OUR_FAILURE =
@@ -24,7 +24,7 @@ type LocksContext = Pick<AddOnContext, 'recordEvent' | 'metrics' | 'log'> & {
   readonly api: KubernetesApi;
 };
 
-/** Judges changes by the ExclusiveLocks of their namespace. */
+/** Builds the webhook that evaluates changes against the ExclusiveLocks of their namespace. */
 export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
   const count = countDenials(metrics);
   const denials = new DenialLedger(api, (error, lost) =>
@@ -36,7 +36,7 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
     const { kind: decision, reason, lock } = verdict;
     const locks = verdict.locks.map(({ name }) => name);
     const line = { ...described(change), decision, reason };
-    // Most changes are held by no lock, and kubelets make them all the time.
+    // Most changes match no lock, and kubelets make them constantly.
     if (locks.length === 0) log.debug(line, 'decided by locks');
     else log.info({ ...line, locks }, 'decided by locks');
     for (const one of eventsFor(change, verdict)) recordEvent(one);
@@ -54,7 +54,8 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
       report(change, verdict);
       const { kind: decision, reason, message, warnings, lock } = verdict;
       const audit = lock === null ? {} : { decision, reason, lock: guardKey(lock) };
-      // 403 for an eviction too: a lock stands until it is removed, so that retrying is no use.
+      // Evictions also get 403 instead of 429: a lock stays until it is removed, so retries would
+      // not help.
       return message === null
         ? allowed(asked, { warnings: [...warnings, ...request.advice], audit })
         : denied(asked, { operation: 'delete', message, warnings, audit });
@@ -68,7 +69,7 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
   return { path: PATHS.locks, handle, close: () => denials.close(LAST_DENIALS_MS) };
 }
 
-/** The change, and warnings for who writes a lock by it. */
+/** Parses the request into a change, with warnings if the object being written is itself a lock. */
 function requestIn(uid: string, request: Json) {
   const change = changeIn(uid, request);
   if (change === null) return null;
@@ -77,7 +78,7 @@ function requestIn(uid: string, request: Json) {
   return { change, advice: writesLock ? adviceOn(recordOf(request['object'])) : [] };
 }
 
-/** Names only: a review of a Secret carries what is in it. */
+/** Builds the log fields. They hold only names, because the review of a Secret includes its data. */
 function described(change: Change): Json {
   const { requestId, operation, place, user, dryRun } = change;
   return {
@@ -91,7 +92,7 @@ function described(change: Change): Json {
   };
 }
 
-/** What there is to tell of a verdict, on the object and on the lock that stood against it. */
+/** Builds the Events for a denial or warning, on both the object and the lock. */
 export function eventsFor(change: Change, verdict: LockVerdict): readonly NewEvent[] {
   const { reason, message, warnings, lock } = verdict;
   const isTold = reason === 'Locked' || reason === 'Warned';
@@ -116,6 +117,6 @@ function objectsOf({ object, place }: Change, lock: Lock): readonly ObjectRefere
     name: lock.name,
     uid: lock.uid,
   };
-  // What is only being made has no Events yet.
+  // An object that is still being created can't have Events.
   return object === null ? [of] : [{ ...object, namespace, name }, of];
 }
