@@ -1,25 +1,31 @@
 import { asRecord, listOf, recordOf, stringOf, type Json, parseJson } from '../../text/json.ts';
 
-/** Where kubectl keeps what it has applied. */
+/** The annotation in which kubectl stores the last applied configuration. */
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
-/** What `kubectl apply` has set of an object; empty where it has set nothing. */
+/** Returns the object's last applied configuration, or an empty object if it has none. */
 export function lastApplied(live: Json | null): Json {
   return annotatedJson(live, LAST_APPLIED);
 }
 
-/** Empty where the object has no such annotation, or something else in it. */
+/** Parses an annotation as a JSON object. Returns an empty object if it is absent or invalid. */
 export function annotatedJson(live: Json | null, key: string): Json {
   const annotations = recordOf(recordOf(live?.['metadata'])['annotations']);
   return recordOf(parseJson(stringOf(annotations[key])));
 }
 
-/** The object as it was applied, with these additions: `kubectl apply` takes away what it is not given again. */
+/**
+ * Merges additions into the last applied configuration, because `kubectl apply` removes fields that
+ * are omitted.
+ */
 export function appliedWith(live: Json | null, additions: Json): Json {
   return recordOf(merged(lastApplied(live), additions));
 }
 
-/** As a strategic merge does it: items of lists go by their names, other lists are replaced. */
+/**
+ * Merges like a strategic merge patch: lists of named items are merged by name, other lists are
+ * replaced.
+ */
 function merged(before: unknown, added: unknown): unknown {
   const [old, more] = [asRecord(before), asRecord(added)];
   if (Array.isArray(added)) return mergedLists(listOf(before), added);

@@ -6,13 +6,16 @@ import type { Material } from './material.ts';
 import type { Member } from '../../cluster/members/member.ts';
 import { keyOf, missing, told, type Part } from './part.ts';
 
-/** Who may do everything, and whom a guard logs in as if nothing is said. */
+/** etcd's superuser, and the guard's default user. */
 const ROOT = 'root';
 
 const PASSWORD = /^(ETCD(?:CTL)?_(?:ROOT_)?)PASSWORD(_FILE)?$/;
 const USER = /^(ETCD(?:CTL)?_(?:ROOT_)?)USER(NAME)?(_FILE)?$/;
 
-/** `spec.members.auth`, if the pod is given a password to log in itself, for its probes or a backup. */
+/**
+ * Derives `spec.members.auth` from a password that the pod itself uses, such as for probes or
+ * backups.
+ */
 export function authenticationOf({ object }: Member, material: Material): Part {
   const variables = lastingContainers(recordOf(object['spec'])).flatMap((container) =>
     variablesOf(container, object, material),
@@ -29,7 +32,10 @@ export function authenticationOf({ object }: Member, material: Material): Part {
   return told({ auth: { password: keyOf(password.secret), ...user } }, note);
 }
 
-/** What a Secret has for another variable may be `root:PASSWORD`, and messages quote the names of users. */
+/**
+ * True if the variable holds the user name for this password. A Secret-backed variable with another
+ * prefix is excluded: it may hold `root:PASSWORD`, and messages quote user names.
+ */
 function namesUserOf(password: Variable, { name, secret }: Variable): boolean {
   const [own, other] = [PASSWORD.exec(password.name)?.[1], USER.exec(name)?.[1]];
   if (other === undefined) return false;
@@ -38,7 +44,7 @@ function namesUserOf(password: Variable, { name, secret }: Variable): boolean {
 
 function userIn({ secret = null, value = '' }: Partial<Variable> = {}) {
   if (secret !== null) return { called: `from Secret ${secret.name}`, username: keyOf(secret) };
-  // etcdctl takes `root:PASSWORD` too.
+  // etcdctl also accepts `root:PASSWORD`.
   const called = nonEmpty(value.split(':')[0]) ?? ROOT;
   return { called, ...(called !== ROOT && { user: called }) };
 }
@@ -46,7 +52,7 @@ function userIn({ secret = null, value = '' }: Partial<Variable> = {}) {
 interface Variable {
   readonly name: string;
   readonly value: string;
-  /** Where it is from; null: it is written out, or from elsewhere. */
+  /** The Secret key that the value comes from, or null if it is a literal or has another source. */
   readonly secret: KeySource | null;
 }
 

@@ -5,14 +5,20 @@ import { dataOf, everyKey, type Material } from './material.ts';
 
 type Certificates = readonly X509Certificate[];
 
-/** All that a key has in PEM; what is none, or can't be read, is passed over. */
+/**
+ * Parses all PEM certificates in a Secret or ConfigMap key. Other blocks and invalid ones are
+ * skipped.
+ */
 export function certificatesAt(source: KeySource | null, material: Material): Certificates {
   const text = source && dataOf(source, material)?.[source.key];
   const blocks = text?.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
   return blocks.flatMap((block) => parsed(() => new X509Certificate(block)) ?? []);
 }
 
-/** The private key of a certificate, if that Secret has it, and without a passphrase. */
+/**
+ * Finds the certificate's unencrypted private key in the same Secret. Returns null if there is
+ * none.
+ */
 function keyBeside(source: KeySource, certificate: X509Certificate, material: Material) {
   const data = source.kind === 'Secret' ? dataOf(source, material) : undefined;
   const [key] =
@@ -30,7 +36,10 @@ function parsed<T>(parse: () => T): T | null {
   }
 }
 
-/** Whether who reads the Secret of this key can sign certificates as one of these authorities. */
+/**
+ * True if the key's Secret also holds the private key of one of these CAs, so its readers can sign
+ * certificates.
+ */
 export function canSign(
   source: KeySource,
   material: Material,
@@ -39,7 +48,10 @@ export function canSign(
   return authorities.some((one) => one.ca && keyBeside(source, one, material) !== null);
 }
 
-/** Whether one of these authorities has signed the first of a chain, be it through the others. */
+/**
+ * True if one of the CAs signed the chain's first certificate, directly or through the
+ * intermediates.
+ */
 export function isSignedBy([first, ...others]: Certificates, authorities: Certificates): boolean {
   const hasSigned = (one: X509Certificate) =>
     first?.checkIssued(one) && first.verify(one.publicKey);
@@ -49,26 +61,26 @@ export function isSignedBy([first, ...others]: Certificates, authorities: Certif
   return isSignedBy([next, ...others.filter((one) => one !== next)], authorities);
 }
 
-/** A certificate whose private key is beside it in a Secret. */
+/** A certificate and its private key, both in one Secret. */
 export interface KeyPair {
   readonly cert: KeySource;
   readonly key: KeySource;
   readonly certificate: X509Certificate;
 }
 
-/** What members ask of a client certificate. */
+/** What the members require of a client certificate. */
 interface Demand {
-  /** Those that they trust. */
+  /** The CAs that the members trust. */
   readonly authorities: Certificates;
-  /** A certificate has to be for one of these hosts; none: for any. */
+  /** The certificate must be valid for one of these hosts. If empty, any host is accepted. */
   readonly names?: readonly string[];
-  /** The member's own, for clients and for other members, as far as they can be read. */
+  /** The member's own server and peer certificates, if they are readable. */
   readonly own?: Certificates;
 }
 
 /**
- * Of all that are in Secrets: the certificate of least power that members take, and why they would not take others,
- * as `the certificate in Secret old expired on 2026-01-31`.
+ * Finds the least privileged client certificate in the Secrets that the members would accept. Also
+ * returns why others are unusable, such as `the certificate in Secret old expired on 2026-01-31`.
  */
 export function clientCertificate(material: Material, demand: Demand) {
   const fit: KeyPair[] = [];
@@ -99,31 +111,35 @@ function faultOf(certificate: X509Certificate, { names = [] }: Demand): string |
   return isNamed ? null : 'has another name';
 }
 
-/** As Go has it: never by the subject's common name. */
+/** True if the certificate is valid for the host. Like Go, it ignores the subject's common name. */
 function isForHost(certificate: X509Certificate, host: string): boolean {
   if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined;
   return certificate.checkHost(host, { subject: 'never' }) !== undefined;
 }
 
-/** What who reads the whole Secret could do with it; compared only. */
+/**
+ * Ranks how much access the certificate's Secret would give a reader. The score is only for
+ * comparison.
+ */
 function powerOf({ cert, certificate }: KeyPair, material: Material, demand: Demand): number {
   return [
     isFor(certificate, SERVER_AUTH),
     /^(CN=root|O=system:masters)$/m.test(certificate.subject),
     demand.own?.some(({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256),
-    // It may let in a member.
+    // A peer certificate could be used to join as a member.
     /peer/.test(`${cert.name} ${cert.key}`),
     canSign(cert, material, demand.authorities),
   ].reduce((power, has, at) => power + (has === true ? 2 ** at : 0), 0);
 }
 
 function isFor({ keyUsage }: X509Certificate, usage: string): boolean {
-  // Node's types say that there always are some; without any it is for all.
+  // Node's types omit that keyUsage can be undefined. A certificate without usages is valid for all
+  // of them.
   const usages: readonly string[] | undefined = keyUsage;
   return usages === undefined || usages.length === 0 || usages.includes(usage);
 }
 
-/** `2026-01-31` */
+/** Formats the certificate's expiry date: `2026-01-31`. */
 export function lastDayOf({ validTo }: X509Certificate): string {
   return new Date(validTo).toISOString().slice(0, 10);
 }

@@ -10,19 +10,19 @@ import { labelsOf, memberIn, type Member } from '../../cluster/members/member.ts
 import { initialHosts, peerHosts } from './peers.ts';
 
 export interface FoundCluster {
-  /** That of what owns its pods. */
+  /** Usually the name of the pods' owner. */
   readonly name: string;
   readonly namespace: string;
-  /** By the pods' names. */
+  /** Sorted by pod name. */
   readonly members: readonly [Member, ...Member[]];
-  /** null: by their labels they can't be told from other pods. */
+  /** Null if no label selector can distinguish the members from other pods. */
   readonly selector: LabelSelector | null;
 }
 
-/** All etcd clusters of one namespace, by name; `pods` are all that it has. */
+/** Finds the etcd clusters among all pods of one namespace, sorted by name. */
 export function clustersIn(pods: readonly Json[], configMaps: ConfigMaps): readonly FoundCluster[] {
   const found = membersIn(pods, configMaps);
-  // What has ended stays for a while beside the pod that replaces it, with the same labels.
+  // A finished pod remains for a while next to its replacement, with the same labels.
   const ended = found.filter(({ pod }) => pod.phase === 'Failed' || pod.phase === 'Succeeded');
   const groups = groupMembers(found.filter((one) => !ended.includes(one)));
   const byOwner = Map.groupBy(groups, ([first]) => nameOf(first));
@@ -31,21 +31,21 @@ export function clustersIn(pods: readonly Json[], configMaps: ConfigMaps): reado
     const own = new Set([...members, ...ended].map(({ object }) => object));
     const others = pods.filter((pod) => !own.has(pod)).map(labelsOf);
     const labels = members.map(({ pod }) => pod.labels);
-    // Its owner, or another one of that name, may have several.
+    // If several clusters would get the same name, use the first pod's name instead.
     const name = byOwner.get(nameOf(first))?.length === 1 ? nameOf(first) : first.pod.name;
     return { name, namespace: first.pod.namespace, members, selector: selectorOf(labels, others) };
   });
   return clusters.toSorted((a, b) => byName(a.name, b.name));
 }
 
-/** Those of the pods that run a member of any etcd. */
+/** Returns the etcd members among the pods. */
 export function membersIn(pods: readonly Json[], configMaps: ConfigMaps): readonly Member[] {
   return pods.flatMap((pod) => memberIn(pod, configMaps) ?? []);
 }
 
 /**
- * Those that one thing owns belong together, and so do those that name each other as peers: one cluster may
- * have several StatefulSets, or a Deployment for each member.
+ * Groups members into clusters. Members belong together if they share an owner or list each other
+ * as peers, because one cluster may have several StatefulSets, or a Deployment per member.
  */
 function groupMembers(members: readonly Member[]): readonly FoundCluster['members'][] {
   const groups: [Member, ...Member[]][] = [];
@@ -63,19 +63,25 @@ function belongTogether(one: Member, other: Member): boolean {
   return (haveOneOwner && !areStrangers(one, other)) || names(one, other) || names(other, one);
 }
 
-/** Whether both are told of peers, and have none in common: vcluster gives all pods one owner. */
+/**
+ * True if both members list peers and have none in common. Needed because vcluster gives all pods
+ * the same owner.
+ */
 function areStrangers(one: Member, other: Member): boolean {
   const [some, others] = [initialHosts(one), initialHosts(other)];
   const isKnown = some.length > 1 && others.length > 1;
   return isKnown && !some.some((host) => others.some((peer) => isSameHost(peer, host)));
 }
 
-/** Static pods are owned by their Nodes, and those of one kind are one control plane's. */
+/** True for a pod without an owner, and for a static pod, whose owner is only its Node. */
 function isOnItsOwn({ pod, owner }: Member): boolean {
   return pod.mirror || owner === null;
 }
 
-/** As far as they stay: the role that the guard itself writes on each pod tells members apart, not clusters. */
+/**
+ * Compares only stable labels. The role label that the guard sets differs between members of one
+ * cluster.
+ */
 function haveSameLabels({ pod: one }: Member, { pod: other }: Member): boolean {
   return stableKeys([one.labels]).every((key) => other.labels[key] === one.labels[key]);
 }
@@ -85,16 +91,16 @@ function names(one: Member, other: Member): boolean {
   return peerHosts(other).some((host) => peers.some((peer) => isSameHost(peer, host)));
 }
 
-/** `etcd-0.etcd` is also `etcd-0.etcd.default.svc`. */
+/** True if one host equals or extends the other: `etcd-0.etcd` matches `etcd-0.etcd.default.svc`. */
 function isSameHost(one: string, other: string): boolean {
   return one === other || one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
 }
 
 function nameOf({ pod, owner }: Member): string {
-  // The kubelet puts the Node's name behind that of a static pod.
+  // The kubelet appends the node name to the name of a static pod.
   if (pod.mirror) return withoutEnd(pod.name, pod.nodeName);
   if (owner === null) return pod.name.replace(/-\d+$/, '');
-  // A Deployment's ReplicaSet has another name after each change.
+  // Drop the hash, because a Deployment's ReplicaSet gets a new name with each rollout.
   return withoutEnd(owner.slice(owner.indexOf('/') + 1), pod.labels['pod-template-hash'] ?? null);
 }
 
@@ -104,12 +110,15 @@ function withoutEnd(name: string, end: string | null): string {
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Backups and upgrades are Jobs, mostly with the labels of the members, and may come at any time. */
+/**
+ * Excludes the pods of Jobs. Backup and upgrade Jobs often have the members' labels, and can start
+ * at any time.
+ */
 export const NO_JOB = doesNotExist('job-name');
 
 /**
- * Selects the members and none of the others; null: no label tells them apart. Says the same whichever of the
- * members are there.
+ * Builds a selector that matches the members and no other pod, or returns null if there is none.
+ * The result does not depend on which members currently exist.
  */
 export function selectorOf(
   members: readonly Labels[],
@@ -126,7 +135,10 @@ export function selectorOf(
   );
 }
 
-/** Selects by one of several values, or by labels that only the others have. */
+/**
+ * Narrows the selector with `In` requirements, and with `DoesNotExist` for labels that only other
+ * pods have.
+ */
 function withExpressions(
   { matchLabels, matchExpressions }: LabelSelector,
   members: readonly Labels[],
@@ -164,11 +176,14 @@ function doesNotExist(key: string): LabelRequirement {
   return { key, operator: 'DoesNotExist' };
 }
 
-/** Labels by which charts and operators tell one installation from another. */
+/** Matches the label keys that charts and operators use to identify an installation. */
 const TELLING =
   /(^|\/)(app|k8s-app|name|instance|component|component-name|part-of|release|cluster|controller)$|etcd/;
 
-/** What all members have alike, and keep when they are upgraded, moved or replaced. */
+/**
+ * Returns the labels that all members share and that survive upgrades, rescheduling and
+ * replacement.
+ */
 function commonLabels([first = {}, ...rest]: readonly Labels[]): Labels {
   const common = stableKeys([first]).filter((key) => rest.every((one) => one[key] === first[key]));
   return Object.fromEntries(common.map((key) => [key, first[key] ?? '']));

@@ -3,7 +3,10 @@ import { etcdOptionsOf } from '../../pods/etcd-options.ts';
 import { listOf, recordOf, stringOf, type Json } from '../../text/json.ts';
 import type { FileUser } from './material.ts';
 
-/** The first etcdctl by which a pod itself reaches its member over TLS, with what it is told; null: it has none. */
+/**
+ * Finds the first container whose etcdctl connects over TLS, with its settings. Returns null if
+ * there is none.
+ */
 export function tlsOfEtcdctl(object: Json): FileUser | null {
   const all = lastingContainers(recordOf(object['spec'])).map((container) => {
     const probing = { ...container, command: probesOf(container), args: [] };
@@ -20,7 +23,7 @@ function speaksTls({ settings: { text, isOn } }: FileUser): boolean {
   );
 }
 
-/** The words of its probes that run etcdctl. */
+/** Returns the command lines of the container's probes that run etcdctl, concatenated. */
 function probesOf(container: Json): readonly string[] {
   return ['startupProbe', 'livenessProbe', 'readinessProbe']
     .map((probe) => listOf(recordOf(recordOf(container[probe])['exec'])['command']).map(stringOf))

@@ -9,17 +9,20 @@ import type { Reads } from './reads.ts';
 
 export type Data = Readonly<Record<string, string>>;
 
-/** What the Secrets and ConfigMaps of a namespace hold, by name. */
+/** The data of a namespace's Secrets and ConfigMaps, by name. */
 export interface Material {
-  /** null: there is no right to list them. */
+  /** Null if listing Secrets is forbidden. */
   readonly secrets: ReadonlyMap<string, Data> | null;
   readonly configMaps: ReadonlyMap<string, Data>;
 }
 
-/** Of one pod: each may have 1 MiB, and whoever writes pods says how many there are. */
+/**
+ * The limit per pod. Each ConfigMap can be 1 MiB, and a pod's author controls how many it
+ * references.
+ */
 const MOST_CONFIG_MAPS = 16;
 
-/** The ConfigMaps that files and variables of these pods come from, as far as they can be read. */
+/** Reads the ConfigMaps that these pods mount or take variables from. Skips unreadable ones. */
 export async function readConfigMaps(reads: Reads, namespace: string, pods: readonly Json[]) {
   const read = new Map<string, Data>();
   const names = pods.flatMap((pod) => configMapsOf(pod).slice(0, MOST_CONFIG_MAPS));
@@ -30,7 +33,7 @@ export async function readConfigMaps(reads: Reads, namespace: string, pods: read
   return read;
 }
 
-/** All Secrets of a namespace but the releases of Helm, which have up to 1 MiB each. */
+/** Reads all Secrets of a namespace except Helm releases, which can be 1 MiB each. */
 export async function readSecrets(reads: Reads, namespace: string): Promise<Material['secrets']> {
   const found = await reads.list(secretsIn(namespace), {
     fieldSelector: 'type!=helm.sh/release.v1',
@@ -43,34 +46,37 @@ function decoded(data: unknown): Data {
   return Object.fromEntries(entries.map(([key, text]) => [key, atob(text)]));
 }
 
-/** Where settings are read from: a Secret may have the config file that no ConfigMap has. */
+/** Returns the ConfigMaps and Secrets in one map, because etcd's config file can be in either. */
 export function filesOf({ configMaps, secrets }: Material): ConfigMaps {
   const beside = [...(secrets ?? [])].map(([name, data]) => [`Secret/${name}`, data] as const);
   return new Map([...configMaps, ...beside]);
 }
 
-/** Who is told of files, and where it sees them. */
+/** A container and its pod, with the options that may name files. */
 export type FileUser = Pick<Member, 'container' | 'object'> & { readonly settings: ToldOptions };
 
-/** What the file that an option names is made of; null: none, or of no Secret or ConfigMap. */
+/**
+ * Finds the Secret or ConfigMap key behind the file that an option names. Returns null if the
+ * option is unset or the file has another source.
+ */
 export function fileOf(option: string, user: FileUser, material: Material): KeySource | null {
   const path = user.settings.text(option);
   const mounts = mountsIn(user.container, user.object);
   return path === null ? null : sourceOfFile(path, mounts, (one) => mayBeThere(one, material));
 }
 
-/** What can't be read may be there. */
+/** True if the key exists, or if its object could not be read. */
 export function mayBeThere(source: KeySource, material: Material): boolean {
   const data = dataOf(source, material);
   return data === undefined || Object.hasOwn(data, source.key);
 }
 
-/** All of the object that has this key; undefined: it was not read. */
+/** Returns all data of the key's Secret or ConfigMap, or undefined if it was not read. */
 export function dataOf({ kind, name }: KeySource, material: Material): Data | undefined {
   return (kind === 'Secret' ? material.secrets : material.configMaps)?.get(name);
 }
 
-/** All that can be read, ConfigMaps first. */
+/** Lists the keys of all objects that were read, ConfigMaps first. */
 export function everyKey({ secrets, configMaps }: Material): readonly KeySource[] {
   return [...keysOf('ConfigMap', configMaps), ...keysOf('Secret', secrets ?? new Map())];
 }

@@ -1,15 +1,16 @@
 import { listOf, recordOf, stringOf, type Json } from '../../text/json.ts';
 
-/** What makes pods, or their StatefulSet, in the place of Kubernetes' own controllers. */
+/** A custom resource whose operator manages pods or their StatefulSet. */
 export interface Operated {
-  /** `EtcdCluster kv` */
+  /** Its kind and name, such as `EtcdCluster kv`. */
   readonly owner: string;
   readonly group: string;
 }
 
 /**
- * Whose operator replaces these pods itself; null: Kubernetes does. `statefulSet` is the one that owns them, if it is
- * known: one that is `OnDelete` waits for somebody to delete its pods.
+ * Returns the custom resource whose operator replaces this pod, or null if Kubernetes does.
+ * `statefulSet` is the pod's owner, if known. With the `OnDelete` strategy, the StatefulSet's own
+ * controller deletes the pods.
  */
 export function operatedBy(pod: Json, statefulSet: Json | null): Operated | null {
   const strategy = recordOf(recordOf(statefulSet?.['spec'])['updateStrategy']);
@@ -22,5 +23,5 @@ export function operatedBy(pod: Json, statefulSet: Json | null): Operated | null
   return { owner: `${stringOf(owner['kind'])} ${stringOf(owner['name'])}`, group };
 }
 
-/** The groups of its own workloads. */
+/** Matches the API groups of Kubernetes' built-in workloads. */
 const KUBERNETES = /^(|apps|batch|extensions)$/;

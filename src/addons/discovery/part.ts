@@ -4,26 +4,26 @@ import type { KeySource } from '../../pods/mounted-file.ts';
 /** `spec.members` of an EtcdGuard. */
 export type Members = GuardSpec['members'];
 
-/** A part of what a guard has to be told to reach a cluster. */
+/** A fragment of the connection settings of an EtcdGuard. */
 export interface Part<Spec = Members> {
   readonly spec: Partial<Spec>;
-  /** For people. */
+  /** Notes to show to the user. */
   readonly notes: readonly string[];
-  /** What is not there, and what to do; null: it is complete. */
+  /** What is missing and how to fix it, or null if the fragment is complete. */
   readonly missing: string | null;
 }
 
-/** A part that is complete. */
+/** Builds a complete fragment. */
 export function told<Spec>(spec: Partial<Spec> = {}, ...notes: readonly string[]): Part<Spec> {
   return { spec, notes, missing: null };
 }
 
-/** Of a guard that can't be told that, and why. */
+/** Builds a fragment for settings that could not be derived, with the reason. */
 export function missing<Spec>(why: string): Part<Spec> {
   return { spec: {}, notes: [], missing: why };
 }
 
-/** All of them, or what the first of them misses. */
+/** Merges fragments. If any are incomplete, the result has the first one's reason. */
 export function joined<Spec>(...parts: readonly Part<Spec>[]): Part<Spec> {
   return {
     spec: Object.assign({}, ...parts.map(({ spec }) => spec)),
@@ -32,12 +32,12 @@ export function joined<Spec>(...parts: readonly Part<Spec>[]): Part<Spec> {
   };
 }
 
-/** A reference to a key, as in the spec of an EtcdGuard. */
+/** Returns a key reference in the format of an EtcdGuard spec. */
 export function keyOf({ name, key }: KeySource) {
   return { name, key };
 }
 
-/** The names of the objects that a guard has to read, by their resource. */
+/** Returns the names of the Secrets and ConfigMaps that a guard with these settings must read. */
 export function namedBy({ tls = {}, auth = {} }: Members) {
   const { ca, cert, keySecret } = tls;
   return {

@@ -2,10 +2,10 @@ import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { nonEmpty, recordOf } from '../../text/json.ts';
 import { startsEtcd, type Member } from '../../cluster/members/member.ts';
 
-/** With fewer members none can be spared: each drain of their nodes would be refused, for good. */
+/** A smaller cluster can't lose any member, so every drain of its nodes would be denied forever. */
 export const ENOUGH_MEMBERS = 3;
 
-/** What is known of the hosts by which other members reach this one, in lower case. */
+/** Returns the known host names and IPs at which peers reach this member, in lower case. */
 export function peerHosts({ pod, object, settings }: Member): readonly string[] {
   const { hostname, subdomain } = recordOf(object['spec']);
   const domain = nonEmpty(subdomain);
@@ -17,19 +17,22 @@ export function peerHosts({ pod, object, settings }: Member): readonly string[] 
   ];
 }
 
-/** The hosts of `initial-cluster`: of the members that began the cluster, or those that one was added to. */
+/**
+ * Returns the hosts in `initial-cluster`: the founding members, or the members when this one
+ * joined.
+ */
 export function initialHosts({ settings }: Member): readonly string[] {
   return hostsIn(settings.text('initial-cluster'));
 }
 
-/** How many members `initial-cluster` names, itself among them. */
+/** Returns the number of members in `initial-cluster`, including this one. */
 export function initialMembers({ settings }: Member): number {
   return settings.text('initial-cluster')?.split(',').length ?? 1;
 }
 
 const FINDING_PEERS = ['discovery', 'discovery-srv', 'discovery-endpoints'];
 
-/** Whether it surely begins an etcd of its own: one that is told of no peers does. */
+/** True if the member certainly starts a single-member cluster, because it has no peers configured. */
 export function beginsAlone(member: Member): boolean {
   const { container, settings } = member;
   const { text, hidden, isPartial } = settings;
@@ -39,10 +42,13 @@ export function beginsAlone(member: Member): boolean {
   return cluster === null || ONE_MEMBER.test(cluster);
 }
 
-/** `NAME=URL`; both may have parts that the pod does not show. */
+/** Matches a single `NAME=URL`. Either part may contain values that the pod spec does not reveal. */
 const ONE_MEMBER = /^[^,=]+=https?:[^,]+$/;
 
-/** URLs in `URL,URL` or `NAME=URL,NAME=URL`, without those that the pod does not show, or that are its own loopback. */
+/**
+ * Parses the hosts from `URL,URL` or `NAME=URL,NAME=URL`. Skips unknown, loopback and wildcard
+ * hosts.
+ */
 function hostsIn(urls: string | null): readonly string[] {
   const found = (urls ?? '').matchAll(/:\/\/(?<host>\[[^\]]*\]|[^:/,\s]+)/g);
   return Array.from(found, ({ groups }) => (groups?.['host'] ?? '').toLowerCase())

@@ -9,16 +9,16 @@ import { beginsAlone } from './peers.ts';
 import { mountedTls, tlsOf, type TlsPart } from './tls.ts';
 import { UNTRIED, type Trial, type Try } from './trial.ts';
 
-/** How an etcd is reached. */
+/** The connection settings derived for a cluster, and the result of testing them. */
 export interface Reached {
-  /** Its `missing` is in `doubt`, too. */
+  /** If the settings are incomplete, `doubt` repeats the reason. */
   readonly connection: Part;
   readonly tried: Trial;
-  /** Why an EtcdGuard would protect nothing; null: it would, as far as is known. */
+  /** Why an EtcdGuard would protect nothing, or null if no reason is known. */
   readonly doubt: string | null;
 }
 
-/** Whether the content of Secrets says more than the pod does. */
+/** True if Secrets must be read to derive the member's connection settings. */
 export function needsSecrets(member: Member): boolean {
   const isFromSecret = listOf(member.container['envFrom']).some(
     (entry) => recordOf(entry)['secretRef'] !== undefined,
@@ -26,7 +26,9 @@ export function needsSecrets(member: Member): boolean {
   return clientUrl(member) === null || speaksTls(member) || isFromSecret;
 }
 
-/** Goes by what the pods tell and, where their members answer from here, by what these say. */
+/**
+ * Derives connection settings from the pods, and tests them if the members are reachable from here.
+ */
 export async function reach(etcd: FoundCluster, material: Material, trial: Try): Promise<Reached> {
   const ask = async (connection: Part): Promise<Reached> => {
     if (connection.missing !== null)
@@ -34,11 +36,11 @@ export async function reach(etcd: FoundCluster, material: Material, trial: Try):
     const tried = await trial(etcd, connection.spec);
     return { connection, tried, doubt: doubtOf(etcd.members, tried) };
   };
-  // They are alike in all.
+  // Assume that all members are configured alike.
   const [member] = etcd.members;
   const first = await ask(connectionTo(member, material));
   if (first.tried.kind !== 'refused') return first;
-  // They refuse what their pods tell, and are asked in other ways.
+  // The members rejected the derived settings. Try plain HTTP, then the mounted certificates.
   for (const tls of [null, mountedTls(member, material)]) {
     const again = await ask(connectionTo(member, material, tls));
     if (again.tried.kind === 'reached' || again.tried.kind === 'apart') return again;
@@ -46,7 +48,7 @@ export async function reach(etcd: FoundCluster, material: Material, trial: Try):
   return first;
 }
 
-/** `spec.members`, by what the pod of a member tells; `tls` is null for plain HTTP. */
+/** Derives `spec.members` from a member's pod. `tls` is null for plain HTTP. */
 export function connectionTo(
   member: Member,
   material: Material,
@@ -63,7 +65,10 @@ export function connectionTo(
 const NOT_ONE =
   'none of them can stand in for another, so an EtcdGuard would refuse every deletion';
 
-/** Why an EtcdGuard would refuse every deletion, and protect nothing; null: it would not, as far as is known. */
+/**
+ * Returns why an EtcdGuard would deny every deletion and protect nothing, or null if no reason is
+ * known.
+ */
 function doubtOf(members: readonly Member[], tried: Trial): string | null {
   if (tried.kind === 'reached' && tried.voters > 1) return null;
   if (tried.kind === 'apart') return `${tried.words}: ${NOT_ONE}`;

@@ -8,9 +8,9 @@ import {
 
 const READ_MS = 10_000;
 
-/** Reads what discovery can do without; null: there is no such thing, or no right to read it. */
+/** Reads objects that discovery can do without. Each method returns null on NotFound or Forbidden. */
 export class Reads {
-  /** The resources that there was no right to read. */
+  /** The resources for which a read was forbidden. */
   readonly forbidden = new Set<string>();
   readonly #api: ApiReader;
 

@@ -25,20 +25,23 @@ const SELF_SIGNED: TlsPart = told(
   'each member signs its own certificate, so the guard has nothing to check it by',
 );
 
-/** `spec.members.tls` of one that speaks TLS, by what its pod tells. */
+/** Derives `spec.members.tls` from the pod of a member that serves TLS. */
 export function tlsOf(member: Member, material: Material): TlsPart {
   const { text, isOn } = member.settings;
   if (text('cert-file') === null) {
     const etcdctl = isOn('auto-tls') ? null : tlsOfEtcdctl(member.object);
-    // Who signs for itself asks for no client certificate, whatever else it is told.
+    // With auto-TLS, etcd requires no client certificate, regardless of its other flags.
     return etcdctl === null ? SELF_SIGNED : sameAs(etcdctl, material);
   }
-  // etcd asks for a certificate as soon as it is told whom to trust.
+  // etcd requires a client certificate whenever a trusted CA is configured.
   const isAsked = isOn('client-cert-auth') || text('trusted-ca-file') !== null;
   return joined(authorityOf(member, material), isAsked ? clientOf(member, material) : told());
 }
 
-/** `spec.members.tls` of one whose pods don't tell what it has: by the certificates that they are given. */
+/**
+ * Derives `spec.members.tls` from the mounted certificates, for pods that don't reveal their TLS
+ * settings.
+ */
 export function mountedTls({ container, object }: Member, material: Material): TlsPart {
   const given = mountsIn(container, object).flatMap(({ volume }) => filledFrom(volume.definition));
   const ca = everyKey(material)
@@ -49,7 +52,10 @@ export function mountedTls({ container, object }: Member, material: Material): T
   return joined(checkedBy(ca, material), best === undefined ? told() : shownPair(best));
 }
 
-/** What etcdctl uses in the pod, where nothing tells what etcd itself has. */
+/**
+ * Derives `spec.members.tls` from the settings of etcdctl in the pod, for when etcd's own are
+ * unknown.
+ */
 function sameAs(etcdctl: FileUser, material: Material): TlsPart {
   const { text, isOn } = etcdctl.settings;
   const [ca, cert, key] = ['cacert', 'cert', 'key'].map((one) => fileOf(one, etcdctl, material));
@@ -83,7 +89,7 @@ function clientOf(member: Member, material: Material): TlsPart {
   );
 }
 
-/** The members' own: most take it from clients, too. */
+/** Falls back to the members' server certificate, which is usually valid for clients too. */
 function uncheckedClient(member: Member, material: Material, hidden: string): TlsPart {
   const cert = fileOf('cert-file', member, material);
   const key = fileOf('key-file', member, material);
@@ -110,7 +116,7 @@ function referenceTo(source: KeySource) {
   return source.kind === 'Secret' ? { secret: keyOf(source) } : { configMap: keyOf(source) };
 }
 
-/** Finds the CA by which a guard checks a member's certificate, and the name in it. */
+/** Finds the CA that verifies a member's certificate, and the server name to expect. */
 function authorityOf(member: Member, material: Material): TlsPart {
   const own = fileOf('cert-file', member, material);
   const [certificate] = certificatesAt(own, material);
@@ -129,7 +135,10 @@ function checkedBy(ca: KeySource, material: Material): TlsPart {
   return told({ ca: referenceTo(ca) }, ...(canSign(ca, material) ? [note] : []));
 }
 
-/** Mostly those whom it trusts itself; the same may lie elsewhere, without its private key beside it. */
+/**
+ * Finds the CA that signed the member's certificate, usually its trusted CA. Prefers a copy that is
+ * stored without the CA's private key.
+ */
 function sourceOfCa(member: Member, own: KeySource | null, material: Material) {
   const chain = certificatesAt(own, material);
   const likely = [fileOf('trusted-ca-file', member, material), own && { ...own, key: 'ca.crt' }]
@@ -142,7 +151,10 @@ function sourceOfCa(member: Member, own: KeySource | null, material: Material) {
   return signing.find((source) => !canSign(source, material)) ?? signing[0];
 }
 
-/** A name in the certificate, if it has none by which a guard knows the pod. */
+/**
+ * Returns a DNS name from the certificate if it covers none of the pod's usual names, otherwise
+ * undefined.
+ */
 function otherName(certificate: X509Certificate, { pod, object }: Member): string | undefined {
   const { hostname, subdomain } = recordOf(object['spec']);
   const name = `${nonEmpty(hostname) ?? pod.name}.${nonEmpty(subdomain) ?? ''}`;

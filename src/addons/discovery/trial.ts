@@ -7,26 +7,35 @@ import { askMembers, unheardWords } from '../../status/observation.ts';
 import type { FoundCluster } from './clusters.ts';
 import type { Members } from './part.ts';
 
-/** What asking the members brings, in the way of an EtcdGuard that is not there yet. */
+/** The result of a test connection to the members, with the settings of a proposed EtcdGuard. */
 export type Trial =
   | { readonly kind: 'reached'; readonly voters: number; readonly words: string }
-  /** `apart`: the pods are no members of one etcd. `refused`: they answer, but never to a guard with these settings. */
+  /**
+   * `apart`: the pods belong to different clusters. `refused`: the members permanently reject these
+   * settings. `unheard`: the test was inconclusive.
+   */
   | { readonly kind: 'apart' | 'refused' | 'unheard'; readonly words: string };
 
 export const UNTRIED: Trial = { kind: 'unheard', words: '' };
 
-/** Asks the members of an etcd as an EtcdGuard with these `spec.members` would. */
+/** Tests the connection to a cluster as an EtcdGuard with these `spec.members` would make it. */
 export type Try = (etcd: FoundCluster, members: Members) => Promise<Trial>;
 
 const READ_MS = 5_000;
 
-/** Of a transport, a certificate or a user; whatever else a member refuses with may pass. */
+/**
+ * Matches permanent errors: those of the transport, a certificate or a user. Any other may be
+ * transient.
+ */
 const FOR_GOOD = /\b(TLS|gRPC|user)\b/;
 
-/** Tries as an EtcdGuard with these labels; a member has as long as in a review of `askMs`. */
+/**
+ * Returns a connection test for an EtcdGuard with these labels. Members get the same timeout as in
+ * a review that may take `askMs`.
+ */
 export function trialBy(reader: ClusterReader, askMs: number, labels = {}): Try {
   return async ({ name, namespace, selector }, members) => {
-    // Connections are kept by uid: trials that run at once must not close each other's.
+    // Connections are cached by uid. A random one keeps concurrent tests from closing each other's.
     const metadata = { name, namespace, labels, uid: randomUUID(), resourceVersion: '0' };
     const guard = { metadata, spec: { selector, members } };
     const { cluster } = await reader.resolve(guard, () => READ_MS);
@@ -59,8 +68,8 @@ export function trialOf(
 }
 
 /**
- * Whether each is the only member of its etcd. Their ids tell nothing: etcds that are told of no peers all have
- * the same.
+ * True if each pod is the only member of its own cluster. Ids can't show this, because all etcds
+ * started without peers get the same ids.
  */
 function areApart(answers: ReadonlyMap<string, Answer>, endpoints: readonly MemberEndpoint[]) {
   const byAddress = new Map<string | null, StatusAnswer>();

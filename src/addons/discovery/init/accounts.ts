@@ -1,7 +1,10 @@
 import { listOf, recordOf, stringOf, type Json } from '../../../text/json.ts';
 import type { Reads } from '../reads.ts';
 
-/** The service accounts that keep the status of a group's objects and may delete pods of a namespace: its operators. */
+/**
+ * Finds the service accounts of an API group's operators: those that may update the status of its
+ * objects and delete pods in the namespace.
+ */
 export async function operatorAccounts(reads: Reads, namespace: string, group: string) {
   const list = async (plural: string, place: string | null) => {
     const resource = { prefix: '/apis/rbac.authorization.k8s.io/v1', plural, namespace: place };
@@ -43,7 +46,10 @@ interface Right {
   readonly verb: RegExp;
 }
 
-/** Who may do it in every group is an administrator, and no operator: only a group that is named counts. */
+/**
+ * True if the rule grants the permission. A wildcard API group does not count, because it indicates
+ * an administrator rather than an operator.
+ */
 function allows({ apiGroups, resources, verbs }: Json, right: Right): boolean {
   return (
     listOf(apiGroups).includes(right.group) &&

@@ -6,17 +6,24 @@ import type { FoundCluster } from '../clusters.ts';
 import { ENOUGH_MEMBERS } from '../peers.ts';
 import type { Reads } from '../reads.ts';
 
-/** null: there is no right to list them, or it is Kubernetes 1.20, which has them by another name. */
+/**
+ * Lists a namespace's PodDisruptionBudgets. Returns null if that is forbidden, or on Kubernetes
+ * 1.20, which lacks policy/v1.
+ */
 export function readBudgets(reads: Reads, namespace: string) {
   return reads.list({ prefix: '/apis/policy/v1', plural: 'poddisruptionbudgets', namespace });
 }
 
-/** What says how many pods there are to be: of these a budget can keep a share, of others a number. */
+/**
+ * Matches owners that have a replica count. Only their pods can have a budget given as a
+ * percentage.
+ */
 const SCALED = /^(StatefulSet|ReplicaSet|ReplicationController)\//;
 
 /**
- * The PodDisruptionBudget for an etcd of `size` members that has none: it still holds when no guard answers. null: it
- * has another, or is so small that a budget could only stop every drain. `budgets` are all of its namespace.
+ * Builds a PodDisruptionBudget for a cluster of `size` members, which protects the quorum while the
+ * guard is down. Returns null if another of the namespace's `budgets` covers the pods, or if the
+ * cluster is so small that a budget would block every drain.
  */
 export function budgetFor(
   { name, namespace, members, selector }: FoundCluster,
@@ -28,7 +35,7 @@ export function budgetFor(
   const others = budgets.filter((one) => fieldOf(one['metadata'], 'name') !== own);
   if (members.some(({ pod }) => others.some((one) => isFor(one, pod.labels)))) return null;
   const isScaled = members.every(({ owner }) => SCALED.test(owner ?? ''));
-  // Either is the quorum; the share stays it whatever the number of members becomes.
+  // Both values are the quorum. The percentage stays correct when the cluster is resized.
   const minAvailable = isScaled ? '51%' : quorumOf(size);
   return {
     apiVersion: 'policy/v1',
@@ -38,7 +45,10 @@ export function budgetFor(
   };
 }
 
-/** Of two budgets for one pod every eviction fails, so one that can't be read counts. */
+/**
+ * True if the budget selects these labels. An invalid selector counts as a match, because evictions
+ * fail for a pod with two budgets.
+ */
 function isFor(budget: Json, labels: Readonly<Record<string, string>>): boolean {
   const selector = fieldOf(budget['spec'], 'selector');
   if (selector === undefined || selector === null) return false;

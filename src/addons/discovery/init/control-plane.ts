@@ -10,7 +10,7 @@ import { guardOnControlPlane, standInBudget, standInObjects } from './stand-ins.
 const GUARD = 'etcd-guard';
 const DEPLOYMENTS = { prefix: '/apis/apps/v1', plural: 'deployments', namespace: GUARD };
 
-/** What protects an etcd that runs on the nodes of a control plane. */
+/** Proposes the objects that protect an etcd cluster running on control-plane nodes. */
 export async function protectionOfPlane(plane: ControlPlane, reads: Reads): Promise<Protection> {
   if (plane.nodes.length < ENOUGH_MEMBERS) {
     const why = `it has fewer than ${ENOUGH_MEMBERS} members: each reboot of one stops it, and nothing can prevent that`;

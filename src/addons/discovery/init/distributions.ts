@@ -10,31 +10,34 @@ import {
   type EtcdNode,
 } from './etcd-nodes.ts';
 
-/** What set up a control plane, by which it is known where the node has its certificates. */
+/** The Kubernetes distribution, which determines where a node keeps its certificates. */
 type Distribution = 'kubeadm' | 'k3s' | 'RKE2' | 'k0s';
 
-/** A control plane whose etcd runs on its nodes, outside of any pod that a drain would evict. */
+/** A control plane whose etcd runs on its nodes, not in pods that a drain would evict. */
 export interface ControlPlane {
   readonly distribution: Distribution;
-  /** Those that run a member, by name. */
+  /** The names of the nodes that run a member, sorted. */
   readonly nodes: readonly string[];
   readonly settings: EtcdOnNode;
-  /** Where members are reached that don't listen at their node's own address: host:port, by node. */
+  /**
+   * The host:port, by node, of members that don't listen on their node's address and the default
+   * port.
+   */
   readonly addresses: Readonly<Record<string, string>>;
-  /** Why the guard could not ask it, each with what to do. */
+  /** The reasons why the guard could not reach this etcd, each with its fix. */
   readonly obstacles: readonly string[];
 }
 
-/** How the etcd of a node is found, and reached from others. */
+/** How to find a distribution's etcd nodes and connect to their members. */
 export interface EtcdOnNode {
-  /** The label that its nodes have. */
+  /** The label of the nodes that run etcd. */
   readonly nodeLabel: string;
-  /** Where the files are; each is relative to it. */
+  /** The certificate directory. The file names below are relative to it. */
   readonly directory: string;
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
-  /** The name in its certificate, where that is not the node's address. */
+  /** The name in the server certificate, if it is not the node's address. */
   readonly serverName?: string;
 }
 
@@ -42,7 +45,8 @@ const CONTROL_PLANE_LABEL = 'node-role.kubernetes.io/control-plane';
 
 const OF_RANCHER = {
   nodeLabel: 'node-role.kubernetes.io/etcd',
-  // It ends with the CA. server-ca.crt has nothing else, but is the user etcd's alone with RKE2's profile cis.
+  // client.crt ends with the CA certificate. With RKE2's cis profile, only the etcd user can read
+  // server-ca.crt.
   ca: 'client.crt',
   cert: 'client.crt',
   key: 'client.key',
@@ -68,7 +72,10 @@ export const SETTINGS: Readonly<Record<Distribution, EtcdOnNode>> = {
   },
 };
 
-/** By the etcd members of kube-system and the cluster's nodes, which may be unknown; null: it is none of these. */
+/**
+ * Detects the control plane from the etcd members in kube-system and the nodes, which may be empty
+ * if unreadable. Returns null if the distribution is not recognised.
+ */
 export function controlPlaneOf(
   members: readonly Member[],
   nodes: readonly KubernetesObject[],
@@ -96,7 +103,10 @@ export function controlPlaneOf(
   };
 }
 
-/** Those of its static pods, or else those with the label. */
+/**
+ * Returns the nodes of the static pods or, if there are none, the nodes with the distribution's
+ * label.
+ */
 function etcdNodes(
   staticPods: readonly Member[],
   nodes: readonly KubernetesObject[],
@@ -129,7 +139,10 @@ function obstaclesOn(one: EtcdNode, { nodeLabel }: EtcdOnNode): readonly string[
   ].filter((obstacle) => obstacle !== false);
 }
 
-/** By what kubelets call their version, as `v1.34.1+k3s1`, or else by what only its static pods have. */
+/**
+ * Detects the distribution from the kubelet version, such as `v1.34.1+k3s1`, or else from the
+ * static pod.
+ */
 function distributionOf(
   nodes: readonly KubernetesObject[],
   staticPod?: Member,

@@ -4,16 +4,19 @@ import type { Member } from '../../../cluster/members/member.ts';
 import { listOf, nonEmpty, parseJson, recordOf } from '../../../text/json.ts';
 import { CLIENT_PORT, LOOPBACK, urlsIn, type ClientUrl } from '../client-url.ts';
 
-/** A node that runs a member of a control plane, as far as it can be read. */
+/** A control-plane node that runs an etcd member. */
 export interface EtcdNode {
   readonly name: string;
-  /** null: nodes can't be read. */
+  /** Null if nodes can't be read. */
   readonly node: KubernetesObject | null;
-  /** Its static pod; null: its etcd runs in no pod. */
+  /** The member's static pod, or null if etcd does not run in a pod. */
   readonly member: Member | null;
 }
 
-/** host:port where its member is reached, unless that is at the node's own address and the usual port. */
+/**
+ * Returns the member's host:port, or null if it is unknown or is the node's address with the
+ * default port.
+ */
 export function otherAddress(one: EtcdNode): string | null {
   const own = ownHost(one);
   const hosts = urlsForOthers(one).map((url) => ({
@@ -25,14 +28,14 @@ export function otherAddress(one: EtcdNode): string | null {
   return `${host}:${port}`;
 }
 
-/** Other nodes can't reach its member. */
+/** True if the member listens only on loopback, so other nodes can't reach it. */
 export function isOnLoopbackAlone(one: EtcdNode): boolean {
   return clientUrls(one).length > 0 && urlsForOthers(one).length === 0;
 }
 
 const ANY_ADDRESS = /^(0\.0\.0\.0|\[::\])$/;
 
-/** By which kubeadm's API servers reach the etcd of other nodes. */
+/** The annotation in which kubeadm records the client URLs of a node's etcd. */
 export const ADVERTISED = 'kubeadm.kubernetes.io/etcd.advertise-client-urls';
 
 function urlsForOthers(one: EtcdNode): readonly ClientUrl[] {
@@ -43,14 +46,14 @@ function urlsForOthers(one: EtcdNode): readonly ClientUrl[] {
   );
 }
 
-/** At which its member listens; none: it does not tell. */
+/** Returns the URLs on which the member listens, or none if they are unknown. */
 function clientUrls({ node, member }: EtcdNode): readonly ClientUrl[] {
   const noted = ofRancher(node, (program) => `etcd.${program}.cattle.io/node-address`);
   const told = urlsIn(member?.settings.text('listen-client-urls'));
   return told.length > 0 || noted === null ? told : urlsIn(`https://${inUrl(noted)}`);
 }
 
-/** The address of pods on its network, as a URL has it; null: it is not known. */
+/** Returns the node's address, formatted for a URL, or null if it is unknown. */
 function ownHost({ node, member }: EtcdNode): string | null {
   const ofPod = nonEmpty(recordOf(member?.object['status'])['podIP']);
   const ofNode = listOf(recordOf(node?.['status'])['addresses'])
@@ -64,9 +67,12 @@ function inUrl(ip: string): string {
   return ip.includes(':') ? `[${ip}]` : ip;
 }
 
-/** Where it has the certificates of its etcd; null: it does not tell, so that they are in the usual place. */
+/**
+ * Returns the directory of the node's etcd certificates, or null if the distribution's default
+ * applies.
+ */
 export function directoryOf({ node, member }: EtcdNode): string | null {
-  // kubeadm can be told another place for them.
+  // kubeadm's certificate directory is configurable.
   const certificate = member?.settings.text('cert-file') ?? null;
   if (certificate !== null) return posix.dirname(certificate);
   const [, ofConfig] =
@@ -75,10 +81,13 @@ export function directoryOf({ node, member }: EtcdNode): string | null {
   return dataDirectory === null ? null : posix.join(dataDirectory, RANCHER_FILES);
 }
 
-/** Below the data directory of k3s and RKE2. */
+/** The certificate directory, relative to the data directory of k3s and RKE2. */
 export const RANCHER_FILES = 'server/tls/etcd';
 
-/** As the servers of k3s and RKE2 note how they were started. */
+/**
+ * Returns the data directory from the annotations in which k3s and RKE2 record their arguments and
+ * environment.
+ */
 function dataDirectoryOf(node: KubernetesObject | null): string | null {
   const noted = (key: string) =>
     parseJson(ofRancher(node, (program) => `${program}.io/${key}`) ?? '');
@@ -92,7 +101,7 @@ function dataDirectoryOf(node: KubernetesObject | null): string | null {
   return told?.startsWith('/') === true ? told : null;
 }
 
-/** An annotation that k3s and RKE2 both have, each with its own name in the key. */
+/** Returns an annotation that both k3s and RKE2 set, each with its own name in the key. */
 function ofRancher(node: KubernetesObject | null, key: (program: string) => string): string | null {
   const annotations = node?.metadata.annotations ?? {};
   return annotations[key('k3s')] ?? annotations[key('rke2')] ?? null;

@@ -3,7 +3,7 @@ import { lastApplied } from '../applied.ts';
 import type { FoundCluster } from '../clusters.ts';
 import { namedBy, type Members } from '../part.ts';
 
-/** What protects a cluster, in the order in which it is to be applied. */
+/** Builds the objects that protect a cluster, in the order in which they must be applied. */
 export function guardObjects(
   cluster: FoundCluster,
   members: Members,
@@ -19,10 +19,13 @@ export function guardObjects(
   return [...rightToRead(cluster, members), guard];
 }
 
-/** The rights of deploy/webhook/components/secrets. */
+/**
+ * Builds the Role and RoleBinding to read the referenced objects, as in
+ * deploy/webhook/components/secrets.
+ */
 function rightToRead({ name, namespace }: FoundCluster, members: Members): readonly Json[] {
   const rules = Object.entries(namedBy(members))
-    // Without a name it would be for all.
+    // A rule with empty resourceNames would grant access to all objects.
     .filter(([, resourceNames]) => resourceNames.length > 0)
     .map(([resource, resourceNames]) => {
       return { apiGroups: [''], resources: [resource], resourceNames, verbs: ['get'] };
@@ -40,8 +43,9 @@ function rightToRead({ name, namespace }: FoundCluster, members: Members): reado
 }
 
 /**
- * A namespace with these labels. `kubectl apply` takes away what it has set before and is not given again, so that is
- * given again, as it is now. `live` is null where it can't be read.
+ * Builds a Namespace with these labels. Previously applied labels and annotations are repeated with
+ * their current values, because `kubectl apply` would remove them otherwise. `live` is null if the
+ * Namespace can't be read.
  */
 export function namespaceWith(name: string, labels: Json, live: Json | null = null): Json {
   const metadata = recordOf(live?.['metadata']);
@@ -62,5 +66,5 @@ export function namespaceWith(name: string, labels: Json, live: Json | null = nu
   };
 }
 
-/** Has the guards of a namespace asked. */
+/** The namespace label that enables the webhook. */
 export const PROTECTED = { 'etcd-guard.io/protect': 'enabled' };

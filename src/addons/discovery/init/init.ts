@@ -19,11 +19,14 @@ import { protectionOf } from './protection.ts';
 import { etcdNamespaces, type EtcdNamespace } from './read-namespaces.ts';
 
 const EXIT_NONE = 4;
-/** Clusters that are tried. */
+/** How many clusters are tested concurrently. */
 const AT_ONCE = 8;
-/** Gives a member two seconds: who is not on the network of the pods waits for them in vain. */
+/**
+ * Gives each member two seconds. It is short because outside the pod network every test runs into
+ * the timeout.
+ */
 const ASK_MS = 7_000;
-/** Where control planes have their static pods, if they have any. */
+/** The namespace of a control plane's static pods. */
 const OF_CONTROL_PLANE = 'kube-system';
 
 /** `etcd-guard init` */
@@ -33,13 +36,16 @@ export const init = command(openCluster, (config: ConfigOf<'init'>, { api, reade
   return propose(config, api, (...guard) => slots.run(() => trial(...guard)), streams);
 });
 
-/** What is said of an etcd or several, and what protects them. */
+/** The report on one or more clusters, and the objects that protect them. */
 interface Proposal {
   readonly report: string;
   readonly objects: readonly Json[];
 }
 
-/** Prints on stdout what is to be applied, on stderr what it is about: the control plane first. */
+/**
+ * Prints the manifests on stdout and the report on stderr, the control plane first. Returns the
+ * exit code.
+ */
 export async function propose(
   { names, namespace, allNamespaces }: ConfigOf<'init'>,
   api: Pick<KubernetesConnection, 'get' | 'list' | 'namespace'>,
@@ -51,7 +57,8 @@ export async function propose(
   const found = await etcdNamespaces(api, reads, place);
   const planes = isPlaneWanted(place, names) ? await controlPlaneProposals(found, reads) : [];
   const others = found.map((one) => {
-    // No EtcdGuard of their own would help the static pods of that control plane.
+    // The control plane's static pods are covered by its proposal, and need no EtcdGuard of their
+    // own.
     const isOfPlane = ({ members }: FoundCluster) =>
       planes.length > 0 && one.name === OF_CONTROL_PLANE && members[0].pod.mirror;
     const clusters = one.clusters.filter((etcd) => isWanted(etcd, names) && !isOfPlane(etcd));
@@ -71,7 +78,7 @@ export async function propose(
   return 0;
 }
 
-/** None where it is no control plane that is known. */
+/** Returns the proposal for the control plane, or none if its distribution is not recognised. */
 async function controlPlaneProposals(found: readonly EtcdNamespace[], reads: Reads) {
   const clusters = found.find(({ name }) => name === OF_CONTROL_PLANE)?.clusters ?? [];
   const members = clusters.flatMap((cluster) => cluster.members);
@@ -117,7 +124,7 @@ function reportOf(title: string, notes: readonly string[]): string {
   return `${[title, ...notes].join('\n  ')}\n`;
 }
 
-/** `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP` */
+/** Formats a report's title: `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP`. */
 function titleOf({ namespace, name, members }: FoundCluster): string {
   const isCertain = members.some(({ certain }) => certain);
   const what = isCertain ? 'etcd' : 'probably etcd, by image, ports and labels';
@@ -133,7 +140,7 @@ function transportOf(members: readonly Member[]): string {
 }
 
 const OPERATOR = 'the accounts of operators are not found';
-/** What follows where there is no right to read a resource. */
+/** The consequence of lacking permission to read each resource. */
 const SO: Readonly<Record<string, string>> = {
   secrets: 'certificates and passwords are named as the pods show them, and not tried',
   configmaps: 'what they tell an etcd is not known',

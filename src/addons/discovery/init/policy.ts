@@ -7,8 +7,9 @@ import type { Reads } from '../reads.ts';
 import { operatorAccounts } from './accounts.ts';
 
 /**
- * `spec.policy`, as far as it is not the default, and what people should know of it. It blocks nothing by mistake.
- * `size` is how many members there are, or are to be: some may be away. `voters` are those by their own word.
+ * Proposes the non-default fields of `spec.policy`, chosen so that nothing is blocked by mistake,
+ * with notes for the user. `voters` is the count that etcd reported. The returned `size` is the
+ * intended member count, including absent members.
  */
 export async function policyFor(
   { namespace, members }: FoundCluster,
@@ -25,7 +26,8 @@ export async function policyFor(
   );
   const size = Math.max(members.length, voters, replicas, ...members.map(initialMembers));
   const isSmall = size < ENOUGH_MEMBERS;
-  // A rolling update starts a second etcd beside it, and of two nobody can judge which one matters.
+  // A rolling update briefly runs a second, separate etcd, and the guard can't know which one
+  // matters.
   const isDoubled = size === 1 && members.some(({ owner }) => owner?.startsWith('ReplicaSet/'));
   const operator = operatedBy(members[0].object, sets[0] ?? null);
   const accounts =

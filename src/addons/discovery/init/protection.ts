@@ -10,14 +10,14 @@ import { guardObjects } from './guard-objects.ts';
 import { policyFor } from './policy.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
 
-/** What protects an etcd, and what is said of it. */
+/** The objects that protect an etcd cluster, with notes for the user. */
 export interface Protection {
-  /** null: nothing, and the notes say why. */
+  /** Null if the cluster can't be protected. The notes say why. */
   readonly objects: readonly Json[] | null;
   readonly notes: readonly string[];
 }
 
-/** What protects an etcd that runs in pods, besides the label of its namespace. */
+/** Proposes the objects that protect a cluster running in pods, apart from the namespace label. */
 export async function protectionOf(
   cluster: FoundCluster,
   namespace: EtcdNamespace,
@@ -53,7 +53,7 @@ export async function protectionOf(
 const BUDGET_NOTE =
   'gets a PodDisruptionBudget, which keeps its quorum in drains while no guard answers';
 
-/** What stands in the way of any EtcdGuard; null: nothing. */
+/** Returns why no EtcdGuard can protect the cluster, or null if one can. */
 function obstacleTo({ members, selector }: FoundCluster, namespace: EtcdNamespace): string | null {
   if (members.some(({ pod }) => pod.mirror)) {
     return 'static pods, which the kubelet runs from files on their nodes: deleting one stops nothing, so there is nothing to refuse';
@@ -78,7 +78,10 @@ function neverProtected({ name, object }: EtcdNamespace): string {
   return `${name} must not be protected: while no guard answers, its pods could not be evicted or even deleted, and the cluster not repair itself. Run this etcd in a namespace of its own${undo}`;
 }
 
-/** The EtcdGuard that selects some of the pods, rather one of another name: a second one would block them. */
+/**
+ * Returns the name of an existing EtcdGuard that selects any of the pods. Prefers one not named
+ * after the cluster, because adding a second guard would block the pods.
+ */
 function guardOf({ name, members }: FoundCluster, { guards }: EtcdNamespace): string | undefined {
   const selecting = guards.filter(({ spec }) =>
     members.some(({ pod }) => matchesLabels(spec.selector, pod.labels)),

@@ -7,19 +7,22 @@ import { filesOf, readConfigMaps, readSecrets, type Material } from '../material
 import { needsSecrets } from '../reach.ts';
 import type { Reads } from '../reads.ts';
 
-/** All pods of a large cluster. */
+/** Long enough to list all pods of a large Kubernetes cluster. */
 const LIST_MS = 60_000;
 
 export interface EtcdNamespace {
   readonly name: string;
-  /** null: it can't be read. */
+  /** Null if the Namespace can't be read. */
   readonly object: KubernetesObject | null;
   readonly clusters: readonly FoundCluster[];
   readonly guards: readonly EtcdGuard[];
   readonly material: Material;
 }
 
-/** Reads namespaces by name, all of them where none is given. Rejects only if pods can't be listed. */
+/**
+ * Reads the namespaces that may run etcd, sorted by name: the given one, or all if null. Missing
+ * permissions cause a rejection only for pods.
+ */
 export async function etcdNamespaces(api: ApiReader, reads: Reads, place: string | null) {
   const all = await api.list(podsIn(place), { narrowed }, LIST_MS);
   const byNamespace = Map.groupBy(all, ({ metadata }) => metadata.namespace ?? '');

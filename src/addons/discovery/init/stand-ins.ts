@@ -11,7 +11,10 @@ const HOST_ACCESS = {
   'pod-security.kubernetes.io/warn': 'privileged',
 };
 
-/** Of control-plane nodes. Not that of a cordon: a drained node must not get another stand-in. */
+/**
+ * Tolerations for control-plane nodes. The cordon taint is left out, so that a drained node gets no
+ * new stand-in.
+ */
 const OF_ROLES = [
   { key: 'node-role.kubernetes.io/control-plane', operator: 'Exists' },
   { key: 'node-role.kubernetes.io/master', operator: 'Exists' },
@@ -19,7 +22,10 @@ const OF_ROLES = [
   { key: 'CriticalAddonsOnly', operator: 'Exists' },
 ];
 
-/** A node that is away for a while keeps its stand-in: its member is asked, not its kubelet. */
+/**
+ * Tolerations that keep a stand-in on an unhealthy node. The guard checks the etcd member, not the
+ * kubelet.
+ */
 const OF_TROUBLE = [
   { key: 'node.kubernetes.io/not-ready', operator: 'Exists', effect: 'NoExecute' },
   { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute' },
@@ -28,7 +34,7 @@ const OF_TROUBLE = [
   { key: 'node.kubernetes.io/pid-pressure', operator: 'Exists', effect: 'NoSchedule' },
 ];
 
-/** The pods that stand for the members of a control plane, and what protects them. */
+/** Builds the stand-in pods for a control plane's members, with their namespace and EtcdGuard. */
 export function standInObjects({ nodes, settings, addresses }: ControlPlane): readonly Json[] {
   const namespace = CONTROL_PLANE_NAMESPACE;
   const { serverName } = settings;
@@ -63,7 +69,10 @@ export function standInObjects({ nodes, settings, addresses }: ControlPlane): re
   ];
 }
 
-/** Holds while no guard answers, too: fewer than half of the members are drained at a time. */
+/**
+ * Builds a budget that lets fewer than half of the members be drained at a time, even while the
+ * guard is down.
+ */
 export function standInBudget({ nodes }: ControlPlane): Json {
   return {
     apiVersion: 'policy/v1',
@@ -117,17 +126,23 @@ function onNodesWith(...anyOf: readonly string[]): Json {
   return { nodeAffinity: required };
 }
 
-/** Labels of the workers of EKS, GKE and AKS, whose clusters have no control-plane nodes to wait for. */
+/**
+ * Labels of EKS, GKE and AKS workers. These have no control-plane nodes, so the guard must stay
+ * schedulable there.
+ */
 const MANAGED_WORKERS = [
   'eks.amazonaws.com/nodegroup',
   'cloud.google.com/gke-boot-disk',
   'kubernetes.azure.com/agentpool',
 ];
 
-/** Where the guard sees the node's files. */
+/** Where the node's certificate directory is mounted in the guard's container. */
 const MOUNTED = '/etc/etcd-guard/node';
 
-/** The guard's own namespace, Deployment and network, changed so that it can ask etcd on the nodes. */
+/**
+ * Builds the guard's Namespace, Deployment and NetworkPolicy, changed so that it can reach etcd on
+ * the nodes.
+ */
 export function guardOnControlPlane(
   { settings, addresses }: ControlPlane,
   live: { readonly namespace: Json | null; readonly deployment: Json },
@@ -157,7 +172,7 @@ export function guardOnControlPlane(
   ];
 }
 
-/** etcd's own, and others that its members listen at. */
+/** Returns etcd's default port and any other ports that the members listen on. */
 function portsOf(addresses: ControlPlane['addresses']): readonly number[] {
   const others = Object.values(addresses).map((at) => Number(/\d+$/.exec(at)?.[0]));
   return [...new Set([2379, ...others])];
@@ -179,12 +194,12 @@ function guardPod(settings: EtcdOnNode, args: readonly string[]): Json {
   return {
     affinity: onNodesWith(nodeLabel, ...MANAGED_WORKERS),
     tolerations: OF_ROLES,
-    // The files are root's, and readable by it alone. It has no capabilities all the same.
+    // Only root can read the files. The container still has no capabilities.
     securityContext: {
       runAsNonRoot: false,
       runAsUser: 0,
       runAsGroup: 0,
-      // With SELinux no ordinary container may read them.
+      // SELinux denies ordinary containers access to the files.
       seLinuxOptions: { type: 'spc_t' },
     },
     containers: [
@@ -199,7 +214,7 @@ function guardPod(settings: EtcdOnNode, args: readonly string[]): Json {
         volumeMounts: [{ name: volume, mountPath: MOUNTED, readOnly: true }],
       },
     ],
-    // Directory would keep the pod from starting where there is none, and the rollout with it.
+    // With type Directory, a missing directory would block the pod and the rollout.
     volumes: [{ name: volume, hostPath: { path: directory, type: 'DirectoryOrCreate' } }],
   };
 }
