@@ -3,6 +3,7 @@ import { SEED } from './test/fakes/seed.ts';
 import { LongestFirst } from './test/harness/longest-first.ts';
 import {
   leaveOutIncomplete,
+  NEEDS_OF_MAIN_JOB,
   NEEDS_ON_OLDEST,
   needsIn,
   onOldestKubernetes,
@@ -12,7 +13,7 @@ import {
 if (process.env['FUZZ_SEED'] === 'random') process.stderr.write(`FUZZ_SEED=${SEED}\n`);
 process.env['FUZZ_SEED'] = String(SEED);
 
-/** Tests that search at random for what nobody thought of. */
+/** Random searches, models and fuzzers. */
 const MODEL = [
   'test/decision/{naive,properties,simulation,unread-pods}.test.ts',
   'test/addons/*/{naive,fuzz}.test.ts',
@@ -21,17 +22,21 @@ const MODEL = [
   'test/model/*.test.ts',
 ];
 
-// One less than there are processors, as by default, is half of them where there are two.
+// A file filter is not enough for `scripts/test.sh main`: the programs of all e2e files would be fetched.
+const IS_MAIN_JOB_ONLY = process.env['MAIN_JOB_ONLY'] === 'true';
+
+// Vitest's default leaves one processor idle, which is half of a machine with two.
 const ALL = '100%';
 
 const SEEDED = { setupFiles: ['test/fakes/seeded-properties.ts'] };
 
-/** Of integration, e2e and oldest together, whose tests wait more than they work. */
+/** Settings for integration, e2e and oldest, whose tests mostly wait for real processes. */
 const PROCESSES = {
   globalSetup: ['test/harness/built-program.ts'],
   // Loading the harness anew takes seconds of processor time for each file.
   isolate: false,
   setupFiles: ['test/harness/between-files.ts'],
+  // More workers would overload the processors and cause etcd elections that no test expects.
   maxWorkers: 4,
   sequence: { groupOrder: 1 },
 };
@@ -39,13 +44,13 @@ const PROCESSES = {
 const KUBERNETES = { ...PROCESSES, testTimeout: 300_000, hookTimeout: 300_000 };
 
 /**
- * unit: no process, no socket but loopback ones of the test itself; seconds. model: as unit, but
- * they take as long as they are given.
- * integration: the built program and real etcd processes. e2e: a real kube-apiserver and real
- * kubectl besides. oldest: those files of e2e again whose outcome depends on the version of the API server,
- * on the oldest that there is support for. Of these only a few files run at once: elections under a crowded processor are
- * other elections. A file whose real parts this machine has not is left out, with a notice;
- * with CI set it is run, and fails.
+ * unit: no processes, and only the test's own loopback sockets.
+ * model: like unit, but long-running.
+ * integration: the built program and real etcd.
+ * e2e: also a real kube-apiserver and kubectl.
+ * oldest: the e2e files that depend on the API server's version, on the oldest supported one.
+ *
+ * A file that needs a missing program is left out with a notice. With CI set it runs and fails.
  */
 export default defineConfig({
   test: {
@@ -56,9 +61,9 @@ export default defineConfig({
           name: 'unit',
           include: ['test/**/*.test.ts'],
           exclude: ['test/integration/**', 'test/e2e/**', ...MODEL],
-          // None takes a second on a machine of its own; the time limit is for those that hang.
+          // The time limit only catches tests that hang.
           testTimeout: 90_000,
-          // No module is mocked, so that files can share them: loading them anew is half of the time.
+          // No module is mocked, so files can share loaded modules, which halves the run time.
           isolate: false,
           maxWorkers: ALL,
           ...SEEDED,
@@ -78,10 +83,12 @@ export default defineConfig({
         },
       },
       {
-        plugins: [leaveOutIncomplete(needsIn('test/e2e/'))],
+        plugins: [leaveOutIncomplete(IS_MAIN_JOB_ONLY ? NEEDS_OF_MAIN_JOB : needsIn('test/e2e/'))],
         test: {
           name: 'e2e',
-          include: ['test/e2e/**/*.test.ts'],
+          include: IS_MAIN_JOB_ONLY
+            ? NEEDS_OF_MAIN_JOB.map(([file]) => file)
+            : ['test/e2e/**/*.test.ts'],
           ...KUBERNETES,
         },
       },

@@ -1,27 +1,31 @@
 #!/usr/bin/env bash
-# Sets up what is missing and runs the tests, on real etcd, Prometheus and Kubernetes.
+# Fetches the programs that the chosen tests need, and runs those tests.
 #
-#   scripts/test.sh [PART]...      all parts but `cluster` without arguments
+#   scripts/test.sh            check, unit, naive and main: under five minutes on two cores
+#   scripts/test.sh all        every part, with `cluster` if this machine can run it: about 40 minutes
+#   scripts/test.sh PART...    the named parts
 #
-#   check          format, lint, types, shell scripts, known faults of dependencies
-#   unit           no processes: seconds
-#   model          random searches for what the unit tests did not think of
-#   integration    the built program, real etcd, real Prometheus, real Chromium
-#   e2e            the same behind a real kube-apiserver, with real kubectl
-#   oldest         what of it depends on the API server's version, on the oldest supported one
+#   check          format, lint, types, shell scripts
+#   audit          known vulnerabilities of dependencies
+#   unit           tests that start no processes
+#   model          random searches, models and fuzzers
+#   naive          a subset of model: the decisions on pods and claims against second implementations
+#   integration    the built program with real etcd, Prometheus and Chromium
+#   e2e            the built program behind a real kube-apiserver, with real etcd and kubectl
+#   main           a subset of e2e: pods, claims and auto-protect
+#   oldest         the e2e tests that depend on the API server's version, on the oldest supported one
 #   chaos          half a minute of npm run chaos (test/chaos/README.md)
 #   demo           scripts/demo.sh, with Kubernetes and without
-#   cluster        scripts/e2e-cluster.sh on a local kubernetes build: it takes root and seven minutes
-#                  more. Only when asked for; with CI set also without arguments, if there is such a
-#                  build and the other parts have taken 15 minutes at most
+#   cluster        scripts/e2e-cluster.sh on a local Kubernetes build; needs root
 #
 #   --help         this text
 #
-# The first run on a machine takes some minutes longer: npm packages, etcd and Prometheus from the
-# system's packages (as root, else it says which), Kubernetes, Helm and other releases of Node.
+# The first run takes some minutes longer: it fetches npm packages, etcd, Kubernetes and Helm.
+# `all` also needs Prometheus, Chromium and some shells (installed as root, otherwise it names the
+# packages), an older Kubernetes and other releases of Node.
 #
-# The last line counts what was run. With CI set a missing program is a failure; otherwise it is
-# named, and what needs it is left out: of integration and e2e whole files, each with a notice.
+# The last line counts the tests. With CI set, a missing program is a failure. Without CI, the tests
+# that need it are left out, each with a notice. FUZZ_SEED=random gives the random tests a new seed.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
@@ -33,15 +37,22 @@ cd "$root"
 
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
 
+default_parts='check unit naive main'
+all_parts='check audit unit model integration e2e oldest chaos demo'
+
 parts=''
+try_cluster=''
 for argument in "$@"; do
   case "$argument" in
-    check | unit | model | integration | e2e | oldest | chaos | demo | cluster) parts="$parts $argument" ;;
+    check | audit | unit | model | naive | integration | e2e | main | oldest | chaos | demo | cluster)
+      parts="$parts $argument"
+      ;;
+    all) parts="$parts $all_parts" try_cluster=yes ;;
     -h | --help) usage; exit 0 ;;
     *) usage >&2; exit 2 ;;
   esac
 done
-[ -n "$parts" ] || parts=' check unit model integration e2e oldest chaos demo'
+[ -n "$parts" ] || parts=" $default_parts"
 
 runs() { case "$parts " in *" $1 "*) ;; *) return 1 ;; esac; }
 
@@ -51,15 +62,15 @@ if [ ! -t 1 ]; then
 fi
 
 logs="$(mktemp -d "${TMPDIR:-/tmp}/etcd-guard-test.XXXXXX")"
-# The program is started some hundred times, and compiled once.
+# The tests start the program hundreds of times; with the cache Node compiles it only once.
 export NODE_COMPILE_CACHE="$logs/compiled"
 passed=0
 failed=0
 left_out=0
-# The part that runs beside the others: its process.
+# The pid of the part that runs in the background.
 beside=''
 
-# The runner's own end, however it comes: logs stay only where they are needed.
+# Runs on every exit. Stops the background part, and keeps the logs only after a failure.
 finish() {
   local code=$?
   if [ -n "$beside" ]; then
@@ -86,7 +97,7 @@ trap 'exit 143' TERM
 
 heading() { printf '\n== %s\n' "$*"; }
 
-# lacking WHAT: a failure in CI, elsewhere a notice; what needs it is left out.
+# lacking WHAT: reports a missing program, as a failure in CI and as a notice elsewhere.
 lacking() {
   if [ -n "${CI:-}" ]; then
     printf 'FAIL missing: %s\n' "$1"
@@ -95,8 +106,8 @@ lacking() {
     printf 'NOTE missing: %s; what needs it is left out\n' "$1"
   fi
 }
-# provide VARIABLE SCRIPT WHAT: sets and exports what the script prints, or says what is missing. A
-# variable that was set and can't be used ends it all: the tests would run on something else.
+# provide VARIABLE SCRIPT WHAT: exports the script's output as VARIABLE, or reports WHAT as missing.
+# Exits if the user set VARIABLE to something unusable, rather than test against another program.
 provide() {
   local code=0 found
   found="$("$2")" || code=$?
@@ -111,7 +122,7 @@ leave_out() {
   left_out=$((left_out + 1))
 }
 
-# step NAME COMMAND...: one test; its output is shown only if it fails.
+# step NAME COMMAND...: runs the command as one test, and shows its output only if it fails.
 step() {
   local name="$1" log="$logs/${1// /-}.log" start=$SECONDS
   shift
@@ -125,9 +136,9 @@ step() {
   fi
 }
 
-# beside PART: begins it, in a process group of its own; what it prints and counts is kept for `join`.
+# beside PART: starts the part in a background process group, and saves its output and counts for `join`.
 beside() {
-  # Else the counts of the part before would stand for one that breaks off.
+  # Otherwise a part that crashes would get the counts of the previous one.
   rm -f "$logs/beside.counts"
   set -m
   alone "$1" >"$logs/beside.out" 2>&1 </dev/null &
@@ -140,7 +151,7 @@ alone() {
   "${1}_part"
   printf '%s %s %s\n' "$passed" "$failed" "$left_out" >"$logs/beside.counts"
 }
-# join: waits for it, shows what it has printed, and counts it; if it broke off, that is a failure.
+# join: waits for the background part, prints its output and adds its counts. A crash is a failure.
 join() {
   local counts code=0
   wait "$beside" || code=$?
@@ -155,13 +166,14 @@ join() {
   left_out=$((left_out + $3))
 }
 
-# suite PROJECT...: vitest's projects in one run; counts their tests by vitest's own report.
+# suite NAME ARGUMENT...: runs vitest with the arguments, and counts the tests in its report.
 suite() {
-  local name="$*" log report code=0 counts
-  log="$logs/${name// /-and-}.log"
+  local name="$1" log report code=0 counts
+  shift
+  log="$logs/${name// /-}.log"
   report="${log%.log}.json"
-  heading "${name// / and }"
-  vitest run "${@/#/--project=}" --reporter=default --reporter=json --outputFile.json="$report" \
+  heading "$name"
+  vitest run "$@" --reporter=default --reporter=json --outputFile.json="$report" \
     </dev/null 2>&1 | tee "$log" || code=1
   counts="$(count "$report" "$code" 2>>"$log" || echo '0 1')"
   left_out=$((left_out + $(grep -c '^LEFT OUT ' "$log" || true)))
@@ -171,16 +183,16 @@ suite() {
   failed=$((failed + $2))
 }
 
-# together PROJECT...: those of them that are asked for, in one run, as each waits while another works.
+# together PROJECT...: runs the requested ones of these projects in one vitest run, so that they share workers.
 together() {
   local project projects=()
   for project; do
     if runs "$project"; then projects+=("$project"); fi
   done
-  if [ "${#projects[@]}" -gt 0 ]; then suite "${projects[@]}"; fi
+  if [ "${#projects[@]}" -gt 0 ]; then suite "${projects[*]}" "${projects[@]/#/--project=}"; fi
 }
 
-# count REPORT CODE: "PASSED FAILED". A file that did not load, and an error outside of any test,
+# count REPORT CODE: prints "PASSED FAILED". A file that did not load, and an error outside of any test,
 # count as one failure each. So does a test that was not run, as none may be skipped.
 count() {
   node -e '
@@ -215,14 +227,14 @@ check_part() {
     lacking shellcheck
     leave_out 'shell scripts'
   fi
-  audit_dependencies
 }
 
-# Known faults in what the program is made of. A registry that keeps no such list can't be asked;
-# the workflow of .github asks one that does, and fails if it gets no answer.
-audit_dependencies() {
+# Some registries have no audit endpoint, which is no failure here. The workflow in .github
+# asks a registry that has one, and fails without an answer.
+audit_part() {
+  heading audit
   local name='dependencies have no known serious faults' log="$logs/audit.log"
-  # With --silent npm keeps the words to itself that are looked for below.
+  # No --silent: it would hide the message that grep looks for below.
   if npm run audit >"$log" 2>&1 </dev/null; then
     printf 'ok   %s\n' "$name"
     passed=$((passed + 1))
@@ -255,7 +267,7 @@ demo_part() {
   step 'demo without Kubernetes' scripts/demo.sh --no-kubernetes
 }
 
-# Without Kubernetes at hand the demo goes on without, which is not what is tested here.
+# The demo falls back to running without Kubernetes, so check that it really used kubectl.
 demo_with_kubernetes() {
   local out="$logs/demo.out"
   scripts/demo.sh | tee "$out" &&
@@ -263,7 +275,7 @@ demo_with_kubernetes() {
     grep -Eq '^etcd +etcd-[0-9] +3/3 ' "$out"
 }
 
-# Minutes long, so its progress is shown.
+# Takes minutes, so its output is shown as it comes.
 cluster_part() {
   local code=0
   heading cluster
@@ -282,18 +294,20 @@ cluster_part() {
   esac
 }
 
-needs_kubernetes() { runs e2e || runs oldest || runs chaos || runs demo; }
+needs_kubernetes() { runs main || runs e2e || runs oldest || runs chaos || runs demo; }
 needs_processes() { runs integration || needs_kubernetes; }
 
 setup_node || { failed=1; exit 1; }
-# Unpacking it takes long, so it is done beside the rest.
+# Unpacking the oldest Kubernetes is slow, so it happens in the background.
 if runs oldest; then
   scripts/kubernetes.sh --oldest >/dev/null &
   fetching=$!
 fi
-if needs_processes; then
-  setup_etcd || lacking 'etcd and etcdctl'
+if needs_processes; then setup_etcd || lacking 'etcd and etcdctl'; fi
+if runs integration || runs e2e || runs oldest || runs demo; then
   setup_programs prometheus promtool || lacking 'prometheus and promtool'
+fi
+if runs integration; then
   command -v google-chrome >/dev/null || setup_programs chromium || lacking 'chromium'
   setup_programs tmux zsh fish || lacking 'tmux, zsh and fish'
 fi
@@ -304,10 +318,8 @@ if runs integration || runs e2e; then
   for line in 20 22 26; do scripts/other-node.sh "$line" >/dev/null || lacking "Node $line"; done
 fi
 if runs e2e; then setup_programs jq || lacking jq; fi
-# Current API servers have their store in it, too.
-if runs integration || needs_kubernetes; then
-  provide NEWER_ETCD scripts/newer-etcd.sh 'a newer etcd'
-fi
+# The API server also uses the newer etcd, as its store.
+if needs_processes; then provide NEWER_ETCD scripts/newer-etcd.sh 'a newer etcd'; fi
 if needs_kubernetes; then
   provide KUBEBUILDER_ASSETS scripts/kubernetes.sh Kubernetes
   if [ -n "${KUBEBUILDER_ASSETS:-}" ]; then
@@ -317,25 +329,20 @@ fi
 
 if runs oldest; then wait "$fetching" || lacking 'the oldest Kubernetes (scripts/kubernetes.sh --oldest says why)'; fi
 
-# The checks have no time limits, so they can take what processor time the tests leave.
+# The checks have no time limits, so they run in the background at the lowest priority.
 if runs check; then
   beside check
   renice -n 19 -g "$beside" >/dev/null 2>&1 || true
 fi
 together unit model
+if runs naive && ! runs model; then suite naive --project=model /naive.test.ts; fi
+if runs main && ! runs e2e; then MAIN_JOB_ONLY=true suite main --project=e2e; fi
 together integration e2e oldest
 if runs check; then join; fi
-# Chaos waits more than it works.
+if runs audit; then audit_part; fi
+# Chaos mostly waits, so the demo runs at the same time.
 if runs chaos; then beside chaos; fi
 if runs demo; then demo_part; fi
 if runs chaos; then join; fi
-if runs cluster; then
-  cluster_part
-elif [ -n "${CI:-}" ] && [ $# -eq 0 ]; then
-  if [ "$SECONDS" -le 900 ]; then
-    cluster_part
-  else
-    leave_out 'whole cluster: the rest took over 15 minutes (scripts/test.sh cluster runs it)'
-  fi
-fi
+if runs cluster || [ -n "$try_cluster" ]; then cluster_part; fi
 printf '\n%s in %d s\n' "${parts# }" "$SECONDS"

@@ -1,4 +1,4 @@
-# Everything that scripts/test.sh runs, in four jobs side by side, and the image.
+# The parts of `scripts/test.sh all` in four jobs side by side, and the image. e2e-minikube.yml has the whole cluster.
 # Actions are pinned by commit; the comment behind it names the tag, and Renovate moves both.
 name: CI
 
@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        parts: [check unit model, integration demo chaos, e2e, oldest]
+        parts: [check audit unit model, integration demo chaos, e2e, oldest]
     name: ${{ matrix.parts }}
     runs-on: ubuntu-24.04
     timeout-minutes: 45

@@ -42,7 +42,7 @@ jobs:
           echo "repository=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_OUTPUT"
           echo "version=$version" >>"$GITHUB_OUTPUT"
       - name: scripts/test.sh
-        run: scripts/test.sh check unit
+        run: scripts/test.sh check audit unit
       - name: What the bundle is made of
         run: npm run --silent sbom >etcd-guard.spdx.json
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0

@@ -118,7 +118,7 @@ describe('the workflows', () => {
   test('run each part of scripts/test.sh once', () => {
     const { strategy } = ciMatrixSchema.parse(workflow('ci.yml').jobs['test']);
     const script = readFileSync(join(ROOT, 'scripts/test.sh'), 'utf8');
-    const all = /\|\| parts='([^']*)'/.exec(script)?.[1]?.trim().split(' ');
+    const all = /^all_parts='([^']*)'/m.exec(script)?.[1]?.trim().split(' ');
     expect(strategy.matrix.parts.flatMap((parts) => parts.split(' ')).toSorted()).toEqual(
       all?.toSorted(),
     );

@@ -112,6 +112,15 @@ export function needsIn(folder: string): Needs {
   return Object.entries(NEEDS).filter(([file]) => file.startsWith(folder));
 }
 
+/** The e2e files for the guard's main job, which scripts/test.sh runs by default. */
+export const NEEDS_OF_MAIN_JOB: Needs = ['auto-protect', 'claims', 'cluster-mode']
+  .map((name) => `test/e2e/${name}.test.ts`)
+  .map((file) => {
+    const parts = NEEDS[file];
+    if (parts === undefined) throw new Error(`${file} is not in NEEDS`);
+    return [file, parts];
+  });
+
 /** Those that run a second time, on the oldest Kubernetes that there is support for. */
 export const NEEDS_ON_OLDEST: Needs = OLDEST.map((file) => [
   file,
