@@ -2,7 +2,7 @@
 # Builds the program when that is needed. Sourced after setup.sh;
 # the caller sets `root` to the repository.
 
-# setup_build: dist/, unless it is newer than all that goes into it.
+# setup_build: builds dist/, unless it is newer than all of its sources.
 setup_build() {
   (
     cd "${root:?}" || exit 1

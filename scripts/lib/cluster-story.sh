@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# The story of deploy/webhook and deploy/etcd on a cluster that there is: install both, see a
-# refusal and what goes through, look at the counters. Every step prints its kubectl commands, checks
-# what it claims, and ends the shell with exit code 1 if it did not come out so. Sourced; the caller sets
+# A walkthrough of deploy/webhook and deploy/etcd on an existing cluster: install both, see a
+# denied and an allowed request, look at the counters. Every step prints its kubectl commands, checks
+# the outcome, and exits with code 1 if that is wrong. Sourced; the caller sets
 #
 #   root       the repository
 #   kubectl    an array: the program and the arguments that choose the cluster
@@ -21,7 +21,7 @@ story_heading() {
   printf '\n%d. %s\n' "$story_step" "$*"
 }
 
-# story_fail TEXT: what did not come out as announced, how things stand, and the end.
+# story_fail TEXT: prints the failure and the state of the cluster, and exits.
 story_fail() {
   {
     printf '%s: %s\n' "${0##*/}" "$*"
@@ -34,7 +34,7 @@ story_fail() {
 
 story_ask() { "${kubectl[@]}" "$@"; }
 
-# story_show ARGUMENT...: a kubectl command as a person would type it. Sets story_output and story_code.
+# story_show ARGUMENT...: prints a kubectl command and runs it. Sets story_output and story_code.
 story_show() {
   printf '$ kubectl %s\n' "$*"
   story_code=0
@@ -47,8 +47,8 @@ story_succeeds() {
   [ "$story_code" -eq 0 ] || story_fail "kubectl $1 failed with exit code $story_code"
 }
 
-# story_until WHAT COMMAND...: until the command succeeds. It may say in story_progress how far it is.
-# A pod of the guard or of etcd that crashes again and again ends the wait, with what it has said last.
+# story_until WHAT COMMAND...: retries the command until it succeeds. The command may report its progress in story_progress.
+# A pod of the guard or of etcd in a crash loop ends the wait, and its last log lines are printed.
 story_until() {
   local what="$1" deadline=$((SECONDS + story_timeout)) said='' look=$SECONDS
   shift
@@ -67,8 +67,8 @@ story_until() {
   done
 }
 
-# story_nothing_crashes WHAT: or else there is no use in waiting for it. The kubelet has started such a pod
-# at least three times, and waits longer and longer before the next.
+# story_nothing_crashes WHAT: fails the wait for WHAT if a pod is in a crash loop, that is, the kubelet has started it
+# at least three times and is backing off.
 story_nothing_crashes() {
   local namespace pod
   read -r namespace pod < <(
@@ -161,7 +161,7 @@ story_etcd_is_steady() {
   ) || return 1
   story_progress="the guard sees ${healthy:-0} of ${voters:-0} healthy, leader: ${leader:-none}"
   [ -n "$leader" ] && [ "$healthy" = "$wanted" ] && [ "$voters" = "$wanted" ] || return 1
-  # Evictions are put before the budget after the guard has allowed them.
+  # The API server checks an eviction against the disruption budget after the guard has allowed it.
   allowed="$(story_ask get poddisruptionbudget etcd -n "$story_namespace" -o 'jsonpath={.status.disruptionsAllowed}')"
   story_progress="the disruption budget allows ${allowed:-none}"
   [ "${allowed:-0}" -gt 0 ]
@@ -240,7 +240,7 @@ story_leader_is_refused() {
   story_was_refused "$leader" "$leader leads" "$uid"
 }
 
-# story_was_refused POD TEXT UID: the last command was, by the guard and with this text, and the pod is there.
+# story_was_refused POD TEXT UID: checks that the guard denied the last command with TEXT, and that the pod still exists.
 story_was_refused() {
   local left
   [ "$story_code" -ne 0 ] || story_fail "$1 was let go"
@@ -262,7 +262,7 @@ story_follower_goes() {
   story_back_to_steady "$follower" "$uid"
 }
 
-# Of three members; five can spare two.
+# Applies to three members only; five can spare two.
 story_only_one_of_two_goes() {
   local first second more first_uid second_uid
   read -r first second more < <(story_followers; echo)
@@ -276,7 +276,7 @@ story_only_one_of_two_goes() {
   story_back_to_steady "$first" "$first_uid"
 }
 
-# As kubectl drain and autoscalers ask, for one pod; a drain of the only node would never end.
+# Evicts one pod as kubectl drain and autoscalers do; a drain of the only node would never end.
 story_eviction_moves_leadership() {
   local leader uid eviction
   leader="$(story_leader)"
@@ -321,7 +321,7 @@ story_rolling_restart() {
   story_say 'every pod was replaced, and nobody had to step in'
 }
 
-# story_is_another_revision UIDS: none of these pods is left.
+# story_is_another_revision UIDS: succeeds if none of these pods is left.
 story_is_another_revision() {
   story_progress="$(story_pods "$story_namespace" etcd)"
   [ -z "$(comm -12 <(printf '%s\n' "$1") <(story_uids))" ]
@@ -332,7 +332,7 @@ story_is_another_revision() {
 # story_metrics_of POD: the metrics of one replica, by port-forward to a free port.
 story_metrics_of() (
   log="$(mktemp)"
-  # Not by a function, which would put a shell between: kill would not reach kubectl.
+  # Not called through a function: kill would reach the subshell instead of kubectl.
   "${kubectl[@]}" port-forward -n etcd-guard "pod/$1" :8080 --address 127.0.0.1 >"$log" 2>&1 &
   pid=$!
   trap 'kill "$pid" 2>/dev/null; rm -f "$log"' EXIT

@@ -9,7 +9,7 @@ etcd_release=3.6.16
 etcd_release_url="${ETCD_DOWNLOAD:-https://github.com/etcd-io/etcd/releases/download}"
 etcd_keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 
-# setup_etcd: etcd and etcdctl in the PATH. The first that has them: the PATH, the cache,
+# setup_etcd: puts etcd and etcdctl in the PATH. Tries in this order: the PATH, the cache,
 # the archive of Debian or Ubuntu (unpacked, not installed), dnf, brew, the official release.
 setup_etcd() {
   local dir way why=''
@@ -47,12 +47,12 @@ etcd_unpack_debian() {
   etcd_unpack_packages
 }
 
-# Root would download as another user, who can't write here, and says so at length.
+# As root, apt-get would download as the user _apt, who can't write here, and print a long warning.
 etcd_apt_download() {
   apt-get -qq -o APT::Sandbox::User=root download etcd-server etcd-client >/dev/null 2>&1 </dev/null
 }
 
-# Without their init scripts and settings, which are called etcd, too.
+# Unpacks only /usr/bin, because the init script and the settings file are also named etcd.
 etcd_unpack_packages() {
   local package
   for package in ./*.deb; do
@@ -113,7 +113,7 @@ etcd_as_root() {
   fi
 }
 
-# etcd_from_release [NAME]: into the cache under that name; it prints why not.
+# etcd_from_release [NAME]: downloads the official release into the cache as NAME, or prints why it failed.
 etcd_from_release() {
   local archive="etcd-v$etcd_release-$programs_system-$programs_arch.tar.gz"
   [ "$programs_system" != darwin ] || archive="${archive%.tar.gz}.zip"

@@ -1,13 +1,13 @@
 # shellcheck shell=bash
-# Programs that the system's packages lack, or have in another version: out of the official release of their
-# makers, held against its published checksums, or else out of conda-forge. Sourced after setup.sh.
+# Fetches programs that the system's packages lack or have in another version: from the official release,
+# verified against its published checksums, or else from conda-forge. Sourced after setup.sh.
 # shellcheck disable=SC2015,SC2034,SC2086  # steps that all have to succeed; for those who source it; lists of words
 
 programs="${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/etcd-guard"
-# Bytes a second below which a download is given up.
+# A download slower than this many bytes per second is aborted.
 programs_slowest=1000
 
-# As most releases call this machine.
+# The operating system and architecture, as most releases name them.
 programs_system="$(uname -s | tr '[:upper:]' '[:lower:]')"
 case "$(uname -m)" in
   x86_64) programs_arch=amd64 ;;
@@ -15,8 +15,8 @@ case "$(uname -m)" in
   *) programs_arch="$(uname -m)" ;;
 esac
 
-# programs_get NAME "PROGRAM..." "PACKAGE..." COMMAND...: has them in $programs/NAME, once: what the command leaves,
-# which unpacks an official release, else these packages of conda-forge. Otherwise `why` has the causes.
+# programs_get NAME "PROGRAM..." "PACKAGE..." COMMAND...: fetches the programs into $programs/NAME unless they are there.
+# Tries COMMAND, which unpacks an official release, then the conda-forge packages. On failure `why` holds the causes.
 programs_get() {
   local name="$1" wanted="$2" packages="$3" official
   shift 3
@@ -27,21 +27,21 @@ programs_get() {
     { why="$official, and $why"; return 1; }
 }
 
-# programs_run DIRECTORY PROGRAM...: or it prints why not.
+# programs_run DIRECTORY PROGRAM...: succeeds if all the programs run, and otherwise prints why not.
 programs_run() {
   local directory="$1" name
   shift
   [ -d "$directory" ] || { echo 'there is no such directory'; return 1; }
   for name; do
     [ -e "$directory/$name" ] || { echo "it has no $name"; return 1; }
-    # The one thing that all of them know.
+    # --help is the only flag that all of the programs accept.
     "$directory/$name" --help >/dev/null 2>&1 || { echo "its $name does not run here"; return 1; }
   done
 }
 
-# programs_keep NAME "PROGRAM..." COMMAND...: runs the command in an empty directory, which becomes $programs/NAME if
-# these programs are in it then, wherever: as a whole, so another run at the same time does no harm. Else it prints
-# why not, as the command does. In a shell of its own, for the trap.
+# programs_keep NAME "PROGRAM..." COMMAND...: runs the command in an empty directory. If the programs are then
+# anywhere below it, renames it to $programs/NAME in one step, so concurrent runs are safe. Otherwise prints the
+# cause, as COMMAND must. Runs in a subshell, to limit the trap.
 programs_keep() (
   local name="$1" names="$2" part program
   shift 2
@@ -53,18 +53,18 @@ programs_keep() (
   done
   programs_run . $names || exit 1
   chmod 755 .
-  # Whoever was faster has put the same there.
+  # A concurrent run may have installed the same programs already.
   if ! programs_run "$programs/$name" $names >/dev/null; then
     rm -rf "${programs:?}/$name"
     mv "$part" "$programs/$name"
   fi
 )
 
-# programs_from_release URL FILE CHECKSUMS: both are below the URL; an archive is unpacked.
+# programs_from_release URL FILE CHECKSUMS: downloads URL/FILE, verifies it against URL/CHECKSUMS, and unpacks an archive.
 programs_from_release() {
   local digest bits
   programs_fetch "$1/$3" checksums && programs_fetch "$1/$2" "$2" || return 1
-  # Some have one for each file, without its name.
+  # Some releases have one checksum file per download, with no file name in it.
   digest="$(awk -v file="$2" 'NR == 1 || $2 == file { digest = $1 } END { print digest }' checksums)"
   bits=$((${#digest} * 4))
   if command -v "sha${bits}sum" >/dev/null; then
@@ -80,7 +80,7 @@ programs_from_release() {
   esac
 }
 
-# programs_fetch URL FILE: gives up within seconds where there is no way out.
+# programs_fetch URL FILE: downloads the URL, and fails within seconds if there is no network.
 programs_fetch() {
   local said
   if command -v curl >/dev/null; then
@@ -94,7 +94,7 @@ programs_from_conda() {
   local conda said
   conda="$(command -v micromamba || command -v mamba || command -v conda)" ||
     { echo 'there is no micromamba to take it from conda-forge'; return 1; }
-  # Packages are kept here, too, so that nothing is left elsewhere.
+  # The package cache is in this directory too, so nothing is left elsewhere.
   said="$(CONDA_PKGS_DIRS="$PWD/packages" "$conda" create -y -p "$PWD/conda" --override-channels -c conda-forge "$@" 2>&1)" ||
     { echo "${conda##*/} can't take $* from conda-forge (${said##*$'\n'})"; return 1; }
   rm -rf packages

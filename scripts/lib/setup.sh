@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# What the scripts beside this folder need and a fresh machine lacks. Sourced; the
-# caller sets `root` to the repository. Everything said goes to stderr.
+# Installs what the scripts need on a fresh machine. Sourced; the
+# caller sets `root` to the repository. All messages go to stderr.
 
 : "${root:?}"
 
 setup_say() { printf '%s: %s\n' "${0##*/}" "$*" >&2; }
 
-# setup_usage ARGUMENT: ends with what stands at the head of the script, as an answer to --help or as an error.
+# setup_usage ARGUMENT: prints the script's header comment and exits, with code 2 unless ARGUMENT is -h or --help.
 setup_usage() {
   local usage='2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}'
   case "$1" in
@@ -18,7 +18,7 @@ setup_usage() {
 # A plain user's PATH on Debian has no sbin, where etcd may be.
 PATH="$PATH:/usr/local/sbin:/usr/sbin"
 
-# setup_node: node_modules as package-lock.json has them, and the pinned Node in the PATH.
+# setup_node: installs the packages of package-lock.json if needed, and puts the pinned Node in the PATH.
 setup_node() {
   command -v npm >/dev/null || setup_programs npm || return 1
   (
@@ -35,7 +35,7 @@ setup_node() {
   export PATH="$root/node_modules/.bin:$PATH"
 }
 
-# By content: file times say nothing after a checkout or an npm install.
+# Compares contents, because file times are unreliable after a checkout or an npm install.
 setup_modules_are_current() {
   [ -x node_modules/.bin/node ] && [ -e node_modules/.package-lock.json ] &&
     node_modules/.bin/node -e '
@@ -83,7 +83,7 @@ setup_still_missing() {
   return 1
 }
 
-# setup_packages_for apt|brew "PROGRAM...": each package once, each after a space.
+# setup_packages_for apt|brew "PROGRAM...": prints their packages without duplicates, each after a space.
 setup_packages_for() {
   local name package all=''
   for name in $2; do
@@ -97,7 +97,7 @@ setup_packages_for() {
   printf '%s\n' "$all"
 }
 
-# In a shell of its own, for the trap. The packages must not start their services: ports
+# Runs in a subshell, to limit the trap. The packages must not start their services: ports
 # would be taken, and a test machine needs none of them.
 setup_apt_install() (
   policy=/usr/sbin/policy-rc.d
