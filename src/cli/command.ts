@@ -2,7 +2,8 @@ import { GuardSourceError } from '../webhook/admission/guard-source.ts';
 import { ApiError } from '../cluster/api/api.ts';
 import { oneLine } from '../text/plain.ts';
 import { messageOf } from '../text/error.ts';
-import type { Streams, Surroundings } from './streams.ts';
+import type { Streams } from './streams.ts';
+import type { Surroundings } from './surroundings.ts';
 
 /** Why a command can't do what it was asked to: a line for each reason, and the exit code that this is. */
 export class CommandError extends Error {

@@ -1,5 +1,3 @@
-import type { LazyHooks, CommandHooks } from './hooks.ts';
-
 /** Where a command writes, control characters left out, and what it may ask of its surroundings; given by `main.ts`. */
 export interface Streams {
   readonly out: (text: string) => void;
@@ -24,12 +22,4 @@ export interface Terminal {
   size(): { readonly columns: number; readonly rows: number };
   /** Runs whenever the size has changed, until what it returns is called. */
   onResized(run: () => void): () => void;
-}
-
-/** What a command is given besides its command line. */
-export interface Surroundings {
-  readonly streams: Streams;
-  /** For the Kubernetes configuration: KUBECONFIG, HOME and the like. */
-  readonly environment: Readonly<Record<string, string | undefined>>;
-  readonly addOns: readonly LazyHooks<CommandHooks>[];
 }

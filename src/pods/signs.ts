@@ -1,5 +1,4 @@
 import { listOf, recordOf, stringOf, type Json } from '../text/json.ts';
-import type { PodSnapshot } from './pod.ts';
 
 /*
  * The signs by which a pod may run a member of an etcd; rather too many than too few, so some of its clients
@@ -17,8 +16,14 @@ const PORTS: ReadonlySet<unknown> = new Set([2379, 2380]);
  */
 const IN_COMMANDS: readonly string[] = ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'];
 
+/** The fields of a PodSnapshot that can show a sign of etcd. */
+interface PodSigns {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly containers: readonly { readonly looksLikeEtcd: boolean }[];
+}
+
 /** Whether it may run a member, by its labels, or by what it runs. */
-export function looksLikeMember({ labels, containers }: PodSnapshot): boolean {
+export function looksLikeMember({ labels, containers }: PodSigns): boolean {
   return (
     Object.values(labels).some((value) => value.includes('etcd')) ||
     containers.some(({ looksLikeEtcd }) => looksLikeEtcd)
@@ -26,7 +31,7 @@ export function looksLikeMember({ labels, containers }: PodSnapshot): boolean {
 }
 
 /** Whether it is labelled as charts and operators do it, with `app`, `app.kubernetes.io/name`, `component` or another key. */
-export function isLabelledAsEtcd(labels: PodSnapshot['labels']): boolean {
+export function isLabelledAsEtcd(labels: PodSigns['labels']): boolean {
   return Object.values(labels).includes('etcd');
 }
 

@@ -4,7 +4,7 @@ import { openCertificate, secureContextOf } from '../webhook/server/certificate.
 import { openClientAuthority } from '../webhook/server/client-authority.ts';
 import type { ServerSetup } from '../webhook/server/lifecycle.ts';
 import type { Repeating } from '../sharing/repeat.ts';
-import type { Observers } from './backend.ts';
+import type { Observers } from './observers.ts';
 
 type AccessObservers = Pick<Observers, 'metrics' | 'log'>;
 

@@ -1,6 +1,6 @@
 import type { Handler } from 'express';
 import type { ZodType } from 'zod';
-import type { LazyHooks, CommandHooks } from '../cli/hooks.ts';
+import type { LazyHooks, CommandHooks } from '../cli/surroundings.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import type { KubernetesApi } from '../cluster/api/api.ts';
 import type { ResourceDiscovery } from '../cluster/api/discovery.ts';
@@ -10,7 +10,8 @@ import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { Advise } from '../webhook/admission/advice.ts';
 import type { FollowerContext, LookFollower } from '../status/look-follower.ts';
 import type { StatusSource } from '../status/observation.ts';
-import type { Observers, Backend } from './backend.ts';
+import type { Backend } from './backend.ts';
+import type { Observers } from './observers.ts';
 import type { Registration } from './certificates/context.ts';
 import type { MetricDescription } from '../telemetry/metric-definitions.ts';
 

@@ -1,18 +1,8 @@
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
-import type { Logger } from '../telemetry/logger.ts';
-import type { Metrics } from '../telemetry/metrics.ts';
 import type { StatusSource } from '../status/observation.ts';
-import type { Traces } from './traces.ts';
 import type { CertificateCluster } from './serving-certificate.ts';
-
-/** What is told of all that happens. */
-export interface Observers {
-  readonly metrics: Metrics;
-  readonly log: Logger;
-  readonly traces: Traces;
-}
 
 /** Where `serve` has its guards from. */
 export interface Backend {

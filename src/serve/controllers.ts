@@ -9,7 +9,7 @@ import type { ApiError } from '../cluster/api/api.ts';
 import { Lease, type LeaseClaim } from '../cluster/api/lease.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
 import { Warnings } from '../telemetry/warnings.ts';
-import type { Surroundings } from '../cli/streams.ts';
+import type { Surroundings } from '../cli/surroundings.ts';
 import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
 interface ControllersContext

@@ -17,9 +17,10 @@ import { unprotectedNow } from '../cluster/guards/unprotected-pods.ts';
 import { clusterSnapshot } from '../status/cluster-snapshot.ts';
 import { observe, type StatusSource } from '../status/observation.ts';
 import type { Logger } from '../telemetry/logger.ts';
-import type { Surroundings } from '../cli/streams.ts';
+import type { Surroundings } from '../cli/surroundings.ts';
 import { loadHooks } from '../cli/hooks.ts';
-import type { Backend, Observers } from './backend.ts';
+import type { Backend } from './backend.ts';
+import type { Observers } from './observers.ts';
 import { createControllers } from './controllers.ts';
 import type { AddOn } from './add-on.ts';
 

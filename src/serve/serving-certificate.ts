@@ -11,7 +11,7 @@ import { selfSignedCertificate } from './certificates/issue.ts';
 import { registrationsOf, watchRegistrations } from './certificates/registration-watch.ts';
 import type { WebhookServer } from '../webhook/server/webhook-server.ts';
 import { WorkQueue } from '../sharing/work-queue.ts';
-import type { Observers } from './backend.ts';
+import type { Observers } from './observers.ts';
 
 export interface CertificateCluster extends Pick<CertificatePlace, 'namespace' | 'others'> {
   readonly api: KubernetesApi;

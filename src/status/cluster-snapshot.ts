@@ -14,7 +14,8 @@ import {
   type ObservedMember,
 } from './cluster-status.ts';
 import { inForce } from './in-force.ts';
-import type { Answered, GuardSnapshot } from './observation.ts';
+import type { GuardSnapshot } from './observation.ts';
+import type { Answered } from './cluster-status.ts';
 import { acceptance, type ReadEtcdGuard } from './spec-acceptance.ts';
 
 /** The snapshot of an EtcdGuard in a cluster; its status is the one that is written to the object. */

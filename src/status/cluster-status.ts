@@ -6,15 +6,19 @@ import {
   type ClusterView,
   type MemberView,
 } from '../decision/cluster-view.ts';
-import type { PodFacts } from '../decision/situation.ts';
+import type { Answer, PodFacts } from '../decision/situation.ts';
 import { whyNoList } from '../decision/words/wording.ts';
-import type { Answered } from './observation.ts';
 import { isFalse, isTrue, isUnknown, type ConditionState } from '../cluster/api/metav1.ts';
 import type { EtcdGuard, MemberStatus } from '../cluster/guards/guard-resource.ts';
 import { STATUS_COLUMNS } from '../cluster/guards/guard-resource-schema.ts';
 import { dataKept } from './losing.ts';
 import { nothingSelected, type Acceptance } from './spec-acceptance.ts';
 import { weaknessesOf } from './weaknesses.ts';
+
+export interface Answered {
+  readonly view: ClusterView;
+  readonly answers: ReadonlyMap<string, Answer>;
+}
 
 /** What the CRD has for it; null stands for what is not known. */
 type NullWhereUnknown<T> = {

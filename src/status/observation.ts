@@ -8,7 +8,7 @@ import type { Answer, Guard, Operation, Reason } from '../decision/situation.ts'
 import type { ObjectMeta } from '../cluster/api/api.ts';
 import type { Unprotected } from '../cluster/guards/protection.ts';
 import type { GuardName } from '../cluster/guards/guard-name.ts';
-import type { ClusterStatus } from './cluster-status.ts';
+import type { Answered, ClusterStatus } from './cluster-status.ts';
 import { outlastsDrain } from './drain.ts';
 import { isConclusive, judgePod, REVIEW_MS, type Judges, unlessUnprotected } from './dry-run.ts';
 import type { Acceptance } from './spec-acceptance.ts';
@@ -18,11 +18,6 @@ import type { Standing } from './weaknesses.ts';
 export interface StoredObject {
   readonly metadata: Partial<ObjectMeta>;
   readonly [field: string]: unknown;
-}
-
-export interface Answered {
-  readonly view: ClusterView;
-  readonly answers: ReadonlyMap<string, Answer>;
 }
 
 /** A guard and its pods as they were just read, before etcd is asked. */

@@ -1,4 +1,4 @@
-import type { Guards } from '../../cli/guards/guards.ts';
+import type { Guards } from '../../cli/guards/access.ts';
 import { connectForCommand } from '../../cli/connect.ts';
 import { activeOfThisProcess } from '../../sharing/clock.ts';
 import { namedPod } from '../../status/dry-run.ts';

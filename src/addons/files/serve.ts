@@ -8,7 +8,8 @@ import { fileSnapshot } from './file-snapshot.ts';
 import { observe, type StatusSource } from '../../status/observation.ts';
 import { standingOf, type Standing } from '../../status/weaknesses.ts';
 import { activeOfThisProcess } from '../../sharing/clock.ts';
-import type { Backend, Observers } from '../../serve/backend.ts';
+import type { Backend } from '../../serve/backend.ts';
+import type { Observers } from '../../serve/observers.ts';
 import { loadGuards } from './commands.ts';
 
 /**

@@ -15,7 +15,8 @@ import {
 } from '../../status/dry-run.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { explained, isFromCluster } from '../command.ts';
-import { READ_MS, type CommandApi, type Guards } from '../guards/guards.ts';
+import { READ_MS } from '../guards/guards.ts';
+import type { CommandApi, Guards } from '../guards/access.ts';
 
 /** The API server itself waits up to 30 s for each webhook. */
 const DRY_RUN_MS = 30_000;

@@ -4,8 +4,9 @@ import type { Command, Completable, ConfigOf } from '../options.ts';
 import { matchesLabels } from '../../cluster/guards/label-selector.ts';
 import { decodeGuard, guardsIn } from '../../cluster/guards/guard-resource.ts';
 import { EXPLAINED } from '../explain/reasons.ts';
-import { openGuards, type Guards } from '../guards/guards.ts';
-import type { Surroundings } from '../streams.ts';
+import { openGuards } from '../guards/guards.ts';
+import type { Guards } from '../guards/access.ts';
+import type { Surroundings } from '../surroundings.ts';
 import { loadHooks } from '../hooks.ts';
 import { podsIn } from '../../cluster/api/resources.ts';
 

@@ -1,4 +1,4 @@
-import type { Explanations } from './reasons.ts';
+import type { Explanations } from './explanations.ts';
 
 const LEFT_OUT = 'not protected';
 const BY_HAND = 'by hand (docs/protect-your-etcd.md)';

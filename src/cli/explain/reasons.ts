@@ -1,17 +1,9 @@
 import type { Reason } from '../../decision/situation.ts';
 import { guardCommand } from '../../decision/words/guard-command.ts';
 import { AUTO_PROTECT_REASONS } from './auto-protect.ts';
+import type { Explanations } from './explanations.ts';
 import { REFUSALS } from './refusals.ts';
 import { GATE_STATES, LOCK_STATES, STATES } from './states.ts';
-
-/**
- * Reasons that answers, Events, conditions, metrics and logs give, for people: what becomes of the request, what that
- * means, and what to do next, a step each. Without a step there is nothing to do. Of a refusal the
- * steps are in `REFUSALS`, and here is its override.
- */
-export type Explanations<Name extends string = string> = Readonly<
-  Record<Name, readonly [outcome: string, means: string, ...next: string[]]>
->;
 
 function override(price: string, object = 'pod POD'): string {
   return `Override (${price}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then delete it again.`;

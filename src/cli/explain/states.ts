@@ -1,5 +1,5 @@
 import { guardCommand } from '../../decision/words/guard-command.ts';
-import type { Explanations } from './reasons.ts';
+import type { Explanations } from './explanations.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
 /** With policy.unknown AllowUntilSeen. */

@@ -21,9 +21,10 @@ import type { GuardSnapshot } from '../../status/observation.ts';
 import { Semaphore } from '../../sharing/semaphore.ts';
 import { explained, CommandError } from '../command.ts';
 import { connectForCommand } from '../connect.ts';
-import type { Surroundings } from '../streams.ts';
+import type { Surroundings } from '../surroundings.ts';
 import { loadHooks } from '../hooks.ts';
-import { isGuarding, READ_MS, type Guards } from './guards.ts';
+import { isGuarding, READ_MS } from './guards.ts';
+import type { Guards } from './access.ts';
 
 interface ClusterGuards extends Guards {
   readonly api: KubernetesConnection;

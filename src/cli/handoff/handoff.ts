@@ -4,7 +4,8 @@ import type { ConfigOf } from '../options.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 import { oneLine } from '../../text/plain.ts';
 import { command, CommandError, explained } from '../command.ts';
-import { guardsThatCount, openGuards, READ_MS, type Guards } from '../guards/guards.ts';
+import { guardsThatCount, openGuards, READ_MS } from '../guards/guards.ts';
+import type { Guards } from '../guards/access.ts';
 import type { Streams } from '../streams.ts';
 import { ASK_MS, move } from './move.ts';
 import {

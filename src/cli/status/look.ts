@@ -14,7 +14,8 @@ import { Semaphore } from '../../sharing/semaphore.ts';
 import { sentence } from '../../text/sentence.ts';
 import { askApiServer } from '../check/dry-run.ts';
 import { explained } from '../command.ts';
-import { isGuarding, type CommandApi, type Guards } from '../guards/guards.ts';
+import { isGuarding } from '../guards/guards.ts';
+import type { CommandApi, Guards } from '../guards/access.ts';
 import {
   whyNotJudged,
   isJudged,

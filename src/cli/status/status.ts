@@ -1,6 +1,7 @@
 import type { ConfigOf } from '../options.ts';
 import { command } from '../command.ts';
-import { openGuards, READ_MS, type Guards } from '../guards/guards.ts';
+import { openGuards, READ_MS } from '../guards/guards.ts';
+import type { Guards } from '../guards/access.ts';
 import { printed } from './output.ts';
 import { lookAtAll, type StatusQuery } from './look.ts';
 import type { AllShown } from './shown.ts';

@@ -8,7 +8,8 @@ import { oneLine } from '../../text/plain.ts';
 import { unfolded } from '../../text/refusal.ts';
 import { askAboutNamed, outcomeOf, verdictWords } from '../check/dry-run.ts';
 import { command, explained } from '../command.ts';
-import { guardsThatCount, openGuards, type Guards } from '../guards/guards.ts';
+import { guardsThatCount, openGuards } from '../guards/guards.ts';
+import type { Guards } from '../guards/access.ts';
 
 interface WaitState {
   readonly reached: boolean;

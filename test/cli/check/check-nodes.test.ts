@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { checkNode, orderOf } from '../../../src/cli/check/check-nodes.ts';
 import type { EtcdPod } from '../../../src/cli/check/etcd-on-nodes.ts';
-import type { Guards } from '../../../src/cli/guards/guards.ts';
+import type { Guards } from '../../../src/cli/guards/access.ts';
 import { namedPod } from '../../../src/status/dry-run.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
-import { openGuards, type Guards } from '../../../src/cli/guards/guards.ts';
+import { openGuards } from '../../../src/cli/guards/guards.ts';
+import type { Guards } from '../../../src/cli/guards/access.ts';
 import { answers, FakeApiServer, object, status } from '../../cluster/api/fake-api-server.ts';
 
 const MOVED: NewEvent = {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import type { GuardSource } from '../../../src/webhook/admission/guard-source.ts';
 import { command } from '../../../src/cli/command.ts';
-import type { Guards } from '../../../src/cli/guards/guards.ts';
+import type { Guards } from '../../../src/cli/guards/access.ts';
 import { moveLeadership } from '../../../src/cli/handoff/handoff.ts';
 import type { ConfigOf } from '../../../src/cli/options.ts';
 import type { GuardSnapshot } from '../../../src/status/observation.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
-import type { Guards } from '../../../src/cli/guards/guards.ts';
+import type { Guards } from '../../../src/cli/guards/access.ts';
 import { lookAtAll } from '../../../src/cli/status/look.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
