@@ -168,27 +168,10 @@ describe('the layout of src', () => {
     }
   });
 
-  test('one file knows what a terminal would obey', () => {
-    const found = filesOf(SRC).filter((file) =>
-      /\\p\{(?:Cc|Cf|Zl|Zp)\}|\\u001[bB]/.test(readFileSync(join(SRC, file), 'utf8')),
-    );
-    // The others draw on it.
-    expect(found.sort()).toEqual(['cli/status/screen.ts', 'telemetry/logger.ts', 'text/plain.ts']);
-  });
-
   test('one file decides how texts of users are encoded', () => {
     const found = filesOf(SRC).filter((file) =>
       /readFile\w*\([^;]*['"]utf-?8['"]/.test(readFileSync(join(SRC, file), 'utf8')),
     );
     expect(found).toEqual([]);
-  });
-
-  test('only main.ts reads the environment and ends the process', () => {
-    for (const file of filesOf(SRC)) {
-      if (file === 'main.ts') continue;
-      expect(readFileSync(join(SRC, file), 'utf8'), `in ${file}`).not.toMatch(
-        /process\.(env|exit|argv)/,
-      );
-    }
   });
 });

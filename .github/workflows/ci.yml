@@ -76,6 +76,7 @@ jobs:
         run: |
           docker buildx build --load --provenance=false --tag etcd-guard:ci .
           docker run --rm --read-only --cap-drop=ALL etcd-guard:ci --version
+          docker run --rm --read-only --cap-drop=ALL --entrypoint etcd-guard etcd-guard:ci --version
       - name: At most 80 MB compressed
         run: |
           size="$(docker save etcd-guard:ci | gzip -9 | wc -c)"

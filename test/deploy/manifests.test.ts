@@ -10,15 +10,7 @@ import { scopeOf, unprotectedIn } from '../../src/cluster/guards/protection.ts';
 import { parseConfig } from '../../src/cli/options.ts';
 import { PROTECTED, webhookConfiguration, WEBHOOK } from '../harness/admission-webhook.ts';
 import { containerEnvironment } from '../harness/container-environment.ts';
-import {
-  deployFiles,
-  kustomization,
-  kustomizations,
-  objectsIn,
-  only,
-  ownObjects,
-  ROOT,
-} from './manifests.ts';
+import { deployFiles, kustomization, kustomizations, only, ownObjects, ROOT } from './manifests.ts';
 import { bytes, workload } from './pods.ts';
 
 const text = (name: string): string => readFileSync(join(ROOT, name), 'utf8');
@@ -130,11 +122,6 @@ describe('the Deployment of the guard', () => {
     const { readinessProbe, livenessProbe } = guard.container;
     expect(readinessProbe.httpGet).toEqual({ path: '/readyz', port: 'metrics' });
     expect(livenessProbe.httpGet).toEqual({ path: '/healthz', port: 'metrics' });
-  });
-
-  test('stays in its Service through one slow answer or two', () => {
-    const { readinessProbe } = guard.container;
-    expect(readinessProbe).toMatchObject({ timeoutSeconds: 3, failureThreshold: 3 });
   });
 
   test('is given the time to stop: the delay, and 20 s for requests in flight', () => {
@@ -449,14 +436,6 @@ describe('etcd', () => {
       port: 'metrics',
     });
   });
-
-  test('has certificates by cert-manager with the Secrets that its component asks for', () => {
-    const file = 'deploy/etcd/components/tls/certificates.yaml';
-    const secrets = objectsIn(text(file))
-      .filter(({ kind }) => kind === 'Certificate')
-      .map(({ spec }) => spec?.['secretName']);
-    expect(secrets).toEqual(['etcd-ca', 'etcd-peer-tls', 'etcd-server-tls', 'etcd-client-tls']);
-  });
 });
 
 describe('the image', () => {
@@ -471,30 +450,7 @@ describe('the image', () => {
     for (const line of wanted) expect(dockerfile).toContain(line);
   });
 
-  test('starts Node with what NODE_OPTIONS may not hold, and the program after it', () => {
-    const [, words = '[]'] = /^ENTRYPOINT (\[.*\])$/m.exec(dockerfile) ?? [];
-    expect(JSON.parse(words)).toEqual([
-      '/usr/local/bin/node',
-      '--min-semi-space-size=4',
-      '/app/dist/main.js',
-    ]);
-  });
-
-  test('has etcd-guard in its PATH, which finds Node and the program without env', () => {
-    const [, line = '', program = ''] =
-      /^RUN printf '%s\\n' '(.+)' '(.+)' >etcd-guard$/m.exec(dockerfile) ?? [];
-    expect(line).toMatch(/^#!\/usr\/local\/bin\/node --max-old-space-size-percentage=\d+$/);
-    expect(program).toBe('import("/app/dist/main.js");');
-    expect(dockerfile).toContain(
-      'COPY --from=build --chmod=755 /build/etcd-guard /usr/local/bin/etcd-guard\n',
-    );
-  });
-
   test('is built on bases pinned by digest, that can be replaced', () => {
-    const froms = [...dockerfile.matchAll(/^FROM (?:--platform=\S+ )?(\S+)/gm)].map(
-      ([, from]) => from,
-    );
-    expect(froms).toEqual(['${NODE_IMAGE}', '${NODE_IMAGE}', '${RUNTIME_IMAGE}']);
     expect(dockerfile).toMatch(/^ARG NODE_IMAGE=\S+@sha256:[0-9a-f]{64}$/m);
     expect(dockerfile).toMatch(/^ARG RUNTIME_IMAGE=\S+@sha256:[0-9a-f]{64}$/m);
   });

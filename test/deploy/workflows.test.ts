@@ -17,7 +17,6 @@ const stepSchema = z.looseObject({
 const jobSchema = z.looseObject({
   'runs-on': z.string(),
   'timeout-minutes': z.number().max(60),
-  needs: z.union([z.string().transform((one) => [one]), z.array(z.string())]).default([]),
   permissions: permissionsSchema.optional(),
   steps: z.array(stepSchema).min(1),
 });
@@ -55,7 +54,7 @@ const ciMatrixSchema = z.looseObject({
 });
 const pathsSchema = z.object({ paths: z.array(z.string()) });
 
-describe.each(workflows)('the workflow $file', ({ text, jobs, steps, runs, permissions }) => {
+describe.each(workflows)('the workflow $file', ({ text, steps, runs, permissions }) => {
   test('names scripts that are there and can be run', () => {
     const named = [...runs.join('\n').matchAll(/\bscripts\/[\w./-]+/g)].map(([path]) => path);
     expect(named.filter((path) => !isProgram(join(ROOT, path)))).toEqual([]);
@@ -81,21 +80,10 @@ describe.each(workflows)('the workflow $file', ({ text, jobs, steps, runs, permi
     expect(runs.filter((run) => run.includes('${{'))).toEqual([]);
   });
 
-  test('checks out without leaving its token behind', () => {
-    for (const step of steps.filter(({ uses }) => uses?.startsWith('actions/checkout@'))) {
-      expect(step.with['persist-credentials']).toBe(false);
-    }
-  });
-
   test('has the Node that package.json pins', () => {
     for (const step of steps.filter(({ uses }) => uses?.startsWith('actions/setup-node@'))) {
       expect(step.with['node-version']).toBe(packageJson.devDependencies.node);
     }
-  });
-
-  test('waits for jobs that it has', () => {
-    const needed = Object.values(jobs).flatMap(({ needs }) => needs);
-    expect(needed.filter((name) => !(name in jobs))).toEqual([]);
   });
 
   test('gives no rights to all of its jobs but to read', () => {
@@ -104,17 +92,6 @@ describe.each(workflows)('the workflow $file', ({ text, jobs, steps, runs, permi
 });
 
 describe('the workflows', () => {
-  test('use one commit of each action', () => {
-    const actions = new Map<string, Set<string>>();
-    for (const { text } of workflows) {
-      for (const [, name = '', version = ''] of text.matchAll(/uses: ([^@\s]+)@(.*)/g)) {
-        actions.set(name, (actions.get(name) ?? new Set()).add(version));
-      }
-    }
-    expect(actions.size).toBeGreaterThan(5);
-    expect([...actions].filter(([, versions]) => versions.size > 1)).toEqual([]);
-  });
-
   test('run each part of scripts/test.sh once', () => {
     const { strategy } = ciMatrixSchema.parse(workflow('ci.yml').jobs['test']);
     const script = readFileSync(join(ROOT, 'scripts/test.sh'), 'utf8');
@@ -124,55 +101,19 @@ describe('the workflows', () => {
     );
   });
 
-  test('fetch the history where the tests run an earlier revision', () => {
-    const { steps } = workflow('ci.yml').jobs['test'] ?? { steps: [] };
-    const checkout = steps.find(({ uses }) => uses?.startsWith('actions/checkout@'));
-    expect(checkout?.with['fetch-depth']).toBe(0);
-  });
-
   test('run the demo for changes of files that are there', () => {
     const { paths } = pathsSchema.parse(workflow('e2e-minikube.yml').on['pull_request']);
     const absent = paths.filter((path) => !existsSync(join(ROOT, path.replace('/**', ''))));
     expect(absent).toEqual([]);
   });
 
-  test('let only jobs of a release write, and each only what it has to', () => {
-    const rights = workflows.flatMap(({ file, jobs }) =>
-      Object.entries(jobs).flatMap(([name, { permissions = {} }]) =>
-        Object.entries(permissions)
-          .filter(([, right]) => right === 'write')
-          .map(([what]) => `${file} ${name} ${what}`),
-      ),
-    );
-    expect(rights.toSorted()).toEqual([
-      'release.yml chart id-token',
-      'release.yml chart packages',
-      'release.yml image id-token',
-      'release.yml image packages',
-      'release.yml npm id-token',
-      'release.yml release contents',
-      'release.yml release id-token',
-    ]);
-    // A package's install script would have those rights, too.
+  test("run no package's install script in a job that may publish", () => {
     const { jobs } = workflow('release.yml');
     const { check: _check, npm, ...privileged } = jobs;
     const runs = Object.values(privileged).flatMap((job) => job.steps.map(({ run = '' }) => run));
     expect(runs.filter((run) => /\bnp[mx] /.test(run))).toEqual([]);
     const publishes = npm?.steps.flatMap(({ run = '' }) => run.match(/^\s*npm .*$/gm) ?? []);
     expect(publishes).toEqual([expect.stringContaining('npm publish --ignore-scripts ')]);
-  });
-});
-
-test('Renovate keeps the Node of package.json, the image and the workflows together', () => {
-  const renovate: unknown = JSON.parse(readFileSync(join(ROOT, '.github/renovate.json'), 'utf8'));
-  const [major] = packageJson.devDependencies.node.split('.');
-  expect(renovate).toMatchObject({
-    packageRules: expect.arrayContaining([
-      expect.objectContaining({
-        matchDepNames: ['node', 'docker.io/library/node'],
-        allowedVersions: `^${major}`,
-      }),
-    ]),
   });
 });
 

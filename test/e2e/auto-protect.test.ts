@@ -13,6 +13,7 @@ import { GUARD_USER } from '../harness/guarded-cluster.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { freePort } from '../harness/loopback.ts';
 import { until } from '../harness/until.ts';
+import { itInFullRun } from '../harness/once.ts';
 
 const PASSWORD = 'canary-4f1c9be2';
 const PROTECT = 'etcd-guard.io/protect';
@@ -289,7 +290,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     expect(await answerIn('flags')).toContain('failed calling webhook "pods.auto.etcd-guard.io"');
   });
 
-  it(
+  itInFullRun(
     'protects 500 that it finds at its start, and answers each review meanwhile',
     { timeout: 600_000 },
     async () => {

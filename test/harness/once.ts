@@ -15,3 +15,6 @@ export const itOnce: Declare = IS_SECOND_RUN ? () => undefined : it;
 export function casesOnce<T>(cases: readonly T[]): readonly T[] {
   return IS_SECOND_RUN ? [] : cases;
 }
+
+/** Declares a slow test in a file of the main job: `scripts/test.sh e2e` runs it, `main` does not. */
+export const itInFullRun: Declare = process.env['MAIN_JOB_ONLY'] === 'true' ? () => undefined : it;

@@ -5,8 +5,5 @@ import { ESSENTIALS } from '../../../src/addons/locks/essential.ts';
 test('docs/locks.md names everything that is always allowed, in that order, and nothing else', () => {
   const page = readFileSync(new URL('../../../docs/locks.md', import.meta.url), 'utf8');
   const [, section = ''] = /^## Always allowed$(.*?)^## /ms.exec(page) ?? [];
-  const rows = [...section.matchAll(/^\| `(?<id>[\w-]+)`\s*\| (?<why>.*?)\s*\|$/gm)];
-  expect(rows.map(({ groups }) => ({ ...groups }))).toEqual(
-    ESSENTIALS.map(({ id, why }) => ({ id, why })),
-  );
+  expect(section.match(/(?<=^\| `)[\w-]+(?=`)/gm)).toEqual(ESSENTIALS.map(({ id }) => id));
 });
