@@ -320,6 +320,9 @@ fi
 if runs e2e; then setup_programs jq || lacking jq; fi
 # The API server also uses the newer etcd, as its store.
 if needs_processes; then provide NEWER_ETCD scripts/newer-etcd.sh 'a newer etcd'; fi
+if runs integration || runs e2e || runs chaos; then
+  provide LOGIN_ETCD scripts/login-etcd.sh 'an etcd that demands a login'
+fi
 if needs_kubernetes; then
   provide KUBEBUILDER_ASSETS scripts/kubernetes.sh Kubernetes
   if [ -n "${KUBEBUILDER_ASSETS:-}" ]; then
