@@ -1,4 +1,4 @@
-import { isAutoMade } from '../cluster/guards/auto-made.ts';
+import { isAutoMade, isEstablished } from '../cluster/guards/auto-made.ts';
 import { matchesLabels, selectorText } from '../cluster/guards/label-selector.ts';
 import type { ClusterReading, ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import type { EtcdGuard } from '../cluster/guards/guard-resource.ts';
@@ -42,6 +42,10 @@ function overlap({ object, reading, others }: ReadEtcdGuard): Acceptance | null 
   const rivals = others
     .filter((other) => other.namespace === namespace && other.name !== own)
     .filter(({ autoMade }) => isYielding || !autoMade)
+    // As in `prevailing`: an auto-made guard that works does not yield to a user guard that doesn't yet.
+    .filter(
+      (other) => !isYielding || other.autoMade || other.established || !isEstablished({ object }),
+    )
     .filter(
       ({ selector }) =>
         selector !== null && pods.some(({ labels }) => matchesLabels(selector, labels)),

@@ -126,6 +126,10 @@ export class StatusReconciler {
     const key = guardKey(guard);
     if (before?.generation !== guard.generation || before.uid !== guard.uid) {
       this.#specChanged(guard, before);
+    } else if (before.established !== guard.established && !guard.autoMade) {
+      // From now on it takes precedence over auto-made guards, whose status says so.
+      const autoMade = this.#context.guards.in(guard.namespace).filter((other) => other.autoMade);
+      for (const other of autoMade) this.#changed(guardKey(other));
     }
     // Our own write is no change, and its event may come before its answer.
     void this.#track(key).ownVersion.then(

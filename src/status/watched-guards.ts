@@ -1,6 +1,6 @@
 import type { Standing } from './weaknesses.ts';
 import type { GuardName } from '../cluster/guards/guard-name.ts';
-import { isAutoMade } from '../cluster/guards/auto-made.ts';
+import { isAutoMade, isEstablished } from '../cluster/guards/auto-made.ts';
 import { type LabelSelector, matchesLabels } from '../cluster/guards/label-selector.ts';
 import type { KubernetesApi, KubernetesObject } from '../cluster/api/api.ts';
 import { Informer, type InformerEvents } from '../cluster/api/informer.ts';
@@ -19,6 +19,8 @@ export interface KnownGuard extends GuardName {
   /** null: it can't be read. */
   readonly selector: LabelSelector | null;
   readonly autoMade: boolean;
+  /** True if it has seen a quorum or is suspended. */
+  readonly established: boolean;
   /** Its cluster's, as it was written last; trouble too if the guard itself is not accepted. */
   readonly standing: Standing;
 }
@@ -43,7 +45,9 @@ export function knownGuard(object: KubernetesObject): KnownGuard {
   const { selector, guard } = decodeGuard(object);
   const standing = standingIn(guard?.status ?? shownIn(object));
   const autoMade = isAutoMade(object.metadata);
-  return { namespace, name, uid, resourceVersion, generation, selector, autoMade, standing };
+  const established = isEstablished({ object });
+  const identity = { namespace, name, uid, resourceVersion, generation };
+  return { ...identity, selector, autoMade, established, standing };
 }
 
 /** Whether the guard selects a pod of these labels, or may: its selector can't be read, which its own status says. */

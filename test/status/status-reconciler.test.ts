@@ -692,6 +692,23 @@ describe('the conditions', () => {
     expect(JSON.stringify(statusOf('second'))).toContain('EtcdGuard etcd counts instead');
   });
 
+  test('say that an auto-made guard counts until the user guard has seen a quorum', async () => {
+    const { metadata, ...second } = guardObject({ name: 'second' });
+    const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
+    api.put({ ...second, metadata: { ...metadata, labels } });
+    api.put(guardObject({ spec: { members: { port: 0 } } }));
+    await start();
+    await advance(3_600_000);
+    expect(conditionsOf('second')).toContain('Accepted=True/');
+    api.change('EtcdGuard', 'etcd', (guard) => ({
+      ...guard,
+      metadata: { ...guard.metadata, generation: 2 },
+      spec: second.spec,
+    }));
+    await advance(5_000);
+    expect(conditionsOf('second')).toContain('Accepted=False/OverlapsAnotherGuard');
+  });
+
   test('say so at once, also of another that is made, changed or deleted in a quiet hour', async () => {
     await start();
     await advance(3_600_000);

@@ -7,6 +7,20 @@ const BY_INIT = `Protect it ${BY_HAND}.`;
 /** Every reason of auto-protect's Events, and of `etcdguard_unguarded_pods`. */
 export const AUTO_PROTECT_REASONS: Explanations = {
   AutoProtected: ['protected', 'The EtcdGuard that was made for this etcd is in force.'],
+  NotReplaced: [
+    'protected',
+    'An EtcdGuard of yours selects its pods, but has not seen a quorum or leaves pods out. The auto-made one stays.',
+    'Correct yours; the Event says what is wrong.',
+  ],
+  QuorumNotEnforced: [
+    'protected',
+    'Its StatefulSet and its member list have both shrunk below three, so its EtcdGuard now has `policy.quorum: Warn`: a deletion that stops etcd is allowed with a warning.',
+    'Grow it to three members. `Enforce` returns once three voters are healthy.',
+  ],
+  GuardRemoved: [
+    'changed',
+    'Its auto-made EtcdGuard was deleted: one of yours has taken over, or the etcd is left out now. The Event says which.',
+  ],
   OptedOut: [
     LEFT_OUT,
     'Its namespace, StatefulSet or pod template has the label `etcd-guard.io/protect=disabled`.',
@@ -46,7 +60,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   NameTaken: [
     LEFT_OUT,
-    'An EtcdGuard of its name selects other pods.',
+    'An EtcdGuard of its name selects other pods, or only some of its own.',
     'Correct that one, or write one of another name.',
   ],
   SystemNamespace: [
@@ -56,7 +70,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   LabelRemoved: [
     LEFT_OUT,
-    'The namespace has lost its label, which is not put back while its EtcdGuards are there.',
+    'The namespace has lost its label, which is not put back while its EtcdGuards are there, or the label has an unknown value.',
     'Set `etcd-guard.io/protect` to `auto` or `disabled`, in Git if the namespace comes from there.',
   ],
   TooManyGuards: [

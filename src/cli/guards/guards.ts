@@ -1,5 +1,6 @@
 import type { GuardsConfig } from '../options.ts';
-import { isAutoMade } from '../../cluster/guards/auto-made.ts';
+import type { PodSnapshot } from '../../pods/pod.ts';
+import { prevailing } from '../../cluster/guards/auto-made.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { Guards } from './access.ts';
@@ -31,12 +32,13 @@ export function isGuarding({ object }: Pick<GuardSnapshot, 'object'>): boolean {
   return object.metadata.deletionTimestamp === undefined;
 }
 
-/** Leaves out those that are being deleted, and auto-made ones all of whose pods people have guarded. */
+/** Leaves out guards that are terminating, and guards over which others take precedence for all of their pods. */
 export function guardsThatCount(found: readonly GuardSnapshot[]): readonly GuardSnapshot[] {
   const guarding = found.filter(isGuarding);
-  const byPeople = guarding.filter(({ object }) => !isAutoMade(object.metadata));
-  const taken = new Set(byPeople.flatMap(({ pods }) => pods.map(({ name }) => name)));
-  const isTakenOver = ({ pods }: GuardSnapshot): boolean =>
-    pods.length > 0 && pods.every(({ name }) => taken.has(name));
-  return guarding.filter((one) => byPeople.includes(one) || !isTakenOver(one));
+  const getGuardsFor = (pod: PodSnapshot) =>
+    prevailing(guarding.filter(({ pods }) => pods.some(({ name }) => name === pod.name)));
+  return guarding.filter(
+    (guard) =>
+      guard.pods.length === 0 || guard.pods.some((pod) => getGuardsFor(pod).includes(guard)),
+  );
 }

@@ -8,6 +8,7 @@ import { oneLine } from '../../text/plain.ts';
 import { unfolded } from '../../text/refusal.ts';
 import { askAboutNamed, outcomeOf, verdictWords } from '../check/dry-run.ts';
 import { command, explained } from '../command.ts';
+import { prevailing } from '../../cluster/guards/auto-made.ts';
 import { guardsThatCount, openGuards } from '../guards/guards.ts';
 import type { Guards } from '../guards/access.ts';
 
@@ -75,7 +76,9 @@ export async function healthIn(
   pod: string,
 ): Promise<WaitState> {
   const all = guardsThatCount(await guards.find(guards.namespace));
-  const found = all.filter(({ cluster }) => cluster.pods.some(({ name }) => name === pod));
+  const found = prevailing(
+    all.filter(({ cluster }) => cluster.pods.some(({ name }) => name === pod)),
+  );
   const [only] = found;
   const where = `in namespace ${guards.namespace}`;
   if (only === undefined) return waiting(`no guard ${where} has a pod ${pod} now${unread(all)}`);

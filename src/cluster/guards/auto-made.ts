@@ -1,26 +1,58 @@
 import type { KubernetesObject, ObjectMeta } from '../api/api.ts';
 import type { LivePod } from '../members/live-pod.ts';
+import { decodeGuard, type EtcdGuard } from './guard-resource.ts';
 
-const KEY = 'etcd-guard.io/made-by';
-const VALUE = 'auto-protect';
+const LABEL_KEY = 'etcd-guard.io/made-by';
+const LABEL_VALUE = 'auto-protect';
 
-/** The label of EtcdGuards that etcd-guard makes by itself. */
-export const AUTO_MADE: Readonly<Record<string, string>> = { [KEY]: VALUE };
+/** The label of the EtcdGuards that auto-protect creates. All other guards are called user guards. */
+export const AUTO_MADE: Readonly<Record<string, string>> = { [LABEL_KEY]: LABEL_VALUE };
 
-/** Whether nobody asked for this EtcdGuard: one that people make of the same pods counts instead. */
+/** True if auto-protect created this EtcdGuard. */
 export function isAutoMade({ labels }: Pick<ObjectMeta, 'labels'>): boolean {
-  return labels?.[KEY] === VALUE;
+  return labels?.[LABEL_KEY] === LABEL_VALUE;
 }
 
-/** Picks the guards that count among those of one pod. */
-export function prevailing<T extends { readonly object: KubernetesObject }>(
-  guards: readonly T[],
-): readonly T[] {
-  const byPeople = guards.filter(({ object }) => !isAutoMade(object.metadata));
-  return byPeople.length > 0 ? byPeople : guards;
+interface HasGuardObject {
+  readonly object: { readonly metadata: Pick<ObjectMeta, 'labels'> };
 }
 
-/** The pods as that guard may ask them: one that nobody asked for is not to be pointed at the ports of a node. */
+/**
+ * Returns the guards that apply to a pod, given all that select it. User guards take precedence over auto-made ones.
+ * The exception is a user guard that has never seen a quorum: it may have a wrong port or selector, so it does not
+ * replace an auto-made guard that has seen one.
+ */
+export function prevailing<T extends HasGuardObject>(guards: readonly T[]): readonly T[] {
+  const autoMade = guards.filter(({ object }) => isAutoMade(object.metadata));
+  if (autoMade.length === 0 || autoMade.length === guards.length) return guards;
+  const userGuards = preferUserGuards(guards);
+  return autoMade.some(isEstablished) && !userGuards.some(isEstablished) ? autoMade : userGuards;
+}
+
+/** Returns the user guards if there are any, otherwise the auto-made ones. */
+export function preferUserGuards<T extends HasGuardObject>(guards: readonly T[]): readonly T[] {
+  const userGuards = guards.filter(({ object }) => !isAutoMade(object.metadata));
+  return userGuards.length > 0 ? userGuards : guards;
+}
+
+/** True if another guard of the same pods may take precedence over this one, with a ledger of its own. */
+export function mayYield({
+  object,
+  guard,
+}: HasGuardObject & { readonly guard: EtcdGuard | null }): boolean {
+  return isAutoMade(object.metadata) || guard?.seen !== true;
+}
+
+/** True if the guard has seen a quorum, or a user has suspended it: neither happens by a mistake in its spec. */
+export function isEstablished({ object }: HasGuardObject): boolean {
+  const { guard } = decodeGuard(object);
+  return guard !== undefined && (guard.seen || guard.spec.suspend === true);
+}
+
+/**
+ * Returns the pods with only the IPs that the guard may connect to. An auto-made guard gets none for pods on the host
+ * network, so that a tenant's pod can't point it at the ports of a node.
+ */
 export function askableBy(
   { metadata }: KubernetesObject,
   pods: readonly LivePod[],

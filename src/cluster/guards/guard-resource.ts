@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { recordOf, stringOf } from '../../text/json.ts';
 import { faultsIn, type Fault } from './faults.ts';
 import type { LabelSelector } from './label-selector.ts';
-import type { KubernetesObject, Resource } from '../api/api.ts';
+import type { Resource } from '../api/api.ts';
 import { guardSpec, ledger, shownStatus } from './guard-resource-schema.ts';
 
 export const API_VERSION = 'etcd-guard.io/v1alpha1';
@@ -89,7 +89,7 @@ const resource = z.object({
 const selectorOnly = z.object({ spec: z.object({ selector: guardSpec.shape.selector }) });
 
 /** Decodes an EtcdGuard, without relying on the API server's checks; never throws, whatever the object is. */
-export function decodeGuard(object: KubernetesObject): DecodedGuard {
+export function decodeGuard(object: unknown): DecodedGuard {
   return readGuard(object, []);
 }
 

@@ -19,7 +19,7 @@ import { readFates } from '../members/claims.ts';
 import { dataPlaceNow, type PodState } from '../members/data-fate.ts';
 import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
-import { isAutoMade } from './auto-made.ts';
+import { mayYield } from './auto-made.ts';
 import { podNamesOf } from './pod-names.ts';
 import {
   containersAreDown,
@@ -97,9 +97,7 @@ export class KubernetesSource implements GuardSource {
     read: TargetRead,
   ): Promise<GuardedTarget | null> {
     if (!cached?.guard || another !== undefined || isSuspended(cached)) return null;
-    // One that auto-protect made gives way to any other, with a ledger of its own.
-    if (isAutoMade(cached.object.metadata) || podNamesOf(cached.guard, read.pod.name) === null)
-      return null;
+    if (mayYield(cached) || podNamesOf(cached.guard, read.pod.name) === null) return null;
     const { namespace, name } = cached.guard;
     const [live, found] = await Promise.all([
       this.#reader.reads.get(guardsIn(namespace), name, read.left()),

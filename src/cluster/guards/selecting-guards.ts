@@ -8,12 +8,13 @@ import type { NamedGuard } from './cluster-reader.ts';
 import { decodeGuard } from './guard-resource.ts';
 
 /**
- * A guard whose selector can't be read may mean any pod that looks like etcd and is no other's. One that was made by
- * itself counts only where people have made none: two would have every deletion refused.
+ * A guard whose selector can't be read may mean any pod that looks like etcd and is no other's. `choose` decides
+ * between auto-made guards and user guards, since two guards of one pod would deny every deletion.
  */
 export function selectingOf(
   objects: readonly KubernetesObject[],
   { labels }: Pick<PodSnapshot, 'labels'>,
+  choose: (guards: readonly NamedGuard[]) => readonly NamedGuard[] = prevailing,
 ): readonly NamedGuard[] {
   const sure: NamedGuard[] = [];
   const perhaps: NamedGuard[] = [];
@@ -24,7 +25,7 @@ export function selectingOf(
     if (selector === null) perhaps.push(one);
     else if (matchesLabels(selector, labels)) sure.push(one);
   }
-  const chosen = prevailing(sure);
+  const chosen = choose(sure);
   const found = chosen.length > 0 || !isLabelledAsEtcd(labels) ? chosen : perhaps;
   // The API server's cache has them in any order; what is said of them must not depend on it.
   return found.toSorted((a, b) => byName(a.object.metadata.name, b.object.metadata.name));

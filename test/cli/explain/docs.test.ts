@@ -55,7 +55,7 @@ On the command line: \`etcd-guard explain REASON\`.
 | seen in | reasons |
 |---|---|
 | REASON of \`kubectl get etcdguards\`, the gravest first | ${TROUBLE_LINKS.join(', ')} |
-| auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#what-it-leaves-out) |`;
+| auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#events) |`;
 
 it('docs/reasons.md says what explain says, or links to it', async () => {
   const here = EXPLAINED.filter((reason) => !(reason in AUTO_PROTECT_REASONS));

@@ -105,6 +105,14 @@ describe('while the cache of the API server lags', () => {
     expect(await outcome('etcd-0')).toMatch(/^deny AmbiguousGuard/);
   });
 
+  test('a user guard that has seen no quorum frees no leader that an auto-made one protects', async () => {
+    const status = { observedGeneration: 1, members: statusWith(PODS).members };
+    putGuard({ spec: { policy: { leader: 'HandOff' } }, status });
+    api.stallCache();
+    putGuard({ name: 'made', status: { ...status, voters: 3 } }, { labels: AUTO_MADE });
+    expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected/);
+  });
+
   test('the ledger of a guard by people counts, not that of the auto-made one before it', async () => {
     putGuard({}, { labels: AUTO_MADE });
     api.stallCache();

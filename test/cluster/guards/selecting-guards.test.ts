@@ -26,6 +26,19 @@ test('a guard that people made counts instead of one that was made by itself', (
   expect(namesOf(byItself, guard('mine'), guard('yours'))).toEqual(['mine', 'yours']);
 });
 
+test('a user guard replaces an auto-made guard that works only once it has seen a quorum, or is suspended', () => {
+  const status = { quorumSeenTime: '2026-03-04T05:06:07Z' };
+  const working = { ...guard('etcd', { 'etcd-guard.io/made-by': 'auto-protect' }), status };
+  const mine = guard('mine');
+  expect(namesOf(working, mine)).toEqual(['etcd']);
+  expect(namesOf(working, mine, guard('yours'))).toEqual(['etcd']);
+  expect(
+    namesOf(working, { ...mine, status, spec: { ...mine.spec, members: { port: 0 } } }),
+  ).toEqual(['etcd']);
+  expect(namesOf(working, { ...mine, status })).toEqual(['mine']);
+  expect(namesOf(working, { ...mine, spec: { ...mine.spec, suspend: true } })).toEqual(['mine']);
+});
+
 function namesOf(...objects: Parameters<typeof selectingOf>[0]): readonly string[] {
   return selectingOf(objects, { labels: { app: 'etcd' } }).map(
     ({ object }) => object.metadata.name,

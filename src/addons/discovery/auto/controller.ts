@@ -1,15 +1,12 @@
 import { reportable } from '../../../cluster/api/api.ts';
 import { WorkQueue } from '../../../sharing/work-queue.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
-import type { RecordEvent } from '../../../webhook/admission/events.ts';
 import { Backoff } from './backoff.ts';
 import { eventFor, type Finding } from './findings.ts';
 import { reconcile, type ReconcileContext } from './reconcile.ts';
 import { watchTriggers } from './triggers.ts';
 
-interface ControllerContext extends Omit<ReconcileContext, 'backoff'> {
-  readonly recordEvent: RecordEvent;
-}
+type ControllerContext = Omit<ReconcileContext, 'backoff'>;
 
 const TIMING = { settleMs: 500, spacingMs: 2_000, concurrency: 4 };
 /** Secrets, ConfigMaps, quotas and member lists are not watched: what waits for them is tried again, ever more seldom. */
@@ -17,6 +14,7 @@ const FIRST_RETRY_MS = 5_000;
 const RESYNC_MS = 600_000;
 const SETTLED: ReadonlySet<Finding['reason']> = new Set([
   'AutoProtected',
+  'NotReplaced',
   'Asleep',
   'OptedOut',
   'Pending',
@@ -24,7 +22,7 @@ const SETTLED: ReadonlySet<Finding['reason']> = new Set([
 
 /** Protects every etcd, four namespaces at a time, for as long as one replica holds the Lease. Begins at once. */
 export class AutoProtectController {
-  readonly #context: ControllerContext & ReconcileContext;
+  readonly #context: ReconcileContext;
   readonly #warnings: Warnings;
   readonly #queue = new WorkQueue((namespace) => this.#work(namespace), TIMING);
   readonly #triggers: { stop(): void };
@@ -60,6 +58,7 @@ export class AutoProtectController {
     try {
       const findings = await reconcile(namespace, this.#context);
       this.#record(namespace, findings);
+      for (const { error } of findings) if (error !== undefined) this.#failed(error);
       // Its pause is gone if something has changed meanwhile.
       if (findings.length === 0 && this.#retryMs.delete(namespace)) this.#queue.forget(namespace);
       return Math.min(RESYNC_MS, ...findings.map((one) => this.#dueInMs(one, retryMs)));
@@ -69,20 +68,20 @@ export class AutoProtectController {
     }
   }
 
-  #dueInMs({ reason, about }: Finding, retryMs: number): number {
+  #dueInMs({ reason, about, error, hasNoLeader }: Finding, retryMs: number): number {
     if (reason === 'GuardDeleted') return this.#context.backoff.leftMs(about.uid ?? '');
-    return SETTLED.has(reason) ? RESYNC_MS : retryMs;
+    return SETTLED.has(reason) && error === undefined && !hasNoLeader ? RESYNC_MS : retryMs;
   }
 
   /** One Event for each new reason. */
   #record(namespace: string, findings: readonly Finding[]): void {
-    const before = new Map(
-      this.#findings.get(namespace)?.map((one) => [one.about.uid, one.reason]),
-    );
+    const before = new Map(this.#findings.get(namespace)?.map((old) => [old.about.uid, old]));
     for (const finding of findings) {
-      const { about, reason } = finding;
-      const newEvent = before.get(about.uid) === reason ? null : eventFor(finding);
-      if (newEvent !== null) this.#context.recordEvent(newEvent);
+      const { about } = finding;
+      const previous = before.get(about.uid);
+      const newEvent = eventFor(finding);
+      const isRepeat = previous !== undefined && eventFor(previous)?.reason === finding.reason;
+      if (newEvent !== null && !isRepeat) this.#context.recordEvent(newEvent);
       before.delete(about.uid);
     }
     for (const uid of before.keys()) this.#context.backoff.forget(uid ?? '');

@@ -1,3 +1,4 @@
+import type { ApiError } from '../../../cluster/api/api.ts';
 import type { GuardName } from '../../../cluster/guards/guard-name.ts';
 import { guardCommand } from '../../../decision/words/guard-command.ts';
 import type { NewEvent } from '../../../webhook/admission/events.ts';
@@ -31,8 +32,10 @@ export const UNPROTECTED = {
     `EtcdGuard ${name} selects other pods. Correct its selector, or write one of another name.`,
   SystemNamespace: ({ namespace }) =>
     `namespace ${namespace} is never protected. Run it in a namespace of its own.`,
-  LabelRemoved: ({ namespace }) =>
-    `the label of its namespace was taken away. To protect it again: kubectl label namespace ${namespace} ${PROTECT}=auto`,
+  LabelRemoved: ({ namespace }, value) =>
+    value === ''
+      ? `the label of its namespace was taken away. To protect it again: kubectl label namespace ${namespace} ${PROTECT}=auto`
+      : `its namespace has ${PROTECT}=${value}, which is none of auto, enabled and disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT}=auto --overwrite`,
   TooManyGuards: (etcd) =>
     `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise that, or run: ${init(etcd)}`,
   GuardDeleted: (etcd) =>
@@ -40,10 +43,20 @@ export const UNPROTECTED = {
   GuardRefused: (_, why) => `the API server refuses, and is asked again later: ${why}`,
 } satisfies Record<string, null | ((etcd: GuardName, why: string) => string)>;
 
-/** How an etcd stands. `Asleep`: it is scaled to 0; `Pending`: its guard has not looked at it yet. */
+/** The state of one etcd after a reconcile. */
 export interface ReconcileResult {
-  readonly reason: keyof typeof UNPROTECTED | 'AutoProtected' | 'Asleep' | 'Pending';
+  /**
+   * `Asleep`: the etcd is scaled to 0. `Pending`: its guard has no status yet. `NotReplaced`: a user guard selects its
+   * pods too, but can't replace the auto-made guard.
+   */
+  readonly reason:
+    keyof typeof UNPROTECTED | 'AutoProtected' | 'NotReplaced' | 'Asleep' | 'Pending';
+  /** Details for the message of the Event. */
   readonly why?: string;
+  /** A write that failed. It is logged and retried. */
+  readonly error?: ApiError;
+  /** True if the guard finds no leader, which a new connection may mend. */
+  readonly hasNoLeader?: boolean;
 }
 
 export interface Finding extends ReconcileResult {
@@ -59,13 +72,36 @@ export function isUnprotected(
 }
 
 /** null: there is nothing to tell. */
-export function eventFor({ about, reason, why = '' }: Finding): NewEvent | null {
+export function eventFor({ about, reason, why = '', error }: Finding): NewEvent | null {
+  if (reason === 'GuardRefused' && error !== undefined) return null;
   const event = { about: [about], reason, action: 'Discovered' } as const;
   if (reason === 'AutoProtected') {
     const message = `EtcdGuard ${about.name} protects this etcd. To do without: ${optOut(about)}`;
     return { ...event, type: 'Normal', message };
   }
+  if (reason === 'NotReplaced') {
+    const message = `The auto-made EtcdGuard ${about.name} stays, and protects this etcd: ${why}`;
+    return { ...event, type: 'Warning', message };
+  }
   const words = isUnprotected(reason) ? UNPROTECTED[reason]?.(about, why) : undefined;
   if (words === undefined) return null;
   return { ...event, type: 'Warning', message: `This etcd is not protected: ${words}` };
+}
+
+/** Builds the Event for a guard whose `policy.quorum` was changed from `Enforce` to `Warn`. */
+export function buildQuorumNotEnforcedEvent(about: ObjectReference): NewEvent {
+  const message = `EtcdGuard ${about.name} now has policy.quorum: Warn, since this etcd has shrunk below three members and can spare none: a deletion that stops it is allowed with a warning. Enforce returns once three voters are healthy.`;
+  return {
+    about: [about],
+    type: 'Warning',
+    reason: 'QuorumNotEnforced',
+    action: 'Discovered',
+    message,
+  };
+}
+
+/** Builds the Event for a guard that auto-protect has deleted. */
+export function buildGuardRemovedEvent(about: ObjectReference, cause: string): NewEvent {
+  const message = `The auto-made EtcdGuard ${about.name} was deleted: ${cause}.`;
+  return { about: [about], type: 'Normal', reason: 'GuardRemoved', action: 'Discovered', message };
 }

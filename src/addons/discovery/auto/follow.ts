@@ -1,33 +1,73 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubernetesObject } from '../../../cluster/api/api.ts';
+import { configMapsIn } from '../../../cluster/api/resources.ts';
 import type { EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
-import type { Members } from '../part.ts';
+import { namedBy, type Members } from '../part.ts';
 import { ENOUGH_MEMBERS } from '../peers.ts';
 import { UNTRIED, type Try } from '../trial.ts';
 import { discover, type DiscoveryInput } from './discover.ts';
 import { isOutdated, type Discovered } from './made-guard.ts';
 import { fits, podsToCome, selectorFor, shownPorts, type StatefulEtcd } from './stateful-etcd.ts';
 
-/** Finds what of a guard no longer suits its etcd. What works stays, whatever this version would write instead. */
+interface ValidGuard {
+  readonly object: KubernetesObject;
+  readonly guard: EtcdGuard;
+}
+
+/** Returns the fields of a guard as its etcd needs them now. A selector or connection that works is left out. */
 export async function changesAt(
   etcd: StatefulEtcd,
-  { object, guard }: { readonly object: KubernetesObject; readonly guard: EtcdGuard },
+  stored: ValidGuard,
   sources: DiscoveryInput,
 ): Promise<Discovered> {
+  const { guard } = stored;
   if (etcd.replicas === 0 || guard.spec.suspend === true) return {};
   const { selector } = guard.spec;
   const quorum = quorumPolicy(etcd, guard);
-  if (!fits(selector, etcd)) return { quorum, selector: selectorFor(etcd) ?? selector };
-  if (!isCutOff(guard)) return { quorum };
+  // The template lacks labels that the controller adds, so a selector narrowed by it alone could miss every pod.
+  if (etcd.pods.length > 0 && !fits(selector, etcd)) {
+    return { quorum, selector: selectorFor(etcd) ?? selector };
+  }
+  return isCutOff(guard)
+    ? { quorum, ...(await findNewConnection(etcd, stored, sources)) }
+    : { quorum };
+}
+
+/** Looks for a connection for a guard that finds no leader. Returns no fields if its connection should stay. */
+async function findNewConnection(
+  etcd: StatefulEtcd,
+  { object, guard }: ValidGuard,
+  sources: DiscoveryInput,
+): Promise<Discovered> {
+  const { selector } = guard.spec;
   const trial: Try = async (cluster, members) =>
     isKnownSilent(members, guard, etcd) ? UNTRIED : sources.trial(cluster, members);
-  // By the template first: a guard whose Secret is gone holds up the very rollout that brings the new one.
-  const found = [
+  // The template is tried first: a guard whose Secret is gone blocks the rollout that would bring the new Secret.
+  const candidates = [
     await discover(etcd, { pods: podsToCome(etcd), selector }, { ...sources, trial }),
     await discover(etcd, { pods: etcd.pods, selector }, { ...sources, trial }),
-  ].filter((one) => 'fields' in one);
-  const untried = isOutdated(object, etcd.object) ? found.at(-1) : undefined;
-  return { quorum, ...(found.find(({ voters }) => voters !== null) ?? untried)?.fields };
+  ].filter((result) => 'fields' in result);
+  const confirmed = candidates.find(({ voters }) => voters !== null);
+  if (confirmed !== undefined) return confirmed.fields;
+  // Silence says nothing against a connection that has worked, and etcd may refuse the one that its pods suggest.
+  const mayGuess =
+    isOutdated(object, etcd.object) && (!guard.seen || (await namesMissingObject(guard, sources)));
+  return mayGuess ? { ...candidates.at(-1)?.fields } : {};
+}
+
+/** True if a Secret or ConfigMap that the guard's connection needs is known not to exist. */
+async function namesMissingObject(
+  { namespace, spec }: EtcdGuard,
+  sources: DiscoveryInput,
+): Promise<boolean> {
+  const { secrets, configmaps } = namedBy(spec.members);
+  const existingSecrets = secrets.length > 0 ? await sources.secrets() : null;
+  if (existingSecrets !== null && secrets.some((name) => !existingSecrets.has(name))) return true;
+  const { reads } = sources;
+  const objects = await Promise.all(
+    configmaps.map((name) => reads.get(configMapsIn(namespace), name)),
+  );
+  return objects.includes(null) && !reads.forbidden.has('configmaps');
 }
 
 /**
@@ -50,9 +90,13 @@ export function isCutOff({ generation, status }: EtcdGuard): boolean {
   return status.observedGeneration === generation && status.leader === undefined;
 }
 
-/** Members that fail or leave never weaken it: the status goes on expecting them. */
+/**
+ * Returns the `policy.quorum` that the guard should have. It becomes `Warn` only if both the StatefulSet and etcd have
+ * shrunk below three. Neither is enough alone: a scale-down leaves the member list as it is, and the member list is one
+ * short during every replacement.
+ */
 function quorumPolicy({ replicas }: StatefulEtcd, { spec, status }: EtcdGuard) {
-  const { voters = replicas, expectedVoters = voters, healthyVoters = 0 } = status;
-  if (Math.min(replicas, expectedVoters) < ENOUGH_MEMBERS) return 'Warn';
+  const { voters = Infinity, expectedVoters = voters, healthyVoters = 0 } = status;
+  if (Math.max(replicas, expectedVoters) < ENOUGH_MEMBERS) return 'Warn';
   return healthyVoters >= ENOUGH_MEMBERS ? 'Enforce' : spec.policy.quorum;
 }

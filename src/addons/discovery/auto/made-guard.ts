@@ -59,7 +59,7 @@ export function updateOf(
   guard: KubernetesObject,
   set: KubernetesObject,
   { revision, ...found }: Discovered,
-): Json | null {
+) {
   const written = annotatedJson(guard, DISCOVERED);
   const { selector, members, policy } = recordOf(guard['spec']);
   const live: Json = { selector, ...recordOf(members), ...recordOf(policy) };

@@ -40,8 +40,9 @@ export function watchTriggers(
   const contents = [
     watch(statefulSetsIn(null), { narrowed }, (set) => (mayBeEtcd(set) ? [set['status']] : null)),
     watch(guardsIn(null), {}, ({ status }) => {
-      const { observedGeneration, health, leader } = recordOf(status);
-      return [observedGeneration, health, leader === undefined];
+      const { observedGeneration, health, expectedVoters, leader, quorumSeenTime } =
+        recordOf(status);
+      return [observedGeneration, health, expectedVoters, leader === undefined, quorumSeenTime];
     }),
     // For etcds without a StatefulSet; a watch of all pods would cost more than all the rest.
     ...['app=etcd', 'app.kubernetes.io/name=etcd'].map((label) => {

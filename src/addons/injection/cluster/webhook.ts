@@ -13,6 +13,7 @@ import { allowed, patched } from '../../../webhook/admission/response.ts';
 import { MIRROR_ANNOTATION } from '../../../pods/pod.ts';
 import { ApiError, orApiError, type ApiReader, API_MS } from '../../../cluster/api/api.ts';
 import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
+import { preferUserGuards } from '../../../cluster/guards/auto-made.ts';
 import { selectingOf } from '../../../cluster/guards/selecting-guards.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import type { FollowerContext } from '../../../status/look-follower.ts';
@@ -88,7 +89,9 @@ export function serveInjection({ api, metrics, log, webhookConfiguration }: Inje
  */
 async function givenTo(creation: Creation, withinMs: number, api: ApiReader): Promise<PodPatch> {
   const { namespace, pod } = creation;
-  const guards = selectingOf(await api.list(guardsIn(namespace), {}, withinMs), creation);
+  const objects = await api.list(guardsIn(namespace), {}, withinMs);
+  // A user guard injects before it has seen a quorum: its etcd may need the files to form one.
+  const guards = selectingOf(objects, creation, preferUserGuards);
   const [only, second] = guards;
   if (only === undefined) {
     return nothing(`no EtcdGuard in namespace ${namespace} selects this pod`);

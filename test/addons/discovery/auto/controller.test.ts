@@ -96,6 +96,7 @@ function install(options: Partial<typeof USUAL> = {}): void {
 const pass = (seconds = 5) => vi.advanceTimersByTimeAsync(seconds * 1_000);
 const guard = (name = 'etcd') => api.find('EtcdGuard', name);
 const reasons = () => controller.findings.map(({ reason }) => reason);
+const eventReasons = () => events.map(({ reason }) => reason);
 const label = () => api.at('Namespace', 'default').metadata.labels?.[PROTECT];
 const writes = () =>
   api.calls
@@ -109,6 +110,15 @@ async function edit(patch: Json): Promise<void> {
 
 /** The guard has looked at its etcd. */
 const sees = (status: Json) => edit({ status: { observedGeneration: 0, ...status } });
+
+function putUserGuard(status: Json, spec: Json = {}): void {
+  api.put(guardObject({ name: 'mine', spec, status: { observedGeneration: 1, ...status } }));
+}
+
+/** Deletes the pods from this ordinal on. */
+function removePods(firstOrdinal = 0): void {
+  for (let ordinal = firstOrdinal; ordinal < 3; ordinal += 1) api.remove('Pod', `etcd-${ordinal}`);
+}
 
 async function relabel(value: string | null): Promise<void> {
   await api.patch(NAMESPACES, 'default', { metadata: { labels: { [PROTECT]: value } } }, WITHIN);
@@ -352,6 +362,9 @@ describe('a guard that was made', () => {
     await pass();
     expect(guard()).toHaveProperty('spec.members', {});
     await sees({ leader: null });
+    expect(guard()).toHaveProperty('spec.members', {});
+    trial = async () => ({ kind: 'reached', voters: 3, words: '' });
+    await pass(60);
     expect(guard()).toHaveProperty('spec.members', { tls: { insecureSkipVerify: true } });
     install();
     await pass();
@@ -388,13 +401,13 @@ describe('a guard that was made', () => {
       'its StatefulSet does',
       async () => install({ metadata: { labels: { [PROTECT]: 'disabled' } } }),
     ],
-    ['people make one', async () => void api.put(guardObject({ name: 'mine' }))],
+    ['a user guard sees its leader', async () => putUserGuard(HEALTHY)],
   ])('is deleted for good when %s', async (_, change) => {
     await change();
     await pass();
     expect(guard()).toBeNull();
     await pass(3_600);
-    expect([guard(), events]).toEqual([null, []]);
+    expect([guard(), eventReasons()]).toEqual([null, ['GuardRemoved']]);
   });
 
   it('is left to people who apply one of its name', async () => {
@@ -448,4 +461,229 @@ describe('a guard that was made', () => {
     await pass(3_600);
     expect(reasons()).toEqual(['AutoProtected']);
   });
+});
+
+const labelLastPod = () =>
+  api.change('Pod', 'etcd-2', (pod) => ({
+    ...pod,
+    metadata: { ...pod.metadata, labels: { app: 'etcd', last: 'true' } },
+  }));
+
+describe('a guard that is in force', () => {
+  const TWO_OF_THREE = { voters: 2, expectedVoters: 3, healthyVoters: 2, health: '2/2' };
+  const serverError = new ApiError('unreachable', 'the API server answers 500');
+
+  beforeEach(async () => {
+    install();
+    await pass();
+    await sees(HEALTHY);
+    events.length = 0;
+  });
+
+  it('enforces the quorum after a scale-down without member remove', async () => {
+    install({ replicas: 2 });
+    removePods(2);
+    await sees({ healthyVoters: 2, health: '2/3' });
+    await pass(3_600);
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    expect(events).toEqual([]);
+  });
+
+  it('warns, with one Event, as soon as the member list and the StatefulSet have both shrunk', async () => {
+    await sees(TWO_OF_THREE);
+    install({ replicas: 2 });
+    removePods(2);
+    await pass();
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await sees({ expectedVoters: null });
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
+    await pass(3_600);
+    expect(events).toMatchObject([{ reason: 'QuorumNotEnforced', type: 'Warning' }]);
+  });
+
+  it('enforces the quorum of three replicas although the status has forgotten a voter', async () => {
+    await sees({ ...TWO_OF_THREE, expectedVoters: null });
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+  });
+
+  it.each(['true', 'yes', ''])(
+    'stays if its StatefulSet or pods are labelled protect=%j',
+    async (value) => {
+      const { uid } = api.at('EtcdGuard', 'etcd').metadata;
+      install({
+        metadata: { labels: { [PROTECT]: value } },
+        labels: { app: 'etcd', [PROTECT]: value },
+      });
+      await pass(60);
+      expect([guard()?.metadata.uid, reasons(), events]).toEqual([uid, ['AutoProtected'], []]);
+    },
+  );
+
+  it('stays, and reports it, if the label of its namespace gets an unknown value', async () => {
+    await relabel('true');
+    expect(guard()).not.toBeNull();
+    expect(events).toMatchObject([
+      {
+        reason: 'LabelRemoved',
+        message: expect.stringMatching(/protect=true.*=auto --overwrite$/),
+      },
+    ]);
+  });
+
+  const twoPods = { selector: { matchExpressions: [{ key: 'last', operator: 'DoesNotExist' }] } };
+
+  it.each([
+    ['has seen no quorum', {}, {}, 'EtcdGuard mine has not seen a quorum'],
+    ['is invalid', HEALTHY, { members: { port: 0 } }, 'EtcdGuard mine has not seen a quorum'],
+    ['leaves out a pod', HEALTHY, twoPods, 'EtcdGuard mine leaves out etcd-2.'],
+  ])(
+    'stays beside a user guard that %s, until that is corrected',
+    async (_, status, spec, problem) => {
+      labelLastPod();
+      putUserGuard(status, spec);
+      await pass(3_600);
+      expect(guard()).not.toBeNull();
+      expect(events).toMatchObject([
+        { reason: 'NotReplaced', message: expect.stringContaining(problem) },
+      ]);
+      api.remove('EtcdGuard', 'mine');
+      putUserGuard(HEALTHY);
+      await pass();
+      expect(guard()).toBeNull();
+    },
+  );
+
+  it('stays while the pod that a user guard leaves out is absent', async () => {
+    removePods(2);
+    putUserGuard(HEALTHY, twoPods);
+    await pass(60);
+    expect(guard()).not.toBeNull();
+  });
+
+  it('stays beside a user guard that saw a quorum with an earlier spec only', async () => {
+    putUserGuard({ ...HEALTHY, observedGeneration: 0 });
+    await pass(60);
+    expect(guard()).not.toBeNull();
+  });
+
+  it('comes back when the user guard that took over is narrowed', async () => {
+    putUserGuard(HEALTHY);
+    await pass();
+    expect(guard()).toBeNull();
+    labelLastPod();
+    api.remove('EtcdGuard', 'mine');
+    putUserGuard(HEALTHY, twoPods);
+    await pass();
+    expect(guard()).not.toBeNull();
+  });
+
+  it('keeps its selector while a recreated StatefulSet has not adopted its pods', async () => {
+    const spec = guard()?.['spec'];
+    install({ metadata: { uid: 'anew' } });
+    for (const name of ['etcd-0', 'etcd-1', 'etcd-2']) {
+      api.change('Pod', name, (pod) => ({
+        ...pod,
+        metadata: { ...pod.metadata, labels: { app: 'etcd', revision: 'old' } },
+      }));
+    }
+    await pass(60);
+    expect(guard()?.['spec']).toEqual(spec);
+  });
+
+  it.each([
+    ['fails', serverError],
+    ['is forbidden', new ApiError('forbidden', 'denied by a policy')],
+  ])('is not called unprotected when a patch %s, which is retried', async (_, error) => {
+    await api.patch(guardsIn('default'), 'etcd', { metadata: { ownerReferences: null } }, WITHIN);
+    api.fault = ({ verb }) => (verb === 'patch' ? error : null);
+    await pass();
+    expect([reasons(), events]).toEqual([['AutoProtected'], []]);
+    api.fault = () => null;
+    await pass(30);
+    expect(guard()).toHaveProperty('metadata.ownerReferences');
+  });
+
+  it('gives no Event when the garbage collector deletes it before the pods', async () => {
+    api.remove('StatefulSet', 'etcd');
+    api.remove('EtcdGuard', 'etcd');
+    await pass(60);
+    expect([reasons(), events]).toEqual([[], []]);
+  });
+
+  it('gives no Event when it is deleted after a scale-down to 0, before the pods have ended', async () => {
+    install({ replicas: 0 });
+    api.remove('EtcdGuard', 'etcd');
+    await pass(60);
+    expect([reasons(), events]).toEqual([[], []]);
+  });
+
+  it('gives no Event when it is deleted with its StatefulSet in the middle of a reconcile', async () => {
+    api.fault = ({ verb, plural }) => {
+      if (verb === 'list' && plural === 'etcdguards' && guard() !== null) {
+        api.remove('StatefulSet', 'etcd');
+        api.remove('EtcdGuard', 'etcd');
+      }
+      return null;
+    };
+    await pass(3_600);
+    expect([guard(), events]).toEqual([null, []]);
+  });
+});
+
+const passwordFrom = (name: string) => ({
+  env: [{ name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name, key: 'password' } } }],
+});
+
+describe('the connection of a guard', () => {
+  it('stays through an outage if it was found by trial, although the StatefulSet was edited', async () => {
+    let isUp = true;
+    start({
+      async trial(_, { tls }) {
+        if (!isUp) return { kind: 'unheard', words: '' };
+        return tls === undefined
+          ? { kind: 'reached', voters: 3, words: '' }
+          : { kind: 'refused', words: 'TLS' };
+      },
+    });
+    install({ args: SELF_SIGNED });
+    await pass();
+    await sees(HEALTHY);
+    install({ args: [...SELF_SIGNED, '--log-level=debug'] });
+    isUp = false;
+    await sees({ leader: null });
+    await pass(3_600);
+    expect(guard()).toHaveProperty('spec.members', {});
+  });
+
+  it('follows the pods without an answer if it has never worked', async () => {
+    install();
+    await pass();
+    install({ args: SELF_SIGNED });
+    await sees({});
+    expect(guard()).toHaveProperty('spec.members', { tls: { insecureSkipVerify: true } });
+  });
+
+  it('follows a renamed Secret during an outage, once the old one is gone', async () => {
+    start({ readsAllSecrets: true });
+    for (const name of ['old', 'new']) api.put(secretObject(name, { password: 'secret' }));
+    install({ container: passwordFrom('old') });
+    await pass();
+    await sees(HEALTHY);
+    install({ container: passwordFrom('new') });
+    await sees({ leader: null });
+    expect(guard()).toHaveProperty('spec.members.auth.password.name', 'old');
+    api.remove('Secret', 'old');
+    await pass(60);
+    expect(guard()).toHaveProperty('spec.members.auth.password.name', 'new');
+  });
+});
+
+it('counts an etcd as unguarded while the API server fails, with an Event only once it refuses', async () => {
+  api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('unreachable', 'answers 500') : null);
+  install();
+  await pass(60);
+  expect([reasons(), events]).toEqual([['GuardRefused'], []]);
+  api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('forbidden', 'denied') : null);
+  await pass(600);
+  expect(eventReasons()).toEqual(['GuardRefused']);
 });

@@ -5,6 +5,12 @@ import { EXPLANATIONS } from '../../../../src/cli/explain/reasons.ts';
 it("explain knows every reason of auto-protect's Events and metric, and no other", () => {
   const explained = EXPLANATIONS.filter(({ outcome }) => outcome.endsWith('(auto-protect)'));
   expect(new Set(explained.map(({ reason }) => reason))).toEqual(
-    new Set(['AutoProtected', ...Object.keys(UNPROTECTED)]),
+    new Set([
+      'AutoProtected',
+      'NotReplaced',
+      'QuorumNotEnforced',
+      'GuardRemoved',
+      ...Object.keys(UNPROTECTED),
+    ]),
   );
 });

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { Metrics } from '../../../../src/telemetry/metrics.ts';
 import { serveInjection } from '../../../../src/addons/injection/cluster/webhook.ts';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
+import { AUTO_MADE } from '../../../../src/cluster/guards/auto-made.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { guardObject } from '../../../fakes/kubernetes-objects.ts';
@@ -103,6 +104,15 @@ describe('a pod that asks', () => {
     });
     expect(told).toEqual([{ pod: 'etcd-*', namespace: 'default', guard: 'default/etcd' }]);
     expect(counted).toEqual(['injected']);
+  });
+
+  test('is injected by a user guard that has seen no quorum, beside an auto-made one that has', async () => {
+    const made = guardObject({ name: 'made', status: { voters: 3 } });
+    const api = new FakeKubernetes(GUARD, HELLO, {
+      ...made,
+      metadata: { ...made.metadata, labels: AUTO_MADE },
+    });
+    expect((await answered(review(), api)).counted).toEqual(['injected']);
   });
 
   test('is given no patch a second time', async () => {

@@ -1,0 +1,79 @@
+import { ApiError, type KubernetesApi, type KubernetesObject } from '../../../cluster/api/api.ts';
+import { NAMESPACES } from '../../../cluster/api/resources.ts';
+import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
+import type { Logger } from '../../../telemetry/logger.ts';
+import type { Json } from '../../../text/json.ts';
+import { PROTECT } from './findings.ts';
+import { REQUEST_TIMEOUT_MS } from './namespace-state.ts';
+
+export interface WriterContext {
+  readonly api: KubernetesApi;
+  readonly log: Logger;
+  /** True while this replica holds the Lease. */
+  readonly mayWrite: () => boolean;
+}
+
+/** The field manager is not called `kubectl-*`, since Flux takes over the fields of such managers. */
+const WRITE_OPTIONS = { fieldManager: 'etcd-guard-auto-protect', withinMs: REQUEST_TIMEOUT_MS };
+
+/** Makes and logs the writes of one reconcile of a namespace. Every method rejects with an ApiError. */
+export class GuardWriter {
+  readonly #namespace: KubernetesObject;
+  readonly #context: WriterContext;
+  #createdCount = 0;
+
+  constructor(namespace: KubernetesObject, context: WriterContext) {
+    this.#namespace = namespace;
+    this.#context = context;
+  }
+
+  /** The number of guards created so far, including those whose creation may have succeeded despite an error. */
+  get createdCount(): number {
+    return this.#createdCount;
+  }
+
+  /** Creates a guard, after labelling the namespace if that has no label yet. */
+  async create(name: string, guard: Json): Promise<void> {
+    // A quota or a policy may reject the guard, and then the namespace must stay unlabelled.
+    await this.#api.create(this.#guards, guard, REQUEST_TIMEOUT_MS, {
+      ...WRITE_OPTIONS,
+      dryRun: true,
+    });
+    if (this.#createdCount === 0) await this.#labelNamespace();
+    this.#createdCount += 1;
+    await this.#api.create(this.#guards, guard, REQUEST_TIMEOUT_MS, WRITE_OPTIONS);
+    this.#log(name, 'create');
+  }
+
+  async patch(name: string, patch: Json): Promise<void> {
+    await this.#api.patch(this.#guards, name, patch, WRITE_OPTIONS);
+    this.#log(name, 'patch');
+  }
+
+  async delete(guard: KubernetesObject): Promise<void> {
+    await this.#api.delete(this.#guards, guard, REQUEST_TIMEOUT_MS);
+    this.#log(guard.metadata.name, 'delete');
+  }
+
+  async #labelNamespace(): Promise<void> {
+    const { name, labels, resourceVersion } = this.#namespace.metadata;
+    if (labels?.[PROTECT] !== undefined) return;
+    const metadata = { resourceVersion, labels: { [PROTECT]: 'auto' } };
+    await this.#api.patch(NAMESPACES, name, { metadata }, WRITE_OPTIONS);
+  }
+
+  get #guards() {
+    return guardsIn(this.#namespace.metadata.name);
+  }
+
+  /** Returns the API client. Throws if the Lease was lost. */
+  get #api(): KubernetesApi {
+    if (this.#context.mayWrite()) return this.#context.api;
+    throw new ApiError('conflict', 'this replica no longer holds the Lease');
+  }
+
+  #log(name: string, verb: string): void {
+    const guard = `${this.#namespace.metadata.name}/${name}`;
+    this.#context.log.info({ guard, verb }, 'auto-protect changed an EtcdGuard');
+  }
+}

@@ -1,0 +1,69 @@
+import type { ApiReader, KubernetesObject } from '../../../cluster/api/api.ts';
+import { NAMESPACES, podsIn, statefulSetsIn } from '../../../cluster/api/resources.ts';
+import { isAutoMade } from '../../../cluster/guards/auto-made.ts';
+import {
+  decodeGuard,
+  guardsIn,
+  type DecodedGuard,
+} from '../../../cluster/guards/guard-resource.ts';
+import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
+import { labelsOf, narrowed } from '../../../cluster/members/member.ts';
+import type { Json } from '../../../text/json.ts';
+import { statefulEtcds, type StatefulEtcd } from './stateful-etcd.ts';
+
+/** The timeout of each request that auto-protect sends to the API server. */
+export const REQUEST_TIMEOUT_MS = 10_000;
+
+export type StoredGuard = DecodedGuard & { readonly object: KubernetesObject };
+
+/** The objects of one namespace that a reconcile works with. */
+export interface NamespaceState {
+  readonly name: string;
+  readonly namespace: KubernetesObject;
+  readonly statefulSets: readonly KubernetesObject[];
+  /** The StatefulSets that may run etcd. */
+  readonly etcds: readonly StatefulEtcd[];
+  readonly pods: readonly KubernetesObject[];
+  readonly autoGuards: readonly StoredGuard[];
+  readonly userGuards: readonly StoredGuard[];
+}
+
+/** Reads a namespace from the API server. Returns null if it is terminating or does not exist. */
+export async function readNamespaceState(
+  api: ApiReader,
+  name: string,
+): Promise<NamespaceState | null> {
+  // Dependents are read before their owners. Otherwise a teardown between two reads would show a live StatefulSet
+  // whose guard is deleted or orphaned, which looks like the work of a user.
+  const [guardObjects, pods] = await Promise.all([
+    api.list(guardsIn(name), {}, REQUEST_TIMEOUT_MS),
+    api.list(podsIn(name), { narrowed }, REQUEST_TIMEOUT_MS),
+  ]);
+  const statefulSets = await api.list(statefulSetsIn(name), {}, REQUEST_TIMEOUT_MS);
+  const namespace = await api.get(NAMESPACES, name, REQUEST_TIMEOUT_MS);
+  if (namespace === null || isTerminating(namespace)) return null;
+  const guards = guardObjects.map((object) => ({ object, ...decodeGuard(object) }));
+  return {
+    name,
+    namespace,
+    statefulSets,
+    etcds: statefulEtcds(statefulSets, pods),
+    pods,
+    autoGuards: guards.filter(({ object }) => isAutoMade(object.metadata)),
+    userGuards: guards.filter(({ object }) => !isAutoMade(object.metadata)),
+  };
+}
+
+/** True if the guard selects the pod or pod template. A terminating guard selects nothing. */
+export function selectsPod({ selector, object }: StoredGuard, pod: Json): boolean {
+  return selector !== null && !isTerminating(object) && matchesLabels(selector, labelsOf(pod));
+}
+
+/** True if any of the guards selects the pod or pod template. */
+export function isSelected(pod: Json, guards: readonly StoredGuard[]): boolean {
+  return guards.some((guard) => selectsPod(guard, pod));
+}
+
+export function isTerminating({ metadata }: KubernetesObject): boolean {
+  return metadata.deletionTimestamp !== undefined;
+}

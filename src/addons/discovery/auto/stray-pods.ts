@@ -1,0 +1,35 @@
+import { isStatefulSet } from '../../../cluster/api/resources.ts';
+import type { Member } from '../../../cluster/members/member.ts';
+import { membersIn } from '../clusters.ts';
+import { findExclusion } from './exclusions.ts';
+import type { Finding } from './findings.ts';
+import { isSelected, type NamespaceState } from './namespace-state.ts';
+
+/** Returns a finding for each owner of running etcd pods that have neither a StatefulSet nor a guard. */
+export function findStrayPods(state: NamespaceState): readonly Finding[] {
+  const statefulPods = new Set(state.etcds.flatMap(({ pods }) => pods));
+  const otherPods = state.pods.filter((pod) => !statefulPods.has(pod));
+  const guards = [...state.autoGuards, ...state.userGuards];
+  const members = membersIn(otherPods, new Map())
+    // Deleting the mirror of a static pod stops nothing.
+    .filter(({ pod }) => pod.phase === 'Running' && !pod.mirror && !pod.terminating)
+    .filter(
+      (member) => !isSelected(member.object, guards) && !awaitsGarbageCollection(member, state),
+    );
+  return [...Map.groupBy(members, ({ owner }) => owner).values()].flatMap((group) =>
+    group.slice(0, 1).map(({ object, pod: { namespace, name, uid } }) => ({
+      reason: findExclusion(state, object) ?? 'NoStatefulSet',
+      about: { kind: 'Pod', namespace, name, uid },
+      pods: group.length,
+    })),
+  );
+}
+
+/** True if the pod's owner is a StatefulSet that has been deleted. */
+function awaitsGarbageCollection(
+  { pod: { owner } }: Member,
+  { statefulSets }: NamespaceState,
+): boolean {
+  if (owner === null || !isStatefulSet(owner)) return false;
+  return !statefulSets.some(({ metadata }) => metadata.uid === owner.uid);
+}

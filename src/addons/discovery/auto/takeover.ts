@@ -1,0 +1,40 @@
+import { isCutOff } from './follow.ts';
+import { isSelected, selectsPod, type StoredGuard } from './namespace-state.ts';
+import type { StatefulEtcd } from './stateful-etcd.ts';
+
+/** How far user guards have replaced the auto-made guard of an etcd. */
+export type Takeover =
+  | { readonly kind: 'none' }
+  /** `problem` says what is wrong with the user guards, and the next step. */
+  | { readonly kind: 'blocked'; readonly problem: string }
+  | { readonly kind: 'complete'; readonly guardNames: string };
+
+/** A takeover is complete once user guards select every pod of the etcd, and each of them sees a leader. */
+export function getTakeover(etcd: StatefulEtcd, allUserGuards: readonly StoredGuard[]): Takeover {
+  const pods = etcd.pods.length > 0 ? etcd.pods : [etcd.template];
+  const guards = allUserGuards.filter((guard) => pods.some((pod) => selectsPod(guard, pod)));
+  if (guards.length === 0) return { kind: 'none' };
+  const guardNames = guards.map(({ object }) => object.metadata.name).join(', ');
+  const omittedPods = etcd.pods.filter((pod) => !isSelected(pod, guards));
+  if (omittedPods.length > 0) {
+    const podNames = omittedPods.map(({ metadata }) => metadata.name).toReversed();
+    const problem = `EtcdGuard ${guardNames} leaves out ${podNames.join(', ')}. Correct its selector.`;
+    return { kind: 'blocked', problem };
+  }
+  const failing = guards.find(
+    ({ guard }) => guard === undefined || (!guard.seen && isCutOff(guard)),
+  );
+  if (failing !== undefined) {
+    const { name, namespace } = failing.object.metadata;
+    const problem = `EtcdGuard ${name} has not seen a quorum. See why: kubectl describe etcdguard ${name} -n ${namespace}`;
+    return { kind: 'blocked', problem };
+  }
+  // A pod that is absent now may be one that the user guards leave out.
+  const isComplete = etcd.pods.length >= etcd.replicas && guards.every(seesLeader);
+  return isComplete ? { kind: 'complete', guardNames } : { kind: 'none' };
+}
+
+/** True if the guard's status is for its current spec, and names a leader. */
+function seesLeader({ guard }: StoredGuard): boolean {
+  return guard?.status.leader !== undefined && guard.status.observedGeneration === guard.generation;
+}
