@@ -9,12 +9,18 @@ import { ADD_ONS } from './addons/registry.ts';
 import { messageOf } from './text/error.ts';
 
 const EXIT_USAGE = 2;
-/** Exit codes of a command that rejects. `check` gives 1 for denied, so that a failure to ask is "can't be judged". */
+/**
+ * Exit codes for an unexpected error. Commands other than `serve` use 3 ("can't be judged"),
+ * because `check` uses 1 for "denied".
+ */
 const EXIT_INTERNAL = { serve: 1, other: 3 };
-/** What shells give for a program that a signal has ended. */
+/** The exit codes that shells report for a process killed by a signal. */
 const EXIT_BY_SIGNAL = { SIGINT: 130, SIGTERM: 143 } as const;
 
-/** Each command is loaded only when it is asked for: `serve` should be ready at once. */
+/**
+ * Runs a command and returns its exit code. Commands are imported lazily so that `serve` starts
+ * quickly.
+ */
 async function run(config: Config, streams: Streams): Promise<number> {
   const around = { streams, environment: process.env, addOns: ADD_ONS };
   switch (config.command) {
@@ -45,7 +51,7 @@ async function run(config: Config, streams: Streams): Promise<number> {
   }
 }
 
-/** Commands that ask neither etcd nor a cluster. */
+/** Runs a command that contacts neither etcd nor Kubernetes. */
 async function runAlone(
   config: ConfigOf<'explain' | 'completion' | 'version' | 'help' | 'invalid'>,
   streams: Streams,
@@ -71,7 +77,10 @@ async function runAlone(
   }
 }
 
-/** Else an older Node names a missing export, and a newer one may fail only when it asks. */
+/**
+ * Returns an exit code if this Node version is unsupported, otherwise null. Without this check an
+ * older Node fails with a missing export, and a newer one may fail only on the first request.
+ */
 function refuseOtherNode(): number | null {
   const problem = unsuitableNode(process.versions.node, packageJson.engines.node);
   if (problem === null) return null;
@@ -90,7 +99,8 @@ function processStreams({ command }: Config): Streams {
     process.once(signal, () => {
       const code = EXIT_BY_SIGNAL[signal];
       stop.abort(code);
-      // These have something to put in order first; the others did so while they heard of it.
+      // `serve` and `handoff` shut down gracefully. The other commands have already cleaned up in
+      // their abort listeners.
       if (command !== 'serve' && command !== 'handoff') process.exit(code);
     });
   }
@@ -117,11 +127,11 @@ function terminal(): Terminal {
   };
 }
 
-/** On stderr, as stdout may be kept; null at the end of the input, too. */
+/** Prompts on stderr, because stdout may be redirected. Returns null on end of input or abort. */
 async function ask(question: string, stop: AbortController): Promise<string | null> {
   const { stdin: input, stderr: output } = process;
   const lines = createInterface({ input, output, prompt: question, signal: stop.signal });
-  // A terminal in raw mode makes no signal of Ctrl-C.
+  // In raw mode the terminal does not turn Ctrl-C into a signal.
   lines.once('SIGINT', () => stop.abort(EXIT_BY_SIGNAL.SIGINT));
   lines.prompt();
   const answer = await lines[Symbol.asyncIterator]().next();
@@ -129,10 +139,10 @@ async function ask(question: string, stop: AbortController): Promise<string | nu
   return answer.done === true ? null : answer.value;
 }
 
-/** The reader has closed the pipe, as `head` does. */
+/** Handles a reader that closes the pipe early, as `head` does. */
 function endWithReader(config: Config): void {
   process.stdout.on('error', () => {
-    // Any other command is about to end, and its exit code is its answer.
+    // Other commands are about to exit anyway, and must keep their exit code.
     if (config.command === 'status' && config.watch) process.exit(0);
   });
   process.stderr.on('error', () => undefined);
@@ -146,6 +156,7 @@ try {
   complain(`etcd-guard: ${messageOf(error)}\n`);
   process.exitCode = config.command === 'serve' ? EXIT_INTERNAL.serve : EXIT_INTERNAL.other;
 }
-// Connections to etcd members that hang must not keep a finished command alive; nor must a log that is not read.
+// Exit explicitly: a hung connection to etcd, or a log pipe that nobody reads, must not keep the
+// process alive.
 if (config.command === 'serve') process.exit();
 process.stdout.write('', () => process.exit());

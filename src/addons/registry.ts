@@ -1,6 +1,9 @@
 import type { AddOn } from '../serve/add-on.ts';
 
-/** All add-ons. Nothing else imports one: to be rid of it, delete its line and its folder. */
+/**
+ * The list of add-ons. No other file imports an add-on, so one can be removed by deleting its line
+ * and its folder.
+ */
 // prettier-ignore
 export const ADD_ONS: readonly AddOn[] = [
   { serveCluster: () => import('./statefulsets/webhook.ts'), metricDescriptions: () => import('./statefulsets/metrics.ts') },

@@ -5,7 +5,7 @@ import { messageOf } from '../text/error.ts';
 import type { Streams } from './streams.ts';
 import type { Surroundings } from './surroundings.ts';
 
-/** Why a command can't do what it was asked to: a line for each reason, and the exit code that this is. */
+/** An expected failure of a command, with one line per problem and the exit code. */
 export class CommandError extends Error {
   override readonly name = 'CommandError';
   readonly lines: readonly string[];
@@ -18,14 +18,17 @@ export class CommandError extends Error {
   }
 }
 
-/** Tells why a command ends, and gives the exit code; whatever is no CommandError is thrown on. */
+/** Prints a CommandError and returns its exit code. Rethrows any other error. */
 export function exitFor(error: unknown, { err }: Pick<Streams, 'err'>): number {
   if (!(error instanceof CommandError)) throw error;
   for (const line of error.lines) err(`etcd-guard: ${oneLine(line)}\n`);
   return error.exitCode;
 }
 
-/** A command as `main.ts` runs it: opens what it needs, and closes that again. Resolves with the exit code. */
+/**
+ * Builds a command for `main.ts` that opens its resources, runs, and closes them. The command
+ * resolves with its exit code.
+ */
 export function command<Config, Opened extends { close(): void }>(
   open: (config: Config, around: Surroundings) => Promise<Opened>,
   run: (config: Config, opened: Opened, streams: Streams) => Promise<number>,
@@ -54,12 +57,14 @@ const WHAT_HELPS: Readonly<Partial<Record<ApiError['code'], string>>> = {
   timeout: 'Try again once it answers.',
 };
 
-/** As under `kubectl exec` in the guard's pod, where there is no context to select. */
+/**
+ * Matches the error under `kubectl exec` in the guard's pod, where there is no context to select.
+ */
 const AS_SERVICE_ACCOUNT = /is forbidden: User "system:serviceaccount:/;
 const OWN_RIGHTS =
   'Run it with your own rights (the plugin: kubectl etcd-guard); docs/command-line.md lists those that you need.';
 
-/** What to print for whatever keeps a command from an answer. */
+/** Returns the message to print for an error, with a hint if there is one. */
 export function explained(error: unknown): string {
   const cause = error instanceof GuardSourceError ? error.cause : error;
   if (cause instanceof ApiError) {
@@ -69,7 +74,9 @@ export function explained(error: unknown): string {
   return messageOf(error);
 }
 
-/** Tells whether an error says something about the cluster rather than about this program. */
+/**
+ * True if the error comes from the API server or the guard source, not from a bug in this program.
+ */
 export function isFromCluster(error: unknown): error is ApiError | GuardSourceError {
   return error instanceof ApiError || error instanceof GuardSourceError;
 }

@@ -2,14 +2,15 @@ import { connectEtcd } from '../etcd/connect.ts';
 import type { ConnectionSettings, EtcdCluster } from '../etcd/port.ts';
 import { activeOfThisProcess, type ActiveMs } from '../sharing/clock.ts';
 
-/** A cluster as commands ask it; their requests are not counted. */
+/** Creates an etcd client for a command. Its requests are not recorded in metrics. */
 export function connectForCommand(settings: ConnectionSettings): EtcdCluster {
   return askedOnceMore(connectEtcd(settings, { etcdRequest: () => undefined }, { keepsAll: true }));
 }
 
 /**
- * Asks again, for as long, where a member was silent while this process itself was busy for half of the
- * time or longer: on a crowded machine a command takes seconds to start, which is no silence of members.
+ * Repeats a request once if a member did not answer while this process was busy for at least half
+ * of the timeout. On a loaded machine a command takes seconds to start, which must not be blamed on
+ * the members.
  */
 export function askedOnceMore(
   etcd: EtcdCluster,
@@ -25,7 +26,7 @@ export function askedOnceMore(
     const wasBusy = activeMs() - sinceMs >= withinMs / 2;
     if (!wasBusy || ![...first.values()].some(isSilent)) return first;
     const second = await ask();
-    // A member that has answered once is not silent.
+    // Keep the first answer of a member that misses only the second request.
     return new Map(
       Array.from(second, ([pod, answer]) => [
         pod,

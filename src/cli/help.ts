@@ -31,7 +31,7 @@ NO_COLOR=1 turns colours off.
 const WIDTH = 100;
 const ABOUT_FROM = 28;
 
-/** The text of `--help`, for one command or for all of them. */
+/** Returns the `--help` text of a command, or the overview if the topic is not a command. */
 export function helpText(topic: string | null): string {
   const command = COMMANDS.get(topic ?? '');
   if (command === undefined) return OVERVIEW;
@@ -44,7 +44,7 @@ function described(option: Option): string {
     ...(repeatable === true ? ['repeatable'] : []),
     ...(otherwise === undefined ? [] : [`default ${otherwise}`]),
   ];
-  // Without the marks of Markdown.
+  // Strip Markdown links and backticks.
   const about = option.about.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll('`', '');
   const [first = '', ...others] = about.split('\n');
   const noted = notes.length === 0 ? first : `${first} (${notes.join(', ')})`;

@@ -1,7 +1,7 @@
 import { CommandError } from './command.ts';
 import type { LazyHooks } from './surroundings.ts';
 
-/** Loads the hook of that name from every add-on that has it, and nothing else of them. */
+/** Imports the named hook from every add-on that has it. */
 export function loadHooks<Hooks, Name extends keyof Hooks>(
   addOns: readonly LazyHooks<Hooks>[],
   name: Name,
@@ -9,7 +9,10 @@ export function loadHooks<Hooks, Name extends keyof Hooks>(
   return Promise.all(addOns.flatMap((addOn) => addOn[name]?.().then((all) => all[name]) ?? []));
 }
 
-/** Loads a hook without which `wanted` can't be done; throws a CommandError if no add-on has it. */
+/**
+ * Imports the named hook from the first add-on that has it. Throws a CommandError naming `wanted`
+ * if none does.
+ */
 export async function requireHook<Hooks, Name extends keyof Hooks>(
   addOns: readonly LazyHooks<Hooks>[],
   name: Name,

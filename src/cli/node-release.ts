@@ -1,6 +1,6 @@
 /**
- * Why a Node of this version can't run the program, in one line; null if it can. What is needed is said
- * as package.json's `engines` say it: `^22.19 || ^24`.
+ * Returns a one-line message if this Node version is unsupported, otherwise null. `needed` has the
+ * format of `engines` in package.json: `^22.19 || ^24`.
  */
 export function unsuitableNode(version: string, needed: string): string | null {
   const [major, minor = 0] = version.split('.').map(Number);

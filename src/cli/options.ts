@@ -27,10 +27,10 @@ const ALL = {
 
 type CommandConfig = ReturnType<(typeof ALL)[keyof typeof ALL]['read']>;
 
-/** What the command line asks for; `problems` are all that is wrong with it. */
+/** The parsed command line. `problems` lists everything that is wrong with an invalid one. */
 export type Config =
   | CommandConfig
-  /** What a shell asks for completion; the last word is being typed, and may be empty. */
+  /** A shell's completion request. The last word is the one being typed, and may be empty. */
   | { readonly command: '__complete'; readonly words: readonly string[] }
   | { readonly command: 'help'; readonly topic: string | null }
   | { readonly command: 'version' }
@@ -40,18 +40,18 @@ export type Config =
       readonly problems: readonly string[];
     };
 
-/** What is asked of one command. */
+/** The parsed command line of one command. */
 export type ConfigOf<Name extends Config['command']> = Readonly<Extract<Config, { command: Name }>>;
 
 export type ServeConfig = ConfigOf<'serve'>;
 
-/** By name. */
+/** All commands, by name. */
 export const COMMANDS: ReadonlyMap<string, Command<CommandConfig>> = new Map(Object.entries(ALL));
 
 const HELP: ReadonlySet<string> = new Set(['--help', '-h']);
 const KNOWN = `the commands are ${[...COMMANDS.keys()].join(', ')}`;
 
-/** Reads the command line (without the program's own name); never throws. */
+/** Parses the command line (without the program name). Never throws. */
 export function parseConfig(args: readonly string[]): Config {
   const [first = '--help', ...rest] = args;
   if (HELP.has(first)) return { command: 'help', topic: null };
@@ -66,7 +66,10 @@ export function parseConfig(args: readonly string[]): Config {
   return parsed.problems.length > 0 ? invalid(first, parsed.problems) : config;
 }
 
-/** `kubectl -n shop get` is right, and so is tried here. */
+/**
+ * kubectl accepts options before the command, so users try that here too and get a specific
+ * message.
+ */
 function wrongCommand(first: string): string {
   return first.startsWith('-')
     ? `'${first}' stands before the command; options go behind it`

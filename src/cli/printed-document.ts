@@ -1,13 +1,13 @@
 import { Document, visit } from 'yaml';
 import { isOnlyLines, printableJson, printableYaml } from '../text/plain.ts';
 
-/** Prints a document for programs and terminals: texts stay as they are, control characters escaped. */
+/** Formats a value as JSON or YAML, with control characters escaped so that it is safe to print. */
 export function printedDocument(content: unknown, format: 'json' | 'yaml'): string {
   if (format === 'json') return printableJson(`${JSON.stringify(content, null, 2)}\n`);
   const document = new Document(content, { aliasDuplicateObjects: false });
   visit(document, {
     Scalar(_key, node) {
-      // Only between these quotes are there escapes.
+      // YAML supports escapes only in double-quoted strings.
       if (typeof node.value === 'string' && !isOnlyLines(node.value)) node.type = 'QUOTE_DOUBLE';
     },
   });

@@ -1,12 +1,18 @@
-/** Where a command writes, control characters left out, and what it may ask of its surroundings; given by `main.ts`. */
+/**
+ * A command's input and output, provided by `main.ts`. Control characters are stripped from the
+ * output.
+ */
 export interface Streams {
   readonly out: (text: string) => void;
   readonly err: (text: string) => void;
-  /** stdout is not read at the moment: what is written all the same is kept in memory until it is. */
+  /** True if stdout is not being read. Further writes are buffered in memory. */
   readonly unread: () => boolean;
-  /** stdout is a terminal; null: it is not, and may be a file or a program. */
+  /** Null if stdout is not a terminal. */
   readonly terminal: Terminal | null;
-  /** Puts a question to the user, null if there is no terminal; resolves with null if it is not answered. */
+  /**
+   * Prompts the user and resolves with the answer, or with null if there is none. The field is null
+   * without a terminal.
+   */
   readonly ask: ((question: string) => Promise<string | null>) | null;
   /** Aborted when the user or the system asks the program to stop. */
   readonly stop: AbortSignal;
@@ -14,12 +20,12 @@ export interface Streams {
 
 /** A terminal that understands cursor movement. */
 export interface Terminal {
-  /** Its user has nothing against colours. */
+  /** False if the user has turned colours off. */
   readonly color: boolean;
-  /** Writes as it is, with what moves the cursor. */
+  /** Writes raw text, including escape sequences. */
   readonly draw: (text: string) => void;
-  /** Gives the size as it is now: users change it. */
+  /** Returns the current size. */
   size(): { readonly columns: number; readonly rows: number };
-  /** Runs whenever the size has changed, until what it returns is called. */
+  /** Calls the callback on every resize. Returns a function that unsubscribes. */
   onResized(run: () => void): () => void;
 }

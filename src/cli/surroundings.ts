@@ -4,23 +4,29 @@ import type { ShownObject } from './status/shown.ts';
 import type { ConfigOf } from './options.ts';
 import type { Streams } from './streams.ts';
 
-/** What a command is given besides its command line. */
+/** The dependencies that a command receives in addition to its command line. */
 export interface Surroundings {
   readonly streams: Streams;
-  /** For the Kubernetes configuration: KUBECONFIG, HOME and the like. */
+  /**
+   * Environment variables, used to find the Kubernetes configuration (KUBECONFIG, HOME and others).
+   */
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly addOns: readonly LazyHooks<CommandHooks>[];
 }
 
-/** The places where commands call add-ons. */
+/** The hooks through which commands call add-ons. */
 export interface CommandHooks {
   /** Runs `etcd-guard init`; resolves with the exit code. */
   readonly init: (config: ConfigOf<'init'>, around: Surroundings) => Promise<number>;
-  /** Names the etcd clusters among these pods, guarded or not, for completion. */
+  /**
+   * Returns the names of the etcd clusters among the pods, guarded or not, for shell completion.
+   */
   readonly etcdNames: (pods: readonly KubernetesObject[]) => readonly string[];
   /** Opens guards from files; throws a CommandError that names every problem. */
   readonly openFiles: (files: readonly string[], namespace: string | null) => Promise<Guards>;
-  /** Lists what `status` shows below the guards of a namespace, or of all. */
+  /**
+   * Lists the objects that `status` shows below the guards. A null namespace means all namespaces.
+   */
   readonly listObjects: (
     api: CommandApi,
     namespace: string | null,
@@ -28,7 +34,7 @@ export interface CommandHooks {
   ) => Promise<readonly ShownObject[]>;
 }
 
-/** For each hook that an add-on has, how to load the module that exports it by that name. */
+/** Maps each hook of an add-on to a function that imports the module exporting it. */
 export type LazyHooks<Hooks> = {
   readonly [Name in keyof Hooks]?: () => Promise<Pick<Hooks, Name>>;
 };

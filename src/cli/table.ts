@@ -1,4 +1,7 @@
-/** A column of a table; where it gets narrow the title is `short`, and cells that `wraps` take several lines. */
+/**
+ * A table column. In a narrow terminal, `short` replaces the title, and cells wrap if `wraps` is
+ * set.
+ */
 export interface Column {
   readonly title: string;
   readonly short?: string;
@@ -8,12 +11,12 @@ export interface Column {
 type Cells = readonly string[];
 
 const GAP = '  ';
-/** Names that are wrapped into less can't be read any more. */
+/** Names wrapped to fewer characters than this are unreadable. */
 const LEAST_WRAPPED = 16;
 
 /**
- * Columns padded to their widest cell, two spaces apart, as kubectl prints them; ends with a newline.
- * What is wider than `width` gets shorter titles, then wrapped cells, and at last one line a cell.
+ * Formats a table as kubectl does, with a trailing newline. If it exceeds `width`, tries short
+ * titles, then wrapped cells, and finally one line per cell.
  */
 export function table(
   columns: readonly Column[],
@@ -37,7 +40,10 @@ function total(widths: readonly number[]): number {
   return widths.reduce((sum, width) => sum + width, GAP.length * (widths.length - 1));
 }
 
-/** Takes from the widest of the columns that wrap until all fits; null: they would get too narrow. */
+/**
+ * Shrinks the widest wrapping column until the table fits. Returns null if columns would get too
+ * narrow.
+ */
 function narrowed(
   natural: readonly number[],
   columns: readonly Column[],
@@ -62,7 +68,7 @@ function linesOf(row: Cells, widths: readonly number[]): readonly string[] {
   });
 }
 
-/** Each row as a list of titles and values, with an empty line between rows. */
+/** Formats each row as a list of titles and values, with an empty line between rows. */
 function blocks(titles: Cells, rows: readonly Cells[], width: number): string {
   const wide = Math.max(...titles.map(({ length }) => length));
   const widths = [wide, Math.max(1, width - wide - GAP.length)];
@@ -71,11 +77,11 @@ function blocks(titles: Cells, rows: readonly Cells[], width: number): string {
   return rows.map(block).join('\n');
 }
 
-/** The text in lines of at most that width, broken at blanks or behind `-`, `.`, `/` where there are any. */
+/** Wraps text to the width, breaking at spaces or after `-`, `.` or `/` where possible. */
 export function wrap(text: string, width: number): readonly string[] {
   const lines: string[] = [];
   let rest = text;
-  // Terminals can be of any width, and a line of no letters would never end.
+  // A terminal can report any width, and a width of 0 would loop forever.
   const most = Math.max(1, width);
   while (rest.length > most) {
     const at = breakBefore(rest, most);
@@ -90,6 +96,6 @@ function breakBefore(text: string, width: number): number {
   if (blank > 0) return blank;
   const within = text.slice(0, width);
   const at = Math.max(...['-', '.', '/'].map((mark) => within.lastIndexOf(mark))) + 1;
-  // A short first line would be a waste.
+  // Ignore a break that would leave more than half of the line empty.
   return at > width / 2 ? at : width;
 }

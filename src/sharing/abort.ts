@@ -1,7 +1,7 @@
 /**
- * Runs once, with the reason, when the first of the signals aborts, at once if one has. Call what it
- * returns when that is of no more interest: unlike `AbortSignal.any`, it then leaves nothing behind
- * at a signal that outlives thousands of requests.
+ * Calls the callback once, with the abort reason, when the first of the signals aborts (immediately
+ * if one already has). Returns a function that removes the listeners. Unlike `AbortSignal.any`,
+ * this leaks nothing on a signal that outlives thousands of requests.
  */
 export function onAbort(
   signals: readonly AbortSignal[],
@@ -23,7 +23,7 @@ export function onAbort(
   return forget;
 }
 
-/** Waits no longer than the signal; what the promise gives later is dropped. */
+/** Settles like the promise, or rejects with the abort reason if the signal aborts first. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   const { promise: aborted, reject } = Promise.withResolvers<never>();
   const forget = onAbort([signal], reject);

@@ -1,8 +1,8 @@
-/** Time as the etcd side sees it, so that tests need not wait. */
+/** The time source of the etcd client. Tests replace it so that they need not wait. */
 export interface Clock {
-  /** Monotonic milliseconds; only differences mean anything. */
+  /** Returns monotonic milliseconds. Only differences are meaningful. */
   now(): number;
-  /** Runs once after that many milliseconds; returns what cancels it. */
+  /** Calls the callback once after the delay. Returns a function that cancels the timer. */
   after(ms: number, run: () => void): () => void;
   /** Like `after`, but does not keep the process alive. */
   afterIdle(ms: number, run: () => void): () => void;
@@ -20,7 +20,9 @@ export const systemClock: Clock = {
   },
 };
 
-/** Milliseconds that this process has not spent waiting; only differences mean anything. */
+/**
+ * Returns the milliseconds for which the event loop has been busy. Only differences are meaningful.
+ */
 export type ActiveMs = () => number;
 
 export const activeOfThisProcess: ActiveMs = () => performance.eventLoopUtilization().active;

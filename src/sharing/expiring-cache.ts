@@ -1,7 +1,7 @@
-/** Keeps each value for so many milliseconds after it was made. */
+/** A cache whose entries expire a fixed time after they were created. */
 export class ExpiringCache<T> {
   readonly #forMs: number;
-  /** In the order in which they were made. */
+  /** Ordered by creation time, oldest first. */
   readonly #entries = new Map<string, { readonly at: number; readonly value: T }>();
 
   constructor(forMs: number) {

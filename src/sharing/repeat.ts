@@ -2,7 +2,10 @@ export interface Repeating {
   stop(): void;
 }
 
-/** Looks again and again, with this pause before each look; keeps no process alive. No look may reject. */
+/**
+ * Calls `poll` until stopped, sleeping before each call. The timer does not keep the process alive.
+ * `poll` must not reject.
+ */
 export function repeatedly(look: () => Promise<void>, pauseMs: number): Repeating {
   let timer: NodeJS.Timeout | undefined;
   let stopped = false;

@@ -1,6 +1,6 @@
 import { onAbort } from './abort.ts';
 
-/** Lets some in at a time, in the order they came. */
+/** A counting semaphore. Waiters are served in FIFO order. */
 export class Semaphore {
   #free: number;
   readonly #waiting = new Set<() => void>();
@@ -9,7 +9,7 @@ export class Semaphore {
     this.#free = count;
   }
 
-  /** Begins the work once there is room for it. */
+  /** Runs `work` while holding a permit. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     await this.acquire();
     try {
@@ -19,7 +19,9 @@ export class Semaphore {
     }
   }
 
-  /** Waits for a slot. Rejects with the signal's reason, and then none has been taken. */
+  /**
+   * Waits for a permit. If the signal aborts first, rejects with its reason and takes no permit.
+   */
   async acquire(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     if (this.#free > 0) {
@@ -29,7 +31,7 @@ export class Semaphore {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#waiting.add(resolve);
     const forget = onAbort(signal === undefined ? [] : [signal], (reason) => {
-      // Once it was handed a slot it is no longer here, and the promise settled.
+      // A waiter that already got its permit has left the set and must not be rejected.
       if (this.#waiting.delete(resolve)) reject(reason);
     });
     await promise.finally(forget);

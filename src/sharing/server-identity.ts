@@ -5,8 +5,8 @@ import { checkServerIdentity, type PeerCertificate, createSecureContext } from '
 const IP_NAME = 'IP Address:';
 
 /**
- * Node's check of a server's certificate, with one exception: some releases of Node 22, 24 and 26 find no
- * IPv6 address in a certificate, so IPs are looked for by OpenSSL.
+ * Like Node's `checkServerIdentity`, but lets OpenSSL match IP addresses: some releases of Node 22,
+ * 24 and 26 fail to find IPv6 addresses in a certificate.
  */
 export function checkIdentity(name: string, certificate: PeerCertificate): Error | undefined {
   if (isIP(name) === 0) return checkServerIdentity(name, certificate);
@@ -18,7 +18,10 @@ export function checkIdentity(name: string, certificate: PeerCertificate): Error
   );
 }
 
-/** Checks a certificate against these names: undefined if it has one of them, else what is wrong with the last. */
+/**
+ * Returns undefined if the certificate is valid for any of the names, otherwise the error for the
+ * last name.
+ */
 export function checkIdentities(
   names: readonly string[],
   certificate: PeerCertificate,
@@ -27,7 +30,10 @@ export function checkIdentities(
   return faults.includes(undefined) ? undefined : faults.at(-1);
 }
 
-/** Throws unless all can be read: OpenSSL passes over what it can't, and then trusts no certificate. */
+/**
+ * Throws unless every certificate in the PEM bundle parses. OpenSSL would silently skip a broken
+ * one and then trust nothing.
+ */
 export function checkAuthorities(ca: string): void {
   const blocks = ca.match(
     /-----BEGIN (?:(?:TRUSTED|X509) )?CERTIFICATE-----.*?-----END [^-]*-----/gs,

@@ -1,39 +1,43 @@
 import { Semaphore } from './semaphore.ts';
 
-/** When a key is worked on again. */
+/** Timing and concurrency limits of a WorkQueue. */
 export interface QueueTiming {
-  /** After a change, for what comes right after it. */
+  /** The delay after a change, so that a burst of changes causes one run. */
   readonly settleMs: number;
-  /** Between the beginnings of two runs for one key, whatever happens. */
+  /**
+   * The minimum time between the start of a run and the next run that a change causes for the same
+   * key.
+   */
   readonly spacingMs: number;
-  /** Runs at once, over all keys. */
+  /** The maximum number of concurrent runs across all keys. */
   readonly concurrency: number;
 }
 
 interface WorkItem {
   readonly key: string;
   timer?: NodeJS.Timeout;
-  /** When it is to run next, also while it runs. */
+  /** The time of the next run. May be set while the item is running. */
   dueAt: number;
   startedAt: number;
   state: 'waiting' | 'queued' | 'running';
 }
 
 /**
- * Runs work for many keys: never twice at once for one, few at once over all, and again as soon as
- * each run says. First come, first served, so that a few busy keys don't starve the others.
+ * A keyed work queue. A key is never processed concurrently with itself, total concurrency is
+ * limited, and each run returns the delay until its next run. Keys are served in FIFO order, so a
+ * few busy keys cannot starve the others.
  */
 export class WorkQueue {
   readonly #work: (key: string) => Promise<number>;
   readonly #timing: QueueTiming;
   readonly #entries = new Map<string, WorkItem>();
   readonly #slots: Semaphore;
-  /** Those that are queued or run. */
+  /** The number of items that are queued or running. */
   #busy = 0;
   #closing = false;
   #onIdle: () => void = () => undefined;
 
-  /** `work` never rejects, and resolves with the milliseconds until its key is due again. */
+  /** `work` must not reject. It resolves with the milliseconds until its key is due again. */
   constructor(
     work: (key: string) => Promise<number>,
     { settleMs = 0, spacingMs = 0, concurrency = 1 }: Partial<QueueTiming> = {},
@@ -43,19 +47,19 @@ export class WorkQueue {
     this.#slots = new Semaphore(concurrency);
   }
 
-  /** There is work for this key, which waits for the next run if there is to be one anyway. */
+  /** Schedules the key, unless the queue already has it. */
   add(key: string): void {
     if (!this.#entries.has(key)) this.changed(key);
   }
 
-  /** Something of this key has changed. */
+  /** Schedules a run for the key soon, because its object has changed. */
   changed(key: string): void {
     const entry = this.#entries.get(key) ?? this.#added(key);
     const { settleMs, spacingMs } = this.#timing;
     this.#schedule(entry, Math.max(performance.now() + settleMs, entry.startedAt + spacingMs));
   }
 
-  /** There is no more work for it; what runs now comes to its end. */
+  /** Removes the key. A run in progress is allowed to finish. */
   forget(key: string): void {
     clearTimeout(this.#entries.get(key)?.timer);
     this.#entries.delete(key);
@@ -65,7 +69,7 @@ export class WorkQueue {
     for (const key of this.#entries.keys()) this.forget(key);
   }
 
-  /** From now on nothing waits until it is due. Resolves when all is done, or after so long. */
+  /** Runs all waiting items immediately. Resolves when the queue is idle or the timeout expires. */
   async close(withinMs: number): Promise<void> {
     this.#closing = true;
     for (const entry of this.#entries.values()) {
@@ -85,7 +89,7 @@ export class WorkQueue {
     return entry;
   }
 
-  /** Has it run at that time, unless it is due earlier. */
+  /** Schedules the item for the given time, unless it is already due earlier. */
   #schedule(entry: WorkItem, at: number): void {
     if (entry.state === 'queued' || at >= entry.dueAt) return;
     entry.dueAt = at;

@@ -1,7 +1,7 @@
-// Made when first needed: its tables take 10 ms and 3 MiB, which the start and most commands do without.
+// Created lazily: its tables cost 10 ms and 3 MiB, which startup and most commands don't need.
 let collator: Intl.Collator | undefined;
 
-/** Orders names as people do: etcd-9 before etcd-10. */
+/** Compares names in natural order: etcd-9 sorts before etcd-10. */
 export function byName(a: string, b: string): number {
   collator ??= new Intl.Collator('en', { numeric: true });
   return collator.compare(a, b);

@@ -1,29 +1,30 @@
 import { readFile } from 'node:fs/promises';
 
-/** What the first three bytes tell, in hexadecimal digits. */
+/** Maps the first three bytes of a file, in hex, to its encoding. */
 const ENCODINGS: readonly (readonly [RegExp, string])[] = [
   [/^efbbbf/, 'utf-8'],
   [/^fffe/, 'utf-16le'],
   [/^feff/, 'utf-16be'],
-  // No text has a zero byte in UTF-8, and what is read here begins with ASCII; YAML tells them apart so, too.
+  // Without a byte-order mark, a zero byte in the first character means UTF-16, since our inputs
+  // start with ASCII. The YAML specification uses the same rule.
   [/^(?!00)..00/, 'utf-16le'],
   [/^00(?!00)../, 'utf-16be'],
 ];
 
 /**
- * The same text in plain UTF-8, whatever wrote it: PowerShell's `>` and Windows' editors write UTF-16,
- * and put a byte-order mark before UTF-8 too.
+ * Converts text to UTF-8 without a byte-order mark. PowerShell's `>` and Windows editors write
+ * UTF-16, or UTF-8 with a mark.
  */
 export function utf8(content: Buffer): Buffer {
   const start = content.toString('hex', 0, 3);
   const encoding = ENCODINGS.find(([pattern]) => pattern.test(start))?.[1];
-  // The decoder leaves out the mark.
+  // TextDecoder strips the byte-order mark.
   return encoding === undefined ? content : Buffer.from(new TextDecoder(encoding).decode(content));
 }
 
-/** What is in the file, as text; rejects like `fs.readFile`. */
+/** Reads a text file in UTF-8 or UTF-16. Rejects like `fs.readFile`. */
 export async function readText(file: string): Promise<string> {
   const text = utf8(await readFile(file)).toString();
-  // YAML, and so kubectl, ends a line at a carriage return alone, too; our parser does not.
+  // YAML and kubectl treat a lone carriage return as a line break, but the `yaml` package does not.
   return text.replaceAll(/\r(?!\n)/g, '\n');
 }

@@ -1,4 +1,4 @@
-/** How many letters have to be changed, added or left out. */
+/** Returns the Levenshtein distance between two strings. */
 export function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, at) => at);
   for (const [i, letter] of Array.from(a).entries()) {

@@ -1,9 +1,9 @@
-/** Gives the words of whatever was thrown. */
+/** Returns the message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Gives ENOENT and the like: enough to act on, without the error's own words. */
+/** Returns the system error code, such as ENOENT, or "unreadable" if the error has none. */
 export function errorCode(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : 'unreadable';
 }

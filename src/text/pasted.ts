@@ -1,6 +1,8 @@
 import { YAMLParseError } from 'yaml';
 
-/** What text that was copied from a web page or a document has in place of what is typed. */
+/**
+ * Characters that end up in text copied from a web page or document, with the advice to fix each.
+ */
 const KINDS: readonly { readonly pattern: RegExp; readonly name: string; readonly do: string }[] = [
   { pattern: /[\u00A0\u202F]/g, name: 'a no-break space', do: 'type a plain one' },
   {
@@ -20,17 +22,19 @@ const KINDS: readonly { readonly pattern: RegExp; readonly name: string; readonl
   { pattern: /^[ \t]*`{3}/gm, name: 'the fence of a code block', do: 'delete this line' },
 ];
 
-/** Comments, and what stands between quotes, may have them. */
+/** Matches comments and quoted strings, where any character is allowed. */
 const FREE = /"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?<!\S)#.*/g;
 
-/** What is wrong with a text, and the offset where. */
+/** A problem in a text, and its offset. */
 export interface Pasted {
   readonly at: number;
   /** `a typographic quote (“, U+201C): type "` */
   readonly what: string;
 }
 
-/** The first character of each kind that is seldom meant. */
+/**
+ * Returns the first occurrence of each kind of paste artifact outside comments and quoted strings.
+ */
 export function pastedIn(text: string): readonly Pasted[] {
   if (KINDS.every(({ pattern }) => text.search(pattern) === -1)) return [];
   const typed = text.replaceAll(FREE, (free) => ' '.repeat(free.length));
@@ -42,10 +46,10 @@ export function pastedIn(text: string): readonly Pasted[] {
   });
 }
 
-/** How the parser names what a tab before a line leads to. */
+/** The error codes that the YAML parser reports for a line indented with a tab. */
 const BY_TABS: ReadonlySet<string> = new Set(['TAB_AS_INDENT', 'BAD_INDENT']);
 
-/** The tab that a syntax error comes from, since YAML is indented by spaces alone; null: none. */
+/** Returns the tab that caused a YAML syntax error, or null if the error has another cause. */
 export function tabBehind(
   text: string,
   { code, pos: [at] }: Pick<YAMLParseError, 'code' | 'pos'>,
@@ -56,7 +60,10 @@ export function tabBehind(
   return { at: start + blanks.length - 1, what: 'a tab as indentation: type spaces' };
 }
 
-/** What is wrong with a YAML text, and the first of what may have led to it; `error` is the parser's. */
+/**
+ * Appends the likely cause (a tab or a paste artifact) and its position to a message about a YAML
+ * text. `error` is the parser's error, if any.
+ */
 export function withCause(why: string, text: string, error?: unknown): string {
   const tab = error instanceof YAMLParseError ? tabBehind(text, error) : null;
   const [cause] = tab === null ? pastedIn(text) : [tab];
@@ -66,7 +73,7 @@ export function withCause(why: string, text: string, error?: unknown): string {
   return `${why}; line ${lines.length}, column ${column}: ${cause.what}`;
 }
 
-/** What can't be seen is shown by its number alone. */
+/** Formats a character for a message. An invisible character is shown by its code point only. */
 function shown(character: string): string {
   if (character.endsWith('`')) return '';
   const code = `U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}`;

@@ -1,29 +1,32 @@
 /**
- * What moves a terminal's cursor, breaks a line or turns the direction of writing around. Joiners are
- * invisible too, but parts of words in some scripts, and of emoji.
+ * Characters that move a terminal's cursor, break a line or change the writing direction.
+ * Zero-width joiners are excluded, because some scripts and emoji need them.
  */
 const CONTROL = String.raw`[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]`;
 const CONTROLS = new RegExp(`${CONTROL}+`, 'gv');
 const CONTROLS_WITHIN_LINES = new RegExp(String.raw`[${CONTROL}--[\t\n]]+`, 'gv');
 const A_CONTROL_WITHIN_LINES = new RegExp(CONTROLS_WITHIN_LINES.source, 'v');
-/** Matches a text that has to be changed: most don't, and that check is cheap. */
+/** A cheap test for whether a text needs cleaning. Most texts don't. */
 const UNTIDY = new RegExp(`${CONTROL}| {2}`, 'v');
 
-/** A text from outside as it may stand in a message, wherever that is printed: one line, and nothing but text. */
+/** Makes untrusted text safe to print: returns a single line without control characters. */
 export function oneLine(text: string): string {
   const whole = text.toWellFormed();
   if (!UNTIDY.test(whole)) return whole.trim();
   return whole.replaceAll(CONTROLS, ' ').replaceAll(/ {2,}/g, ' ').trim();
 }
 
-/** Cleans a text of our own lines, in which texts from outside may stand; blanks stay as they are. */
+/** Replaces control characters with a space, but keeps tabs, newlines and existing spaces. */
 export function onlyLines(text: string): string {
   return text.toWellFormed().replaceAll(CONTROLS_WITHIN_LINES, ' ');
 }
 
-/** One line of at most so many UTF-16 units; what is cut ends in an ellipsis, never inside a character. */
+/**
+ * Returns a single line of at most `most` UTF-16 units. Truncated text ends in an ellipsis, and no
+ * surrogate pair is split.
+ */
 export function shortLine(text: string, most: number): string {
-  // A text can have megabytes, of which only the beginning is put in order.
+  // The input can be megabytes long, so only its beginning is cleaned.
   const looked = text.slice(0, 4 * most);
   const line = oneLine(looked);
   if (line.length <= most && looked.length === text.length) return line;
@@ -31,17 +34,20 @@ export function shortLine(text: string, most: number): string {
   return `${cut.isWellFormed() ? cut : cut.slice(0, -1)}…`;
 }
 
-/** Escapes a text for HTML: it is no tag, no end of an attribute in quotes, and nothing that no document may hold. */
+/** Escapes text for use in HTML content or a quoted attribute, and replaces control characters. */
 export function htmlText(text: string): string {
   return onlyLines(text).replaceAll(/[&<>"'`]/g, (character) => `&#${character.charCodeAt(0)};`);
 }
 
-/** Whether `onlyLines` would leave it as it is. */
+/** True if `onlyLines` would return the text unchanged. */
 export function isOnlyLines(text: string): boolean {
   return text.isWellFormed() && !A_CONTROL_WITHIN_LINES.test(text);
 }
 
-/** JSON with the same content that can be printed: what JSON itself leaves as it is gets escaped. */
+/**
+ * Escapes the control characters that `JSON.stringify` leaves unescaped. The parsed value stays the
+ * same.
+ */
 export function printableJson(json: string): string {
   return json.replaceAll(CONTROLS_WITHIN_LINES, (controls) =>
     Array.from({ length: controls.length }, (_, at) =>
@@ -50,10 +56,10 @@ export function printableJson(json: string): string {
   );
 }
 
-/** Escapes the control characters of YAML in which they stand only between double quotes. */
+/** Escapes control characters in a YAML text. They must occur only inside double-quoted strings. */
 export function printableYaml(yaml: string): string {
   return yaml.replaceAll(CONTROLS_WITHIN_LINES, (controls) =>
-    // YAML knows no surrogates.
+    // YAML escapes are code points, not surrogate pairs.
     Array.from(controls, (one) => hexadecimal('U', one.codePointAt(0) ?? 0, 8)).join(''),
   );
 }

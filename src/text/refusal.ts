@@ -1,19 +1,24 @@
 import { oneLine } from './plain.ts';
 import { upperFirst } from './sentence.ts';
 
-/** Something to do, without capital letter and full stop, and the command that does it. */
+/**
+ * A suggested step (no initial capital, no full stop), and optionally the command that performs it.
+ */
 export type Advice = readonly [words: string, command?: string];
 
-/** What whoever is refused reads, in this order. */
+/** The parts of a denial message, in the order in which they are printed. */
 export interface RefusalParts {
-  /** What is refused and why, a line each; empty ones are left out. */
+  /** What was denied and why, one line each. Empty lines are omitted. */
   readonly why: readonly string[];
-  /** The best first, the override last. */
+  /** Suggested steps: the best first, the override last. */
   readonly next: readonly Advice[];
   readonly numbers?: string;
 }
 
-/** A command stands on a line of its own, to be copied whole. No part can break its line, whatever it quotes. */
+/**
+ * Formats a denial message. Each command gets its own line so that it can be copied. Line breaks
+ * inside a part are removed.
+ */
 export function refusalText({ why, next, numbers = '' }: RefusalParts): string {
   const steps = next.map(([words, command], at) => {
     const said = oneLine(at === 0 ? `Next: ${words}` : upperFirst(words));
@@ -23,7 +28,7 @@ export function refusalText({ why, next, numbers = '' }: RefusalParts): string {
   return lines.filter((line) => line !== '').join('\n');
 }
 
-/** For where there is only one line: backticks show where a command ends. */
+/** Converts a denial message to a single line, with each command in backticks. */
 export function unfolded(refusal: string): string {
   return oneLine(refusal.replaceAll(/\n {2}(.+)/g, ' `$1`.'));
 }

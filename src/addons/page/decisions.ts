@@ -8,7 +8,7 @@ import { isChosen, onlyGuard, type PageQuery } from './query.ts';
 export interface LoggedDecision extends Omit<Decided, 'guard'> {
   /** RFC 3339. */
   readonly time: string;
-  /** `default/etcd`; null: it could not be judged. */
+  /** For example `default/etcd`. Null if the request could not be judged. */
   readonly guard: string | null;
 }
 
@@ -43,7 +43,7 @@ function cut(text: string, longest: number): string {
   return text.length <= longest ? text : `${text.slice(0, longest - 1)}…`;
 }
 
-/** Picks those that the query asks for, in their order. */
+/** Returns the decisions that match the query, in their original order. */
 export function chosenDecisions(
   decisions: readonly LoggedDecision[],
   query: PageQuery,
@@ -61,7 +61,7 @@ export function chosenDecisions(
 const COLUMNS = ['Time', 'Pod', 'Asked', 'May it go?', 'What the caller read'];
 const CAPTION = 'The last decisions of this replica, newest first';
 
-/** The chosen ones of the last decisions; `all` is how many there are to choose from. */
+/** Renders the filtered decisions. `all` is the count before filtering. */
 export function decisionTable(chosen: readonly LoggedDecision[], all: number): Html {
   const [newest] = chosen;
   const none = all === 0 ? 'None yet.' : `None of the last ${all} is like that.`;

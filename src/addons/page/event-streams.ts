@@ -1,10 +1,10 @@
 import type { Request, Response } from 'express';
 import { writeQuery, type PageQuery } from './query.ts';
 
-/** Markup of those parts of a page that change, by the id of their element. */
+/** The markup of the page's live parts, by element id. */
 type Parts = Readonly<Record<string, string>>;
 
-/** What is seen in that time goes together: where reviews are many, the decisions are news all the time. */
+/** Updates are batched at this interval, because under load the decisions change constantly. */
 const EVERY_MS = 500;
 const MOST_STREAMS = 50;
 const RETRY_MS = 2_000;
@@ -12,11 +12,14 @@ const RETRY_MS = 2_000;
 interface Stream {
   readonly response: Response;
   readonly query: PageQuery;
-  /** What the browser has. */
+  /** The parts last sent to the browser. */
   shown: Parts;
 }
 
-/** One event stream a browser, by which it hears what has changed; no clock runs without one. */
+/**
+ * Sends page updates as server-sent events, one stream per browser. The timer runs only while a
+ * stream is open.
+ */
 export class EventStreams {
   readonly #partsOf: (query: PageQuery) => Parts;
   readonly #open = new Set<Stream>();
@@ -32,7 +35,7 @@ export class EventStreams {
       return;
     }
     response.setHeader('Content-Type', 'text/event-stream; charset=utf-8');
-    // Else a proxy in between may collect what is meant for now.
+    // Stops reverse proxies from buffering the events.
     response.setHeader('X-Accel-Buffering', 'no');
     if (request.method === 'HEAD') {
       response.end();
@@ -51,7 +54,10 @@ export class EventStreams {
     this.#sendTo([stream]);
   }
 
-  /** Each page is made once for one moment: most look at the same, and reviews wait while it is made. */
+  /**
+   * Renders each distinct query once per tick: most clients share a query, and rendering blocks
+   * reviews.
+   */
   #sendTo(streams: Iterable<Stream>): void {
     const made = new Map<string, Parts>();
     for (const stream of streams) {
@@ -61,16 +67,16 @@ export class EventStreams {
         made.set(key, parts);
         send(stream, parts);
       } catch {
-        // It can't be shown, which loading the page tells of; it must not end who answers reviews.
+        // A rendering error must not crash the webhook. Reloading the page shows the error.
         stream.response.destroy();
       }
     }
   }
 }
 
-/** Sends what is new, also if nothing has changed, so that the browser knows that it still hears. */
+/** Sends the changed parts. An empty update serves as a heartbeat. */
 function send(stream: Stream, parts: Parts): void {
-  // Who reads slowly gets a later picture.
+  // Skip a slow client. It catches up with a later update.
   if (stream.response.writableNeedDrain) return;
   const changed = Object.entries(parts).filter(([id, markup]) => stream.shown[id] !== markup);
   stream.shown = parts;

@@ -11,13 +11,13 @@ import { onlyGuard } from './query.ts';
 import { rowsOf, type PodRow } from './rows.ts';
 import { headline, healthWords, lagWords, roleWords, shortReason } from './words.ts';
 
-/** More rows than any etcd cluster has members; further pods are in the JSON. */
+/** More than any etcd cluster has members. Further pods appear only in the JSON. */
 const ROWS_SHOWN = 30;
 
-/** Looks don't change, and each is shown to all who watch. */
+/** Results are immutable and shared by all clients, so each card is rendered once. */
 const made = new WeakMap<LastLook, Html>();
 
-/** One guard, as it was last seen; null: not yet. */
+/** Renders a guard from its last observation. `looked` is null if it has not been observed yet. */
 export function guardCard(guard: ListedGuard, looked: LastLook | null): Html {
   const card = (looked && made.get(looked)) ?? cardOf(guard, looked);
   if (looked !== null) made.set(looked, card);
@@ -55,7 +55,7 @@ function cardOf(guard: ListedGuard, looked: LastLook | null): Html {
   </article>`;
 }
 
-/** A time of day, in UTC as in the log. */
+/** Renders a time of day in UTC, as in the log. */
 export function clock(atMs: number): Html {
   const iso = new Date(atMs).toISOString();
   return html`<time datetime="${iso}">${iso.slice(11, 19)} UTC</time>`;
@@ -63,7 +63,7 @@ export function clock(atMs: number): Html {
 
 interface Content {
   readonly kind: Standing;
-  /** A sentence, as is `mayGo`. */
+  /** A sentence on the cluster's state. */
   readonly standing: string;
   readonly mayGo?: string;
   readonly more?: Html;
@@ -100,7 +100,7 @@ function seen(look: Observation): Content {
         ${picture(rows, described)} ${podTable(key, look, rows)}
       </div>`
     }`;
-  // A cluster that looks well but gives no proof of it needs attention as well.
+  // A cluster that appears healthy but cannot be verified also needs attention.
   const unsure =
     look.status.conditions.some(({ type, status }) => UNSAFE.has(type) && status === 'False') ||
     look.unprotected !== null ||
@@ -176,7 +176,7 @@ function verdictCell({ verdict, name }: PodRow, look: Observation): Html {
     </details>`;
 }
 
-/** The verdict in words and by a sign: colour only helps. */
+/** Renders a verdict with text and a symbol, so that it does not depend on colour. */
 export function verdictBadge(decision: 'allow' | 'deny' | 'error', reason: string): Html {
   const { kind, sign, words } = BADGES[decision];
   return html`<p class="verdict ${kind}">

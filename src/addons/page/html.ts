@@ -1,6 +1,6 @@
 import { htmlText } from '../../text/plain.ts';
 
-/** Markup that needs no escaping any more; made by `html` and `trusted` only. */
+/** Markup that is already escaped. Create it only with `html` or `trusted`. */
 export class Html {
   readonly #markup: string;
 
@@ -13,18 +13,18 @@ export class Html {
   }
 }
 
-/** What may stand in a template; null, undefined and false stand for nothing. */
+/** A value allowed in a template. Null, undefined and false render as nothing. */
 type Interpolated =
   Html | string | number | bigint | null | undefined | false | readonly Interpolated[];
 
-/** A template in which every value is text, unless it is markup itself; attributes need their quotes. */
+/** A template tag that escapes every value except Html. Attribute values must be quoted. */
 export function html(strings: TemplateStringsArray, ...parts: readonly Interpolated[]): Html {
-  // Indentation is half of the text of a template.
+  // Strip indentation, which makes up half of a template's size.
   const pieces = strings.map((text, at) => text.replaceAll(/\n\s*/g, '\n') + markupOf(parts[at]));
   return new Html(pieces.join(''));
 }
 
-/** Markup that this program is made of; never anything that came from outside. */
+/** Wraps markup without escaping it. Never pass external input. */
 export function trusted(markupOfOurs: string): Html {
   return new Html(markupOfOurs);
 }
@@ -36,7 +36,9 @@ function markupOf(part: Interpolated): string {
   return htmlText(String(part));
 }
 
-/** A table; its parts keep their roles where a narrow screen shows them as blocks. */
+/**
+ * Renders a table. Explicit ARIA roles keep its semantics when narrow screens display it as blocks.
+ */
 export function table(
   kind: 'pods' | 'decisions',
   columns: readonly string[],

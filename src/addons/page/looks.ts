@@ -3,37 +3,43 @@ import { withTimes, type Since } from '../../status/cluster-status.ts';
 import type { Observation, StatusSource } from '../../status/observation.ts';
 import { Semaphore } from '../../sharing/semaphore.ts';
 
-/** The last look at a guard; both null: it has gone. */
+/**
+ * The result of the last attempt to observe a guard. If the observation and `failure` are both
+ * null, the guard was removed.
+ */
 export interface LastLook {
   readonly look: Observation | null;
-  /** Why there is none, a sentence. */
+  /** The error message if the attempt failed. */
   readonly failure: string | null;
-  /** When it ended, milliseconds since the epoch. */
+  /** When the attempt ended, in milliseconds since the epoch. */
   readonly atMs: number;
 }
 
 const AT_ONCE = 8;
 const SECOND_MS = 1_000;
-/** The least recently used goes first. */
+/** The cache size. The least recently used entry is evicted first. */
 const REMEMBERED = 200;
 
 interface CachedLook {
   last: LastLook | null;
-  /** Of the last look that was one. */
+  /** The conditions of the last successful observation. */
   conditions: readonly Since[];
   startedAt: number;
   running: Promise<void> | null;
 }
 
 /**
- * Looks at guards while the page is open: each at most once at a time for all who watch, and
- * all together no more often than is fair to etcd, however many pages are asked for.
+ * Observes guards on demand for the status page. Concurrent requests for a guard share one
+ * observation, and a global rate limit protects etcd however many pages are requested.
  */
 export class Looks {
   readonly #source: StatusSource;
   readonly #entries = new Map<string, CachedLook>();
   readonly #slots = new Semaphore(AT_ONCE);
-  /** When the last looks began or will, oldest first: as many as may begin within a second. */
+  /**
+   * The most recent start times (past or scheduled), oldest first: the rate limit's one-second
+   * sliding window.
+   */
   #starts: readonly number[] = [];
   #stopped = false;
 
@@ -45,12 +51,12 @@ export class Looks {
     return this.#entries.get(guardKey(guard))?.last ?? null;
   }
 
-  /** Resolves once each has been looked at that has no look younger than `maxAgeMs`; never rejects. */
+  /** Observes each guard whose cached result is older than `maxAgeMs`. Never rejects. */
   async freshen(guards: readonly GuardName[], maxAgeMs: number): Promise<void> {
     await Promise.all(guards.map((guard) => this.#fresh(guard, maxAgeMs)));
   }
 
-  /** No further looks begin, also of those that are queued. */
+  /** Prevents further observations, including queued ones. */
   stop(): void {
     this.#stopped = true;
   }
@@ -65,7 +71,7 @@ export class Looks {
     await entry.running;
   }
 
-  /** The map is in the order in which guards were last asked for. */
+  /** Returns the key's entry, creating it if needed, and marks it as most recently used. */
   #touched(key: string): CachedLook {
     const entry = this.#entries.get(key) ?? {
       last: null,
@@ -76,7 +82,7 @@ export class Looks {
     this.#entries.delete(key);
     for (const [old, { running }] of this.#entries) {
       if (this.#entries.size < REMEMBERED) break;
-      // One that waits for its turn is still wanted: forgotten, it would be put into the queue again.
+      // Keep entries with a pending observation. Evicting one would queue it a second time.
       if (running === null) this.#entries.delete(old);
     }
     this.#entries.set(key, entry);
@@ -90,7 +96,7 @@ export class Looks {
       entry.startedAt = performance.now();
       try {
         const seen = await this.#source.look(guard);
-        // With the times of changes that only earlier looks have seen.
+        // Carry over the transition times from earlier observations.
         const look = seen && { ...seen, status: withTimes(seen.status, entry.conditions) };
         entry.conditions = look?.status.conditions ?? [];
         entry.last = { look, failure: null, atMs: Date.now() };
@@ -101,7 +107,7 @@ export class Looks {
     });
   }
 
-  /** Resolves once another look may begin. */
+  /** Resolves when the rate limit allows another observation. */
   async #turn(): Promise<void> {
     const now = performance.now();
     const { looksPerSecond } = this.#source;

@@ -5,7 +5,7 @@ import { byName } from '../../text/by-name.ts';
 import { html, type Html, table } from './html.ts';
 import { verdictBadge } from './guard-card.ts';
 
-/** An etcd pod on a node, and what the drain of that node would meet there now. */
+/** An etcd pod with the verdict that its eviction would get now. */
 interface DrainedPod extends BriefVerdict {
   /** `default/etcd` */
   readonly guard: string;
@@ -14,12 +14,12 @@ interface DrainedPod extends BriefVerdict {
 
 export interface DrainedNode {
   readonly node: string;
-  /** deny: the eviction of one of them would be refused, so that the drain waits. */
+  /** `deny` if any pod's eviction would be denied, which blocks the drain. */
   readonly decision: 'allow' | 'deny';
   readonly pods: readonly DrainedPod[];
 }
 
-/** The nodes of all pods that were looked at, by name; pods that a drain leaves alone are left out. */
+/** Groups the observed pods by node, sorted by name. Omits pods that a drain skips. */
 export function nodesOf(looks: readonly Observation[]): readonly DrainedNode[] {
   const found = looks.flatMap(({ guard, pods }) =>
     pods.flatMap(({ pod, node, drain }) =>
@@ -37,12 +37,12 @@ export function nodesOf(looks: readonly Observation[]): readonly DrainedNode[] {
     .toSorted((a, b) => byName(a.node, b.node));
 }
 
-/** More can't be looked through; all are in the JSON. */
+/** Further nodes appear only in the JSON. */
 const ROWS_SHOWN = 100;
 
 const COLUMNS = ['Node', 'Pod', 'May it be drained now?', 'What the drain would read'];
 
-/** The table of nodes; empty where none is known, as with guards from files. */
+/** Renders the node table. It is empty if no nodes are known, as with guards from files. */
 export function nodeTable(nodes: readonly DrainedNode[]): Html {
   return html`<div id="nodes">${nodes.length > 0 && nodesSection(nodes)}</div>`;
 }

@@ -10,20 +10,20 @@ import { SCRIPT } from './script.ts';
 import { STYLE } from './style.ts';
 import type { PageContext } from '../../serve/add-on.ts';
 
-/** What stands on every page, whatever it shows. */
+/** The data shown on every page. */
 interface PageFrame extends Pick<PageContext, 'version' | 'replica'> {
   readonly query: PageQuery;
-  /** null: it answers reviews; else why not. */
+  /** The reason why the replica is not ready, or null if it is ready. */
   readonly unready: string | null;
 }
 
-/** What changes while somebody looks on, by the id of its element. */
+/** The parts of the page that update live, by element id. */
 export type LiveParts = Readonly<Record<'summary' | 'guards' | 'nodes' | 'decisions', Html>>;
 
 const hashOf = (text: string): string =>
   `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
 
-/** Nothing but our own style, script and picture, and no framing. */
+/** Allows only the page's own style, script and icon, and forbids framing. */
 export const CONTENT_SECURITY_POLICY = [
   "default-src 'none'",
   `style-src ${hashOf(STYLE)}`,
@@ -35,7 +35,7 @@ export const CONTENT_SECURITY_POLICY = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-/** The style, to the letter as hashed for the policy. */
+/** Must match the text hashed in the Content Security Policy byte for byte. */
 const STYLE_ELEMENT = trusted(`<style>${STYLE}</style>`);
 const SCRIPT_ELEMENT = trusted(`<script>${SCRIPT}</script>`);
 
@@ -162,7 +162,7 @@ function decisionForm(query: PageQuery): Html {
   </form>`;
 }
 
-/** What the other form has chosen. */
+/** Renders hidden inputs that preserve the other form's filters. */
 function kept(query: PageQuery): readonly Html[] {
   return [...new URLSearchParams(writeQuery(query))].map(
     ([name, value]) => html`<input type="hidden" name="${name}" value="${value}" />`,
@@ -178,7 +178,7 @@ function select(name: string, chosen: string, values: readonly string[]): Html {
   </select>`;
 }
 
-/** The guards of a page by what was last seen of each, or why there are none, and the way to other pages. */
+/** Renders the page's guard cards, or a message if there are none, and the pagination. */
 export function guardList(
   page: GuardPage,
   query: PageQuery,
@@ -208,7 +208,7 @@ function pages({ page: at, pages: last }: GuardPage, query: PageQuery): Html | n
   </nav>`;
 }
 
-/** How many guards there are, and how they stand. */
+/** Renders the number of guards in each state. */
 export function guardSummary({ counts: { trouble, unknown, fine } }: GuardPage): Html {
   const total = trouble + unknown + fine;
   return html`<ul class="summary" id="summary" aria-label="All guards">

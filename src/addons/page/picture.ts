@@ -7,7 +7,7 @@ const TOP_Y = 58;
 /** The distance between two rows of nodes with their labels. */
 const ROW = 112;
 const REACH_X = 112;
-/** More would be a tangle; the table beside has them all. */
+/** More would clutter the diagram. The table next to it lists all members. */
 const VOTERS_DRAWN = 9;
 const LEARNERS_DRAWN = 3;
 const LONGEST_LABEL = 13;
@@ -18,8 +18,8 @@ interface Place {
 }
 
 /**
- * The cluster as a drawing: voters around their leader, learners apart. It shows no more than the
- * table beside it, so it is one image to a screen reader.
+ * Renders the cluster as SVG, with voters around the leader and learners below. The table next to
+ * it has the same information, so screen readers get a single image.
  */
 export function picture(rows: readonly PodRow[], described: { id: string; text: string }): Html {
   const leader = rows.find(({ role }) => role === 'Leader') ?? null;
@@ -47,7 +47,10 @@ export function picture(rows: readonly PodRow[], described: { id: string; text: 
   </svg>`;
 }
 
-/** On an ellipse; one or two stand beside the leader. */
+/**
+ * Places voters on an ellipse around the centre. One or two voters are placed level with the
+ * leader.
+ */
 function around({ x, y }: Place, count: number): readonly Place[] {
   const start = count % 2 === 1 && count > 1 ? -Math.PI / 2 : Math.PI / Math.max(count, 1);
   const turned = count <= 2 ? Math.PI : start;
@@ -116,7 +119,7 @@ function apart(learners: readonly PodRow[], y: number): Html {
     ${learners.map((row, index) => node(row, { x: Math.round(step * (index + 1)), y: y + 66 }))}`;
 }
 
-/** The end tells pods of one StatefulSet apart. */
+/** Truncates a name at the start, because the end distinguishes the pods of a StatefulSet. */
 function label(name: string): string {
   const letters = Array.from(name);
   return letters.length <= LONGEST_LABEL ? name : `…${letters.slice(1 - LONGEST_LABEL).join('')}`;

@@ -5,13 +5,13 @@ import type { Standing } from '../../status/weaknesses.ts';
 import type { ListedGuard } from '../../status/observation.ts';
 import { DECISIONS } from '../../telemetry/metric-definitions.ts';
 
-/** What a page is asked to show; empty or null: everything. */
+/** The filters of a page request. An empty string means no filter. */
 export interface PageQuery {
   /** Part of a guard's namespace or name. */
   readonly search: string;
-  /** `default/etcd`: this one only. */
+  /** Selects exactly one guard, such as `default/etcd`. */
   readonly guard: string;
-  /** From 1; the last there is, if that is less. */
+  /** Starts at 1. A number past the end selects the last page. */
   readonly page: number;
   readonly decision: string;
   readonly reason: string;
@@ -22,10 +22,10 @@ export const DECISION_REASONS: readonly string[] = [...REASONS, 'InternalError']
 
 export const GUARDS_A_PAGE = 20;
 
-/** Longer than any name of a guard with its namespace. */
+/** Longer than any NAMESPACE/NAME of a guard. */
 const LONGEST = 400;
 
-/** Reads a query string of any content; what makes no sense counts as not given. */
+/** Parses any query string. Invalid values are treated as absent. */
 export function readQuery(given: URLSearchParams): PageQuery {
   const text = (name: string): string => (given.get(name) ?? '').trim().slice(0, LONGEST);
   const fitting = (name: keyof typeof RULES): string =>
@@ -44,7 +44,7 @@ function oneOf(values: readonly string[]): readonly [RegExp, string] {
   return [new RegExp(`^(?:${values.join('|')})$`), `one of ${values.join(', ')}`];
 }
 
-/** What each parameter has to be, if it is given. */
+/** The pattern and description of each parameter's valid values. */
 const RULES = {
   decision: oneOf(DECISIONS),
   reason: oneOf(DECISION_REASONS),
@@ -53,7 +53,10 @@ const RULES = {
   guard: [/^[^/]+\/[^/]+$/, 'NAMESPACE/NAME'],
 } as const;
 
-/** What a program should not have asked; null: nothing. A person's address is taken as far as it makes sense. */
+/**
+ * Returns the first problem in the query, or null. Only the JSON API is strict; the HTML page
+ * ignores invalid values.
+ */
 export function wrongIn(given: URLSearchParams): string | null {
   for (const [name, [pattern, what]] of Object.entries(RULES)) {
     const value = given.get(name)?.trim() ?? '';
@@ -62,7 +65,7 @@ export function wrongIn(given: URLSearchParams): string | null {
   return null;
 }
 
-/** The same, to be read again: `?q=etcd&page=2`, or empty. */
+/** Formats a query as `?q=etcd&page=2`, or as an empty string if it has no filters. */
 export function writeQuery(query: PageQuery): string {
   const { search: q, guard, page, decision, reason, dryRun } = query;
   const all = { q, guard, page: page === 1 ? '' : `${page}`, decision, reason, dryRun };
@@ -70,17 +73,17 @@ export function writeQuery(query: PageQuery): string {
   return given.length === 0 ? '' : `?${new URLSearchParams(given).toString()}`;
 }
 
-/** The query for this guard alone. */
+/** Returns the query string that selects only this guard. */
 export function onlyGuard(guard: string): string {
   return `?${new URLSearchParams({ guard }).toString()}`;
 }
 
-/** Those guards that a page shows, and how many there are besides. */
+/** One page of guards, with totals. */
 export interface GuardPage {
   readonly guards: readonly ListedGuard[];
-  /** Of all guards, whether they match or not. */
+  /** Counts all guards, including those that don't match the query. */
   readonly counts: Readonly<Record<Standing, number>>;
-  /** That match. */
+  /** The number of guards that match the query. */
   readonly matching: number;
   readonly page: number;
   readonly pages: number;
@@ -88,7 +91,7 @@ export interface GuardPage {
 
 const ORDER: Readonly<Record<Standing, number>> = { trouble: 0, unknown: 1, fine: 2 };
 
-/** Trouble first, then by name. */
+/** Sorts guards that need attention first, then by namespace and name. */
 export function inOrder(guards: readonly ListedGuard[]): readonly ListedGuard[] {
   return guards.toSorted(
     (a, b) =>
@@ -98,7 +101,7 @@ export function inOrder(guards: readonly ListedGuard[]): readonly ListedGuard[] 
   );
 }
 
-/** `guards` in their order. */
+/** Returns the requested page of the guards that match. `guards` must already be sorted. */
 export function guardPage(guards: readonly ListedGuard[], query: PageQuery): GuardPage {
   const chosen = guards.filter((guard) => isChosen(guardKey(guard), query));
   const pages = Math.max(1, Math.ceil(chosen.length / GUARDS_A_PAGE));
@@ -114,7 +117,7 @@ export function guardPage(guards: readonly ListedGuard[], query: PageQuery): Gua
   };
 }
 
-/** Whether the query asks for this guard. */
+/** True if the guard matches the query. */
 export function isChosen(guard: string, { search, guard: only }: PageQuery): boolean {
   return (only === '' || guard === only) && guard.includes(search.toLowerCase());
 }

@@ -2,19 +2,19 @@ import { leads, type MemberView } from '../../decision/cluster-view.ts';
 import { answerWords, type Observation, type PodVerdict } from '../../status/observation.ts';
 import { byName } from '../../text/by-name.ts';
 
-/** One pod of a cluster, or one member that no pod is known to run, as the page shows it. */
+/** A table row for a pod, or for a member that has no known pod. */
 export interface PodRow extends Pick<MemberView, 'health' | 'why' | 'lag'> {
   /** The pod's name, or else the member's. */
   readonly name: string;
-  /** false: a member that no pod is known to run. */
+  /** False for a member that has no known pod. */
   readonly isPod: boolean;
-  /** null: it is no known member. */
+  /** Null if the pod is not a known member. */
   readonly role: 'Leader' | 'Follower' | 'Learner' | null;
-  /** null: nothing could be deleted. */
+  /** Null if there is no pod to delete. */
   readonly verdict: PodVerdict | null;
 }
 
-/** The leader first, then voters, learners, and pods that are no known members. */
+/** Builds the rows: the leader, then followers, learners, and pods that are not known members. */
 export function rowsOf({ view, pods, answers }: Observation): readonly PodRow[] {
   const verdicts = new Map(pods.map((pod) => [pod.pod, pod]));
   const members = (view?.members ?? []).flatMap((member): readonly PodRow[] => {

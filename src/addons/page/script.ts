@@ -1,6 +1,6 @@
 /**
- * What runs in the browser: follows one event stream, which has the parts of the page that have changed, and says so
- * when it hears nothing any more. Without it the page is complete, but stands still.
+ * The browser script. It applies updates from the event stream and shows a warning when they stop.
+ * Without it the page is complete but static.
  */
 export const SCRIPT = `(() => {
   'use strict';

@@ -21,12 +21,15 @@ import {
 import { GUARDS_A_PAGE, guardPage, inOrder, readQuery, wrongIn, type PageQuery } from './query.ts';
 import { ICON } from './style.ts';
 
-/** A page is shown with what was seen this lately. */
+/** The maximum age of an observation shown on a page. */
 const YOUNG_MS = 1_000;
-/** How long a page waits for members that are slow to answer; what is still missing comes live. */
+/** How long a page load waits for slow members. Later results arrive through the event stream. */
 const WAIT_MS = { few: 2_500, many: 1_000 };
 const FEW = 5;
-/** Thousands of guards are put in order no more often than that, however many watch. */
+/**
+ * The sorted guard list is cached this long, because there can be thousands of guards and many
+ * clients.
+ */
 const ORDER_MS = 1_000;
 
 const HEADERS: Readonly<Record<string, string>> = {
@@ -42,7 +45,7 @@ export function servePage(context: PageContext): RunningPage {
   return new StatusPage(context);
 }
 
-/** The status page, its JSON and its events; costs nothing without clients. */
+/** Serves the status page, its JSON API and its event stream. Does no work without clients. */
 class StatusPage {
   readonly routes = Router();
   readonly #context: PageContext;
@@ -80,7 +83,7 @@ class StatusPage {
     this.#decisions.add(decided);
   }
 
-  /** No more guards are looked at. */
+  /** Stops observing guards. */
   stop(): void {
     this.#looks.stop();
   }
@@ -102,7 +105,7 @@ class StatusPage {
     return { status: 200, body: await this.#status(query) };
   }
 
-  /** Gives what the page shows, for programs. */
+  /** Builds the response of `/api/status`. */
   async #status(query: PageQuery): Promise<object> {
     const { version, replica } = this.#context;
     await this.#look(query);
@@ -119,12 +122,12 @@ class StatusPage {
     };
   }
 
-  /** Gives the nodes by what was last seen of these guards. */
+  /** Returns the nodes from the last observations of these guards. */
   #nodesOf(guards: readonly ListedGuard[]): readonly DrainedNode[] {
     return nodesOf(guards.flatMap((guard) => this.#looks.get(guard)?.look ?? []));
   }
 
-  /** Each client is a reason to ask etcd, within a bound for all of them together. */
+  /** Refreshes the observations of the page's guards, waiting only a limited time. */
   async #look(query: PageQuery): Promise<void> {
     const { guards } = guardPage(this.#guards(), query);
     const patience = guards.length <= FEW ? WAIT_MS.few : WAIT_MS.many;
@@ -132,7 +135,7 @@ class StatusPage {
     await Promise.race([this.#looks.freshen(guards, YOUNG_MS), enough]);
   }
 
-  /** Markup of what a page shows now; has it looked at again for those who go on watching. */
+  /** Renders the live parts from the cache, and starts a refresh for the next update. */
   #watched(query: PageQuery): Readonly<Record<string, string>> {
     void this.#looks.freshen(guardPage(this.#guards(), query).guards, YOUNG_MS - 100);
     const parts = Object.entries(this.#parts(query));
@@ -155,14 +158,14 @@ class StatusPage {
   }
 }
 
-/** Express reads none: a query of any content is bounded by `readQuery`. */
+/** Returns the query parameters. Express's query parser is off; `readQuery` bounds any input. */
 function parametersOf({ url }: Request): URLSearchParams {
   return new URLSearchParams(url.replace(/^[^?]*/, ''));
 }
 
 /**
- * One guard of `/api/status`: an item of `etcd-guard status -o json`, when it was seen, and why it could not be
- * looked at. null: not yet, or not known.
+ * Builds one item of `/api/status`: the item of `etcd-guard status -o json`, plus the observation
+ * time and any failure. Unknown values are null.
  */
 function statusItem({ namespace, name }: ListedGuard, looked: LastLook | null) {
   const { look, atMs } = looked ?? { look: null, atMs: null };
@@ -179,7 +182,7 @@ function statusItem({ namespace, name }: ListedGuard, looked: LastLook | null) {
   };
 }
 
-/** Picks what of a spec may be shown: nothing that tells where credentials are. */
+/** Returns the parts of a spec that are safe to show, omitting references to credentials. */
 export function openPart(spec: unknown): unknown {
   const { selector, suspend, members, policy } = recordOf(spec);
   const { port, addresses, voters, runOn } = recordOf(members);

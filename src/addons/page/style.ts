@@ -1,4 +1,6 @@
-/** All of it, for both themes; colours are chosen for a contrast of at least 4.5 to 1. */
+/**
+ * The stylesheet for the light and dark themes. Colours have a contrast ratio of at least 4.5 to 1.
+ */
 export const STYLE = `
 :root{color-scheme:light dark;--bg:#f4f6f9;--card:#fff;--ink:#1b2129;--dim:#55606e;--line:#d5dbe3;--link:#0a53b8;
 --goes:#0f6b35;--goes-bg:#dff5e6;--stays:#a3142b;--stays-bg:#fdE8ea;--asks:#7a4b00;--asks-bg:#fdf1d3;--crown:#b27600;--shadow:0 1px 2px #1b212914,0 2px 8px #1b21290a}
@@ -141,6 +143,6 @@ th[scope=row]{font-weight:600}
 @media(forced-colors:active){.card,.verdict,.standing,.flag{border:1px solid}.member{fill:Canvas;stroke:CanvasText}.sign{stroke:CanvasText!important}}
 `;
 
-/** The picture in a browser's tab; its colours stand out in both themes. */
+/** The favicon. Its colours work in both themes. */
 export const ICON =
   '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32"><path fill="#2f6feb" d="M16 2 28 6v9c0 8-5 12.500-12 15C9 27.500 4 23 4 15V6z"/><path fill="none" stroke="#fff" stroke-width="3" stroke-linecap="round" stroke-linejoin="round" d="m10 16 4 4.500 8-9"/></svg>';

@@ -5,7 +5,7 @@ import type { Reason } from '../../decision/situation.ts';
 import type { Observation, PodVerdict } from '../../status/observation.ts';
 import type { PodRow } from './rows.ts';
 
-/** Why a pod may go or not, in one short sentence for readers who are new to etcd. */
+/** A short explanation of each reason, for readers who are new to etcd. */
 export const IN_SHORT: Readonly<Record<Reason, string>> = {
   NotGuarded: 'No guard selects it.',
   AlreadyGoing: 'It is being deleted already.',
@@ -27,7 +27,7 @@ export const IN_SHORT: Readonly<Record<Reason, string>> = {
   Spared: 'It follows, and enough healthy voters would be left.',
 };
 
-/** Says in one short sentence why a pod may go now, or not. */
+/** Returns one short sentence on why a pod may or may not be deleted now. */
 export function shortReason(
   { decision, reason, terminating, reserved }: PodVerdict,
   { unprotected }: Pick<Observation, 'unprotected'>,
@@ -41,33 +41,39 @@ export function shortReason(
 
 const HEALTH = { Healthy: 'Healthy', Unhealthy: 'Not healthy', Unknown: 'Not known' };
 
-/** `Healthy`, or what is wrong. */
+/** Returns `Healthy`, or the health state with its cause. */
 export function healthWords({ health, why }: PodRow): string {
   return health === 'Healthy' || why === '' ? HEALTH[health] : `${HEALTH[health]}: ${why}`;
 }
 
-/** What the member is to its cluster. */
+/** Returns the member's role for display. */
 export function roleWords({ role, isPod }: PodRow): string {
   return isPod ? (role ?? 'No known member') : `${role}, in no known pod`;
 }
 
-/** Every write makes a follower lag for a moment; of more, what changes all the time is left out. */
+/** A smaller lag counts as up to date, because every write makes followers lag briefly. */
 const NOTABLE_LAG = 10n;
 
-/** `about 1,200 behind`; empty if that is not known, or said already as the reason why it is not healthy. */
+/**
+ * Returns for example `about 1,200 behind`. Empty if the lag is unknown or is already shown as the
+ * cause of ill health.
+ */
 export function lagWords({ lag, why }: PodRow): string {
   if (lag === null || why.endsWith('entries behind')) return '';
   return lag < NOTABLE_LAG ? 'up to date' : `about ${roundly(lag)} behind`;
 }
 
-/** Two digits of it; the tables of `Intl.NumberFormat` would stay in memory. */
+/**
+ * Rounds to two significant digits, so that the text does not change constantly. Avoids
+ * `Intl.NumberFormat`, whose tables would stay in memory.
+ */
 function roundly(count: bigint): string {
   const unit = 10n ** BigInt(Math.max(0, String(count).length - 2));
   const rounded = ((count + unit / 2n) / unit) * unit;
   return String(rounded).replaceAll(/\B(?=(?:\d{3})+$)/g, ',');
 }
 
-/** How the cluster stands, and what may go. */
+/** Returns two sentences: the cluster's state, and which pods may be deleted. */
 export function headline(look: Observation, rows: readonly PodRow[]): readonly [string, string] {
   return [standingWords(look, rows), mayGo(look, rows)];
 }
@@ -101,7 +107,7 @@ function mayGo({ guard, unprotected }: Observation, rows: readonly PodRow[]): st
   return `One of these may be deleted now: ${namesOf(free)}. Then look again.${gone}`;
 }
 
-/** Tells whether a pod is being deleted, or was allowed to be a moment ago. */
+/** True if the pod is being deleted, or its deletion was just allowed. */
 function isLeaving({ verdict }: PodRow): boolean {
   return verdict !== null && (verdict.terminating || verdict.reserved);
 }

@@ -22,7 +22,7 @@ export const checkNodes = command(
   async (config: ConfigOf<'check-nodes'>, guards, streams) => {
     const { nodes: names, namespace, via, output } = config;
     const said = new Set<string>();
-    // Members of one cluster have the same to say of why it can't be asked from here.
+    // Members of one cluster produce the same note, so print each note once.
     const note = (text: string): void => {
       if (!said.has(text)) streams.err(text);
       said.add(text);
@@ -41,7 +41,7 @@ export const checkNodes = command(
   },
 );
 
-/** Rounds of nodes that can be drained at the same time. */
+/** Batches of nodes. The nodes of one batch can be drained at the same time. */
 type Order = readonly (readonly CheckedNode[])[];
 
 const COLUMNS = [
@@ -56,7 +56,7 @@ const HIDDEN =
 
 const WORDS = { allow: 'yes', deny: 'no', unknown: '?' } as const;
 
-/** For people: a row for each pod, then what is in the way, then the order. */
+/** Formats the text output: a row per pod, then the denials and warnings, then the drain order. */
 function nodesAsText(nodes: readonly CheckedNode[], order: Order, width?: number): string {
   const rows = nodes.flatMap(({ node, pods, decision }) =>
     pods.length === 0 ? [[node, '', WORDS[decision], '']] : pods.map((pod) => rowOf(node, pod)),
@@ -94,7 +94,7 @@ function orderWords(nodes: readonly CheckedNode[], order: Order): string {
   return `Order: ${rounds.join(', then ')}${wait}.\n${rest}`;
 }
 
-/** Makes the document for programs. */
+/** Builds the JSON or YAML output. */
 function nodesReport(nodes: readonly CheckedNode[], order: Order): object {
   return {
     nodes: nodes.map(({ node, decision, hasHiddenMember, pods }) => ({
@@ -111,26 +111,29 @@ function nodesReport(nodes: readonly CheckedNode[], order: Order): object {
   };
 }
 
-/** What the drain of a node means for one etcd pod on it. */
+/** An etcd pod with the result of its dry-run eviction. */
 interface CheckedPod extends EtcdPod {
   readonly finding: DryRun;
 }
 
 interface CheckedNode {
   readonly node: string;
-  /** In the order in which they had better go: a leader last. */
+  /** In the recommended eviction order, with a leader last. */
   readonly pods: readonly CheckedPod[];
-  /** It runs a member that no drain asks for. */
+  /** True if the node runs a member outside any pod, which a drain does not evict. */
   readonly hasHiddenMember: boolean;
-  /** The gravest of all pods. */
+  /** The most severe result among the pods. */
   readonly decision: CheckResult;
-  /** One of its pods leads. */
+  /** True if one of the pods is a leader. */
   readonly leads: boolean;
 }
 
 type DrainContext = Pick<DryRunQuestion, 'guards' | 'via' | 'note'>;
 
-/** Judges the eviction of each of its pods; of two members of one cluster the second as if the first had gone, if that may go. */
+/**
+ * Checks the eviction of each etcd pod on the node. A second member of the same cluster is checked
+ * as if the first had been evicted, provided that eviction is allowed.
+ */
 export async function checkNode(
   node: string,
   { pods: found, hasHiddenMember }: NodeContents,
@@ -152,7 +155,7 @@ export async function checkNode(
   return { node, pods, hasHiddenMember, decision, leads: pods.some(isLeader) };
 }
 
-/** Rounds of those nodes that can be drained now, as `drainRounds` has them. */
+/** Groups the nodes that can be drained now into batches; see `drainRounds`. */
 export function orderOf(nodes: readonly CheckedNode[], context: DrainContext): Promise<Order> {
   const possible = nodes.filter(({ decision }) => decision === 'allow');
   return drainRounds(possible, async (node, besides) => {
@@ -166,8 +169,9 @@ export function orderOf(nodes: readonly CheckedNode[], context: DrainContext): P
 }
 
 /**
- * What its eviction would get after those of these that may go have gone; only those of its own cluster matter. The
- * API server can't be asked that: then one waits for the other.
+ * Returns the verdict for a pod, assuming that the allowed pods of the same cluster among `others`
+ * were evicted first. The API server cannot evaluate that assumption, so a verdict obtained through
+ * it becomes a denial.
  */
 async function after(
   others: readonly CheckedPod[],
@@ -187,7 +191,9 @@ async function after(
   return judgePod(pod, 'eviction', { source: assumingGone(guards.source, concerned) });
 }
 
-/** A reboot after the drain stops its member all the same. */
+/**
+ * Builds the result for a pod that a drain skips. A reboot after the drain still stops its member.
+ */
 function notEvicted({ name, mirror }: PodSnapshot): DryRun {
   const kind = mirror ? 'a static pod' : 'of a DaemonSet';
   return {

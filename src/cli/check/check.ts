@@ -54,7 +54,7 @@ function asText(pod: string, finding: DryRun): string {
 
 const NOTHING_KNOWN = { leader: null, term: null, healthy: null, voters: null, quorum: null };
 
-/** null is what is not known. */
+/** Returns the cluster's figures for the JSON output. Unknown values are null. */
 function clusterFacts(view: ClusterView | null) {
   if (view === null || view.list !== 'agreed') return NOTHING_KNOWN;
   return {
@@ -69,7 +69,10 @@ function clusterFacts(view: ClusterView | null) {
 /** How many members a line names before it says "and N more". */
 const NAMES_SHOWN = 7;
 
-/** What the verdict was reckoned from, a line each; none where etcd was not asked or did not agree. */
+/**
+ * Returns the lines that show the quorum arithmetic behind a verdict. Empty if etcd was not asked
+ * or no member list was agreed.
+ */
 export function arithmetic(pod: string, view: ClusterView | null): readonly string[] {
   if (view === null || view.list !== 'agreed') return [];
   const voters = view.members
@@ -101,7 +104,10 @@ function expected({ voters, expectedVoters }: ClusterView): string {
   return `; ${expectedVoters} are expected, so ${quorumOf(expectedVoters)} have to stay`;
 }
 
-/** Every member that the pod may be is taken away; the worst outcome is told. */
+/**
+ * Describes the quorum without the pod. If the pod could be one of several members, uses the worst
+ * case.
+ */
 function without(pod: string, view: ClusterView, healthy: readonly MemberView[]): string {
   const readings = view.readingsOf(pod);
   const [{ left, needed } = { left: healthy.length, needed: view.quorum }] = readings

@@ -29,7 +29,7 @@ interface PodOperation {
 export interface DryRunQuestion extends PodOperation {
   readonly guards: Guards;
   readonly via: Via;
-  /** Where something may be said besides the answer. */
+  /** Prints a note in addition to the result. */
   readonly note: (text: string) => void;
 }
 
@@ -37,19 +37,25 @@ type Ruling = Pick<DryRun, 'decision' | 'reason'>;
 
 export type CheckResult = DryRun['decision'] | 'unknown';
 
-/** What a script may rest on: "can't tell" is no yes, whatever the policy makes of it. */
+/**
+ * Maps a verdict to the result for scripts. Unverifiable is always unknown, even if the policy
+ * allows the deletion.
+ */
 export function outcomeOf({ decision, reason }: Ruling): CheckResult {
   return reason === 'Unverifiable' ? 'unknown' : decision;
 }
 
 export const EXIT_CODES: Readonly<Record<CheckResult, number>> = { allow: 0, deny: 1, unknown: 3 };
 
-/** `allow (Spared)` */
+/** Formats a decision such as `allow (Spared)`. */
 export function verdictWords({ decision, reason }: Ruling): string {
   return reason === null ? decision : `${decision} (${reason})`;
 }
 
-/** Asks about a pod of the guards' namespace by its name; null: there is none. */
+/**
+ * Runs a dry run for the named pod in the guards' namespace. Returns null if the pod does not
+ * exist.
+ */
 export async function askAboutNamed(
   name: string,
   question: Omit<DryRunQuestion, 'pod'>,
@@ -58,7 +64,10 @@ export async function askAboutNamed(
   return pod === null ? null : askAbout({ ...question, pod });
 }
 
-/** What this pod would get; null: it has gone meanwhile. Rejects with an error from the cluster. */
+/**
+ * Runs a dry run for the pod. Returns null if the pod was removed meanwhile. Rejects if Kubernetes
+ * cannot be read.
+ */
 export async function askAbout(question: DryRunQuestion): Promise<DryRun | null> {
   const { guards, pod } = question;
   const { api } = guards;
@@ -66,7 +75,8 @@ export async function askAbout(question: DryRunQuestion): Promise<DryRun | null>
     const finding = await judgePod(pod, question.operation, guards);
     return ofUnnamedPod(finding, pod, await guards.find(null));
   }
-  // Of an eviction the API server does not see the pod, and asks.
+  // For an eviction the API server cannot match on the pod's fields, so it always calls the
+  // webhook.
   const shown = question.operation === 'delete' ? [pod] : [];
   const [finding, unprotected] = await Promise.all([
     askInCluster(question, api),
@@ -86,7 +96,10 @@ function askInCluster(question: DryRunQuestion, api: CommandApi): Promise<DryRun
   }
 }
 
-/** What can't be judged from here, the guard itself may be able to judge. */
+/**
+ * Asks etcd directly, and falls back to the API server if that is inconclusive: the guard may reach
+ * members that this process cannot.
+ */
 async function directlyIfPossible(
   question: DryRunQuestion,
   api: CommandApi,
@@ -110,7 +123,9 @@ async function directlyIfPossible(
   }
 }
 
-/** What is told beside the answer: why it is the API server's. Nothing is said twice. */
+/**
+ * Returns the note on why the API server was asked, without repeating the verdict's own message.
+ */
 function askedInstead(direct: DryRun | Error, finding: DryRun | null): string {
   if (!(direct instanceof Error) && finding?.message === direct.message) {
     return "etcd-guard: it can't be judged from here, and the guard, asked through the API server, says the same:\n";
@@ -119,12 +134,15 @@ function askedInstead(direct: DryRun | Error, finding: DryRun | null): string {
   return `etcd-guard: it can't be judged from here: ${why}\netcd-guard: so the API server was asked, which says:\n`;
 }
 
-/** A verdict that needed no member's answer would read as if it were the trouble; advice is left to the answer. */
+/**
+ * Describes why the direct attempt was inconclusive. Uses only the first line of an Unverifiable
+ * message; any other verdict would read as if it were the cause.
+ */
 function whyUnsure({ reason, message }: DryRun): string {
   return reason === 'Unverifiable' ? message.replace(/\n.*/s, '') : 'no member answers.';
 }
 
-/** Allowed only because no member answers from here: that is no answer. */
+/** Turns a verdict reached without any member's answer into Unverifiable. */
 function unsure(direct: DryRun): DryRun {
   if (direct.reason === 'Unverifiable') return direct;
   const message = `Can't tell: no member answers from here. If none answers the guard either: ${direct.message}`;
@@ -132,8 +150,9 @@ function unsure(direct: DryRun): DryRun {
 }
 
 /**
- * What the API server and its webhooks would say; null: the pod has gone meanwhile. `guard` is the one that selects
- * the pod, null if none does, undefined if that is not known: who may not read guards may still ask.
+ * Sends a dry-run request to the API server. Returns null if the pod was removed meanwhile. `guard`
+ * selects the pod; it is null if no guard does, and undefined if unknown, as for a user who may not
+ * read guards.
  */
 export async function askApiServer(
   api: Pick<CommandApi, 'dryRun'>,
@@ -161,7 +180,10 @@ async function guardOf({ guards, pod }: DryRunQuestion): Promise<Guard | null | 
 
 const MOST_NAMES = 20;
 
-/** Adds which pods the files name, where they don't name this one: they may be about another etcd. */
+/**
+ * For a pod that no guard file lists, adds the listed pods to the message. The files may describe
+ * another etcd.
+ */
 export function ofUnnamedPod(
   finding: DryRun,
   { name, namespace }: { readonly name: string; readonly namespace: string },

@@ -9,31 +9,32 @@ import { podsIn, NODES } from '../../cluster/api/resources.ts';
 import { CommandError } from '../command.ts';
 import { READ_MS } from '../guards/guards.ts';
 
-/** What k3s and RKE2 call nodes that run a member. */
+/** The label that k3s and RKE2 put on nodes that run a member. */
 const ETCD_ROLE = 'node-role.kubernetes.io/etcd';
 
-/** A pod that runs an etcd member, or stands for one. */
+/** A pod that runs an etcd member or is a stand-in for one. */
 export interface EtcdPod {
   readonly pod: PodSnapshot;
-  /** The EtcdGuard that selects it; null: none does. */
+  /** The name of the EtcdGuard that selects the pod, or null. */
   readonly guard: string | null;
-  /** It stands for a member that runs on this node outside of it. */
+  /** True if the pod is a stand-in for a member that runs directly on the node. */
   readonly standIn: boolean;
-  /** By the status of that guard; etcd itself may know better. */
+  /** True if the guard's status names this pod as leader. The status may be stale. */
   readonly recordedLeader: boolean;
 }
 
-/** What of etcd is on a node. */
+/** The etcd members on a node. */
 export interface NodeContents {
-  /** By their names; without static pods that another one of them stands for. */
+  /** Sorted by name. Omits unguarded static pods if the node has a stand-in. */
   readonly pods: readonly EtcdPod[];
-  /** A member of the control plane runs in no pod, and none stands for it. */
+  /** True if a control-plane member runs outside any pod and has no stand-in. */
   readonly hasHiddenMember: boolean;
 }
 
 /**
- * Reads the guards once, then tells what is on a node; `namespace` null: all. Rejects with an ApiError, or with a
- * CommandError if there is no such node.
+ * Reads the guards once and returns a function that reads a node's etcd pods. A null namespace
+ * means all. The function rejects with an ApiError, or with a CommandError if the node does not
+ * exist.
  */
 export async function findingEtcd(
   api: Pick<KubernetesApi, 'get' | 'list'>,
@@ -55,7 +56,7 @@ export async function findingEtcd(
   };
 }
 
-/** Finds a pod's guard; nothing for a pod that has nothing to do with etcd. */
+/** Returns the pod with its guard, or an empty list if the pod is unrelated to etcd. */
 function etcdPodOf(
   object: KubernetesObject,
   guards: readonly KubernetesObject[],
@@ -78,7 +79,10 @@ export function titleOf({ pod }: EtcdPod): string {
   return `${pod.namespace}/${pod.name}`;
 }
 
-/** Reads the labels of a node; none where nodes can't be read: who names it is believed. */
+/**
+ * Reads a node's labels. If reading nodes is forbidden, assumes that the node exists and returns no
+ * labels.
+ */
 async function labelsOfNode(name: string, api: Pick<KubernetesApi, 'get'>): Promise<object> {
   const node = await api.get(NODES, name, READ_MS).catch(onApiError(undefined, 'forbidden'));
   if (node === null) throw new CommandError([`there is no node ${name}`], 4);

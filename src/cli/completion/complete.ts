@@ -10,13 +10,16 @@ import type { Surroundings } from '../surroundings.ts';
 import { loadHooks } from '../hooks.ts';
 import { podsIn } from '../../cluster/api/resources.ts';
 
-/** What kubectl and cobra's scripts understand behind the last candidate. */
+/**
+ * Cobra's completion directives, which kubectl also understands. One is printed after the last
+ * candidate.
+ */
 const FILES = ':0';
 const NO_FILES = ':4';
 
 type Candidates = readonly string[] | 'files';
 
-/** Prints what may stand for the last of the words, a candidate a line, then a directive; never fails. */
+/** Prints the candidates for the last word, one per line, followed by a directive. Never fails. */
 export async function complete(
   { words }: ConfigOf<'__complete'>,
   around: Surroundings,
@@ -29,7 +32,7 @@ export async function complete(
   return 0;
 }
 
-/** Bash takes `--via=direct` apart: `--via`, `=`, `direct`; and `-o=json` likewise. */
+/** Rejoins words that bash splits at `=`, such as `--via`, `=`, `direct`. */
 function rejoined(words: readonly string[]): readonly string[] {
   const joined: string[] = [];
   for (const [at, word] of words.entries()) {
@@ -88,10 +91,12 @@ async function valuesOf(
 
 type NameKind = 'guards' | 'pods' | 'etcds';
 
-/** People don't wait longer for a completion. */
+/** Users won't wait longer for a completion. */
 const WAIT_MS = 2_000;
 
-/** Rejects where there is no telling in time. */
+/**
+ * Reads names to complete. Returns an empty list on timeout, and rejects if they cannot be read.
+ */
 async function namesIn(
   kind: NameKind,
   before: Arguments,
@@ -107,7 +112,7 @@ async function namesIn(
   }
 }
 
-/** Names of guards, of the pods that they select, or of etcd clusters, guarded or not. */
+/** Reads the names of guards, of the pods they select, or of all etcd clusters. */
 async function namesOf(
   kind: NameKind,
   guards: Guards,
@@ -120,7 +125,7 @@ async function namesOf(
       kind === 'guards' ? cluster.guard.name : pods.map(({ name }) => name),
     );
   }
-  // Lists alone, since what `find` reads of many guards takes too long for a completion.
+  // Use plain lists: with many guards, `find` is too slow for a completion.
   const [objects, pods] = await Promise.all([
     kind === 'etcds' ? [] : api.list(guardsIn(namespace), {}, WAIT_MS),
     kind === 'guards' ? [] : api.list(podsIn(namespace), {}, WAIT_MS),

@@ -1,6 +1,9 @@
 import type { ConfigOf } from '../options.ts';
 
-/** What `etcd-guard completion SHELL` prints: each asks the program itself what may come next. */
+/**
+ * The scripts printed by `etcd-guard completion SHELL`. Each calls `etcd-guard __complete` for
+ * candidates.
+ */
 export const COMPLETION_SCRIPTS: Readonly<Record<ConfigOf<'completion'>['shell'], string>> = {
   bash: String.raw`# etcd-guard completion for bash: source <(etcd-guard completion bash)
 

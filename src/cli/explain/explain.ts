@@ -8,7 +8,7 @@ import { REPLACEMENT, STEPS_BELOW } from './replacement.ts';
 const WIDTH = 100;
 const NEAR = 3;
 
-/** `etcd-guard explain`; gives the exit code. */
+/** Runs `etcd-guard explain` and returns the exit code. */
 export function explain({ reason }: ConfigOf<'explain'>, { out, err, terminal }: Streams): number {
   const width = Math.min(terminal?.size().columns ?? WIDTH, WIDTH);
   if (reason === null) {
@@ -17,7 +17,7 @@ export function explain({ reason }: ConfigOf<'explain'>, { out, err, terminal }:
   }
   const found = EXPLANATIONS.filter((one) => one.reason.toLowerCase() === reason.toLowerCase());
   if (found.length > 0) {
-    // Through kubectl exec there is no terminal, and commands stay whole.
+    // Without a terminal (as under kubectl exec), don't wrap, so that commands stay on one line.
     out(found.map((one) => page(one, terminal ? width : Infinity)).join('\n'));
     return 0;
   }
@@ -59,7 +59,7 @@ function page(
   return `${lines.join('\n')}\n`;
 }
 
-/** Those that it is a part of, or that are a few letters away. */
+/** Returns the reasons that contain the input, are contained in it, or are a few edits away. */
 function nearTo(typed: string): readonly string[] {
   const word = typed.toLowerCase();
   const most = Math.max(2, Math.floor(word.length / 3));

@@ -1,7 +1,7 @@
 /**
- * Reasons that answers, Events, conditions, metrics and logs give, for people: what becomes of the request, what that
- * means, and what to do next, a step each. Without a step there is nothing to do. Of a refusal the
- * steps are in `REFUSALS`, and here is its override.
+ * User-facing explanations of the reasons in responses, Events, conditions, metrics and logs. Each
+ * has the outcome, its meaning, and the steps to take (none if there is nothing to do). For a
+ * denial only the override is listed here; the other steps are in `REFUSALS`.
  */
 export type Explanations<Name extends string = string> = Readonly<
   Record<Name, readonly [outcome: string, means: string, ...next: string[]]>

@@ -172,7 +172,7 @@ const OTHERS: Explanations = {
   ],
 };
 
-/** All that there are, in the order of the docs, and who gives them. */
+/** All groups of explanations in the order of the docs, each with the source that reports them. */
 const GROUPS: readonly (readonly [Explanations, saidBy?: string])[] = [
   [DECISIONS],
   [OTHERS],
@@ -182,7 +182,10 @@ const GROUPS: readonly (readonly [Explanations, saidBy?: string])[] = [
   [AUTO_PROTECT_REASONS, 'auto-protect'],
 ];
 
-/** In that order; a reason that is given for several things, such as guards and locks, stands there for each. */
+/**
+ * All explanations. A reason used by several sources, such as guards and locks, appears once per
+ * source.
+ */
 export const EXPLANATIONS = GROUPS.flatMap(([group, saidBy]) =>
   Object.entries(group).map(([reason, [outcome, means, ...next]]) => ({
     reason,
@@ -193,5 +196,5 @@ export const EXPLANATIONS = GROUPS.flatMap(([group, saidBy]) =>
   })),
 );
 
-/** What they explain, in that order, each once. */
+/** The distinct reasons that have an explanation. */
 export const EXPLAINED: readonly string[] = [...new Set(EXPLANATIONS.map(({ reason }) => reason))];

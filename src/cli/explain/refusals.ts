@@ -1,10 +1,13 @@
 import { guardCommand } from '../../decision/words/guard-command.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
-/** How a refusal begins, with capitals and … for what differs; its cause; what to do. */
+/**
+ * One kind of denial: how its message starts (capitals and … are placeholders), its cause, and the
+ * steps to take.
+ */
 export type RefusalCase = readonly [heading: string, cause: string, ...next: string[]];
 
-/** By reason, in the order of docs/refused.md. */
+/** The kinds of denial by reason, in the order of docs/refused.md. */
 export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
   LeaderProtected: [
     [

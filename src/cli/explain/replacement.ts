@@ -1,7 +1,10 @@
-/** A step that has these words gets `REPLACEMENT` printed after it; in the docs they are a link. */
+/**
+ * If a step contains this phrase, `REPLACEMENT` is printed after it. In the docs the phrase is a
+ * link.
+ */
 export const STEPS_BELOW = 'steps below';
 
-/** How to replace a member with its data, for those who don't have docs/claims.md at hand. */
+/** The steps to replace a member and its data, for users without docs/claims.md at hand. */
 export const REPLACEMENT: readonly string[] = [
   'Save a snapshot of a healthy member: `etcdctl snapshot save FILE`.',
   'Remove the member: `etcdctl member remove ID`. Before that, `etcdctl member list` has its id and URL.',

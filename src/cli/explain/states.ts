@@ -2,11 +2,11 @@ import { guardCommand } from '../../decision/words/guard-command.ts';
 import type { Explanations } from './explanations.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
-/** With policy.unknown AllowUntilSeen. */
+/** The outcome when policy.unknown is AllowUntilSeen. */
 const NOT_IN_FORCE =
   "not in force yet: deletions that can't be judged are allowed, with a warning, until a quorum was seen once";
 
-/** What the column REASON of `kubectl get etcdguards` can say, the gravest first. */
+/** The values of the REASON column of `kubectl get etcdguards`, most severe first. */
 export const TROUBLES: Explanations = {
   ClaimTerminating: [
     'the data of some members is lost when their pods end',
@@ -144,7 +144,7 @@ export const TROUBLES: Explanations = {
   ],
 };
 
-/** What else the conditions can say, which is no trouble or only the echo of one. */
+/** The remaining condition reasons, which are healthy states or consequences of a failure above. */
 const OTHER_STATES: Explanations = {
   NotReachable: [
     'not known',
@@ -179,7 +179,9 @@ const OTHER_STATES: Explanations = {
 export const STATES: Explanations = { ...TROUBLES, ...OTHER_STATES };
 
 const FIT = 'the pod is Ready once its containers are';
-/** Told by what the member itself answered, which takes a pod that was Ready out of service, too. */
+/**
+ * The outcome when the member itself reports a failure. It also takes a Ready pod out of service.
+ */
 const UNFIT = 'the pod is not Ready';
 const UNKNOWN = 'a new pod is not Ready yet, a Ready pod stays Ready';
 

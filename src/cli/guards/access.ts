@@ -5,23 +5,29 @@ import type { KubernetesConnection } from '../../cluster/api/client-node-api.ts'
 import type { ShownObject } from '../status/shown.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 
-/** What commands ask of the API server. */
+/** The API server operations that commands use. */
 export type CommandApi = Pick<KubernetesConnection, 'get' | 'list' | 'dryRun' | 'failFast'>;
 
-/** Where commands have their guards from: files, or the EtcdGuards of a cluster. */
+/** A command's access to guards, backed by files or by the EtcdGuards in Kubernetes. */
 export interface Guards {
-  /** The namespace that was asked for, or else where the configuration says we are, or `default`. */
+  /** The requested namespace, otherwise the kubeconfig's, otherwise `default`. */
   readonly namespace: string;
   readonly source: GuardSource;
-  /** null: there is none beside guards from files. */
+  /** Null if the guards come from files. */
   readonly api: CommandApi | null;
-  /** The guards of a namespace, or of all, as they are now; by name at most one of each namespace. */
+  /**
+   * Reads the guards of a namespace (all namespaces if null), optionally only those with the given
+   * name.
+   */
   find(namespace: string | null, name?: string | null): Promise<readonly GuardSnapshot[]>;
-  /** Lists what add-ons have there; absent with guards from files. */
+  /** Lists the add-ons' objects. Absent if the guards come from files. */
   others?(namespace: string | null): Promise<readonly ShownObject[]>;
-  /** A pod of `namespace`; null: there is none of that name. */
+  /** Reads a pod in `namespace`. Returns null if it does not exist. */
   pod(name: string): Promise<PodSnapshot | null>;
-  /** Gives the sentence why it could not be told; null: it was, or nobody keeps Events. */
+  /**
+   * Writes an Event. Returns the failure message, or null if it was written or there is no API
+   * server.
+   */
   recordEvent(newEvent: NewEvent): Promise<string | null>;
   close(): void;
 }

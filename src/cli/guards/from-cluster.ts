@@ -31,13 +31,13 @@ interface ClusterGuards extends Guards {
   readonly reader: ClusterReader;
 }
 
-/** Longer than one write may take, so that its failure is heard of. */
+/** Longer than the timeout of one write, so that a failed write is reported. */
 const EVENT_MS = 6_000;
 const AT_ONCE = 8;
 
 /**
- * Throws a CommandError, with what else to do, if there is no usable configuration; connects to nothing yet.
- * Loading this file loads client-node.
+ * Loads the Kubernetes configuration without connecting. Throws a CommandError with a hint if there
+ * is no usable configuration. Importing this file loads client-node.
  */
 export async function openCluster(
   { cluster, namespace }: { readonly cluster: ClusterConfig; readonly namespace: string | null },
@@ -75,10 +75,10 @@ export async function openCluster(
   };
 }
 
-/** What to do where there is no configuration, and guards may be from files as well. */
+/** The hint for a missing configuration, for commands that also accept guards from files. */
 export const OR_FILES = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
 
-/** Throws a CommandError if there is no configuration, or none that can be used. */
+/** Creates the API client. Throws a CommandError if the configuration is missing or unusable. */
 export async function connectTo(
   access: ClusterAccess | null,
   otherwise: string,
@@ -99,7 +99,7 @@ function accessFor(
   const { HOME: home = '', KUBECONFIG: named = '' } = environment;
   const own = join(home, '.kube', 'config');
   const file = kubeconfig ?? (named === '' && home !== '' && existsSync(own) ? own : null);
-  // Without HOME: the file there was just seen not to exist, or is named.
+  // HOME is cleared because its kubeconfig was already considered above.
   const found = findClusterAccess(file, { ...environment, HOME: '' });
   if (found === null || context === null) return found;
   if (found.kind === 'kubeconfig') return { ...found, context };
@@ -113,7 +113,8 @@ async function findGuards(
 ): Promise<readonly GuardSnapshot[]> {
   const objects = await api.list(guardsIn(place), {}, READ_MS);
   const others = objects.filter((object) => isGuarding({ object })).map(knownGuard);
-  // Of many guards in one namespace it is read once, and so is the webhook's configuration.
+  // Share reads, so that each namespace and the webhook configuration are fetched once for all
+  // guards.
   const reads = withSharedReads(api, Infinity);
   const read = async (object: KubernetesObject): Promise<GuardSnapshot> => {
     const { namespace = '' } = object.metadata;

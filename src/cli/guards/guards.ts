@@ -14,7 +14,10 @@ interface GuardsQuery {
   readonly namespace: string | null;
 }
 
-/** Throws a CommandError if files or configuration can't be used. */
+/**
+ * Opens the guards. Throws a CommandError if the files or the Kubernetes configuration are
+ * unusable.
+ */
 export async function openGuards(
   { guards, namespace }: GuardsQuery,
   around: Omit<Surroundings, 'streams'>,
@@ -22,17 +25,20 @@ export async function openGuards(
   if (guards.kind === 'files') {
     return (await requireHook(around.addOns, 'openFiles', '--guards'))(guards.files, namespace);
   }
-  // Loaded only where a cluster is used: client-node takes four tenths of a second.
+  // Imported lazily, because loading client-node takes 0.4 s.
   const { openCluster, OR_FILES } = await import('./from-cluster.ts');
   return openCluster({ cluster: guards, namespace }, around, OR_FILES);
 }
 
-/** Tells whether a guard counts: one that is being deleted protects nothing. */
+/** True unless the guard is being deleted, in which case it protects nothing. */
 export function isGuarding({ object }: Pick<GuardSnapshot, 'object'>): boolean {
   return object.metadata.deletionTimestamp === undefined;
 }
 
-/** Leaves out guards that are terminating, and guards over which others take precedence for all of their pods. */
+/**
+ * Drops guards that are being deleted, and auto-made guards whose pods are all covered by user-made
+ * guards.
+ */
 export function guardsThatCount(found: readonly GuardSnapshot[]): readonly GuardSnapshot[] {
   const guarding = found.filter(isGuarding);
   const getGuardsFor = (pod: PodSnapshot) =>

@@ -20,7 +20,7 @@ import {
 /** `etcd-guard handoff` */
 export const handOff = command(openGuards, moveLeadership);
 
-/** Resolves with the exit code, or rejects with a CommandError. */
+/** Runs the hand-off. Resolves with the exit code or rejects with a CommandError. */
 export async function moveLeadership(
   config: ConfigOf<'handoff'>,
   guards: Guards,
@@ -47,7 +47,7 @@ export async function moveLeadership(
     return 0;
   }
   await confirm(`Move leadership of ${title} ${words}? [y/N] `, config, streams);
-  // All is read anew: the confirmation may have taken minutes.
+  // Read everything again, because the confirmation may have taken minutes.
   const again = () => planAnew(from, plan.to.pod, found, guards);
   const leader = await move({ timeoutMs, stop, plan: again }).catch((error: unknown) => {
     if (error instanceof CommandError) throw error;
@@ -62,13 +62,13 @@ export async function moveLeadership(
   return 0;
 }
 
-/** The guard that is named, or whose pod is, or the only one. */
+/** Returns the named guard, the guard of the named pod, or the only guard. */
 async function choose({ pod, guard }: ConfigOf<'handoff'>, guards: Guards): Promise<ChosenCluster> {
   const { namespace } = guards;
   const all = guardsThatCount(await guards.find(namespace));
   const named = all.filter(({ cluster }) => guard === null || cluster.guard.name === guard);
   const having = named.filter(
-    // One that can't be read may have any pod.
+    // A guard that cannot be read might select any pod.
     ({ cluster: { pods, fault } }) =>
       pod === null || fault !== undefined || pods.some(({ name }) => name === pod),
   );
@@ -85,7 +85,7 @@ async function choose({ pod, guard }: ConfigOf<'handoff'>, guards: Guards): Prom
   return only;
 }
 
-/** Asks etcd, and plans by its answers; rejects with a CommandError if leadership can't be moved. */
+/** Asks etcd and plans the move. Rejects with a CommandError if leadership cannot be moved. */
 async function planOf(wanted: WantedMove, found: ChosenCluster): Promise<Plan> {
   const { cluster } = found;
   if (cluster.fault === undefined) {
@@ -98,8 +98,8 @@ async function planOf(wanted: WantedMove, found: ChosenCluster): Promise<Plan> {
 }
 
 /**
- * The same by guard, ledger, pods and cordons as they are now, read for a request about the leader's pod; without `to`
- * any fit member may be chosen.
+ * Plans the move again from the current guard, ledger, pods and cordons, read as for a request
+ * about the leader's pod. If `to` is null, any eligible member may be chosen.
  */
 async function planAnew(
   from: Move['from'],
@@ -134,7 +134,7 @@ async function confirm(
   if (!/^\s*y(es)?\s*$/i.test(answer ?? '')) throw new CommandError(['nothing was moved'], 1);
 }
 
-/** What people find beside the pod and the guard. */
+/** Builds the Event recorded on the former leader's pod and on the guard. */
 function eventFor(
   from: Omit<ObjectReference, 'kind'>,
   to: string,

@@ -7,28 +7,32 @@ import type { Move } from './plan.ts';
 const CONFIRM_EVERY_MS = 50;
 /** How long members have to answer. */
 export const ASK_MS = 2_000;
-/** Every conflict is another reservation; they come one after another, not without end. */
+/** Each conflict means that another reservation was written, so a few retries are enough. */
 const ATTEMPTS = 10;
 
-/** How to carry out a plan; what can't be done rejects. */
+/** The inputs of a leadership move. */
 export interface Moving {
-  /** Guard, ledger and pods, read anew for the pod of the leader, and the plan by them; rejects if it is another one. */
+  /**
+   * Reads the guard, ledger and pods again and plans the move. Rejects if the leader has changed.
+   */
   readonly plan: () => Promise<{ readonly cluster: GuardedCluster; readonly plan: Move }>;
   readonly timeoutMs: number;
   readonly stop: AbortSignal;
 }
 
 /**
- * Reserves the leader and names its successor in one swap, as the guard does for a hand-off of its
- * own, so that the successor is not let go meanwhile; moves leadership; waits until a quorum
- * confirms it; takes the entry back. Gives the pod that leads then.
+ * Moves leadership and returns the new leader's pod. Like the guard's own hand-off, it first
+ * reserves the leader and names the successor in one compare-and-swap, so that the successor cannot
+ * be deleted meanwhile. It releases the reservation once a quorum confirms the new leader or the
+ * move fails.
  */
 export async function move(moving: Moving): Promise<string> {
   for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
     if (moving.stop.aborted) throw new Error('it was interrupted before the move');
     const { cluster, plan } = await moving.plan();
     const held = await cluster.reserve({
-      // A delete that comes before it is taken back is allowed under it, by its reason.
+      // A delete that arrives before the release is allowed under this reservation, with this
+      // reason.
       reason: 'Spared',
       by: 'etcd-guard handoff',
       gracePeriodSeconds: null,
@@ -56,7 +60,7 @@ async function moveNow(
   try {
     await cluster.etcd.moveLeader(leader, to.id, timeoutMs);
   } catch (error) {
-    // It may have come through all the same: then a quorum says so.
+    // The move may have succeeded despite the error, so check the leader once.
     failure = error;
   }
   for (;;) {
@@ -71,7 +75,7 @@ async function moveNow(
   }
 }
 
-/** Asks who leads; null: not confirmed. */
+/** Returns the leader confirmed by a quorum, or null. */
 async function whoLeads(cluster: GuardedCluster) {
   const answers = await cluster.etcd.ask(cluster.endpoints, ASK_MS);
   const view = viewOf(cluster, answers);

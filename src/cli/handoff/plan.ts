@@ -16,26 +16,31 @@ import { heardNobody } from '../../status/dry-run.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { CommandError } from '../command.ts';
 
-/** Leadership from one member to another, each with its pod. */
+/** A planned move of leadership between two members. */
 export interface Move {
   readonly kind: 'move';
   readonly from: Candidate;
   readonly to: Candidate;
 }
 
-/** Done: the pod does not lead, or the wanted leader leads already. */
+/** `done` means that the pod is not the leader, or that the requested successor already is. */
 export type Plan = Move | { readonly kind: 'done'; readonly leader: string };
 
-/** null: the current leader, and the successor that the guard would choose. */
+/**
+ * The move that the user asked for. A null `pod` means the current leader; a null `to` lets the
+ * guard choose.
+ */
 export interface WantedMove {
   readonly pod: string | null;
   readonly to: string | null;
 }
 
-/** A guard's cluster, and what the guard has written down of it. */
+/** A guard's cluster and its stored object. */
 export type ChosenCluster = Pick<GuardSnapshot, 'cluster' | 'object'>;
 
-/** What to do about this cluster by these answers; throws a CommandError if leadership can't be moved. */
+/**
+ * Plans the move from the members' answers. Throws a CommandError if leadership cannot be moved.
+ */
 export function planFor(
   { pod, to }: WantedMove,
   found: ChosenCluster,
@@ -58,7 +63,7 @@ function staying({ guard }: GuardedCluster, why: string): CommandError {
   return new CommandError([`leadership of ${guardKey(guard)} stays where it is: ${why}`], 1);
 }
 
-/** The confirmed leader and its pod; throws a CommandError where one of them is not known. */
+/** Returns the confirmed leader and its pod. Throws a CommandError if either is unknown. */
 function leaderIn(
   view: ClusterView,
   found: ChosenCluster,
@@ -95,7 +100,7 @@ function has(pod: string, { pods }: GuardedCluster, { members }: ClusterView): b
   );
 }
 
-/** What stands against any move. */
+/** Returns the reason why no move is possible now, or null. */
 function whyNot(
   leader: string,
   { pods, reservations }: GuardedCluster,
@@ -114,7 +119,9 @@ function whyNot(
   return `${leader} leads but does not answer (${cause}), and only the leader can hand over; if it is down, the others elect another within seconds`;
 }
 
-/** The pod that is asked for, or whom the guard would choose; throws a CommandError where it can't lead. */
+/**
+ * Returns the requested successor, or the guard's choice. Throws a CommandError if it cannot lead.
+ */
 function successorOf(
   { id: leader }: Candidate,
   to: string | null,
@@ -146,7 +153,9 @@ function unfitness(member: MemberView): string {
   return `${memberName(member)} (${learner ? 'a learner' : reason})`;
 }
 
-/** What to do where no member answers from here, as far as the guard has written down who is who. */
+/**
+ * Returns advice for when no member is reachable from here, based on the guard's recorded status.
+ */
 export function byHand(found: ChosenCluster): string {
   const { cluster, object } = found;
   const { members: recorded = [] } = shownIn(object);
@@ -159,7 +168,10 @@ export function byHand(found: ChosenCluster): string {
   return `Are its members running (${look})? If so, run this where they can be reached, such as in a pod of the cluster.`;
 }
 
-/** What can be run in the leader's pod, by what the guard has written down; empty where it has not. */
+/**
+ * Returns advice with an etcdctl command to run in the leader's pod. Empty if the recorded status
+ * lacks a leader or a healthy follower.
+ */
 export function recordedWay({ cluster: { guard }, object }: ChosenCluster): string {
   const { members: recorded = [] } = shownIn(object);
   const leader = recorded.find(({ role }) => role === 'Leader')?.pod;

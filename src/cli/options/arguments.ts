@@ -1,14 +1,20 @@
 import { parseGoDuration } from '../../webhook/server/request-timeout.ts';
 
-/** What shells are offered: one of these words, files, names of a cluster's objects, or reasons that are explained. */
+/**
+ * What shell completion offers: fixed choices, files, names of Kubernetes objects, or reasons known
+ * to `explain`.
+ */
 export interface Completable {
   readonly choices?: readonly string[];
   readonly completes?: 'files' | 'pods' | 'guards' | 'etcds' | 'reasons';
 }
 
-/** An option of a command: parsing, --help, completion and docs/command-line.md are made from it. */
+/**
+ * A command-line option. Parsing, --help, completion and docs/command-line.md are generated from
+ * it.
+ */
 export interface Option extends Completable {
-  /** `-o, --output FORMAT`; a switch takes no value, and so names none. */
+  /** For example `-o, --output FORMAT`. A boolean flag has no value placeholder. */
   readonly flags: string;
   /** `-o`, `--output` */
   readonly names: readonly string[];
@@ -17,11 +23,11 @@ export interface Option extends Completable {
   readonly takesValue: boolean;
   readonly repeatable?: true;
   readonly default?: string;
-  /** Markdown; --help leaves out links and backquotes. */
+  /** The description, in Markdown. --help strips links and backticks. */
   readonly about: string;
 }
 
-/** By flags as in `-o, --output FORMAT`, what --help says of an option, and what else there is to it. */
+/** Maps flags such as `-o, --output FORMAT` to their description and optional settings. */
 export type OptionDescriptions = Readonly<
   Record<
     string,
@@ -29,7 +35,7 @@ export type OptionDescriptions = Readonly<
   >
 >;
 
-/** Files are completed for a FILE. */
+/** Builds options from their descriptions. An option whose value is FILE completes file names. */
 export function optionsOf(described: OptionDescriptions): readonly Option[] {
   return Object.entries(described).map(([flags, one]) => {
     const [about, more] = typeof one === 'string' ? [one] : one;
@@ -41,37 +47,43 @@ export function optionsOf(described: OptionDescriptions): readonly Option[] {
   });
 }
 
-/** Each command has it. */
+/** Added to every command. */
 const HELP = optionsOf({ '-h, --help': 'this text' });
 
-/** The word behind a command; with `missing`, which is said then, it has to be there. */
+/**
+ * A positional argument. If `missing` is set, the argument is required and `missing` is the error
+ * message.
+ */
 interface Word extends Completable {
   readonly missing?: string;
   readonly repeatable?: true;
 }
 
-/** A command: what may stand behind it, and what that asks for. */
+/** The definition of a command: its options, its positional argument and how to parse them. */
 export interface Command<Config = unknown> {
-  /** What --help says; its options stand in place of the line OPTIONS. */
+  /** The --help text. The line OPTIONS is replaced by the list of options. */
   readonly help: string;
-  /** Besides --help, which each command has. */
+  /** The options other than --help. */
   readonly options: readonly Option[];
   readonly word?: Word;
-  /** What it gives counts only where there are no problems. */
+  /** Builds the configuration. The result is valid only if `args.problems` is empty afterwards. */
   readonly read: (args: Arguments) => Config;
 }
 
-/** Timers run off at once if they are to wait longer. */
+/** Node's timers fire immediately for any longer delay. */
 const LONGEST_MS = 2 ** 31 - 1;
 
-/** What stands behind a command. Reading adds to `problems` what is wrong, and goes on with something harmless. */
+/**
+ * The arguments of a command. On invalid input, getters add to `problems` and return a harmless
+ * default, so that all problems are reported together.
+ */
 export class Arguments {
   readonly options: readonly Option[];
   readonly words: readonly string[];
   readonly problems: string[] = [];
-  /** The option whose value would come next. */
+  /** The last option, if it still lacks its value. */
   unfinished: Option | null = null;
-  /** By name; empty for a switch, and where the value is missing. */
+  /** Values by option name. The list is empty for a boolean flag or a missing value. */
   readonly #values = new Map<string, string[]>();
   readonly #rest: string[];
 
@@ -95,7 +107,7 @@ export class Arguments {
     return this.options.find(({ names }) => names.includes(flag));
   }
 
-  /** `-Aw`, `-nshop`, `-o=json` */
+  /** Parses short flags such as `-Aw`, `-nshop` and `-o=json`. */
   #takeLetters(arg: string): void {
     const [, letters = ''] = /^-(=|[^=]+)/.exec(arg) ?? [];
     for (const [at, letter] of letters.split('').entries()) {
@@ -131,7 +143,10 @@ export class Arguments {
     }
   }
 
-  /** An option is no value: that was forgotten. */
+  /**
+   * Consumes the next argument as a value. Returns undefined if it is an option, which means that
+   * the value was forgotten.
+   */
   #nextValue(): string | undefined {
     const [next = '--'] = this.#rest;
     const [flag = ''] = next.split('=');
@@ -148,17 +163,17 @@ export class Arguments {
     }
   }
 
-  /** Whether the option is there, with a value or without. */
+  /** True if the option was given, with or without a value. */
   has(name: string): boolean {
     return this.#values.has(name);
   }
 
-  /** All values that are given. */
+  /** Returns all values given for the option. */
   all(name: string): readonly string[] {
     return this.#values.get(name) ?? [];
   }
 
-  /** The last value, or else the default; null: there is neither. */
+  /** Returns the last value given, otherwise the default, otherwise null. */
   value(name: string): string | null {
     return this.all(name).at(-1) ?? this.find(`--${name}`)?.default ?? null;
   }
@@ -172,7 +187,7 @@ export class Arguments {
     return found ?? choices[0];
   }
 
-  /** A Go duration or 0, in milliseconds. */
+  /** Parses the option as a Go duration or 0, and returns milliseconds. */
   duration(name: string, longest?: { readonly ms: number; readonly problem: string }): number {
     const value = this.value(name) ?? '';
     const ms = /^0(ms|s|m|h)?$/.test(value) ? 0 : parseGoDuration(value);

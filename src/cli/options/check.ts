@@ -69,7 +69,7 @@ function ofNodes(args: Arguments) {
     command: 'check-nodes' as const,
     cluster: clusterConfig(args),
     nodes: [...new Set(args.words.map((word) => nodeName(word, args)))],
-    /** null: their pods of all namespaces. */
+    /** Null means all namespaces. */
     namespace: namespaceName(args),
     via: args.choice('via', VIAS),
     output: args.choice('output', OUTPUTS),

@@ -1,20 +1,23 @@
 import type { Arguments, OptionDescriptions } from './arguments.ts';
 
-/** A null kubeconfig is looked for. */
+/** How to reach Kubernetes. If `kubeconfig` is null, the default locations are searched. */
 export interface ClusterConfig {
   readonly kind: 'cluster';
   readonly kubeconfig: string | null;
-  /** null: the current one. */
+  /** Null means the current context. */
   readonly context: string | null;
 }
 
-/** Guards from files, or from the EtcdGuards of a cluster. */
+/** Where guards come from: files, or the EtcdGuards in Kubernetes. */
 export type GuardsConfig =
   { readonly kind: 'files'; readonly files: readonly string[] } | ClusterConfig;
 
 export const VIAS = ['auto', 'direct', 'webhook'] as const;
 
-/** Who answers in a dry run; auto: etcd, and where it can't be judged from here, the API server. */
+/**
+ * How a dry run is evaluated. `auto` asks etcd directly, and falls back to the API server if that
+ * is inconclusive.
+ */
 export type Via = (typeof VIAS)[number];
 
 export const CLUSTER_OPTIONS = {
@@ -31,13 +34,13 @@ export const GUARDS_OPTIONS = {
 
 export const ALL_NAMESPACES = { '-A, --all-namespaces': 'all namespaces' };
 
-/** Of `--via WHO`; each command says itself what it does with the answers. */
+/** The shared settings of `--via WHO`. Each command supplies its own description. */
 export const VIA = { choices: VIAS, default: 'auto' };
 
-/** The word of the commands that answer for one pod. */
+/** The positional argument of commands that take one pod. */
 export const POD = { completes: 'pods', missing: 'the name of a pod is missing' } as const;
 
-/** What these commands have in common. */
+/** Parses the arguments shared by commands that take one pod. */
 export function podConfig(args: Arguments) {
   return {
     guards: guardsConfig(args),
@@ -47,7 +50,7 @@ export function podConfig(args: Arguments) {
   };
 }
 
-/** Reads where guards are from; files and options of a cluster exclude each other. */
+/** Parses where guards come from. `--guards` and the Kubernetes options are mutually exclusive. */
 export function guardsConfig(args: Arguments): GuardsConfig {
   const files = args.all('guards');
   if (files.length === 0) return clusterConfig(args);
@@ -63,10 +66,10 @@ export function clusterConfig(args: Arguments): ClusterConfig {
   return { kind: 'cluster', kubeconfig: args.value('kubeconfig'), context: args.value('context') };
 }
 
-/** What Kubernetes takes for the name of a pod. */
+/** Matches a valid pod name. */
 export const OBJECT_NAME = /^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$/;
 
-/** Reads `--namespace`; null: the kubeconfig's, or else `default`. */
+/** Parses `--namespace`. Returns null if it is not given. */
 export function namespaceName(args: Arguments): string | null {
   const namespace = args.value('namespace');
   if (namespace !== null && !OBJECT_NAME.test(namespace)) {
@@ -75,7 +78,7 @@ export function namespaceName(args: Arguments): string | null {
   return namespace;
 }
 
-/** One namespace, or all of them. */
+/** Parses `--namespace` and `--all-namespaces`, which are mutually exclusive. */
 export function namespaces(args: Arguments) {
   const namespace = namespaceName(args);
   const allNamespaces = args.has('all-namespaces');
@@ -85,7 +88,7 @@ export function namespaces(args: Arguments) {
   return { namespace, allNamespaces };
 }
 
-/** The pod of that name; null: none is named. */
+/** Validates a pod name. Returns null if none was given. */
 export function podName(name: string | null = null, { problems }: Arguments): string | null {
   if (name !== null && !OBJECT_NAME.test(name)) {
     problems.push(`'${name}' is not the name of a pod: ${nameHint(name, POD_KINDS)}`);
@@ -93,10 +96,10 @@ export function podName(name: string | null = null, { problems }: Arguments): st
   return name;
 }
 
-/** `node/NAME`, as kubectl prints it. */
+/** Matches the prefix of `node/NAME`, as kubectl prints it. */
 export const NODES = /^(nodes?|no)\//;
 
-/** The name in `node/NAME`. */
+/** Returns the name in `node/NAME`. */
 export function nodeName(word: string, { problems }: Arguments): string {
   const name = word.replace(NODES, '');
   if (name === word) problems.push(`'${word}' is no node: write node/${word}, or check it alone`);
@@ -104,7 +107,10 @@ export function nodeName(word: string, { problems }: Arguments): string {
   return name;
 }
 
-/** The EtcdGuard of that name; null: none is named. One that no object can have is merely not found. */
+/**
+ * Validates an EtcdGuard name. Returns null if none was given. Only an empty name or a slash is a
+ * usage error; other invalid names are later reported as not found.
+ */
 export function guardName(name: string | null = null, { problems }: Arguments): string | null {
   if (name === '' || name?.includes('/') === true) {
     problems.push(`'${name}' is not the name of an EtcdGuard: ${nameHint(name, GUARD_KINDS)}`);
@@ -113,10 +119,12 @@ export function guardName(name: string | null = null, { problems }: Arguments): 
 }
 
 const POD_KINDS = /^(pods?|po)$/;
-/** Also takes a name as `status -o name` and kubectl print it. */
+/** Includes the kind as `status -o name` and kubectl print it. */
 const GUARD_KINDS = /^(etcdguards?(\.etcd-guard\.io)?|eg)$/;
 
-/** Tables and refusals say NAMESPACE/NAME, kubectl KIND/NAME. */
+/**
+ * Suggests a correction for NAMESPACE/NAME (as in tables and denials) or KIND/NAME (as in kubectl).
+ */
 function nameHint(name: string, kinds: RegExp): string {
   const [, before = '', after = ''] = /^([^/]+)\/([^/]+)$/.exec(name) ?? [];
   if (OBJECT_NAME.test(after)) {

@@ -16,7 +16,7 @@ Exit codes: 0, 2 no such reason.
   word: { completes: 'reasons' },
   read: ({ words }) => ({
     command: 'explain' as const,
-    /** null: all of them. */
+    /** Null lists all reasons. */
     reason: words[0] ?? null,
   }),
 } satisfies Command;

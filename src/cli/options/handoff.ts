@@ -1,7 +1,7 @@
 import { optionsOf, type Command } from './arguments.ts';
 import { GUARDS_OPTIONS, guardName, guardsConfig, namespaceName, podName } from './cluster.ts';
 
-/** The guard makes a hand-off anew that is still in its ledger a little later. */
+/** The guard retries a hand-off that stays in its ledger much longer than this. */
 const LONGEST = {
   ms: 30_000,
   problem: '--timeout of a hand-off can be at most 30s: by then the guard would make it anew',
@@ -38,9 +38,9 @@ known, 4 no such guard or pod, 130 by Ctrl-C.
   }),
   word: { completes: 'pods' },
   read(args) {
-    /** null: whichever leads. */
+    /** Null means the current leader. */
     const pod = podName(args.words[0], args);
-    /** null: whom the guard would choose. */
+    /** Null means the successor that the guard would choose. */
     const to = podName(args.value('to'), args);
     if (pod !== null && pod === to) {
       args.problems.push(`leadership can't be moved from ${pod} to itself`);
@@ -51,7 +51,7 @@ known, 4 no such guard or pod, 130 by Ctrl-C.
       guards: guardsConfig(args),
       pod,
       to,
-      /** null: the only one there is. */
+      /** Null means the only guard in the namespace. */
       guard: guardName(args.value('guard'), args),
       namespace: namespaceName(args),
       yes: args.has('yes'),

@@ -28,7 +28,9 @@ Exit codes: 0, 2 wrong usage, 3 the API server can't be asked, 4 no etcd that ca
   read: (args) => ({
     command: 'init' as const,
     cluster: clusterConfig(args),
-    /** Of etcd clusters, of what owns their pods, or of pods; none: all that are found. */
+    /**
+     * Names of etcd clusters, of their pods' owners, or of pods. Empty means all clusters found.
+     */
     names: args.words,
     ...namespaces(args),
   }),

@@ -6,7 +6,9 @@ import { guardsConfig, OBJECT_NAME } from './cluster.ts';
 const CAPABILITIES = ['exclusive-locks', 'injection'] as const;
 const LOG_FORMATS = ['json', 'pretty'] as const;
 
-/** Something that a component of the installation turns on, by the flag of this name. */
+/**
+ * An optional feature, enabled by the flag of the same name. A kustomize component sets the flag.
+ */
 export type CapabilityName = (typeof CAPABILITIES)[number];
 
 const ON_OFF = ['on', 'off'] as const;
@@ -103,7 +105,7 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
   }),
   read(args) {
     const guards = guardsConfig(args);
-    /** Whether it is asked for; only guards from a cluster have it. */
+    /** Returns whether the flag is set. These flags cannot be combined with `--guards`. */
     const clusterSwitch = (
       name: CapabilityName | 'role-labels' | 'auto-protect' | 'auto-protect-secrets',
     ): boolean => {
@@ -117,38 +119,44 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       guards,
       listen: listenAddress(args, 'listen'),
       metricsListen: listenAddress(args, 'metrics-listen'),
-      /** null: a certificate is made: in memory with guards from files, else kept in the cluster. */
+      /**
+       * If null, a certificate is generated: in memory with guards from files, otherwise stored in
+       * a Secret.
+       */
       tls: tlsFiles(args, 'tls'),
-      /** Whose certificates callers must have, and which names; null: all clients. */
+      /** The CA and names required of client certificates. Null accepts all clients. */
       clients: clients(args),
-      /** null: plain HTTP. */
+      /** Null means plain HTTP. */
       metricsTls: tlsFiles(args, 'metrics-tls'),
-      /** null: all clients may read the metrics port. */
+      /** If null, the metrics port requires no token. */
       metricsTokenFile: args.value('metrics-token-file'),
-      /** Names of what a certificate that is kept in the cluster has to do with. */
+      /** The names of the objects involved in managing the generated certificate. */
       certificate: {
         secret: objectName(args, 'certificate-secret') ?? '',
         service: objectName(args, 'service') ?? '',
-        /** Of the ValidatingWebhookConfiguration. */
+        /** The name of the ValidatingWebhookConfiguration. */
         configuration: objectName(args, 'webhook-configuration') ?? '',
-        /** Of the Secret and the Service; null: where we run. */
+        /** The namespace of the Secret and the Service. Null means the guard's own namespace. */
         namespace: objectName(args, 'namespace'),
       },
-      /** What the etcd of this node is reached with; null: it is not asked. */
+      /** The TLS files for this node's control-plane etcd. Null if they are not configured. */
       controlPlane: controlPlane(args),
       logLevel: args.choice('log-level', LOG_LEVELS),
-      /** null: pretty on a terminal, else JSON. */
+      /** Null means pretty on a terminal and JSON otherwise. */
       logFormat: args.has('log-format') ? args.choice('log-format', LOG_FORMATS) : null,
       shutdownDelayMs: args.duration('shutdown-delay'),
       /** Whether members' pods are labelled with their role. */
       roleLabels: clusterSwitch('role-labels'),
-      /** null: only people make EtcdGuards. */
+      /** Null if auto-protect is off. */
       autoProtect: autoProtect(args, clusterSwitch('auto-protect')),
-      /** Also without `autoProtect`: the guards that it has made go on naming theirs. */
+      /**
+       * Independent of `autoProtect`, because guards that it created earlier still refer to their
+       * Secrets.
+       */
       readsAllSecrets: clusterSwitch('auto-protect-secrets'),
-      /** Whether there is a page for people at `/` of the metrics port. */
+      /** Whether the status page is served at `/` on the metrics port. */
       statusPage: args.choice('status-page', ON_OFF) === 'on',
-      /** What is answered besides deletions of etcd pods; only in a cluster. */
+      /** The enabled optional features. Always empty with guards from files. */
       capabilities: CAPABILITIES.filter(clusterSwitch),
     };
   },
@@ -190,11 +198,13 @@ function controlPlane(args: Arguments) {
   return isWhole ? { caFile, certFile, keyFile } : null;
 }
 
-/** The values of options of which all are given, or none. */
+/**
+ * Returns the values of options that must be given together, or an empty list if any is missing.
+ */
 function together(args: Arguments, names: readonly string[]): readonly string[] {
   const values = names.flatMap((name) => args.value(name) ?? []);
   if (values.length === names.length) return values;
-  // One whose value is missing is among the problems already.
+  // An option given without a value has already been reported.
   if (values.length > 0 && !names.every((name) => args.has(name))) {
     const flags = names.map((name) => `--${name}`);
     args.problems.push(`${flags.join(flags.length > 2 ? ', ' : ' and ')} go together`);
@@ -206,7 +216,7 @@ function clients(args: Arguments) {
   const caFile = args.value('client-ca');
   const names = args.all('client-name');
   if (caFile !== null) return { caFile, names };
-  // Names alone would look like access control, and be none.
+  // Without a CA, names would look like access control but enforce nothing.
   if (names.length > 0 && !args.has('client-ca')) {
     args.problems.push('--client-name needs --client-ca');
   }

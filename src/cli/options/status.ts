@@ -47,7 +47,7 @@ webhook: show what the guard has recorded, and ask the API server by a dry run, 
   read: (args) => ({
     command: 'status' as const,
     guards: guardsConfig(args),
-    /** null: all guards of the namespace. */
+    /** Null means all guards in the namespace. */
     name: guardName(args.words[0], args),
     ...namespaces(args),
     via: args.choice('via', VIAS),

@@ -4,7 +4,10 @@ import type { AllShown, Shown, ShownObject } from './shown.ts';
 
 type Facts = ReadonlyMap<string, string>;
 
-/** What differs between two looks, a sentence each: `default/etcd: leader etcd-0 (was etcd-2)`. */
+/**
+ * Describes the differences between two reports, one line each: `default/etcd: leader etcd-0 (was
+ * etcd-2)`.
+ */
 export function changesBetween(before: AllShown, after: AllShown): readonly string[] {
   const [old, now] = [factsByTitle(before), factsByTitle(after)];
   const changed = [...now].flatMap(([title, facts]) => {
@@ -19,7 +22,7 @@ export function changesBetween(before: AllShown, after: AllShown): readonly stri
 function factsByTitle({ guards, others }: AllShown): ReadonlyMap<string, Facts> {
   return new Map([
     ...guards.map((one) => [one.title, factsOfGuard(one)] as const),
-    // A guard may have the same name.
+    // Prefix the kind, because a guard may have the same name.
     ...others.map((one) => [`${one.kind.noun} ${one.title}`, factsOfOther(one)] as const),
   ]);
 }
@@ -52,18 +55,18 @@ function factsOfOther({ facts }: ShownObject): Facts {
 const POINTED_OUT_MS = 10_000;
 
 interface LeaderHistory {
-  /** The last that was known. */
+  /** The last known leader. */
   readonly leader: string | null;
   readonly from: string | null;
   readonly changedAtMs: number;
   readonly known: boolean;
 }
 
-/** Remembers who led each guard's cluster, to point out for some seconds that it has changed. */
+/** Tracks each cluster's leader, so that a change can be highlighted for a few seconds. */
 export class Leaders {
   #followed: ReadonlyMap<string, LeaderHistory> = new Map();
 
-  /** Takes in a look, made at that time of a clock that never goes back. */
+  /** Records the current leaders. `nowMs` must come from a monotonic clock. */
   observe(shown: readonly Shown[], nowMs: number): void {
     const before = this.#followed;
     this.#followed = new Map(
@@ -74,7 +77,7 @@ export class Leaders {
     );
   }
 
-  /** What to point out now, in words. */
+  /** Returns the alerts to display now. */
   news(nowMs: number): readonly string[] {
     return [...this.#followed].flatMap(([title, { leader, from, changedAtMs, known }]) => {
       if (!known && leader !== null) return [`NO LEADER CONFIRMED: ${title} (it was ${leader})`];

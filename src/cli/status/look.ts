@@ -29,15 +29,16 @@ import {
 } from './shown.ts';
 import { lastKnownNote, lastWritten, recordedNote, unseenNote } from './recorded-status.ts';
 
-/** Clusters that are asked, or pods that the API server is asked about. */
+/** Limits concurrent requests: clusters asked directly, or pods checked through the API server. */
 const AT_ONCE = 8;
 
-/** What is asked for; namespace null: all of them. */
+/** Selects the guards to show. A null namespace means all namespaces. */
 export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
 
 /**
- * Guards as they are now, and the objects of add-ons, but none where one guard is asked for. etcd is given the time that a review
- * of that many milliseconds would have, or else one that the API server sends by default.
+ * Reads the status of the guards and, unless one guard is named, the add-ons' objects. etcd gets
+ * the same time as in a review with `timeoutMs`, which defaults to the API server's default
+ * timeout.
  */
 export async function lookAtAll(
   guards: Guards,
@@ -74,7 +75,9 @@ async function look(found: GuardSnapshot, asking: Asking): Promise<Shown> {
   return { ...shown, notes };
 }
 
-/** Asks etcd from here. If no member answers, it shows what the guard has recorded, unless only etcd is to be asked. */
+/**
+ * Asks etcd directly. With `--via=auto`, falls back to the recorded status if no member answers.
+ */
 async function directly(found: GuardSnapshot, { guards, via, timeoutMs }: Asking): Promise<Shown> {
   const seen = await observe(found, { source: guards.source, timeoutMs });
   if (via !== 'auto' || !isUnheard(seen) || !hasRecord(found)) return shownObservation(seen);
@@ -89,7 +92,7 @@ async function directly(found: GuardSnapshot, { guards, via, timeoutMs }: Asking
 const ASK_THE_API_SERVER =
   'The API server can be asked instead: etcd-guard status --via=webhook, or etcd-guard check POD.';
 
-/** No member has answered, or none could be asked. */
+/** True if no member answered or none could be asked. */
 function isUnheard({ view, answers }: Observation): boolean {
   return view === null || (answers.size > 0 && heardNobody(view));
 }
@@ -103,12 +106,12 @@ async function throughWebhook(
     found.pods.map((pod) => slots.run(() => judgeByWebhook(pod, found, api))),
   );
   const why = 'etcd was not asked (--via=webhook)';
-  // One sentence on the namespace says it of all pods.
+  // If the namespace is unprotected, one note already covers all pods.
   const hint = found.unprotected === null ? whyNotJudged(pods) : [];
   return recorded(found, why, pods, hint);
 }
 
-/** Shows the status that the guard itself has written. */
+/** Builds a report from the status that the guard has written. */
 function recorded(
   found: GuardSnapshot,
   why: string,
@@ -137,7 +140,7 @@ function recorded(
   };
 }
 
-/** A status that only holds reservations, or says that no member answered, says nothing of the cluster. */
+/** True if the status describes the cluster, not just reservations or a failure to reach it. */
 function hasRecord({ object }: GuardSnapshot): boolean {
   return shownIn(object).voters !== undefined;
 }

@@ -18,7 +18,7 @@ const MEMBER_COLUMNS: readonly Column[] = [
 ];
 const SAID_COLUMNS: readonly Column[] = [POD, { title: 'MEMBER', wraps: true }, DELETE_NOW];
 
-/** The guards one below the other, then a table for each kind of the others. */
+/** Formats each guard, followed by one table per kind of add-on object. */
 export function allTables({ guards, others }: AllShown, width?: number): string {
   const last = byKind(others).map(([{ columns }, all]) => {
     const rows = all.map(({ title, facts }) => [title, ...Object.values(facts)]);
@@ -27,7 +27,7 @@ export function allTables({ guards, others }: AllShown, width?: number): string 
   return [...guards.map((one) => tables(one, width)), ...last].join('\n');
 }
 
-/** One guard for people: the cluster, its pods, and what else there is to say; no line is wider than that. */
+/** Formats a guard's summary, pods and notes within the width. */
 function tables(shown: Shown, width = Infinity): string {
   const { title, item, leaderless } = shown;
   const figures = figuresOf(item.status, leaderless);
@@ -40,7 +40,7 @@ function tables(shown: Shown, width = Infinity): string {
   return parts.filter((part) => part !== '').join('\n');
 }
 
-/** Names of pods may be long. */
+/** Builds a summary column. Only the leader column wraps, because pod names can be long. */
 function columnOf(name: string): Column {
   const title = name.toUpperCase();
   const [short = title] = title.split(' ');
@@ -53,7 +53,7 @@ function noteOn(title: string, note: string, width: number): string {
     .join('');
 }
 
-/** Empty without pods. */
+/** Formats the table of pods. Returns an empty string if there are none. */
 function podTable({ item: { pods, status }, said }: Shown, width: number): string {
   if (pods.length === 0) return '';
   if (said !== null) {
@@ -68,12 +68,12 @@ function podTable({ item: { pods, status }, said }: Shown, width: number): strin
   return table(MEMBER_COLUMNS, rows, width);
 }
 
-/** `deny (LeaderProtected)`, or `?` where that can't be told. */
+/** Returns for example `deny (LeaderProtected)`, or `?` if the verdict is unknown. */
 export function deleteNow({ decision, reason }: ShownPod): string {
   return decision === null ? '?' : verdictWords({ decision, reason });
 }
 
-/** All of it as the user has asked for; programs get the names that kubectl prints and takes. */
+/** Formats the report in the requested output format. `name` prints names as kubectl does. */
 export function printed(
   all: AllShown,
   output: ConfigOf<'status'>['output'],

@@ -3,7 +3,7 @@ import { shownIn } from '../../cluster/guards/guard-resource.ts';
 import { fieldOf, listOf, nonEmpty, recordOf, stringOf } from '../../text/json.ts';
 import { upperFirst } from '../../text/sentence.ts';
 
-/** When a client last wrote the object's status, RFC 3339; null: the API server does not say. */
+/** Returns when the status was last written (RFC 3339), or null if managedFields does not say. */
 export function lastWritten({ metadata }: StoredObject): string | null {
   const writes = listOf(fieldOf(metadata, 'managedFields')).map(recordOf);
   const times = writes
@@ -12,7 +12,10 @@ export function lastWritten({ metadata }: StoredObject): string | null {
   return nonEmpty(times.toSorted().at(-1));
 }
 
-/** Since when the voters that are shown are only those that were last known; none if they are not. */
+/**
+ * Returns a note that the voters shown come from the last known member list. Empty if none was
+ * recorded.
+ */
 export function lastKnownNote(object: StoredObject, nowMs: number): readonly string[] {
   const { voters, conditions = [] } = shownIn(object);
   const reachable = conditions.find(({ type }) => type === 'Reachable');
@@ -23,7 +26,7 @@ export function lastKnownNote(object: StoredObject, nowMs: number): readonly str
   return [`${what}, known until ${at} (${ageOf(nowMs - Date.parse(at))} ago).`];
 }
 
-/** How old a recorded status is, and what that means; `why` is the reason to show it. */
+/** Returns a note on the age of a recorded status. `why` is the reason for showing it. */
 export function recordedNote(object: StoredObject, why: string, nowMs: number): string {
   const { lastCheckTime } = shownIn(object);
   if (lastCheckTime !== undefined) {
@@ -35,10 +38,13 @@ export function recordedNote(object: StoredObject, why: string, nowMs: number): 
   return `${upperFirst(why)}. This is what the guard has recorded${age}; it records changes only.`;
 }
 
-/** Longer than guards leave it, but for thousands of them. */
+/** A running guard checks more often than this, unless it has thousands of EtcdGuards. */
 const UNSEEN_MS = 600_000;
 
-/** Says that no guard looks any more; none if one does, or is too old to say so. */
+/**
+ * Returns a warning if no guard has checked the object recently. Empty for older versions, which
+ * write no lastCheckTime.
+ */
 export function unseenNote(object: StoredObject, nowMs: number): readonly string[] {
   const { lastCheckTime } = shownIn(object);
   const ageMs = lastCheckTime === undefined ? 0 : nowMs - Date.parse(lastCheckTime);
@@ -57,7 +63,7 @@ function ageOf(ms: number): string {
   return hours < 48 ? `${hours} h` : `${Math.round(hours / 24)} days`;
 }
 
-/** The ledger of its reservations, which only the object has. */
+/** Returns the ledger field of the stored status, which an observation does not include. */
 export function ledgerIn({ status }: StoredObject): object {
   const { disruptedPods } = recordOf(status);
   return disruptedPods === undefined ? {} : { disruptedPods };

@@ -12,14 +12,13 @@ const CLEAR_BELOW = `${ESC}J`;
 
 export interface Line {
   readonly text: string;
-  /** Absent: plain. */
+  /** Unstyled if absent. */
   readonly look?: Parameters<typeof styleText>[0];
 }
 
 /**
- * Takes over the terminal for a picture that is redrawn in place, on its other screen: what was there before stays.
- * `close` gives it back, at the latest when the program is asked to stop. What is to be seen is asked for at every
- * drawing, and when the size has changed.
+ * Switches to the terminal's alternate screen and redraws it in place. `lines` is called on every
+ * draw and resize. `close`, or the stop signal, restores the original screen.
  */
 export function openScreen(
   { stop }: Pick<Streams, 'stop'>,
@@ -52,12 +51,12 @@ function picture(lines: readonly Line[], terminal: Terminal): string {
   const last: Line = { text: more.slice(0, columns), look: 'dim' };
   const shown = all.length <= rows ? all : [...all.slice(0, rows - 1), last];
   const drawn = shown.map((line) => `${CLEAR_LINE}${terminal.color ? painted(line) : line.text}`);
-  // The rest is cleared from the line below, as a full line leaves the cursor on its last letter.
+  // Clear from the next line, because after a full line the cursor stays on its last character.
   const below = shown.length < rows ? `\r\n${CLEAR_BELOW}` : '';
   return `${HOME}${drawn.join('\r\n')}${below}`;
 }
 
-/** Whether colours are wanted was asked already. */
+/** Applies the line's style. The caller has already checked that colours are enabled. */
 function painted({ text, look }: Line): string {
   return look === undefined ? text : styleText(look, text, { validateStream: false });
 }

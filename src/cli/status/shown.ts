@@ -9,7 +9,10 @@ import { sentence, upperFirst } from '../../text/sentence.ts';
 import type { Column } from '../table.ts';
 import { lastKnownNote, ledgerIn } from './recorded-status.ts';
 
-/** What a delete of one pod would get now; null: that can't be told from here. */
+/**
+ * The verdict that deleting a pod would get now. `decision` is null if it cannot be determined from
+ * here.
+ */
 export interface ShownPod {
   readonly pod: string;
   readonly decision: 'allow' | 'deny' | null;
@@ -17,7 +20,7 @@ export interface ShownPod {
   readonly message: string;
 }
 
-/** An object without its status, as `-o json` shows it: without what only the API server has a use for. */
+/** Returns the object for `-o json`, without status and managedFields. */
 export function documentOf(kind: string, object: StoredObject) {
   const { managedFields: _, ...metadata } = { managedFields: null, ...object.metadata };
   return { apiVersion: 'etcd-guard.io/v1alpha1', kind, metadata, spec: object['spec'] };
@@ -26,29 +29,29 @@ export function documentOf(kind: string, object: StoredObject) {
 /** One guard in the output of `etcd-guard status -o json`. */
 interface GuardItem extends ReturnType<typeof documentOf> {
   readonly status: ShownStatus;
-  /** `status` is what the guard itself wrote down, and why; absent: it is of this moment. */
+  /** Present if `status` is the guard's recorded status instead of a live one, with the reason. */
   readonly recorded?: { readonly lastWritten: string | null; readonly why: string };
   readonly pods: readonly ShownPod[];
 }
 
-/** A guard, and what only people are told about it. */
+/** A guard's JSON item, plus details that only the text output shows. */
 export interface Shown {
   /** `default/etcd` */
   readonly title: string;
   readonly item: GuardItem;
-  /** What each pod's member said, where that makes no cluster; null: it does. */
+  /** Each pod's answer, if the members agree on no member list. Otherwise null. */
   readonly said: ReadonlyMap<string, string> | null;
-  /** Members answer, and none names a leader. */
+  /** True if members answer but none names a leader. */
   readonly leaderless: boolean;
-  /** Sentences for below the tables. */
+  /** Notes printed below the tables. */
   readonly notes: readonly string[];
-  /** false: its cluster can't be judged. */
+  /** False if the cluster or any pod could not be judged. */
   readonly sure: boolean;
 }
 
 /** An add-on's object, which is a row in the table of its kind. */
 export interface ShownObject {
-  /** What people call one, the key of all in `-o json`, and their table. */
+  /** The kind's singular name, its key in `-o json`, and its table columns. */
   readonly kind: {
     readonly noun: string;
     readonly plural: string;
@@ -56,9 +59,9 @@ export interface ShownObject {
   };
   /** `NAMESPACE/NAME` */
   readonly title: string;
-  /** What the table shows of it, in the order of its columns; empty: there is nothing to say. */
+  /** The table cells in column order. A cell may be empty. */
   readonly facts: Readonly<Record<string, string>>;
-  /** In the output of `etcd-guard status -o json`, as it is stored. */
+  /** The stored object, as printed by `etcd-guard status -o json`. */
   readonly item: ReturnType<typeof documentOf> & { readonly status: unknown };
 }
 
@@ -87,7 +90,7 @@ export function shownObservation(seen: Observation): Shown {
   };
 }
 
-/** A row of `pods`. */
+/** Keeps only the fields that are printed in `pods`. */
 export function podStatus({ pod, decision, reason, message }: ShownPod): ShownPod {
   return { pod, decision, reason, message };
 }
@@ -117,7 +120,7 @@ function notesOn({ view, fault, status, pods }: Observation): readonly string[] 
 
 const VOTERS_SHOWN = 9;
 
-/** Why the count of healthy voters is not that of all, one sentence each. */
+/** Returns one sentence per unhealthy voter. */
 function notHealthy({ members }: ClusterView): readonly string[] {
   const sick = members.filter(({ learner, health }) => !learner && health !== 'Healthy');
   const shown = sick
@@ -127,7 +130,7 @@ function notHealthy({ members }: ClusterView): readonly string[] {
   return more > 0 ? [...shown, `And ${more} more voters are not healthy.`] : shown;
 }
 
-/** What nothing else says of a guard. */
+/** Reasons of the Accepted condition that appear nowhere else in the output. */
 const NOTED: ReadonlySet<string> = new Set([
   'Suspended',
   'NamespaceNotLabelled',
@@ -138,14 +141,14 @@ const NOTED: ReadonlySet<string> = new Set([
   'CertificatesNotChecked',
 ]);
 
-/** What is to be said of its spec. */
+/** Returns the notes about the guard's spec. */
 export function notesOnSpec({ accepted }: Pick<Observation, 'accepted'>): readonly string[] {
   return NOTED.has(accepted.reason) ? [sentence(accepted.message)] : [];
 }
 
 const REASONS_SHOWN = 3;
 
-/** Why the API server's answers leave pods unjudged, a note for each reason; none where all were judged. */
+/** Returns one note per distinct message among the pods that the API server did not judge. */
 export function whyNotJudged(pods: readonly ShownPod[]): readonly string[] {
   const unjudged = pods.filter((pod) => !isJudged(pod));
   const byMessage = Map.groupBy(unjudged, ({ message }) => message);

@@ -34,7 +34,7 @@ async function nothingFound({ name, namespace }: StatusQuery, guards: Guards): P
   return name === null ? `no EtcdGuard ${where}` : `no EtcdGuard '${name}' ${where}`;
 }
 
-/** false too if that can't be told, as with guards from files. */
+/** True if the namespace does not exist. False if that is unknown, as with guards from files. */
 async function isMissing(namespace: string | null, { api }: Guards): Promise<boolean> {
   if (namespace === null || api === null) return false;
   return api.get(NAMESPACES, namespace, READ_MS).then(

@@ -9,24 +9,28 @@ import { allTables, printed } from './output.ts';
 import { openScreen, type Line } from './screen.ts';
 import type { AllShown } from './shown.ts';
 
-/** Between two looks, so that programs get one document a second at most. */
+/** The time between polls, so that programs get at most one document per second. */
 const PAUSE_MS = 1_000;
-/** On a screen a slow look counts towards the pause, down to this. */
+/** On a terminal, the duration of a poll is subtracted from the sleep, down to this minimum. */
 const LEAST_SCREEN_PAUSE_MS = 250;
-/** The timeout of a look. A member gets three quarters of a second of it: one that hangs holds up no picture. */
+/**
+ * The timeout of a poll. A member gets 0.75 s of it, so a hung member does not delay the display.
+ */
 const WATCH_TIMEOUT_MS = 2_500;
-/** A look that takes longer is told of while it goes on, as while an API server starts. */
+/**
+ * A poll that takes longer is reported while still running, for example while an API server starts.
+ */
 const SLOW_LOOK_MS = 5_000;
-/** Only a write tells that the reader has gone, as behind `head`. */
+/** Write at least this often, because only a write detects a closed pipe, as with `head`. */
 const SIGN_OF_LIFE_MS = 10_000;
 
 interface Watching {
-  /** etcd is given the time that a review of that many milliseconds would have. */
+  /** Reads the status. etcd gets the same time as in a review with this timeout. */
   readonly look: (timeoutMs: number) => Promise<AllShown>;
   readonly first: AllShown;
 }
 
-/** Goes on until the program is asked to stop; an API server that is away for a while does not end it. */
+/** Runs until the program is stopped. Survives a temporary outage of the API server. */
 export async function watch(
   watching: Watching,
   output: ConfigOf<'status'>['output'],
@@ -37,12 +41,12 @@ export async function watch(
   return watchPrinted(watching, output, streams);
 }
 
-/** A look, or why there is none. */
+/** A report, or the failure that prevented it. */
 type Refresh =
   | { readonly shown: AllShown; readonly trouble?: never }
   | { readonly trouble: string; readonly shown?: never };
 
-/** Every second another look, until it is stopped. */
+/** Yields a poll result every second until stopped. */
 async function* looks(
   look: Watching['look'],
   { stop }: Streams,
@@ -111,8 +115,9 @@ function alert(text: string): Line {
 }
 
 /**
- * For logs, pipes and programs: everything once, then what has changed since it was last read. A table goes on in
- * lines; an empty line between two documents is part of neither.
+ * Watches without a terminal screen: prints the full report once, then the changes since the last
+ * output. Table output continues as one line per change. The heartbeat between documents is an
+ * empty line.
  */
 async function watchPrinted(
   { look, first }: Watching,
@@ -136,12 +141,12 @@ async function watchPrinted(
   }
 }
 
-/** What lines begin with; documents have no place for it. */
+/** Returns the timestamp prefix for table output. Documents have none. */
 function timeFor(output: ConfigOf<'status'>['output']): string {
   return output === 'table' ? `${new Date().toISOString()} ` : '';
 }
 
-/** Prints what has changed; empty: nothing has. */
+/** Formats the changes between two reports. Returns an empty string if there are none. */
 function newsIn(
   before: AllShown,
   now: AllShown,
@@ -157,7 +162,10 @@ function newsIn(
   return `${output === 'yaml' ? '---\n' : ''}${printed(now, output)}`;
 }
 
-/** That of the look, which a condition has, too, where its own has not been written. */
+/**
+ * Ignored when comparing, because they can hold the poll time: a condition that was never written
+ * has no time of its own.
+ */
 const TIMES: ReadonlySet<string> = new Set(['lastTransitionTime', 'lastCheckTime']);
 
 function withoutTimes({ guards, others }: AllShown): string {
@@ -167,15 +175,15 @@ function withoutTimes({ guards, others }: AllShown): string {
   );
 }
 
-/** How long something that lasts is told only once. */
+/** The interval at which a persisting error is printed again. */
 const REPEAT_MS = 10_000;
 
-/** What keeps a watch from looking: told at once, and again while it lasts, for logs and pipes. */
+/** Throttles poll errors: a new error is printed immediately, a persisting one at intervals. */
 export class Trouble {
   #told: string | null = null;
   #toldAtMs = 0;
 
-  /** Whether it is to be told now; null: there is none. */
+  /** True if the error should be printed now. Pass null after a successful poll. */
   isNews(trouble: string | null, nowMs: number): boolean {
     const isOld = trouble === this.#told && nowMs - this.#toldAtMs < REPEAT_MS;
     if (!isOld) {

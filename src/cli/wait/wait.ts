@@ -19,17 +19,20 @@ interface WaitState {
 
 const POLL_MS = 500;
 
-/** `etcd-guard wait`: looks at once, also without any time, and says what is missing whenever that has changed. */
+/**
+ * `etcd-guard wait`. Polls at least once, even with a zero timeout, and prints what it is waiting
+ * for whenever that changes.
+ */
 export const wait = command(openGuards, async (config: ConfigOf<'wait'>, guards, streams) => {
   const { pod, condition, timeoutMs } = config;
   const endsAtMs = performance.now() + timeoutMs;
-  // There will be other looks: what keeps one from being had is to be told and not waited for.
+  // The loop retries anyway, so report API failures instead of waiting them out.
   if (timeoutMs > 0) guards.api?.failFast();
   const timeUp = AbortSignal.timeout(Math.max(1, Math.ceil(timeoutMs)));
   let said = '';
   for (;;) {
     const looking = look(guards, config);
-    // null: the time was up first.
+    // Resolves with null on timeout.
     const inTime = unlessAborted(looking, timeUp).catch(() => null);
     const progress = await (timeoutMs === 0 ? looking : inTime);
     if (progress?.reached === true) {
@@ -49,7 +52,7 @@ export const wait = command(openGuards, async (config: ConfigOf<'wait'>, guards,
   }
 });
 
-/** An API server that is away for a while is one more thing to wait for. */
+/** Checks the condition once. An error, such as an API server outage, counts as "not yet". */
 async function look(guards: Guards, config: ConfigOf<'wait'>): Promise<WaitState> {
   try {
     const isHealth = config.condition === 'healthy';
@@ -59,9 +62,12 @@ async function look(guards: Guards, config: ConfigOf<'wait'>): Promise<WaitState
   }
 }
 
-/** A delete would be allowed, and not only because the policy lets go what can't be judged. */
+/**
+ * Reached if a delete would be allowed, unless only because the policy allows unverifiable
+ * deletions.
+ */
 async function deletable(guards: Guards, { pod, via }: ConfigOf<'wait'>): Promise<WaitState> {
-  // Which way it was asked does not matter here.
+  // Discard notes about falling back to the API server.
   const question = { guards, via, operation: 'delete', note: () => undefined } as const;
   const finding = await askAboutNamed(pod, question);
   const where = `in namespace ${guards.namespace}`;
@@ -70,7 +76,7 @@ async function deletable(guards: Guards, { pod, via }: ConfigOf<'wait'>): Promis
   return { reached: outcomeOf(finding) === 'allow', words: unfolded(words) };
 }
 
-/** How the pod's member is by what etcd answers from here, in whichever cluster has the pod. */
+/** Finds the pod's guard and asks etcd directly whether its member is a healthy voter. */
 export async function healthIn(
   guards: Pick<Guards, 'namespace' | 'find'>,
   pod: string,
@@ -86,7 +92,7 @@ export async function healthIn(
   return healthOf(pod, only);
 }
 
-/** The pod may be one of those that could not be read. */
+/** Describes the guards that could not be read, since the pod may belong to one of them. */
 function unread(all: readonly GuardSnapshot[]): string {
   const faults = all.flatMap(({ cluster: { guard, pods, fault } }) =>
     pods.length === 0 && fault !== undefined ? [`${guard.name}: ${fault}`] : [],
