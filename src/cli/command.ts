@@ -50,8 +50,11 @@ export function command<Config, Opened extends { close(): void }>(
   };
 }
 
+const CHECK_RIGHTS =
+  'docs/command-line.md lists the rights that you need; --context selects another user.';
 const WHAT_HELPS: Readonly<Partial<Record<ApiError['code'], string>>> = {
-  forbidden: 'docs/command-line.md lists the rights that you need; --context selects another user.',
+  forbidden: CHECK_RIGHTS,
+  unauthorized: CHECK_RIGHTS,
   'not-found': 'Is this the right cluster? --context selects another one.',
   unreachable: 'Is it up, and is it the right cluster? --context selects another one.',
   timeout: 'Try again once it answers.',

@@ -200,7 +200,7 @@ export class FakeKubernetes implements KubernetesApi {
       const before = this.#objects.get(key);
       if (before === undefined) throw new ApiError('not-found', `there is no ${plural} ${name}`);
       if (before.kind !== given.kind || before.apiVersion !== given.apiVersion) {
-        throw new ApiError('refused', 'the object does not say what it is');
+        throw new ApiError('invalid', 'the object does not say what it is');
       }
       if (before.metadata.resourceVersion !== resourceVersion || before.metadata.uid !== uid) {
         throw new ApiError('conflict', `${plural} ${name} has been modified`);
@@ -386,12 +386,12 @@ function requirementIn(part: string): LabelTest {
 }
 
 function checkedKey(key = ''): string {
-  if (key === '') throw new ApiError('refused', 'unable to parse a selector');
+  if (key === '') throw new ApiError('invalid', 'unable to parse a selector');
   for (const part of key.split('/')) checked(part.slice(0, 63));
   return key;
 }
 
 function checked(name: string): string {
   if (NAME.test(name)) return name;
-  throw new ApiError('refused', `invalid label in a selector: ${name}`);
+  throw new ApiError('invalid', `invalid label in a selector: ${name}`);
 }

@@ -68,7 +68,8 @@ export function refusal(action: ApiAction, answer: ApiReply): ApiError {
   switch (answer.status) {
     case 401: {
       const why = `the API server does not accept our credentials (${asked}: ${said})`;
-      return new ApiError('forbidden', why);
+      // Also the answer of an API server that can't check the token at the moment.
+      return new ApiError('unauthorized', why);
     }
     case 403:
       return new ApiError('forbidden', forbidden(action, said));
@@ -81,7 +82,7 @@ export function refusal(action: ApiAction, answer: ApiReply): ApiError {
     }
     default: {
       const why = `the API server refused to ${asked} with HTTP ${answer.status}: ${said}`;
-      return new ApiError('refused', why);
+      return new ApiError(INVALID_REQUEST.has(answer.status) ? 'invalid' : 'refused', why);
     }
   }
 }
@@ -127,6 +128,9 @@ export function nonsense(action: ApiAction, what: string): ApiError {
 }
 
 const LONGEST = 400;
+
+/** Bad Request, Method Not Allowed, Content Too Large, Unsupported Media Type, Unprocessable Content. */
+const INVALID_REQUEST: ReadonlySet<number> = new Set([400, 405, 413, 415, 422]);
 
 /** A foreign text made fit for a message: one line, bounded, no tokens in it. */
 export function withoutSecrets(text: string): string {

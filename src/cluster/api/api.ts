@@ -110,16 +110,37 @@ export interface WatchEvents {
   readonly onFailed: (error: ApiError) => void;
 }
 
-/** Tells whether the same request may succeed another time, with nothing changed. */
-export function mayPass({ code }: ApiError): boolean {
-  return code === 'timeout' || code === 'unreachable';
+/** Definite answers: the same request gets them again until somebody changes something. */
+const PERMANENT_CODES: ReadonlySet<ApiError['code']> = new Set([
+  'conflict',
+  'exists',
+  'forbidden',
+  'invalid',
+  'not-found',
+]);
+
+/**
+ * True if the failure may go away by itself, which holds for all that are not known to be permanent. A transient
+ * failure says nothing about the object or about our permissions, and a write may have been carried out in spite of it.
+ */
+export function isTransient({ code }: ApiError): boolean {
+  return !PERMANENT_CODES.has(code);
 }
 
 /** A request to the API server that failed, in words fit for an operator. */
 export class ApiError extends Error {
   override readonly name = 'ApiError';
+  /** `unauthorized` is HTTP 401, `invalid` a request that can never succeed, `refused` any other answer (429, 5xx). */
   readonly code:
-    'conflict' | 'not-found' | 'forbidden' | 'exists' | 'refused' | 'unreachable' | 'timeout';
+    | 'conflict'
+    | 'not-found'
+    | 'forbidden'
+    | 'exists'
+    | 'invalid'
+    | 'unauthorized'
+    | 'refused'
+    | 'unreachable'
+    | 'timeout';
 
   constructor(code: ApiError['code'], message: string, cause?: unknown) {
     super(message, { cause });

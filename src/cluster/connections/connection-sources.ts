@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { recordOf, stringOf, type Json } from '../../text/json.ts';
 import { utf8 } from '../../text/decode.ts';
-import { ApiError, mayPass, orApiError, type ApiGetter } from '../api/api.ts';
+import { ApiError, isTransient, orApiError, type ApiGetter } from '../api/api.ts';
 import { errorCode } from '../../text/error.ts';
 import { configMapsIn, secretsIn } from '../api/resources.ts';
 
@@ -25,12 +25,12 @@ export interface Sources {
 /** Says why there are no settings, in words that a refusal can repeat. */
 export class Unusable extends Error {
   override readonly name = 'Unusable';
-  /** It may pass by itself, as a slow API server does. */
-  readonly passes: boolean;
+  /** True if the cause may go away by itself, such as a slow API server. */
+  readonly isTransient: boolean;
 
-  constructor(message: string, passes = false) {
+  constructor(message: string, transient = false) {
     super(message);
-    this.passes = passes;
+    this.isTransient = transient;
   }
 }
 
@@ -56,7 +56,7 @@ export async function readSources(
   const objectOf = (source: Source): Json => {
     const object = read.get(idOf(source)) ?? null;
     if (object instanceof ApiError) {
-      throw new Unusable(`${source.title} can't be read: ${whyNot(object)}`, mayPass(object));
+      throw new Unusable(`${source.title} can't be read: ${whyNot(object)}`, isTransient(object));
     }
     if (object !== null) return object;
     const keys = sources.filter((one) => idOf(one) === idOf(source)).map(({ key }) => key);
@@ -129,7 +129,7 @@ export function nodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadN
 export function noNodeFiles(): Promise<never> {
   const message =
     'only a guard that runs on the control plane has them (the component control-plane); commands ask it with --via=webhook';
-  return Promise.reject(new ApiError('refused', message));
+  return Promise.reject(new ApiError('invalid', message));
 }
 
 /** What mostly is in the way; `etcd-guard init` knows where each distribution has its files. */
@@ -138,6 +138,16 @@ const IN_THE_WAY: Readonly<Record<string, string>> = {
     "etcd's certificates are in another folder of the node than the guard's Deployment mounts",
   EACCES: "it is not root's, or SELinux keeps the guard from it (its pod needs the type spc_t)",
 };
+
+/** The errors that last until the mount or the file changes; others, such as EMFILE and EIO, are transient. */
+const BAD_PATH: ReadonlySet<string> = new Set([
+  'ENOENT',
+  'EACCES',
+  'EPERM',
+  'EISDIR',
+  'ENOTDIR',
+  'ELOOP',
+]);
 
 async function contentOf(path: string): Promise<string> {
   try {
@@ -149,6 +159,6 @@ async function contentOf(path: string): Promise<string> {
       why === undefined
         ? ''
         : `: ${why}; apply what etcd-guard init control-plane -n kube-system prints`;
-    throw new ApiError('refused', `${path}: ${code}${advice}`);
+    throw new ApiError(BAD_PATH.has(code) ? 'invalid' : 'refused', `${path}: ${code}${advice}`);
   }
 }

@@ -17,7 +17,7 @@ import type { EtcdGuard, GuardSpec } from '../guards/guard-resource.ts';
 /** How to reach a guard's cluster now, or the words that say why that can't be told. */
 type EtcdConnection =
   | { readonly etcd: EtcdCluster; readonly fault?: never }
-  | { readonly fault: string; readonly passes: boolean; readonly etcd?: never };
+  | { readonly fault: string; readonly isTransient: boolean; readonly etcd?: never };
 
 interface PooledConnection {
   readonly settings: ConnectionSettings;
@@ -59,10 +59,10 @@ export class Connections {
   async to(guard: EtcdGuard, withinMs: number): Promise<EtcdConnection> {
     const { namespace, spec } = guard;
     if (spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE) {
-      return { fault: NOT_THERE, passes: false };
+      return { fault: NOT_THERE, isTransient: false };
     }
     if (this.#readsAllSecrets && spec.members.auth && spec.members.addresses) {
-      return { fault: NO_PASSWORD, passes: false };
+      return { fault: NO_PASSWORD, isTransient: false };
     }
     const named = sourcesNamed(namespace, spec.members);
     const all = Object.values(named).filter((source) => source !== null);
@@ -71,7 +71,8 @@ export class Connections {
       const settings = settingsFrom(spec.members, named, sources, this.#readsAllSecrets);
       return { etcd: this.#connection(guard.uid, settings, named) };
     } catch (error) {
-      if (error instanceof Unusable) return { fault: error.message, passes: error.passes };
+      if (error instanceof Unusable)
+        return { fault: error.message, isTransient: error.isTransient };
       throw error;
     }
   }

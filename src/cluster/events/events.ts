@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import { WorkQueue } from '../../sharing/work-queue.ts';
-import { ApiError, mayPass, type KubernetesApi, onApiError } from '../api/api.ts';
+import { ApiError, isTransient, type KubernetesApi, onApiError } from '../api/api.ts';
 import { eventObject, eventPatch, newEventName, type Series } from './event-object.ts';
 import { eventsIn } from '../api/resources.ts';
 
@@ -140,7 +140,7 @@ export class Events {
     } catch (error) {
       this.#failed(error);
       kept.failures += 1;
-      const isUnclear = error instanceof ApiError && mayPass(error);
+      const isUnclear = error instanceof ApiError && isTransient(error);
       // Once we are to end, there is no time for another try.
       if (isUnclear && kept.failures < ATTEMPTS && !this.#closing) return false;
       this.#drop(kept.series.newEvent);

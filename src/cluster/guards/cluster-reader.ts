@@ -8,7 +8,7 @@ import { isOfJob } from '../members/pod-facts.ts';
 import { policy } from './schema.ts';
 import {
   ApiError,
-  mayPass,
+  isTransient,
   orApiError,
   type KubernetesApi,
   type KubernetesObject,
@@ -186,7 +186,7 @@ export class ClusterReader {
       })),
       ...(connection.fault === undefined
         ? { etcd: explainingSilence(connection.etcd, explanationsOf(live, guard.spec, readAtMs)) }
-        : { etcd: UNREACHABLE, fault: connection.fault, faultPasses: connection.passes }),
+        : { etcd: UNREACHABLE, fault: connection.fault, isTransient: connection.isTransient }),
       reservations: reservationsOf(
         activeReservations(guard.ledger, reading.pods, readAtMs),
         target.uid,
@@ -275,7 +275,7 @@ export function unreadCluster({ object, guard, fault }: NamedGuard): GuardedClus
 /** A guard whose pods can't be read, for that reason. */
 export function withoutPods({ object, guard }: ReadGuard, error: ApiError): GuardedCluster {
   const fault = `its pods can't be read: ${error.message}`;
-  return { ...unreadCluster({ object, guard, fault }), faultPasses: mayPass(error) };
+  return { ...unreadCluster({ object, guard, fault }), isTransient: isTransient(error) };
 }
 
 /** Who does not know the pods must not write: all entries would look ended. */

@@ -4,7 +4,7 @@ import type { OwnReservation, NewReservation } from '../../webhook/admission/gua
 import { recordOf, type Json } from '../../text/json.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { REASONS, type Reason, type Reservation } from '../../decision/situation.ts';
-import { ApiError, mayPass, type KubernetesApi, type KubernetesObject } from '../api/api.ts';
+import { ApiError, isTransient, type KubernetesApi, type KubernetesObject } from '../api/api.ts';
 import {
   decodeGuard,
   guardsIn,
@@ -171,7 +171,7 @@ export class ResourceLedger {
 
 /** Whether the request may have been carried out all the same. */
 function isUnclear(error: unknown): boolean {
-  return error instanceof ApiError && mayPass(error);
+  return error instanceof ApiError && isTransient(error);
 }
 
 export type LedgerPod = Pick<PodSnapshot, 'uid' | 'terminating'>;

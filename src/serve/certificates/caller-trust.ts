@@ -1,5 +1,10 @@
 import type { X509Certificate } from 'node:crypto';
-import { ApiError, type KubernetesObject, type Resource } from '../../cluster/api/api.ts';
+import {
+  ApiError,
+  isTransient,
+  type KubernetesObject,
+  type Resource,
+} from '../../cluster/api/api.ts';
 import { asRecord, listOf, recordOf, stringOf, type Json } from '../../text/json.ts';
 import {
   WITHIN_MS,
@@ -187,7 +192,7 @@ class TrustingConfiguration {
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       if (error.code === 'conflict' || error.code === 'not-found') return true;
-      this.refused = error.code === 'forbidden' || error.code === 'refused';
+      this.refused = !isTransient(error);
       this.#report(error.message);
       return false;
     }

@@ -54,10 +54,10 @@ export function referenceTo({ guard, uid }: GuardedCluster): ObjectReference {
 /** Why its etcd can't be asked; null: it can. */
 export function faultOf({
   fault,
-  faultPasses = false,
-}: Pick<GuardedCluster, 'fault' | 'faultPasses'>): Obstacle | null {
+  isTransient = false,
+}: Pick<GuardedCluster, 'fault' | 'isTransient'>): Obstacle | null {
   if (fault === undefined) return null;
-  return { kind: faultPasses ? 'Unread' : 'Misconfigured', cause: fault };
+  return { kind: isTransient ? 'Unread' : 'Misconfigured', cause: fault };
 }
 
 /** One guard with its pods, as they were read for one target. */
@@ -68,7 +68,7 @@ export interface GuardedCluster {
   /** Why its cluster can't be asked, however it answers: a Secret is missing, the guard is wrong. */
   readonly fault?: string;
   /** The fault passes by itself, so the caller is told to retry. */
-  readonly faultPasses?: boolean;
+  readonly isTransient?: boolean;
   /** Its pods were read by name, so there may be more. */
   readonly mayLackPods?: boolean;
   /** None of them counts as cordoned: see `withCordons`. */

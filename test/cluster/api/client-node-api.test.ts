@@ -2,7 +2,7 @@ import { chmod, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { ApiError, type Resource } from '../../../src/cluster/api/api.ts';
+import { ApiError, isTransient, readable, type Resource } from '../../../src/cluster/api/api.ts';
 import {
   connectKubernetes,
   type KubernetesConnection,
@@ -254,7 +254,7 @@ describe('refusals', () => {
     },
     {
       says: [401, status(401, 'Unauthorized')],
-      code: 'forbidden',
+      code: 'unauthorized',
       message:
         'the API server does not accept our credentials (update etcdguards.etcd-guard.io a (status) in namespace default: Unauthorized)',
     },
@@ -313,6 +313,20 @@ describe('refusals', () => {
     const options = { subresource: 'status', withinMs: MS } as const;
     const failure = await failureOf(api.replace(GUARDS, wanted, options));
     expect({ code: failure.code, message: failure.message }).toEqual(expected);
+  });
+
+  it.each([
+    ...[302, 401, 408, 418, 429, 500, 502, 503, 504].map((code) => [code, true] as const),
+    ...[400, 403, 404, 409, 413, 422].map((code) => [code, false] as const),
+  ])('%i is transient: %s', async (code, expected) => {
+    server.handle = answers(code, status(code, 'Other'));
+    const failure = await failureOf((await open()).list(MAPS, {}, MS));
+    expect(isTransient(failure)).toBe(expected);
+  });
+
+  it('does not take a 401 for a missing permission or object', async () => {
+    server.handle = answers(401, status(401, 'Unauthorized'));
+    await expect(readable((await open()).get(MAPS, 'a', MS))).rejects.toThrow('credentials');
   });
 
   it('names all namespaces where there is no one', async () => {
@@ -581,7 +595,7 @@ echo '{"kind":"ExecCredential","status":{"token":"'$token'"}}'
     // Refused for good, it is not asked again and again.
     accept('third');
     for (let turn = 0; turn < 3; turn += 1) {
-      expect((await failureOf(api.get(MAPS, 'a', MS))).code).toBe('forbidden');
+      expect((await failureOf(api.get(MAPS, 'a', MS))).code).toBe('unauthorized');
     }
     expect(await runs()).toBe('run\nrun\n');
   });

@@ -56,6 +56,16 @@ async function faultOf(members: Readonly<Record<string, unknown>>): Promise<stri
   return (await connections.to(guard(members), 1_000)).fault;
 }
 
+test.each([
+  ['refused', true],
+  ['unauthorized', true],
+  ['timeout', true],
+  ['forbidden', false],
+] as const)('a read of a Secret that ends as %s is transient: %s', async (code, isTransient) => {
+  api.fault = () => new ApiError(code, 'no');
+  expect(await connections.to(guard({ auth: AUTH }), 1_000)).toMatchObject({ isTransient });
+});
+
 describe('what is connected with', () => {
   test('neither Secret, where the guard names none', async () => {
     expect((await connections.to(guard({}), 1_000)).etcd).toBe(made[0]?.etcd);

@@ -192,7 +192,7 @@ describe('an API server', () => {
 
   it('that refuses and takes by turns is told of once a minute', async () => {
     let turn = 0;
-    api.fault = () => ((turn += 1) % 2 === 0 ? null : new ApiError('refused', 'no'));
+    api.fault = () => ((turn += 1) % 2 === 0 ? null : new ApiError('invalid', 'no'));
     for (let at = 0; at < 100; at += 1) {
       events.recordEvent(newEvent([{ ...POD, name: `pod-${at}`, uid: `${at}` }]));
       await clock.advance(1_000);

@@ -234,8 +234,21 @@ describe('release', () => {
     expect(api.calls).toHaveLength(20);
   });
 
+  test.each(['refused', 'unauthorized'] as const)(
+    'and after a failure that is %s',
+    async (code) => {
+      const held = await reserved(handOff);
+      let failures = 3;
+      api.fault = () => (failures-- > 0 ? new ApiError(code, 'not now') : null);
+      const released = held.release();
+      await vi.advanceTimersByTimeAsync(1_000);
+      await released;
+      expect(entries()).toEqual({});
+    },
+  );
+
   test('never rejects', async () => {
-    for (const fault of [new ApiError('forbidden', 'you may not'), new ApiError('refused', 'no')]) {
+    for (const fault of [new ApiError('forbidden', 'you may not'), new ApiError('invalid', 'no')]) {
       api.fault = () => null;
       const held = await reserved(handOff);
       api.fault = () => fault;
