@@ -1,4 +1,4 @@
-import { ApiError, mayPass, orApiError } from '../../../cluster/api/api.ts';
+import { ApiError, isTransient, orApiError } from '../../../cluster/api/api.ts';
 import type { EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
 import type { RecordEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
@@ -213,7 +213,7 @@ function getGuardState(etcd: StatefulEtcd, guard: EtcdGuard, takeover: Takeover)
 /** Returns the state of an etcd whose guard could not be created. Throws if another writer was first. */
 function toCreateFailure(error: ApiError): ReconcileResult {
   if (error.code === 'conflict' || error.code === 'exists') throw error;
-  return mayPass(error)
+  return isTransient(error)
     ? { reason: 'GuardRefused', error }
     : { reason: 'GuardRefused', why: error.message };
 }
