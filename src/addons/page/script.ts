@@ -5,76 +5,76 @@
 export const SCRIPT = `(() => {
   'use strict';
   const $ = (id) => document.getElementById(id);
-  const live = $('live'), words = $('live-words'), said = $('said');
-  const STALE_MS = 5000, RETRY_MS = 3000, FLASH_MS = 2500, MOST_SAID = 4;
-  let heardAt = performance.now(), source = null, state = 'still';
+  const live = $('live'), statusText = $('live-words'), announcer = $('said');
+  const STALE_MS = 5000, RETRY_MS = 3000, FLASH_MS = 2500, MAX_ANNOUNCEMENTS = 4;
+  let lastEventAt = performance.now(), source = null, state = 'still';
 
-  // Changes what differs and nothing else: so texts stay selected, and what somebody has opened stays open.
-  function renew(old, fresh) {
-    if (old.isEqualNode(fresh)) return;
-    if (old.nodeType === Node.TEXT_NODE) { old.data = fresh.data; return; }
-    for (const { name, value } of fresh.attributes) old.setAttribute(name, value);
-    for (const name of old.getAttributeNames()) if (name !== 'open' && !fresh.hasAttribute(name)) old.removeAttribute(name);
+  // Patches only what differs, so that text selections and open details elements survive an update.
+  function patch(current, fresh) {
+    if (current.isEqualNode(fresh)) return;
+    if (current.nodeType === Node.TEXT_NODE) { current.data = fresh.data; return; }
+    for (const { name, value } of fresh.attributes) current.setAttribute(name, value);
+    for (const name of current.getAttributeNames()) if (name !== 'open' && !fresh.hasAttribute(name)) current.removeAttribute(name);
     const wanted = [...fresh.childNodes];
     for (const [index, child] of wanted.entries()) {
-      const there = old.childNodes[index] || null;
-      // Cards and pods have an id, and are the same wherever they go.
-      const same = child.id ? $(child.id) : there;
+      const existing = current.childNodes[index] || null;
+      // Cards and pod rows are matched by id, even if their position changes.
+      const same = child.id ? $(child.id) : existing;
       const kept = same?.nodeName === child.nodeName && same.id === child.id ? same : child;
-      if (kept !== child) renew(kept, child);
-      if (kept !== there) old.insertBefore(kept, there);
+      if (kept !== child) patch(kept, child);
+      if (kept !== existing) current.insertBefore(kept, existing);
     }
-    while (old.childNodes.length > wanted.length) old.lastChild.remove();
+    while (current.childNodes.length > wanted.length) current.lastChild.remove();
   }
 
-  const news = () => new Map([...document.querySelectorAll('[data-news]')].map((one) => [one, one.dataset.news]));
+  const getAnnouncements = () => new Map([...document.querySelectorAll('[data-news]')].map((element) => [element, element.dataset.news]));
 
-  function show(parts) {
-    const before = news(), active = document.activeElement;
+  function applyUpdate(parts) {
+    const before = getAnnouncements(), active = document.activeElement;
     for (const [id, markup] of Object.entries(parts)) {
       const template = document.createElement('template');
       template.innerHTML = markup;
-      renew($(id), template.content.firstElementChild);
+      patch($(id), template.content.firstElementChild);
     }
-    // It may have been moved.
+    // Moving an element drops its focus.
     if (document.activeElement !== active) active.focus({ preventScroll: true });
-    const changed = [...news()].filter(([one, text]) => text && before.has(one) && before.get(one) !== text);
-    const isStill = matchMedia('(prefers-reduced-motion: reduce)').matches;
-    for (const [one] of changed) if (!isStill && one.matches('.card')) one.animate({ boxShadow: ['0 0 0 4px var(--link)', 'none'] }, FLASH_MS);
+    const changed = [...getAnnouncements()].filter(([element, text]) => text && before.has(element) && before.get(element) !== text);
+    const reducesMotion = matchMedia('(prefers-reduced-motion: reduce)').matches;
+    for (const [element] of changed) if (!reducesMotion && element.matches('.card')) element.animate({ boxShadow: ['0 0 0 4px var(--link)', 'none'] }, FLASH_MS);
     const texts = changed.map(([, text]) => text);
-    // More can't be listened to at a time.
-    const more = texts.splice(MOST_SAID).length;
-    if (texts.length > 0) said.textContent = texts.join(' ') + (more > 0 ? ' and ' + more + ' more changes.' : '');
+    // Limit how much a screen reader announces at once.
+    const more = texts.splice(MAX_ANNOUNCEMENTS).length;
+    if (texts.length > 0) announcer.textContent = texts.join(' ') + (more > 0 ? ' and ' + more + ' more changes.' : '');
   }
 
-  function tell(next, text) {
-    if (state !== next && (next === 'stale' || state === 'stale')) said.textContent = text;
+  function setStatus(next, text) {
+    if (state !== next && (next === 'stale' || state === 'stale')) announcer.textContent = text;
     if (state !== next) live.dataset.state = state = next;
-    if (words.textContent !== text) words.textContent = text;
+    if (statusText.textContent !== text) statusText.textContent = text;
   }
 
-  function check() {
-    const silentMs = performance.now() - heardAt;
+  function checkStale() {
+    const silentMs = performance.now() - lastEventAt;
     if (silentMs < STALE_MS) return;
-    tell('stale', 'Not live: nothing heard for ' + (silentMs < 60000 ? Math.floor(silentMs / 5000) * 5 + ' s' : Math.floor(silentMs / 60000) + ' min'));
+    setStatus('stale', 'Not live: nothing heard for ' + (silentMs < 60000 ? Math.floor(silentMs / 5000) * 5 + ' s' : Math.floor(silentMs / 60000) + ' min'));
   }
 
-  function follow() {
+  function connect() {
     source = new EventSource('events' + location.search);
     source.onmessage = ({ data }) => {
-      heardAt = performance.now();
-      show(JSON.parse(data));
-      tell('live', 'Live');
+      lastEventAt = performance.now();
+      applyUpdate(JSON.parse(data));
+      setStatus('live', 'Live');
     };
     source.onerror = () => {
       if (source.readyState !== EventSource.CLOSED) return;
       source = null;
-      setTimeout(() => { if (!source) follow(); }, RETRY_MS);
+      setTimeout(() => { if (!source) connect(); }, RETRY_MS);
     };
   }
 
-  follow();
-  setInterval(check, 1000);
+  connect();
+  setInterval(checkStale, 1000);
   addEventListener('pagehide', () => source?.close());
-  addEventListener('pageshow', (event) => { if (event.persisted) follow(); });
+  addEventListener('pageshow', (event) => { if (event.persisted) connect(); });
 })();`;

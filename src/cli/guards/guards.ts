@@ -35,10 +35,7 @@ export function isGuarding({ object }: Pick<GuardSnapshot, 'object'>): boolean {
   return object.metadata.deletionTimestamp === undefined;
 }
 
-/**
- * Drops guards that are being deleted, and auto-made guards whose pods are all covered by user-made
- * guards.
- */
+/** Drops guards that are being deleted, or whose pods all belong to guards that take precedence. */
 export function guardsThatCount(found: readonly GuardSnapshot[]): readonly GuardSnapshot[] {
   const guarding = found.filter(isGuarding);
   const getGuardsFor = (pod: PodSnapshot) =>
