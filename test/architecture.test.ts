@@ -17,6 +17,7 @@ const FLOORS = [
   'etcd',
   'decision',
   'pods',
+  'objects',
   'sharing',
   'text',
 ];
@@ -140,7 +141,7 @@ describe('the layout of src', () => {
     const wrong = imports().filter(
       ({ file, target }) =>
         file.startsWith('serve/certificates/') &&
-        !/^(serve\/certificates\/.*|text\/.*|cluster\/api\/api|webhook\/server\/certificate)\.ts$/.test(
+        !/^(serve\/certificates\/.*|(text|objects)\/.*|cluster\/api\/(api|resources)|webhook\/server\/certificate)\.ts$/.test(
           target,
         ),
     );

@@ -17,13 +17,10 @@ import { until } from '../harness/until.ts';
 import { decodeGuard } from '../../src/cluster/guards/guard-resource.ts';
 import { ResourceLedger } from '../../src/cluster/guards/resource-ledger.ts';
 import { newerCrd } from '../harness/newer-crd.ts';
+import { untypedResource } from '../../src/cluster/api/resources.ts';
 
-const MAPS: Resource = { prefix: '/api/v1', plural: 'configmaps', namespace: 'default' };
-const GUARDS: Resource = {
-  prefix: '/apis/etcd-guard.io/v1alpha1',
-  plural: 'etcdguards',
-  namespace: 'default',
-};
+const MAPS: Resource = untypedResource('/api/v1', 'configmaps', 'default');
+const GUARDS: Resource = untypedResource('/apis/etcd-guard.io/v1alpha1', 'etcdguards', 'default');
 const MS = 10_000;
 const PODS = ['a', 'b'].map((uid) => ({ uid, terminating: false }));
 const RESERVATION = {

@@ -13,6 +13,7 @@ import { requirePlatform } from '../harness/platform.ts';
 import { connectProxy, socksProxy, type Proxy } from '../harness/proxies.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
+import { untypedResource } from '../../src/cluster/api/resources.ts';
 
 const CRD = fileURLToPath(new URL('../../deploy/webhook/10-crd.yaml', import.meta.url));
 /** In the API server's certificate, and known to the proxies alone. */
@@ -137,7 +138,7 @@ describe('an API server behind a proxy', () => {
     });
     if (access?.kind !== 'service-account') throw new Error('this is no pod');
     const inside = await connectKubernetes({ ...access, directory });
-    const secrets = { prefix: '/api/v1', plural: 'secrets', namespace: 'default' };
+    const secrets = untypedResource('/api/v1', 'secrets', 'default');
     await expect(inside.get(secrets, 'a', 5_000)).rejects.toThrow(
       /does not accept our credentials/,
     );

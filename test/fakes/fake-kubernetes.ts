@@ -10,6 +10,7 @@ import {
   type WriteAs,
   type WriteOptions,
 } from '../../src/cluster/api/api.ts';
+import { parseStored } from '../../src/cluster/api/objects.ts';
 
 /** One call of the port, as far as a test may want to look at it or interfere with it. */
 export interface FakeApiCall {
@@ -31,7 +32,10 @@ export type FakeApiFault =
 
 interface Seed {
   readonly kind?: string;
-  readonly metadata: Omit<ObjectMeta, 'uid' | 'resourceVersion'> & { readonly uid?: string };
+  readonly metadata: Pick<ObjectMeta, 'name' | 'namespace'> & {
+    readonly uid?: string;
+    readonly [field: string]: unknown;
+  };
   readonly [field: string]: unknown;
 }
 
@@ -124,19 +128,23 @@ export class FakeKubernetes implements KubernetesApi {
     return found;
   }
 
-  async get(resource: Resource, name: string, withinMs: number): Promise<KubernetesObject | null> {
+  async get<T extends KubernetesObject>(
+    resource: Resource<T>,
+    name: string,
+    withinMs: number,
+  ): Promise<T | null> {
     const { plural } = resource;
     return this.#serve({ verb: 'get', plural, name }, withinMs, () => {
       const found = this.#objects.get(keyOf(resource, name));
-      return found === undefined ? null : structuredClone(found);
+      return found === undefined ? null : deliver(resource, found);
     });
   }
 
-  async list(
-    resource: Resource,
-    { labelSelector = '', cached }: ListOptions,
+  async list<T extends KubernetesObject>(
+    resource: Resource<T>,
+    { labelSelector = '', cached }: ListOptions<T>,
     withinMs: number,
-  ): Promise<readonly KubernetesObject[]> {
+  ): Promise<readonly T[]> {
     const { plural } = resource;
     return this.#serve(
       { verb: 'list', plural, name: labelSelector, ...(cached && { cached }) },
@@ -146,17 +154,17 @@ export class FakeKubernetes implements KubernetesApi {
         const prefix = keyOf(resource, '');
         return [...((cached ? this.#cache : null) ?? this.#objects)]
           .filter(([key, { metadata }]) => key.startsWith(prefix) && meets(metadata.labels ?? {}))
-          .map(([, object]) => structuredClone(object));
+          .map(([, object]) => deliver(resource, object));
       },
     );
   }
 
-  async create(
-    resource: Resource,
+  async create<T extends KubernetesObject>(
+    resource: Resource<T>,
     object: unknown,
     withinMs: number,
     { dryRun = false }: WriteAs = {},
-  ): Promise<KubernetesObject> {
+  ): Promise<T> {
     const created = asObject(object);
     const { plural } = resource;
     const { name } = created.metadata;
@@ -165,7 +173,12 @@ export class FakeKubernetes implements KubernetesApi {
       if (this.#objects.has(key)) throw new ApiError('exists', `${plural} ${name} exists`);
       const uid = `uid-of-${name}-${this.#version}`;
       const next = { ...created, metadata: { ...created.metadata, uid } };
-      return dryRun ? next : this.#store(key, next);
+      return deliver(
+        resource,
+        dryRun
+          ? { ...next, metadata: { ...next.metadata, resourceVersion: '' } }
+          : this.#store(key, next),
+      );
     });
   }
 
@@ -187,11 +200,11 @@ export class FakeKubernetes implements KubernetesApi {
     });
   }
 
-  async replace(
-    resource: Resource,
-    object: KubernetesObject,
+  async replace<T extends KubernetesObject>(
+    resource: Resource<T>,
+    object: T,
     { subresource, withinMs }: WriteOptions,
-  ): Promise<KubernetesObject> {
+  ): Promise<T> {
     const given = structuredClone(object);
     const { plural } = resource;
     const { name, uid, resourceVersion } = given.metadata;
@@ -214,16 +227,16 @@ export class FakeKubernetes implements KubernetesApi {
               metadata: given.metadata,
               ...('status' in before && { status: before['status'] }),
             };
-      return this.#store(key, next);
+      return deliver(resource, this.#store(key, next));
     });
   }
 
-  async patch(
-    resource: Resource,
+  async patch<T extends KubernetesObject>(
+    resource: Resource<T>,
     name: string,
     patch: unknown,
     { subresource, withinMs }: WriteOptions,
-  ): Promise<KubernetesObject> {
+  ): Promise<T> {
     const { plural } = resource;
     const part = subresource === undefined ? {} : { subresource };
     return this.#serve({ verb: 'patch', plural, name, ...part }, withinMs, () => {
@@ -236,14 +249,14 @@ export class FakeKubernetes implements KubernetesApi {
       if (uid !== before.metadata.uid || resourceVersion !== before.metadata.resourceVersion) {
         throw new ApiError('conflict', `${plural} ${name} has been modified`);
       }
-      return this.#store(key, asObject(next));
+      return deliver(resource, this.#store(key, asObject(next)));
     });
   }
 
-  watch(
-    resource: Resource,
-    { labelSelector = '', narrowed = (object) => object }: ListOptions,
-    events: WatchEvents,
+  watch<T extends KubernetesObject>(
+    resource: Resource<T>,
+    { labelSelector = '', narrowed = (object) => object }: ListOptions<T>,
+    events: WatchEvents<T>,
   ): { stop(): void } {
     const prefix = keyOf(resource, '');
     const meets = selectorIn(labelSelector);
@@ -259,15 +272,15 @@ export class FakeKubernetes implements KubernetesApi {
       if (gone || !concerns(object)) {
         if (!known) return;
         shown.delete(uid);
-        events.onGone(structuredClone(object));
+        events.onGone(deliver(resource, object));
       } else {
         shown.add(uid);
-        events.onChanged(structuredClone(object));
+        events.onChanged(deliver(resource, object));
       }
     };
     this.#watches.add(listener);
     const all = [...this.#objects].filter(([key]) => key.startsWith(prefix));
-    const listed = all.map(([, object]) => structuredClone(object)).filter(concerns);
+    const listed = all.map(([, object]) => deliver(resource, object)).filter(concerns);
     for (const { metadata } of listed) shown.add(metadata.uid);
     events.onListed(listed.map(narrowed));
     return { stop: () => void this.#watches.delete(listener) };
@@ -301,7 +314,14 @@ export class FakeKubernetes implements KubernetesApi {
   }
 }
 
-function keyOf({ prefix, plural, namespace }: Resource, name: string): string {
+/** Returns a copy that has gone through the same check as a response of a real API server. */
+function deliver<T extends KubernetesObject>(resource: Resource<T>, object: KubernetesObject): T {
+  const parsed = parseStored(resource, structuredClone(object));
+  if (parsed === null) throw new Error('the object lacks a name, a uid or a resourceVersion');
+  return parsed;
+}
+
+function keyOf({ prefix, plural, namespace }: Omit<Resource, 'parse'>, name: string): string {
   const place = `${prefix}/${plural}/`;
   // All namespaces: every key begins like this.
   return namespace === null && name === '' ? place : `${place}${namespace ?? ''}/${name}`;

@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
 import { PodWatches } from '../../src/status/pod-watches.ts';
-import type { KubernetesObject } from '../../src/cluster/api/api.ts';
+import type {
+  KubernetesObject,
+  ListOptions,
+  Resource,
+  WatchEvents,
+} from '../../src/cluster/api/api.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import { podObject, type PodOptions } from '../fakes/kubernetes-objects.ts';
 
@@ -14,8 +19,12 @@ class Watched extends FakeKubernetes {
   readonly missing = new Set<string>();
   readonly #relists: (() => void)[] = [];
 
-  override watch(...[resource, options, events]: Parameters<FakeKubernetes['watch']>) {
-    let listed: readonly KubernetesObject[] = [];
+  override watch<T extends KubernetesObject>(
+    resource: Resource<T>,
+    options: ListOptions<T>,
+    events: WatchEvents<T>,
+  ) {
+    let listed: readonly T[] = [];
     const watch = super.watch(resource, options, {
       ...events,
       onListed: (objects) => {

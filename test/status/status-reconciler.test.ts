@@ -3,7 +3,14 @@ import { StatusReconciler, type ClusterFigures } from '../../src/status/status-r
 import { watchGuards } from '../../src/status/watched-guards.ts';
 import { viewOf } from '../../src/decision/cluster-view.ts';
 import { policy } from '../../src/cluster/guards/schema.ts';
-import { ApiError, type KubernetesObject } from '../../src/cluster/api/api.ts';
+import {
+  ApiError,
+  type KubernetesObject,
+  type ListOptions,
+  type Resource,
+  type WatchEvents,
+  type WriteOptions,
+} from '../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../src/cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../../src/cluster/guards/guard-resource.ts';
 import { LOOKS_LIKE_ETCD } from '../../src/cluster/guards/protection.ts';
@@ -201,7 +208,11 @@ function looks(): number {
 
 /** Its watches list, and never tell of a change. */
 class Deaf extends FakeKubernetes {
-  override watch(...[resource, options, events]: Parameters<FakeKubernetes['watch']>) {
+  override watch<T extends KubernetesObject>(
+    resource: Resource<T>,
+    options: ListOptions<T>,
+    events: WatchEvents<T>,
+  ) {
     const watch = super.watch(resource, options, events);
     watch.stop();
     return watch;
@@ -210,7 +221,11 @@ class Deaf extends FakeKubernetes {
 
 /** As with the CRD of an earlier version, which drops what it does not know. */
 class Pruning extends FakeKubernetes {
-  override replace(...[resource, object, options]: Parameters<FakeKubernetes['replace']>) {
+  override replace<T extends KubernetesObject>(
+    resource: Resource<T>,
+    object: T,
+    options: WriteOptions,
+  ) {
     const status: Readonly<Record<string, unknown>> = { ...Object(object['status']) };
     const { lastCheckTime: _, ...known } = status;
     return super.replace(resource, { ...object, status: known }, options);
@@ -219,7 +234,11 @@ class Pruning extends FakeKubernetes {
 
 /** Lists of namespaces never come. */
 class WithoutNamespaces extends FakeKubernetes {
-  override watch(...[resource, options, events]: Parameters<FakeKubernetes['watch']>) {
+  override watch<T extends KubernetesObject>(
+    resource: Resource<T>,
+    options: ListOptions<T>,
+    events: WatchEvents<T>,
+  ) {
     if (resource.plural === 'namespaces') return { stop: () => undefined };
     return super.watch(resource, options, events);
   }
@@ -227,7 +246,11 @@ class WithoutNamespaces extends FakeKubernetes {
 
 /** Lists of namespaces take a second. */
 class LateNamespaces extends FakeKubernetes {
-  override watch(...[resource, options, events]: Parameters<FakeKubernetes['watch']>) {
+  override watch<T extends KubernetesObject>(
+    resource: Resource<T>,
+    options: ListOptions<T>,
+    events: WatchEvents<T>,
+  ) {
     if (resource.plural !== 'namespaces') return super.watch(resource, options, events);
     let watch: { stop(): void } | null = null;
     const timer = setTimeout(() => {

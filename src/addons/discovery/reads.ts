@@ -2,6 +2,7 @@ import {
   ApiError,
   readable,
   type ApiReader,
+  type KubernetesObject,
   type ListOptions,
   type Resource,
 } from '../../cluster/api/api.ts';
@@ -18,11 +19,11 @@ export class Reads {
     this.#api = api;
   }
 
-  get(resource: Resource, name: string) {
+  get<T extends KubernetesObject>(resource: Resource<T>, name: string) {
     return this.#orNull(resource, this.#api.get(resource, name, READ_MS));
   }
 
-  list(resource: Resource, options: ListOptions = {}) {
+  list<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T> = {}) {
     return this.#orNull(resource, this.#api.list(resource, options, READ_MS));
   }
 

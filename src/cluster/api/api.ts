@@ -1,31 +1,32 @@
-/** An object as the API server sends it; its content is read by decoders, never trusted. */
-export interface KubernetesObject {
-  readonly apiVersion?: string;
-  readonly kind?: string;
+import type { AnyObject, Metadata } from '../../objects/metadata.ts';
+
+/** An object of kind T as the API server returns it: with a name, a uid and a resourceVersion. */
+export type Stored<T> = T & { readonly metadata: ObjectMeta };
+
+/** A stored object of any kind. Only its type and metadata have been checked. */
+export interface KubernetesObject extends AnyObject {
   readonly metadata: ObjectMeta;
-  readonly [field: string]: unknown;
 }
 
-export interface ObjectMeta {
+export type ObjectMeta = Metadata & {
   readonly name: string;
-  readonly namespace?: string;
   readonly uid: string;
   readonly resourceVersion: string;
-  readonly generation?: number;
-  readonly deletionTimestamp?: string;
-  readonly labels?: Readonly<Record<string, string>>;
-  readonly annotations?: Readonly<Record<string, string>>;
-}
+};
 
-/** Which objects: `/api/v1` or `/apis/GROUP/VERSION`, plural, and a namespace unless cluster-wide. */
-export interface Resource {
+/** A collection of objects of type T; resources.ts has the built-in ones. */
+export interface Resource<T extends KubernetesObject = KubernetesObject> {
+  /** `/api/v1` or `/apis/GROUP/VERSION`. */
   readonly prefix: string;
   readonly plural: string;
+  /** Null for a cluster-scoped resource, or for all namespaces. */
   readonly namespace: string | null;
+  /** Checks the fields of the kind. Every object that the API server returns goes through it. */
+  readonly parse: (object: KubernetesObject) => T;
 }
 
 /** Narrows a list; selectors in the API's text form. */
-export interface ListOptions {
+export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
   /** Of the objects nothing but their metadata is asked for. */
@@ -33,7 +34,7 @@ export interface ListOptions {
   /** From the API server's cache: answered at once, and usually milliseconds old, but there is no bound to that. */
   readonly cached?: boolean;
   /** What is kept of each object of a list, page by page: of thousands of pods all would be much. */
-  readonly narrowed?: (object: KubernetesObject) => KubernetesObject;
+  readonly narrowed?: (object: T) => T;
 }
 
 /** What of an object is written, all of it if that is not said. */
@@ -58,31 +59,35 @@ export interface WriteAs {
  */
 export interface KubernetesApi {
   /** Reads one object; null: there is no such object. */
-  get(resource: Resource, name: string, withinMs: number): Promise<KubernetesObject | null>;
-  list(
-    resource: Resource,
-    options: ListOptions,
+  get<T extends KubernetesObject>(
+    resource: Resource<T>,
+    name: string,
     withinMs: number,
-  ): Promise<readonly KubernetesObject[]>;
-  create(
-    resource: Resource,
+  ): Promise<T | null>;
+  list<T extends KubernetesObject>(
+    resource: Resource<T>,
+    options: ListOptions<T>,
+    withinMs: number,
+  ): Promise<readonly T[]>;
+  create<T extends KubernetesObject>(
+    resource: Resource<T>,
     object: unknown,
     withinMs: number,
     as?: WriteAs,
-  ): Promise<KubernetesObject>;
+  ): Promise<T>;
   /** PUT, of the whole object or of its status; conflicts and missing objects are ApiErrors. */
-  replace(
-    resource: Resource,
-    object: KubernetesObject,
+  replace<T extends KubernetesObject>(
+    resource: Resource<T>,
+    object: T,
     options: WriteOptions,
-  ): Promise<KubernetesObject>;
+  ): Promise<T>;
   /** A JSON merge patch; of the status a strategic one, for kinds that are built in: lists are merged by their keys. */
-  patch(
-    resource: Resource,
+  patch<T extends KubernetesObject>(
+    resource: Resource<T>,
     name: string,
     patch: unknown,
     options: WriteOptions,
-  ): Promise<KubernetesObject>;
+  ): Promise<T>;
   /** Deletes that very version of the object; one that is gone already is none too many. */
   delete(
     resource: Resource,
@@ -90,7 +95,11 @@ export interface KubernetesApi {
     withinMs: number,
   ): Promise<void>;
   /** Lists, then follows; reconnects by itself, relists after 410 Gone and from time to time. */
-  watch(resource: Resource, options: ListOptions, events: WatchEvents): { stop(): void };
+  watch<T extends KubernetesObject>(
+    resource: Resource<T>,
+    options: ListOptions<T>,
+    events: WatchEvents<T>,
+  ): { stop(): void };
   close(): void;
 }
 
@@ -102,10 +111,10 @@ export type ApiGetter = Pick<KubernetesApi, 'get'>;
 export type ApiReader = Pick<KubernetesApi, 'get' | 'list'>;
 
 /** What a watch tells. After `onListed` all objects that are not in it are gone. */
-export interface WatchEvents {
-  readonly onListed: (objects: readonly KubernetesObject[]) => void;
-  readonly onChanged: (object: KubernetesObject) => void;
-  readonly onGone: (object: KubernetesObject) => void;
+export interface WatchEvents<T extends KubernetesObject = KubernetesObject> {
+  readonly onListed: (objects: readonly T[]) => void;
+  readonly onChanged: (object: T) => void;
+  readonly onGone: (object: T) => void;
   /** The connection broke or could not be made; it will be tried again. */
   readonly onFailed: (error: ApiError) => void;
 }

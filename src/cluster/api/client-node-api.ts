@@ -5,7 +5,8 @@ import { CredentialSource } from './credentials.ts';
 import { discover, type ResourceDiscovery } from './discovery.ts';
 import { dryRun, dryRunAction, type DryRunAnswer, type DryRunRequest } from './dry-run.ts';
 import type { ClusterAccess } from './kube-config.ts';
-import { listAll, objectIn } from './objects.ts';
+import { listAll, objectIn, type TypedCall } from './objects.ts';
+import { untypedResource } from './resources.ts';
 import { readAnswer, Transport, type Call } from './transport.ts';
 import { Watch, WATCH_TIMING } from './watch.ts';
 
@@ -37,17 +38,19 @@ export async function connectKubernetes(
   const transport = new Transport(credentials);
   const exchange = (call: Call, withinMs: number): Promise<ApiReply> =>
     transport.within(call, withinMs, (deadline) => transport.exchange(call, deadline));
-  const write = async (call: Call, withinMs: number): Promise<KubernetesObject> =>
-    objectIn(call, await exchange(call, withinMs));
+  const write = async <T extends KubernetesObject>(
+    call: TypedCall<T>,
+    withinMs: number,
+  ): Promise<T> => objectIn(call, await exchange(call, withinMs));
   return {
     namespace: credentials.config.namespace,
     async get(resource, name, withinMs) {
-      const call: Call = { verb: 'get', resource, name };
+      const call = { verb: 'get', resource, name } as const;
       const answer = await exchange(call, withinMs);
       return saysNoSuchObject(answer, name) ? null : objectIn(call, answer);
     },
     async list(resource, options, withinMs) {
-      const call: Call = { verb: 'list', resource };
+      const call = { verb: 'list', resource } as const;
       const { objects } = await transport.within(call, withinMs, (deadline) =>
         listAll(transport, call, options, deadline),
       );
@@ -62,7 +65,7 @@ export async function connectKubernetes(
     },
     patch(resource, name, body, { subresource, withinMs, ...as }) {
       const contentType = subresource && 'application/strategic-merge-patch+json';
-      const call: Call = { verb: 'patch', resource, name, subresource, body, contentType };
+      const call = { verb: 'patch', resource, name, subresource, body, contentType } as const;
       return write({ ...call, ...queryOf(as) }, withinMs);
     },
     async delete(resource, { metadata: { name, uid, resourceVersion } }, withinMs) {
@@ -83,7 +86,7 @@ export async function connectKubernetes(
       ),
     served(group, withinMs) {
       const prefix = group === '' ? '/api/v1' : `/apis/${group}`;
-      const call: Call = { verb: 'get', resource: { prefix, plural: 'API', namespace: null } };
+      const call: Call = { verb: 'get', resource: untypedResource(prefix, 'API', null) };
       return transport.within(call, withinMs, (deadline) =>
         discover(group, async (path) => {
           const answer = await transport.exchange({ ...call, path }, deadline);

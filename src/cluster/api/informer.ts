@@ -20,10 +20,10 @@ export interface InformerEvents<T> {
 }
 
 /** Which objects are followed, and what is kept of each; null: it is as if it were not there. */
-interface InformerSource<T> {
-  readonly resource: Resource;
-  readonly options?: ListOptions;
-  readonly read: (object: KubernetesObject) => T | null;
+interface InformerSource<T, Kind extends KubernetesObject> {
+  readonly resource: Resource<Kind>;
+  readonly options?: ListOptions<Kind>;
+  readonly read: (object: Kind) => T | null;
 }
 
 interface Cached<T> {
@@ -33,9 +33,9 @@ interface Cached<T> {
 }
 
 /** Objects as a watch shows them, of which no more is kept than is needed: there may be thousands, of 10 KB each. */
-export class Informer<T> {
+export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   readonly #api: Pick<KubernetesApi, 'watch'>;
-  readonly #source: InformerSource<T>;
+  readonly #source: InformerSource<T, Kind>;
   readonly #events: InformerEvents<T>;
   /** By namespace, then by name. */
   readonly #kept = new Map<string, Map<string, Cached<T>>>();
@@ -44,7 +44,7 @@ export class Informer<T> {
 
   constructor(
     api: Pick<KubernetesApi, 'watch'>,
-    source: InformerSource<T>,
+    source: InformerSource<T, Kind>,
     events: InformerEvents<T>,
   ) {
     this.#api = api;
@@ -92,7 +92,7 @@ export class Informer<T> {
     return this.#kept.get(namespace)?.get(name)?.value ?? null;
   }
 
-  #listed(objects: readonly KubernetesObject[]): void {
+  #listed(objects: readonly Kind[]): void {
     const listed = new Set(
       objects.map(({ metadata: { namespace = '', name } }) => `${namespace}/${name}`),
     );
@@ -106,7 +106,7 @@ export class Informer<T> {
     this.#events.onListed?.();
   }
 
-  #changed(object: KubernetesObject): void {
+  #changed(object: Kind): void {
     const { namespace = '', name, uid, resourceVersion: version } = object.metadata;
     const neighbours = this.#kept.get(namespace) ?? new Map<string, Cached<T>>();
     const before = neighbours.get(name);

@@ -1,13 +1,13 @@
-import { z } from 'zod';
+import type { Lease as LeaseObject } from '../../objects/kinds.ts';
 import { WorkQueue } from '../../sharing/work-queue.ts';
-import { recordOf, type Json } from '../../text/json.ts';
 import {
   reportable,
   type ApiError,
   type KubernetesApi,
-  type KubernetesObject,
   type Resource,
+  type Stored,
 } from './api.ts';
+import { leasesIn } from './resources.ts';
 
 // client-go's leader election times, which Kubernetes' own components use.
 /** How long a lease that is not renewed keeps others out. */
@@ -32,13 +32,8 @@ interface LeaseEvents {
   readonly onFailed: (error: ApiError) => void;
 }
 
-const leaseSpec = z.object({
-  holderIdentity: z.string().nullish(),
-  leaseDurationSeconds: z.number().nullish(),
-  acquireTime: z.string().nullish(),
-  leaseTransitions: z.number().nullish(),
-});
-type LeaseSpec = z.infer<typeof leaseSpec>;
+type StoredLease = Stored<LeaseObject>;
+type LeaseSpec = NonNullable<LeaseObject['spec']>;
 
 /**
  * Leader election on a Lease of coordination.k8s.io as client-go does it: who holds it has renewed
@@ -48,7 +43,7 @@ export class Lease {
   readonly #api: KubernetesApi;
   readonly #claim: LeaseClaim;
   readonly #events: LeaseEvents;
-  readonly #place: Resource;
+  readonly #place: Resource<StoredLease>;
   readonly #queue = new WorkQueue(() => (this.#attempt = this.#try()));
   #expiry: NodeJS.Timeout | undefined;
   /** The attempt under way; it never rejects. */
@@ -59,7 +54,7 @@ export class Lease {
   /** Before the request that last renewed it; null: it is another's. */
   #renewedAt: number | null = null;
   /** As it was written last by this process. */
-  #written: KubernetesObject | null = null;
+  #written: StoredLease | null = null;
   /** The version of the Lease that was last seen, and when it was first seen. */
   #seen: { readonly version: string; readonly at: number } | null = null;
 
@@ -67,8 +62,7 @@ export class Lease {
     this.#api = api;
     this.#claim = claim;
     this.#events = events;
-    const { namespace } = claim;
-    this.#place = { prefix: '/apis/coordination.k8s.io/v1', plural: 'leases', namespace };
+    this.#place = leasesIn(claim.namespace);
   }
 
   /**
@@ -111,8 +105,7 @@ export class Lease {
     const { namespace, name, identity } = this.#claim;
     const startedAt = performance.now();
     const object = await this.#api.get(this.#place, name, this.#withinMs());
-    // One that can't be read has no holder.
-    const before = leaseSpec.safeParse(object?.['spec']).data ?? {};
+    const before = object?.spec ?? {};
     const isOwn = before.holderIdentity === identity;
     if (object !== null && !isOwn && !this.#isFree(object, before)) {
       this.#lose();
@@ -135,7 +128,7 @@ export class Lease {
   }
 
   /** Tells whether it has no holder, or one that has not renewed it in time. */
-  #isFree({ metadata }: KubernetesObject, spec: LeaseSpec): boolean {
+  #isFree({ metadata }: StoredLease, spec: LeaseSpec): boolean {
     if (!spec.holderIdentity) return true;
     const now = performance.now();
     if (this.#seen?.version !== metadata.resourceVersion) {
@@ -194,8 +187,8 @@ function renewed({ holderIdentity, acquireTime, leaseTransitions }: LeaseSpec, i
   };
 }
 
-function withSpec(object: KubernetesObject, spec: Json): KubernetesObject {
-  return { ...object, spec: { ...recordOf(object['spec']), ...spec } };
+function withSpec(object: StoredLease, spec: LeaseSpec): StoredLease {
+  return { ...object, spec: { ...object.spec, ...spec } };
 }
 
 /** metav1.MicroTime wants six digits. */

@@ -1,15 +1,13 @@
 import { z } from 'zod';
-import { parseJson, recordOf } from '../../text/json.ts';
+import { parseAnyObject, type AnyObject } from '../../objects/metadata.ts';
+import { parseJson } from '../../text/json.ts';
 import { nonsense, refusal, type ApiReply } from './api-failure.ts';
-import type { KubernetesObject, ListOptions } from './api.ts';
+import type { KubernetesObject, ListOptions, Resource } from './api.ts';
 import type { Call, CallDeadline, Query, Transport } from './transport.ts';
 
 const PAGE = '500';
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
-const objectSchema = z.object({
-  metadata: z.object({ name: z.string(), uid: z.string(), resourceVersion: z.string() }),
-});
 const listSchema = z.object({
   apiVersion: z.string().optional(),
   kind: z.string().default(''),
@@ -20,25 +18,36 @@ const listSchema = z.object({
   items: z.array(z.unknown()).nullish(),
 });
 
-/** Checks without copying, so that the parsed JSON stays, with all that we don't know of. */
-export function isObject(content: unknown): content is KubernetesObject {
-  return objectSchema.safeParse(content).success;
+/** Parses an object of a resource. Returns null if it lacks a name, a uid or a resourceVersion. */
+export function parseStored<T extends KubernetesObject>(
+  resource: Resource<T>,
+  content: unknown,
+): T | null {
+  const object = parseAnyObject(content);
+  return isStored(object) ? resource.parse(object) : null;
 }
 
-/** The object that was asked for; throws an ApiError. */
-export function objectIn(call: Call, answer: ApiReply): KubernetesObject {
-  const content = recordOf(contentOf(call, answer));
+function isStored(object: AnyObject): object is KubernetesObject {
+  const { name, uid, resourceVersion } = object.metadata ?? {};
+  return name !== undefined && uid !== undefined && resourceVersion !== undefined;
+}
+
+/** A request for objects of type T. */
+export type TypedCall<T extends KubernetesObject> = Call & { readonly resource: Resource<T> };
+
+/** Parses the object in a response. Throws an ApiError if the request failed or the response is malformed. */
+export function objectIn<T extends KubernetesObject>(call: TypedCall<T>, answer: ApiReply): T {
+  const content = contentOf(call, answer);
   if (call.query?.['dryRun'] === undefined) return checked(call, content);
-  // What was never stored has no version.
-  return checked(call, {
-    ...content,
-    metadata: { resourceVersion: '', ...recordOf(content['metadata']) },
-  });
+  // The result of a dry run was never stored, so it has no resourceVersion.
+  const object = parseAnyObject(content);
+  return checked(call, { ...object, metadata: { resourceVersion: '', ...object.metadata } });
 }
 
-function checked(call: Call, content: unknown): KubernetesObject {
-  if (isObject(content)) return content;
-  throw nonsense(call, 'no object with name, uid and resourceVersion');
+function checked<T extends KubernetesObject>(call: TypedCall<T>, content: unknown): T {
+  const object = parseStored<T>(call.resource, content);
+  if (object === null) throw nonsense(call, 'no object with name, uid and resourceVersion');
+  return object;
 }
 
 function contentOf(call: Call, answer: ApiReply): unknown {
@@ -49,19 +58,19 @@ function contentOf(call: Call, answer: ApiReply): unknown {
 }
 
 /** Objects, and the version of all that they were at. */
-export interface Listed {
-  readonly objects: readonly KubernetesObject[];
+export interface Listed<T> {
+  readonly objects: readonly T[];
   readonly resourceVersion: string;
 }
 
 /** All pages of a list; `call` says of what. */
-export async function listAll(
+export async function listAll<T extends KubernetesObject>(
   transport: Transport,
-  call: Call,
-  options: ListOptions,
+  call: TypedCall<T>,
+  options: ListOptions<T>,
   deadline: CallDeadline,
-): Promise<Listed> {
-  const objects: KubernetesObject[] = [];
+): Promise<Listed<T>> {
+  const objects: T[] = [];
   const { labelSelector, fieldSelector } = options;
   const selected = { labelSelector, fieldSelector };
   const accept = options.metadataOnly === true ? METADATA_ONLY : undefined;
@@ -85,7 +94,10 @@ export async function listAll(
 }
 
 /** `next` is empty on the last page. */
-function pageIn(call: Call, answer: ApiReply): Listed & { readonly next: string } {
+function pageIn<T extends KubernetesObject>(
+  call: TypedCall<T>,
+  answer: ApiReply,
+): Listed<T> & { readonly next: string } {
   const list = listSchema.safeParse(contentOf(call, answer)).data;
   if (list === undefined) throw nonsense(call, 'no list');
   const { apiVersion, kind, items, metadata } = list;

@@ -1,23 +1,83 @@
-import type { Resource } from './api.ts';
-import { fieldOf } from '../../text/json.ts';
+import {
+  parseBudget,
+  parseClaim,
+  parseConfigMap,
+  parseDeployment,
+  parseLease,
+  parseNamespace,
+  parseNode,
+  parseRole,
+  parseRoleBinding,
+  parseSecret,
+  parseStatefulSet,
+  parseWebhookConfiguration,
+} from '../../objects/kinds.ts';
+import type { AnyObject, OwnerReference } from '../../objects/metadata.ts';
+import { parsePod } from '../../objects/pod.ts';
+import type { Resource, Stored } from './api.ts';
 
-/* Kinds that are built into Kubernetes. A namespace of null stands for all, in lists and watches only. */
+/* The resources that are built into Kubernetes. A namespace of null means all, in lists and watches only. */
 
-export const NODES: Resource = { prefix: '/api/v1', plural: 'nodes', namespace: null };
-export const NAMESPACES: Resource = { prefix: '/api/v1', plural: 'namespaces', namespace: null };
+const CORE = '/api/v1';
+const APPS = '/apis/apps/v1';
+const RBAC = '/apis/rbac.authorization.k8s.io/v1';
+const ADMISSION = '/apis/admissionregistration.k8s.io/v1';
 
-export const podsIn = namespaced('/api/v1', 'pods');
-export const claimsIn = namespaced('/api/v1', 'persistentvolumeclaims');
-export const configMapsIn = namespaced('/api/v1', 'configmaps');
-export const secretsIn = namespaced('/api/v1', 'secrets');
-export const eventsIn = namespaced('/api/v1', 'events');
-export const statefulSetsIn = namespaced('/apis/apps/v1', 'statefulsets');
+export const NODES = defineResource(CORE, 'nodes', parseNode)(null);
+export const NAMESPACES = defineResource(CORE, 'namespaces', parseNamespace)(null);
+export const CLUSTER_ROLES = defineResource(RBAC, 'clusterroles', parseRole)(null);
+export const CLUSTER_ROLE_BINDINGS = defineResource(
+  RBAC,
+  'clusterrolebindings',
+  parseRoleBinding,
+)(null);
+export const VALIDATING_WEBHOOKS = defineResource(
+  ADMISSION,
+  'validatingwebhookconfigurations',
+  parseWebhookConfiguration,
+)(null);
+export const MUTATING_WEBHOOKS = defineResource(
+  ADMISSION,
+  'mutatingwebhookconfigurations',
+  parseWebhookConfiguration,
+)(null);
 
-/** Whether an owner is one of `statefulSetsIn`. OpenKruise has a kind of that name, whose objects would all look deleted. */
-export function isStatefulSet(owner: unknown): boolean {
-  return fieldOf(owner, 'kind') === 'StatefulSet' && fieldOf(owner, 'apiVersion') === 'apps/v1';
+export const podsIn = defineResource(CORE, 'pods', parsePod);
+export const claimsIn = defineResource(CORE, 'persistentvolumeclaims', parseClaim);
+export const configMapsIn = defineResource(CORE, 'configmaps', parseConfigMap);
+export const secretsIn = defineResource(CORE, 'secrets', parseSecret);
+export const statefulSetsIn = defineResource(APPS, 'statefulsets', parseStatefulSet);
+export const deploymentsIn = defineResource(APPS, 'deployments', parseDeployment);
+export const leasesIn = defineResource('/apis/coordination.k8s.io/v1', 'leases', parseLease);
+export const budgetsIn = defineResource('/apis/policy/v1', 'poddisruptionbudgets', parseBudget);
+export const rolesIn = defineResource(RBAC, 'roles', parseRole);
+export const roleBindingsIn = defineResource(RBAC, 'rolebindings', parseRoleBinding);
+export const eventsIn = (namespace: string | null) => untypedResource(CORE, 'events', namespace);
+
+/** Returns a resource of whose objects only the metadata is checked, such as a custom resource. */
+export function untypedResource(
+  prefix: string,
+  plural: string,
+  namespace: string | null,
+): Resource {
+  return { prefix, plural, namespace, parse: keepObject };
 }
 
-function namespaced(prefix: string, plural: string) {
-  return (namespace: string | null): Resource => ({ prefix, plural, namespace });
+const keepObject: Resource['parse'] = (object) => object;
+
+/** True for a StatefulSet of `apps/v1`. OpenKruise has a kind of the same name, whose objects would all look deleted. */
+export function isStatefulSet({ apiVersion, kind }: OwnerReference): boolean {
+  return kind === 'StatefulSet' && apiVersion === 'apps/v1';
+}
+
+function defineResource<T extends AnyObject>(
+  prefix: string,
+  plural: string,
+  parseKind: (value: unknown) => T,
+) {
+  const parse: Resource<Stored<T>>['parse'] = (object) => ({
+    ...parseKind(object),
+    metadata: object.metadata,
+  });
+  return (namespace: string | null): Resource<Stored<T>> => ({ prefix, plural, namespace, parse });
 }

@@ -1,5 +1,5 @@
 import { ExpiringCache } from '../../sharing/expiring-cache.ts';
-import type { KubernetesApi } from './api.ts';
+import type { KubernetesApi, KubernetesObject } from './api.ts';
 
 type GuardsApi = Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
 
@@ -8,13 +8,20 @@ type GuardsApi = Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
  * pods of one cluster at one moment, and decides nothing by it.
  */
 export function withSharedReads(api: GuardsApi, forMs: number): GuardsApi {
-  const gets = new ExpiringCache<ReturnType<GuardsApi['get']>>(forMs);
-  const lists = new ExpiringCache<ReturnType<GuardsApi['list']>>(forMs);
+  const gets = new ExpiringCache<Promise<KubernetesObject | null>>(forMs);
+  const lists = new ExpiringCache<Promise<readonly KubernetesObject[]>>(forMs);
+  // The caches hold objects of all kinds, so `parse` gives them their type back.
   return {
-    get: (resource, name, withinMs) =>
-      gets.get(JSON.stringify([resource, name]), () => api.get(resource, name, withinMs)),
-    list: (resource, options, withinMs) =>
-      lists.get(JSON.stringify([resource, options]), () => api.list(resource, options, withinMs)),
+    async get(resource, name, withinMs) {
+      const key = JSON.stringify([resource, name]);
+      const object = await gets.get(key, () => api.get(resource, name, withinMs));
+      return object && resource.parse(object);
+    },
+    async list(resource, options, withinMs) {
+      const key = JSON.stringify([resource, options]);
+      const objects = await lists.get(key, () => api.list(resource, options, withinMs));
+      return objects.map(resource.parse);
+    },
     replace: (...given) => api.replace(...given),
   };
 }

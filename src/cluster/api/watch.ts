@@ -4,8 +4,15 @@ import { z } from 'zod';
 import { onAbort } from '../../sharing/abort.ts';
 import { parseJson } from '../../text/json.ts';
 import { describeAction, nonsense, refusal, statusOf, withoutSecrets } from './api-failure.ts';
-import { ApiError, reportable, type ListOptions, type Resource, type WatchEvents } from './api.ts';
-import { isObject, listAll } from './objects.ts';
+import {
+  ApiError,
+  reportable,
+  type KubernetesObject,
+  type ListOptions,
+  type Resource,
+  type WatchEvents,
+} from './api.ts';
+import { listAll, parseStored } from './objects.ts';
 import { readAnswer, type Call, type Transport } from './transport.ts';
 
 /** Each pair is a range to choose from at random, so that replicas don't act in step. */
@@ -34,9 +41,9 @@ const OPEN_MS = 30_000;
 const eventSchema = z.object({ type: z.string(), object: z.unknown() });
 const bookmarkSchema = z.object({ metadata: z.object({ resourceVersion: z.string() }) });
 
-interface Watched {
-  readonly resource: Resource;
-  readonly options: ListOptions;
+interface Watched<T extends KubernetesObject> {
+  readonly resource: Resource<T>;
+  readonly options: ListOptions<T>;
   readonly timing: WatchTiming;
 }
 
@@ -45,10 +52,10 @@ interface Watched {
  * error, never lists again, drops a watch after 30 s of quiet, opens a TLS connection for each and
  * turns timestamps into Dates.
  */
-export class Watch {
+export class Watch<T extends KubernetesObject> {
   readonly #transport: Transport;
-  readonly #watched: Watched;
-  readonly #events: WatchEvents;
+  readonly #watched: Watched<T>;
+  readonly #events: WatchEvents<T>;
   readonly #stopping = new AbortController();
   readonly #stopped: AbortSignal;
   /** Where to go on; null: list first. */
@@ -57,7 +64,7 @@ export class Watch {
   /** Attempts since something last went well. */
   #attempts = 0;
 
-  constructor(transport: Transport, watched: Watched, events: WatchEvents) {
+  constructor(transport: Transport, watched: Watched<T>, events: WatchEvents<T>) {
     this.#transport = transport;
     this.#watched = watched;
     this.#events = events;
@@ -95,7 +102,7 @@ export class Watch {
 
   async #list(): Promise<void> {
     const { resource, options, timing } = this.#watched;
-    const call: Call = { verb: 'list', resource };
+    const call = { verb: 'list', resource } as const;
     try {
       const { objects, resourceVersion } = await this.#transport.within(
         call,
@@ -174,15 +181,17 @@ export class Watch {
     switch (type) {
       case 'ADDED':
       case 'MODIFIED':
-      case 'DELETED':
-        if (!isObject(object)) {
+      case 'DELETED': {
+        const stored = parseStored(this.#watched.resource, object);
+        if (stored === null) {
           return this.#listAnew(nonsense(call, `${type} with no object`));
         }
-        this.#reached(object.metadata.resourceVersion);
+        this.#reached(stored.metadata.resourceVersion);
         this.#tell(() =>
-          type === 'DELETED' ? this.#events.onGone(object) : this.#events.onChanged(object),
+          type === 'DELETED' ? this.#events.onGone(stored) : this.#events.onChanged(stored),
         );
         return;
+      }
       case 'BOOKMARK': {
         const { data } = bookmarkSchema.safeParse(object);
         if (data !== undefined) this.#reached(data.metadata.resourceVersion);

@@ -4,13 +4,14 @@ import { faultsIn, type Fault } from './faults.ts';
 import type { LabelSelector } from './label-selector.ts';
 import type { Resource } from '../api/api.ts';
 import { guardSpec, ledger, shownStatus } from './guard-resource-schema.ts';
+import { untypedResource } from '../api/resources.ts';
 
 export const API_VERSION = 'etcd-guard.io/v1alpha1';
 const KIND = 'EtcdGuard';
 
 /** EtcdGuards of one namespace, or of all (null: for lists and watches only). */
 export function guardsIn(namespace: string | null): Resource {
-  return { prefix: `/apis/${API_VERSION}`, plural: 'etcdguards', namespace };
+  return untypedResource(`/apis/${API_VERSION}`, 'etcdguards', namespace);
 }
 
 /** `spec`, defaults filled in, except for the port: absent, it is looked for in each pod. */

@@ -4,7 +4,6 @@ import { matchesLabels, unmetBy, type LabelRequirement } from './label-selector.
 import { labelSelector } from './schema.ts';
 import {
   type KubernetesObject,
-  type Resource,
   ApiError,
   onApiError,
   orApiError,
@@ -12,13 +11,7 @@ import {
   type ApiReader,
   API_MS,
 } from '../api/api.ts';
-import { NAMESPACES } from '../api/resources.ts';
-
-const WEBHOOK_CONFIGURATIONS: Resource = {
-  prefix: '/apis/admissionregistration.k8s.io/v1',
-  plural: 'validatingwebhookconfigurations',
-  namespace: null,
-};
+import { NAMESPACES, VALIDATING_WEBHOOKS } from '../api/resources.ts';
 
 /** Why deletions are not judged, and what to do, in a sentence without its full stop. */
 export interface Unprotected {
@@ -118,7 +111,7 @@ export async function readScope(
   unread: Scope['webhooks'] = [assumed(wanted)],
 ): Promise<Scope> {
   return api
-    .get(WEBHOOK_CONFIGURATIONS, configuration, API_MS)
+    .get(VALIDATING_WEBHOOKS, configuration, API_MS)
     .then((object) => scopeOf(object, configuration, wanted))
     .catch(onApiError({ configuration, webhooks: unread }, 'forbidden'));
 }
@@ -126,7 +119,7 @@ export async function readScope(
 /** Reads the scope without a name: of the standard configuration, and of all others with a webhook of ours. */
 export async function findScope(api: ApiReader): Promise<Scope> {
   const configuration = 'etcd-guard';
-  const all = await orApiError(api.list(WEBHOOK_CONFIGURATIONS, {}, API_MS));
+  const all = await orApiError(api.list(VALIDATING_WEBHOOKS, {}, API_MS));
   if (all instanceof ApiError) {
     const unread = { configuration, webhooks: [assumed('reviews')] };
     // The guard's own account, which commands in its pod have, may read its configuration alone.

@@ -1,6 +1,6 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Mount } from '../../pods/volumes.ts';
-import { fieldOf, listOf, nonEmpty, stringOf } from '../../text/json.ts';
+import { fieldOf, nonEmpty, stringOf } from '../../text/json.ts';
 import { etcdContainers } from './data-place.ts';
 import {
   ApiError,
@@ -39,11 +39,16 @@ export class ClaimReads {
     this.#claims = claimsIn(namespace);
   }
 
-  get(resource: Resource, name: string, withinMs: number): Promise<KubernetesObject | null> {
+  async get<T extends KubernetesObject>(
+    resource: Resource<T>,
+    name: string,
+    withinMs: number,
+  ): Promise<T | null> {
     const key = `${resource.plural}/${name}`;
     const found = this.#found.get(key) ?? this.#api.get(resource, name, withinMs);
     this.#found.set(key, found);
-    return found;
+    const object = await found;
+    return object && resource.parse(object);
   }
 
   /** Reads the claims of these names by one LIST, if more than one of them is new. Never rejects. */
@@ -116,7 +121,7 @@ async function whyItGoes(
   if (deletionTimestamp !== undefined) return 'which is being deleted';
   if (fieldOf(claim['status'], 'phase') === 'Lost') return 'whose volume is lost';
   // By persistentVolumeClaimRetentionPolicy the end of an owner is that of the claim.
-  const owners = listOf(fieldOf(claim.metadata, 'ownerReferences'));
+  const owners = claim.metadata.ownerReferences ?? [];
   if (owners.some((owner) => fieldOf(owner, 'kind') === 'Pod')) return 'which goes with the pod';
   for (const owner of owners.filter(isStatefulSet)) {
     const name = stringOf(fieldOf(owner, 'name'));

@@ -1,4 +1,5 @@
-import type { KubernetesApi, Resource } from '../../cluster/api/api.ts';
+import type { KubernetesApi } from '../../cluster/api/api.ts';
+import { MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS } from '../../cluster/api/resources.ts';
 import type { CertificatePlace, Registration } from './context.ts';
 
 /** So many changes are told of at once, and one more every so often. */
@@ -14,12 +15,8 @@ export function registrationsOf({
   return [{ kind, name, without: 'nothing is guarded' }, ...others];
 }
 
-export function configurationsOf({ kind }: Registration): Resource {
-  return {
-    prefix: '/apis/admissionregistration.k8s.io/v1',
-    plural: `${kind.toLowerCase()}s`,
-    namespace: null,
-  };
+export function configurationsOf({ kind }: Registration) {
+  return kind === 'ValidatingWebhookConfiguration' ? VALIDATING_WEBHOOKS : MUTATING_WEBHOOKS;
 }
 
 /**

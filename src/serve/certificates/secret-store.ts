@@ -11,6 +11,7 @@ import { messageOf } from '../../text/error.ts';
 import { WITHIN_MS, type RotatorContext } from './context.ts';
 import { certificatesIn, hasSigned, isSigningKey, pemOf } from './pem.ts';
 import { WriteBackoff } from './write-backoff.ts';
+import { secretsIn } from '../../cluster/api/resources.ts';
 
 /** The serving certificate of the Secret, and which of its authorities has signed it. */
 export interface Serving extends ServingCertificate {
@@ -133,7 +134,7 @@ export class SecretStore {
     const { namespace, secret } = context.place;
     this.named = `Secret ${namespace}/${secret}`;
     this.#context = context;
-    this.#resource = { prefix: '/api/v1', plural: 'secrets', namespace };
+    this.#resource = secretsIn(namespace);
     this.#backoff = new WriteBackoff(8, context.monotonicMs);
   }
 

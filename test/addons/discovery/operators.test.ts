@@ -52,7 +52,7 @@ describe('an operator is the account that', () => {
     const metadata = { name: 'kv', namespace: 'ops', uid: 'uid', resourceVersion: '1' };
     const reads = new Reads({
       get: async () => null,
-      list: async ({ plural }) => [{ metadata, ...stored[plural] }],
+      list: async ({ plural, parse }) => [parse({ metadata, ...stored[plural] })],
     });
     const accounts = isOne ? ['system:serviceaccount:ops:kv'] : [];
     expect(await operatorAccounts(reads, 'ops', 'example.com')).toStrictEqual(accounts);

@@ -22,13 +22,10 @@ import {
   silent,
   status,
 } from './fake-api-server.ts';
+import { untypedResource } from '../../../src/cluster/api/resources.ts';
 
-const MAPS: Resource = { prefix: '/api/v1', plural: 'configmaps', namespace: 'default' };
-const GUARDS: Resource = {
-  prefix: '/apis/etcd-guard.io/v1alpha1',
-  plural: 'etcdguards',
-  namespace: 'default',
-};
+const MAPS: Resource = untypedResource('/api/v1', 'configmaps', 'default');
+const GUARDS: Resource = untypedResource('/apis/etcd-guard.io/v1alpha1', 'etcdguards', 'default');
 const MS = 5_000;
 
 let directory: string;

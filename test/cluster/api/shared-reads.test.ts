@@ -1,17 +1,19 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { KubernetesApi, KubernetesObject } from '../../../src/cluster/api/api.ts';
 import { withSharedReads } from '../../../src/cluster/api/shared-reads.ts';
+import { untypedResource } from '../../../src/cluster/api/resources.ts';
 
-const PODS = { prefix: '/api/v1', plural: 'pods', namespace: 'default' };
+const PODS = untypedResource('/api/v1', 'pods', 'default');
 const OTHERS = { ...PODS, namespace: 'other' };
 
 /** An API that remembers what it was asked. */
 function counted(answer: () => Promise<KubernetesObject | null>) {
   const asked: string[] = [];
   const api: Pick<KubernetesApi, 'get' | 'list' | 'replace'> = {
-    get(resource, name) {
+    async get(resource, name) {
       asked.push(`get ${resource.namespace} ${name}`);
-      return answer();
+      const object = await answer();
+      return object && resource.parse(object);
     },
     async list(resource, options) {
       asked.push(`list ${resource.namespace} ${options.labelSelector}`);

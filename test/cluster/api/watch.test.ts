@@ -21,8 +21,9 @@ import {
   type Handler,
   type Received,
 } from './fake-api-server.ts';
+import { untypedResource } from '../../../src/cluster/api/resources.ts';
 
-const MAPS: Resource = { prefix: '/api/v1', plural: 'configmaps', namespace: null };
+const MAPS: Resource = untypedResource('/api/v1', 'configmaps', null);
 const QUICK: WatchTiming = { ...WATCH_TIMING, backoffMs: [1, 20] };
 
 let directory: string;

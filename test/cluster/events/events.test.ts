@@ -6,6 +6,7 @@ import { Events, MOST_WAITING } from '../../../src/cluster/events/events.ts';
 import { FakeKubernetes, type FakeApiFault } from '../../fakes/fake-kubernetes.ts';
 import { settled } from '../../sharing/fake-clock.ts';
 import { fakeTimers } from '../../sharing/fake-timers.ts';
+import { untypedResource } from '../../../src/cluster/api/resources.ts';
 
 const POD: ObjectReference = { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'p' };
 const GUARD: ObjectReference = { kind: 'EtcdGuard', namespace: 'default', name: 'etcd', uid: 'g' };
@@ -43,7 +44,7 @@ function newEvent(about: readonly ObjectReference[], message = 'words'): NewEven
 }
 
 async function stored(): Promise<readonly Readonly<Record<string, unknown>>[]> {
-  const resource = { prefix: '/api/v1', plural: 'events', namespace: 'default' };
+  const resource = untypedResource('/api/v1', 'events', 'default');
   const before = api.calls.length;
   const all = await api.list(resource, {}, 1_000);
   api.calls.length = before;

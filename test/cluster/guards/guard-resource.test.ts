@@ -53,7 +53,7 @@ const entry = {
 };
 
 test('where the API server keeps them', () => {
-  expect(guardsIn('default')).toEqual({
+  expect(guardsIn('default')).toMatchObject({
     prefix: '/apis/etcd-guard.io/v1alpha1',
     plural: 'etcdguards',
     namespace: 'default',

@@ -11,6 +11,7 @@ import {
 import { labelSelector } from '../../../src/cluster/guards/schema.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { podObject } from '../../fakes/kubernetes-objects.ts';
+import { untypedResource } from '../../../src/cluster/api/resources.ts';
 
 const labels = { app: 'etcd', tier: 'control-plane', empty: '' };
 
@@ -157,7 +158,7 @@ const anyLabels = fc.dictionary(
 );
 
 it('a selector that its schema takes has a text that the API server takes, of the same sense', async () => {
-  const pods = { prefix: '/api/v1', plural: 'pods', namespace: 'default' };
+  const pods = untypedResource('/api/v1', 'pods', 'default');
   await fc.assert(
     fc.asyncProperty(selectors, anyLabels, async (selector, given) => {
       fc.pre(labelSelector.safeParse(selector).success);

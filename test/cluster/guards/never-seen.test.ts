@@ -8,6 +8,7 @@ import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { deletion, type RequestOptions } from '../../fakes/requests.ts';
+import type { KubernetesObject, Resource, WriteOptions } from '../../../src/cluster/api/api.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const POLICY = { unknown: 'AllowUntilSeen' };
@@ -136,7 +137,11 @@ describe('a guard that has never seen a quorum', () => {
   test('judges by what etcd says where that can’t be written', async () => {
     useApi(
       new (class extends FakeKubernetes {
-        override replace(...[resource, object, options]: Parameters<FakeKubernetes['replace']>) {
+        override replace<T extends KubernetesObject>(
+          resource: Resource<T>,
+          object: T,
+          options: WriteOptions,
+        ) {
           const { quorumSeenTime: _, ...known } = { ...Object(object['status']) };
           return super.replace(resource, { ...object, status: known }, options);
         }

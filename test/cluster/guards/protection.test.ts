@@ -103,7 +103,10 @@ describe('a namespace', () => {
     const metadata = { name: 'mine', uid: 'u', resourceVersion: '1' };
     const contents = [{}, { webhooks: [{ name: 'pods.example.org' }] }, webhookObject()];
     const all = contents.map((content) => ({ ...configuration(content), metadata }));
-    const { webhooks } = await findScope({ list: async () => all, get: failing('timeout') });
+    const { webhooks } = await findScope({
+      list: async ({ parse }) => all.map(parse),
+      get: failing('timeout'),
+    });
     expect(webhooks.map(({ namespaceSelector }) => namespaceSelector)).toEqual([asShipped]);
   });
 
@@ -118,8 +121,11 @@ describe('a namespace', () => {
     ['does not come', failing('timeout'), undefined],
   ])(
     'goes by the standard configuration where none may be listed, and that %s',
-    async (_, get, reason) => {
-      const scope = await findScope({ list: failing('forbidden'), get });
+    async (_, read, reason) => {
+      const scope = await findScope({
+        list: failing('forbidden'),
+        get: ({ parse }) => read().then((object) => object && parse(object)),
+      });
       const labels = { 'etcd-guard.io/protect': 'enabled' };
       expect(unprotectedIn(scope, { name: 'shop', labels })?.reason).toBe(reason);
     },

@@ -2,13 +2,7 @@ import assert from 'node:assert/strict';
 import type { X509Certificate } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  ApiError,
-  type KubernetesApi,
-  type KubernetesObject,
-  type ListOptions,
-  type Resource,
-} from '../../../src/cluster/api/api.ts';
+import { ApiError, type KubernetesApi } from '../../../src/cluster/api/api.ts';
 import {
   certificates,
   CONFIGURATION,
@@ -61,33 +55,13 @@ class SteppedApi implements KubernetesApi {
     release?.(fault);
   }
 
-  get(resource: Resource, name: string, withinMs: number): Promise<KubernetesObject | null> {
-    return this.#step(() => this.#api.get(resource, name, withinMs));
-  }
-
-  list(
-    resource: Resource,
-    options: ListOptions,
-    withinMs: number,
-  ): Promise<readonly KubernetesObject[]> {
-    return this.#step(() => this.#api.list(resource, options, withinMs));
-  }
-
-  create(resource: Resource, object: unknown, withinMs: number): Promise<KubernetesObject> {
-    return this.#step(() => this.#api.create(resource, object, withinMs));
-  }
-
-  replace(
-    resource: Resource,
-    object: KubernetesObject,
-    options: { readonly subresource?: 'status'; readonly withinMs: number },
-  ): Promise<KubernetesObject> {
-    return this.#step(() => this.#api.replace(resource, object, options));
-  }
-
-  patch(...given: Parameters<KubernetesApi['patch']>): Promise<KubernetesObject> {
-    return this.#step(() => this.#api.patch(...given));
-  }
+  readonly get: KubernetesApi['get'] = (...args) => this.#step(() => this.#api.get(...args));
+  readonly list: KubernetesApi['list'] = (...args) => this.#step(() => this.#api.list(...args));
+  readonly create: KubernetesApi['create'] = (...args) =>
+    this.#step(() => this.#api.create(...args));
+  readonly replace: KubernetesApi['replace'] = (...args) =>
+    this.#step(() => this.#api.replace(...args));
+  readonly patch: KubernetesApi['patch'] = (...args) => this.#step(() => this.#api.patch(...args));
 
   delete(): Promise<void> {
     throw new Error('nothing is deleted');

@@ -1,20 +1,25 @@
 import { listOf, recordOf, stringOf, type Json } from '../../../text/json.ts';
 import type { Reads } from '../reads.ts';
+import type { KubernetesObject, Resource } from '../../../cluster/api/api.ts';
+import {
+  CLUSTER_ROLE_BINDINGS,
+  CLUSTER_ROLES,
+  roleBindingsIn,
+  rolesIn,
+} from '../../../cluster/api/resources.ts';
 
 /**
  * Finds the service accounts of an API group's operators: those that may update the status of its
  * objects and delete pods in the namespace.
  */
 export async function operatorAccounts(reads: Reads, namespace: string, group: string) {
-  const list = async (plural: string, place: string | null) => {
-    const resource = { prefix: '/apis/rbac.authorization.k8s.io/v1', plural, namespace: place };
-    return (await reads.list(resource)) ?? [];
-  };
+  const list = async <T extends KubernetesObject>(resource: Resource<T>) =>
+    (await reads.list(resource)) ?? [];
   const [clusterRoles, roles, ...bindings] = await Promise.all([
-    list('clusterroles', null),
-    list('roles', namespace),
-    list('clusterrolebindings', null),
-    list('rolebindings', namespace),
+    list(CLUSTER_ROLES),
+    list(rolesIn(namespace)),
+    list(CLUSTER_ROLE_BINDINGS),
+    list(roleBindingsIn(namespace)),
   ]);
   const whoMay = (right: Right): readonly string[] =>
     bindings.flat().flatMap((binding) => {

@@ -5,13 +5,14 @@ import { fieldOf, type Json } from '../../../text/json.ts';
 import type { FoundCluster } from '../clusters.ts';
 import { ENOUGH_MEMBERS } from '../peers.ts';
 import type { Reads } from '../reads.ts';
+import { budgetsIn } from '../../../cluster/api/resources.ts';
 
 /**
  * Lists a namespace's PodDisruptionBudgets. Returns null if that is forbidden, or on Kubernetes
  * 1.20, which lacks policy/v1.
  */
 export function readBudgets(reads: Reads, namespace: string) {
-  return reads.list({ prefix: '/apis/policy/v1', plural: 'poddisruptionbudgets', namespace });
+  return reads.list(budgetsIn(namespace));
 }
 
 /**

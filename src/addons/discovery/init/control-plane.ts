@@ -1,4 +1,4 @@
-import { NAMESPACES } from '../../../cluster/api/resources.ts';
+import { deploymentsIn, NAMESPACES } from '../../../cluster/api/resources.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
 import { ENOUGH_MEMBERS } from '../peers.ts';
 import type { Reads } from '../reads.ts';
@@ -8,7 +8,7 @@ import type { Protection } from './protection.ts';
 import { guardOnControlPlane, standInBudget, standInObjects } from './stand-ins.ts';
 
 const GUARD = 'etcd-guard';
-const DEPLOYMENTS = { prefix: '/apis/apps/v1', plural: 'deployments', namespace: GUARD };
+const DEPLOYMENTS = deploymentsIn(GUARD);
 
 /** Proposes the objects that protect an etcd cluster running on control-plane nodes. */
 export async function protectionOfPlane(plane: ControlPlane, reads: Reads): Promise<Protection> {

@@ -20,6 +20,7 @@ import type { FollowerContext } from '../../../status/look-follower.ts';
 import { countInjections } from './metrics.ts';
 import { ReadinessGates } from './readiness-gates.ts';
 import { ASKING, inject, type Injected, type InjectedFile } from '../inject.ts';
+import { configMapsIn } from '../../../cluster/api/resources.ts';
 
 type InjectionContext = Pick<AddOnContext, 'metrics' | 'log' | 'webhookConfiguration'> & {
   readonly api: ApiReader;
@@ -125,7 +126,7 @@ async function doubtAbout(
   api: ApiReader,
 ): Promise<readonly string[]> {
   const what = `ConfigMap ${namespace}/${configMap}`;
-  const configMaps = { prefix: '/api/v1', plural: 'configmaps', namespace };
+  const configMaps = configMapsIn(namespace);
   const found = await orApiError(api.get(configMaps, configMap, withinMs));
   if (found instanceof ApiError)
     return [`It is not known whether ${what} exists: ${found.message}`];

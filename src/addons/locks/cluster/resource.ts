@@ -7,6 +7,7 @@ import { readableFields } from '../../../cluster/guards/guard-resource.ts';
 import type { ObjectPlace } from '../change.ts';
 import { isInForce, type Lock } from '../judge.ts';
 import { lockSpec, lockStatus, readableSpec } from './schema.ts';
+import { untypedResource } from '../../../cluster/api/resources.ts';
 
 export const API_VERSION = 'etcd-guard.io/v1alpha1';
 
@@ -15,14 +16,14 @@ export const API_VERSION = 'etcd-guard.io/v1alpha1';
  * watches only.
  */
 export function locksIn(namespace: string | null): Resource {
-  return { prefix: `/apis/${API_VERSION}`, plural: 'exclusivelocks', namespace };
+  return untypedResource(`/apis/${API_VERSION}`, 'exclusivelocks', namespace);
 }
 
 /** Returns the API resource for an arbitrary namespaced object. */
 export function resourceOf(place: Omit<ObjectPlace, 'name'>): Resource {
   const { group, version, resource, namespace } = place;
   const prefix = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
-  return { prefix, plural: resource, namespace };
+  return untypedResource(prefix, resource, namespace);
 }
 
 /** `status` of an ExclusiveLock. */

@@ -2,7 +2,12 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Metrics } from '../../../../src/telemetry/metrics.ts';
 import { serveInjection } from '../../../../src/addons/injection/cluster/webhook.ts';
-import { ApiError } from '../../../../src/cluster/api/api.ts';
+import {
+  ApiError,
+  type KubernetesObject,
+  type ListOptions,
+  type Resource,
+} from '../../../../src/cluster/api/api.ts';
 import { AUTO_MADE } from '../../../../src/cluster/guards/auto-made.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
@@ -127,10 +132,13 @@ describe('a pod that asks', () => {
   test('is asked for in its own namespace, and waits for no longer than it may', async () => {
     const asked: unknown[] = [];
     class Api extends FakeKubernetes {
-      override list(...given: Parameters<FakeKubernetes['list']>) {
-        const [{ namespace }, , withinMs] = given;
-        asked.push({ namespace, withinMs });
-        return super.list(...given);
+      override list<T extends KubernetesObject>(
+        resource: Resource<T>,
+        options: ListOptions<T>,
+        withinMs: number,
+      ) {
+        asked.push({ namespace: resource.namespace, withinMs });
+        return super.list(resource, options, withinMs);
       }
     }
     const { reply } = await answered(review({ namespace: 'other' }), new Api(GUARD));

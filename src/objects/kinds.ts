@@ -1,0 +1,153 @@
+import type {
+  V1ConfigMap,
+  V1DeleteOptions,
+  V1Deployment,
+  V1Eviction,
+  V1Lease,
+  V1MutatingWebhookConfiguration,
+  V1Namespace,
+  V1Node,
+  V1PersistentVolumeClaim,
+  V1PodDisruptionBudget,
+  V1Role,
+  V1RoleBinding,
+  V1Secret,
+  V1StatefulSet,
+  V1ValidatingWebhookConfiguration,
+} from '@kubernetes/client-node';
+import { common, labelSelector, metadata } from './metadata.ts';
+import { condition, podSpec } from './pod.ts';
+import { buildParser, type Checked, type Shape } from './shape.ts';
+
+/* The built-in kinds other than Pod. To read another field, add it to the shape of its kind. */
+
+const template = { metadata, spec: podSpec } as const;
+
+const statefulSet = {
+  ...common,
+  spec: {
+    replicas: 'number',
+    ordinals: { start: 'number' },
+    selector: labelSelector,
+    serviceName: 'string',
+    template,
+    updateStrategy: { type: 'string' },
+    volumeClaimTemplates: [{ metadata }],
+    persistentVolumeClaimRetentionPolicy: { whenDeleted: 'string', whenScaled: 'string' },
+  },
+  status: {},
+} as const satisfies Shape<V1StatefulSet>;
+export type StatefulSet = Checked<V1StatefulSet, typeof statefulSet>;
+export const parseStatefulSet = buildParser<StatefulSet>(statefulSet);
+
+const deployment = { ...common, spec: { template } } as const satisfies Shape<V1Deployment>;
+export type Deployment = Checked<V1Deployment, typeof deployment>;
+export const parseDeployment = buildParser<Deployment>(deployment);
+
+const claim = {
+  ...common,
+  spec: { volumeName: 'string' },
+  status: { phase: 'string' },
+} as const satisfies Shape<V1PersistentVolumeClaim>;
+export type PersistentVolumeClaim = Checked<V1PersistentVolumeClaim, typeof claim>;
+export const parseClaim = buildParser<PersistentVolumeClaim>(claim);
+
+const node = {
+  ...common,
+  spec: { unschedulable: 'boolean', taints: [{ key: 'string!' }] },
+  status: {
+    conditions: [condition],
+    addresses: [{ type: 'string!', address: 'string!' }],
+    nodeInfo: { kubeletVersion: 'string!' },
+  },
+} as const satisfies Shape<V1Node>;
+export type Node = Checked<V1Node, typeof node>;
+export const parseNode = buildParser<Node>(node);
+
+const namespace = common satisfies Shape<V1Namespace>;
+export type Namespace = Checked<V1Namespace, typeof namespace>;
+export const parseNamespace = buildParser<Namespace>(namespace);
+
+const secret = { ...common, type: 'string', data: 'strings' } as const satisfies Shape<V1Secret>;
+export type Secret = Checked<V1Secret, typeof secret>;
+export const parseSecret = buildParser<Secret>(secret);
+
+const configMap = {
+  ...common,
+  data: 'strings',
+  binaryData: 'strings',
+} as const satisfies Shape<V1ConfigMap>;
+export type ConfigMap = Checked<V1ConfigMap, typeof configMap>;
+export const parseConfigMap = buildParser<ConfigMap>(configMap);
+
+const lease = {
+  ...common,
+  spec: {
+    holderIdentity: 'string',
+    leaseDurationSeconds: 'number',
+    acquireTime: 'string',
+    renewTime: 'string',
+    leaseTransitions: 'number',
+  },
+} as const satisfies Shape<V1Lease>;
+export type Lease = Checked<V1Lease, typeof lease>;
+export const parseLease = buildParser<Lease>(lease);
+
+const webhookConfiguration = {
+  ...common,
+  webhooks: [
+    {
+      name: 'string!',
+      clientConfig: {
+        caBundle: 'string',
+        url: 'string',
+        service: { namespace: 'string!', name: 'string!', path: 'string' },
+      },
+    },
+  ],
+} as const satisfies Shape<V1ValidatingWebhookConfiguration> &
+  Shape<V1MutatingWebhookConfiguration>;
+/** A validating or a mutating one. */
+export type WebhookConfiguration = Checked<
+  V1ValidatingWebhookConfiguration,
+  typeof webhookConfiguration
+>;
+export const parseWebhookConfiguration = buildParser<WebhookConfiguration>(webhookConfiguration);
+
+const budget = {
+  ...common,
+  spec: { selector: labelSelector },
+} as const satisfies Shape<V1PodDisruptionBudget>;
+export type PodDisruptionBudget = Checked<V1PodDisruptionBudget, typeof budget>;
+export const parseBudget = buildParser<PodDisruptionBudget>(budget);
+
+const role = {
+  ...common,
+  rules: [{ apiGroups: ['string'], resources: ['string'], verbs: ['string'] }],
+} as const satisfies Shape<V1Role>;
+/** A Role or a ClusterRole. */
+export type Role = Checked<V1Role, typeof role>;
+export const parseRole = buildParser<Role>(role);
+
+const roleBinding = {
+  ...common,
+  roleRef: { kind: 'string!', name: 'string!' },
+  subjects: [{ kind: 'string!', name: 'string!', namespace: 'string' }],
+} as const satisfies Shape<V1RoleBinding>;
+/** A RoleBinding or a ClusterRoleBinding. */
+export type RoleBinding = Checked<V1RoleBinding, typeof roleBinding>;
+export const parseRoleBinding = buildParser<RoleBinding>(roleBinding);
+
+const deleteOptions = {
+  dryRun: ['string'],
+  gracePeriodSeconds: 'number',
+  orphanDependents: 'boolean',
+  propagationPolicy: 'string',
+  preconditions: { uid: 'string' },
+} as const satisfies Shape<V1DeleteOptions>;
+export type DeleteOptions = Checked<V1DeleteOptions, typeof deleteOptions>;
+export const parseDeleteOptions = buildParser<DeleteOptions>(deleteOptions);
+
+const eviction = { ...common, deleteOptions } as const satisfies Shape<V1Eviction>;
+export type Eviction = Checked<V1Eviction, typeof eviction>;
+export const parseEviction = buildParser<Eviction>(eviction);

@@ -1,0 +1,133 @@
+import { asRecord, NOTHING, type Json } from '../text/json.ts';
+
+/** A type of client-node as it is in JSON: read-only, with timestamps as strings. For objects that we build. */
+export type Wire<T> = T extends Date
+  ? string
+  : T extends readonly (infer Item)[]
+    ? readonly Wire<Item>[]
+    : T extends object
+      ? { readonly [Key in keyof T as WireName<Key>]: Wire<T[Key]> }
+      : T;
+
+/** client-node's generator puts an underscore before reserved words: `_default`, `_from`, `_continue`. */
+type WireName<Key> = Key extends `_${infer Name}` ? Name : Key;
+
+/**
+ * Lists some fields of a client-node type, each with its JSON type. A field that T does not have, or has with
+ * another type, does not compile. `string!` is a string that T requires, `strings` a map such as labels.
+ */
+export type Shape<T> = WireShape<Wire<T>>;
+
+type WireShape<T> = unknown extends T
+  ? 'unknown'
+  : T extends string | number | boolean
+    ? ScalarShape<T>
+    : T extends readonly (infer Item)[]
+      ? readonly [WireShape<Item>]
+      : string extends keyof T
+        ? 'strings'
+        : { readonly [Key in keyof T]?: FieldShape<T[Key]> };
+
+type ScalarShape<T> = T extends string ? 'string' : T extends number ? 'number' : 'boolean';
+
+type FieldShape<T> = unknown extends T
+  ? 'unknown'
+  : [T] extends [string]
+    ? 'string!'
+    : WireShape<NonNullable<T>>;
+
+/**
+ * A client-node type, reduced to the fields that a shape lists: a field that is not checked can't be read.
+ * Only `string!` fields are always present.
+ */
+export type Checked<T, S> = WireChecked<Wire<T>, S>;
+
+type WireChecked<T, S> = S extends 'unknown'
+  ? unknown
+  : S extends string
+    ? T
+    : S extends readonly [infer ItemShape]
+      ? readonly WireChecked<T extends readonly (infer Item)[] ? Item : never, ItemShape>[]
+      : { readonly [Key in RequiredKeys<S>]: string } & {
+          readonly [Key in keyof T as Exclude<Key & keyof S, RequiredKeys<S>>]?: WireChecked<
+            NonNullable<T[Key]>,
+            S[Key & keyof S]
+          >;
+        };
+
+type RequiredKeys<S> = { [Key in keyof S]: S[Key] extends 'string!' ? Key : never }[keyof S];
+
+type AnyShape =
+  | 'string'
+  | 'string!'
+  | 'strings'
+  | 'number'
+  | 'boolean'
+  | 'unknown'
+  | readonly [AnyShape]
+  | ObjectShape;
+
+interface ObjectShape {
+  readonly [field: string]: AnyShape;
+}
+
+/** Returns the value itself if it has the shape, a repaired copy if parts of it don't, else undefined. */
+type Check = (value: unknown) => unknown;
+
+/**
+ * Builds the parser for a shape. The parser never throws, never changes its input, and keeps unknown fields.
+ * A field that is null or of the wrong type is left out; a `string!` field or a list item becomes empty instead.
+ * The API server sends no such fields, so as a rule the input is returned without copying.
+ */
+export function buildParser<T>(shape: ObjectShape): (value: unknown) => T {
+  const check = buildCheck(shape);
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- this is the check that makes it a T
+  return (value) => check(asRecord(value) ?? NOTHING) as T;
+}
+
+function buildCheck(shape: AnyShape): Check {
+  if (shape === 'unknown') return (value) => value;
+  if (shape === 'strings') return checkStrings;
+  if (shape === 'string!') return (value) => (typeof value === 'string' ? value : '');
+  if (typeof shape === 'string') return (value) => (typeof value === shape ? value : undefined);
+  return isListShape(shape) ? buildListCheck(shape[0]) : buildObjectCheck(shape);
+}
+
+function isListShape(shape: AnyShape): shape is readonly [AnyShape] {
+  return Array.isArray(shape);
+}
+
+function checkStrings(value: unknown): Json | undefined {
+  const map = asRecord(value);
+  if (map === null) return undefined;
+  if (Object.values(map).every((text) => typeof text === 'string')) return map;
+  return Object.fromEntries(Object.entries(map).filter(([, text]) => typeof text === 'string'));
+}
+
+/** A malformed item keeps its place, because JSON patches and command lines go by position. */
+function buildListCheck(itemShape: AnyShape): Check {
+  const check = buildCheck(itemShape);
+  const emptyItem = check('') ?? check(NOTHING) ?? check(0);
+  return (value) => {
+    if (!Array.isArray(value)) return undefined;
+    const items = value.map((item) => check(item) ?? emptyItem);
+    return items.every((item, index) => item === value[index]) ? value : items;
+  };
+}
+
+function buildObjectCheck(shape: ObjectShape): Check {
+  const checks = Object.entries(shape).map(([name, field]) => ({ name, check: buildCheck(field) }));
+  return (value) => {
+    const object = asRecord(value);
+    if (object === null) return undefined;
+    let copy: Record<string, unknown> | undefined;
+    for (const { name, check } of checks) {
+      const checked = check(object[name]);
+      if (checked === object[name]) continue;
+      copy ??= { ...object };
+      if (checked === undefined) delete copy[name];
+      else copy[name] = checked;
+    }
+    return copy ?? object;
+  };
+}
