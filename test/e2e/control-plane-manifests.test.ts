@@ -3,6 +3,7 @@ import { SETTINGS } from '../../src/addons/discovery/init/distributions.ts';
 import { guardOnControlPlane } from '../../src/addons/discovery/init/stand-ins.ts';
 import { only, renderTogether } from '../deploy/manifests.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
+import { parseDeployment, parseNamespace } from '../../src/objects/kinds.ts';
 
 const PLANE = {
   distribution: 'kubeadm',
@@ -22,7 +23,10 @@ it('the component control-plane makes the same of the guard as init', async () =
     const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': annotation };
     return { ...object, metadata: { ...object.metadata, annotations } };
   };
-  const live = { namespace: applied('Namespace'), deployment: applied('Deployment') };
+  const live = {
+    namespace: parseNamespace(applied('Namespace')),
+    deployment: parseDeployment(applied('Deployment')),
+  };
   const printed = guardOnControlPlane(PLANE, live);
   expect(printed).toEqual([
     only(rendered, 'Namespace', 'etcd-guard'),

@@ -1,24 +1,24 @@
 import { asRecord, listOf, recordOf, stringOf, type Json, parseJson } from '../../text/json.ts';
+import type { AnyObject } from '../../objects/metadata.ts';
 
 /** The annotation in which kubectl stores the last applied configuration. */
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
 /** Returns the object's last applied configuration, or an empty object if it has none. */
-export function lastApplied(live: Json | null): Json {
+export function lastApplied(live: AnyObject | null): Json {
   return annotatedJson(live, LAST_APPLIED);
 }
 
 /** Parses an annotation as a JSON object. Returns an empty object if it is absent or invalid. */
-export function annotatedJson(live: Json | null, key: string): Json {
-  const annotations = recordOf(recordOf(live?.['metadata'])['annotations']);
-  return recordOf(parseJson(stringOf(annotations[key])));
+export function annotatedJson(live: AnyObject | null, key: string): Json {
+  return recordOf(parseJson(live?.metadata?.annotations?.[key] ?? ''));
 }
 
 /**
  * Merges additions into the last applied configuration, because `kubectl apply` removes fields that
  * are omitted.
  */
-export function appliedWith(live: Json | null, additions: Json): Json {
+export function appliedWith(live: AnyObject | null, additions: Json): Json {
   return recordOf(merged(lastApplied(live), additions));
 }
 

@@ -4,7 +4,7 @@ import type { Member } from '../../cluster/members/member.ts';
 import type { ToldOptions } from '../../pods/etcd-options.ts';
 import { sourceOfFile, type KeySource } from '../../pods/mounted-file.ts';
 import { mountsIn } from '../../pods/volumes.ts';
-import { stringsOf, type Json } from '../../text/json.ts';
+import { type Json, stringsOf } from '../../text/json.ts';
 import type { Reads } from './reads.ts';
 
 export type Data = Readonly<Record<string, string>>;
@@ -28,7 +28,8 @@ export async function readConfigMaps(reads: Reads, namespace: string, pods: read
   const names = pods.flatMap((pod) => configMapsOf(pod).slice(0, MOST_CONFIG_MAPS));
   for (const name of new Set(names)) {
     const object = await reads.get(configMapsIn(namespace), name);
-    if (object !== null) read.set(name, stringsOf(object['data']));
+    // Keys are looked up by names from pod specs, so the copy must not inherit any, such as `constructor`.
+    if (object !== null) read.set(name, stringsOf(object.data));
   }
   return read;
 }
@@ -41,8 +42,8 @@ export async function readSecrets(reads: Reads, namespace: string): Promise<Mate
   return found && new Map(found.map(({ metadata, data }) => [metadata.name, decoded(data)]));
 }
 
-function decoded(data: unknown): Data {
-  const entries = Object.entries(stringsOf(data));
+function decoded(data: Data = {}): Data {
+  const entries = Object.entries(data);
   return Object.fromEntries(entries.map(([key, text]) => [key, atob(text)]));
 }
 

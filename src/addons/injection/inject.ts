@@ -1,7 +1,10 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
-import { asRecord, listOf, recordOf, stringsOf, stringOf, type Json } from '../../text/json.ts';
+import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
+import type { Metadata } from '../../objects/metadata.ts';
+import type { Container, Pod, PodSpec, Volume } from '../../objects/pod.ts';
+import type { Wire } from '../../objects/shape.ts';
 
 /** What a guard injects into its pods. `terminationGracePeriodSeconds` is a minimum. */
 export type Injection = NonNullable<GuardSpec['inject']>;
@@ -38,15 +41,14 @@ interface InjectedPart extends Injected {
 /** The result if there is nothing to inject. */
 const NO_PART: InjectedPart = { operations: [], warnings: [], holds: false };
 
-/**
- * Returns the operations that append to a list, which may be absent. Returns none if the field is
- * not a list, which no API server sends.
- */
-function append(parent: Json, path: string, added: readonly unknown[]): PatchOperation[] {
+/** Returns the operations that append to a list, which may be absent. */
+function append(
+  list: readonly unknown[] | undefined,
+  path: string,
+  added: readonly unknown[],
+): PatchOperation[] {
   if (added.length === 0) return [];
-  const list = parent[path.slice(path.lastIndexOf('/') + 1)] ?? null;
-  if (list === null) return [{ op: 'add', path, value: added }];
-  if (!Array.isArray(list)) return [];
+  if (list === undefined) return [{ op: 'add', path, value: added }];
   return added.map((value) => ({ op: 'add', path: `${path}/-`, value }));
 }
 
@@ -57,11 +59,9 @@ const DEFAULT_GRACE_SECONDS = 30;
  * Computes the patch that applies the injection to a new pod. The patch is empty if the pod already
  * has everything. Pure, and never throws.
  */
-export function inject(pod: Json, injection: Injection): Injected {
-  const metadata = asRecord(pod['metadata']);
-  const spec = asRecord(pod['spec']);
-  if (metadata === null || spec === null) return NO_PART;
-  const before = stringsOf(metadata['labels'])[INJECTED_LABEL] === 'true';
+export function inject({ metadata, spec }: Pod, injection: Injection): Injected {
+  if (metadata === undefined || spec === undefined) return NO_PART;
+  const before = metadata.labels?.[INJECTED_LABEL] === 'true';
   const parts = [
     filesPart(spec, injection.files),
     gatePart(spec, injection.readinessGate, before),
@@ -78,21 +78,21 @@ export function inject(pod: Json, injection: Injection): Injected {
  * Adds the readiness gate. Warns if the pod already has it, unless an earlier injection may have
  * added it.
  */
-function gatePart(spec: Json, wanted: boolean, before: boolean): InjectedPart {
+function gatePart(spec: PodSpec, wanted: boolean, before: boolean): InjectedPart {
   if (!wanted) return NO_PART;
-  const gates = listOf(spec['readinessGates']).map(recordOf);
-  if (gates.some((gate) => gate['conditionType'] === IN_SYNC)) {
+  if (spec.readinessGates?.some(({ conditionType }) => conditionType === IN_SYNC) === true) {
     const warnings = before ? [] : [`the pod already has the readiness gate ${IN_SYNC}`];
     return { operations: [], warnings, holds: true };
   }
-  const operations = append(spec, '/spec/readinessGates', [{ conditionType: IN_SYNC }]);
-  return { operations, warnings: [], holds: operations.length > 0 };
+  const operations = append(spec.readinessGates, '/spec/readinessGates', [
+    { conditionType: IN_SYNC },
+  ]);
+  return { operations, warnings: [], holds: true };
 }
 
-function gracePart(spec: Json, floor: number | undefined): InjectedPart {
+function gracePart(spec: PodSpec, floor: number | undefined): InjectedPart {
   if (floor === undefined) return NO_PART;
-  const given = spec['terminationGracePeriodSeconds'] ?? DEFAULT_GRACE_SECONDS;
-  if (typeof given !== 'number') return NO_PART;
+  const given = spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS;
   const raise: PatchOperation = {
     op: 'add',
     path: '/spec/terminationGracePeriodSeconds',
@@ -101,42 +101,40 @@ function gracePart(spec: Json, floor: number | undefined): InjectedPart {
   return { operations: given < floor ? [raise] : [], warnings: [], holds: true };
 }
 
-/** Returns the operations that label the pod as injected, or none if its labels are not an object. */
-function labelled({ labels = null }: Json): readonly PatchOperation[] {
+/** Returns the operations that label the pod as injected. */
+function labelled({ labels }: Metadata): readonly PatchOperation[] {
   const path = '/metadata/labels';
-  if (labels === null) return [{ op: 'add', path, value: { [INJECTED_LABEL]: 'true' } }];
+  if (labels === undefined) return [{ op: 'add', path, value: { [INJECTED_LABEL]: 'true' } }];
   const key = INJECTED_LABEL.replace('/', '~1');
-  return asRecord(labels) === null ? [] : [{ op: 'add', path: `${path}/${key}`, value: 'true' }];
+  return [{ op: 'add', path: `${path}/${key}`, value: 'true' }];
 }
 
 /** A container, and the volume mounts to add to it. */
-interface Container {
+interface MountTarget {
   readonly path: string;
-  readonly name: string;
   readonly init: boolean;
-  readonly json: Json;
-  readonly added: Json[];
+  readonly definition: Container;
+  readonly added: Wire<V1VolumeMount>[];
 }
 
 /** The volumes and mounts planned so far. */
 interface MountPlan {
-  readonly containers: readonly Container[];
+  readonly containers: readonly MountTarget[];
   /** Maps each volume name to the ConfigMap that it mounts in full, or to '' for any other volume. */
   readonly shown: Map<string, string>;
-  readonly addedVolumes: Json[];
+  readonly addedVolumes: Wire<V1Volume>[];
 }
 
 /** Adds the volumes and mounts for these files to the pod spec. */
-function filesPart(spec: Json, files: readonly InjectedFile[]): InjectedPart {
-  if (!isList(spec['volumes'])) return NO_PART;
-  const shown = new Map(listOf(spec['volumes']).map(recordOf).map(shownBy));
+function filesPart(spec: PodSpec, files: readonly InjectedFile[]): InjectedPart {
+  const shown = new Map(spec.volumes?.map(shownBy));
   const plan: MountPlan = { containers: containersOf(spec), shown, addedVolumes: [] };
   const parts = files.map((file) => placed(file, plan));
   return {
     operations: [
-      ...append(spec, '/spec/volumes', plan.addedVolumes),
-      ...plan.containers.flatMap(({ path, json, added }) =>
-        append(json, `${path}/volumeMounts`, added),
+      ...append(spec.volumes, '/spec/volumes', plan.addedVolumes),
+      ...plan.containers.flatMap(({ path, definition, added }) =>
+        append(definition.volumeMounts, `${path}/volumeMounts`, added),
       ),
     ],
     warnings: parts.flatMap(({ warnings }) => warnings),
@@ -144,11 +142,10 @@ function filesPart(spec: Json, files: readonly InjectedFile[]): InjectedPart {
   };
 }
 
-function shownBy(volume: Json): [name: string, configMap: string] {
-  const configMap = recordOf(volume['configMap']);
+function shownBy({ name, configMap }: Volume): [name: string, configMap: string] {
   // A volume with `items` selects or renames keys, so its content differs from the whole ConfigMap.
-  const whole = listOf(configMap['items']).length === 0;
-  return [stringOf(volume['name']), whole ? stringOf(configMap['name']) : ''];
+  const whole = (configMap?.items ?? []).length === 0;
+  return [name, whole ? (configMap?.name ?? '') : ''];
 }
 
 function placed(file: InjectedFile, plan: MountPlan): Omit<InjectedPart, 'operations'> {
@@ -160,60 +157,53 @@ function placed(file: InjectedFile, plan: MountPlan): Omit<InjectedPart, 'operat
     return { warnings: [`${what}: ConfigMap ${configMap} is not mounted`], holds: false };
   }
   const containers = plan.containers.filter(({ init }) => !init || inInitContainers);
-  const free = containers.filter(({ json }) => usesOf(json, file) === 'none');
-  const taken = containers.filter(({ json }) => usesOf(json, file) === 'other');
+  const free = containers.filter(({ definition }) => usesOf(definition, file) === 'none');
+  const taken = containers.filter(({ definition }) => usesOf(definition, file) === 'other');
   for (const { added } of free) added.push({ name, mountPath, readOnly: true });
   if (free.length > 0 && there === undefined) {
     plan.shown.set(name, configMap);
     // The volume is optional so that the pod can start before the ConfigMap exists.
     plan.addedVolumes.push({ name, configMap: { name: configMap, optional: true } });
   }
-  const what = `${taken.map((one) => one.name).join(', ')} already has something else at ${mountPath}`;
+  const what = `${taken.map((one) => one.definition.name).join(', ')} already has something else at ${mountPath}`;
   return {
     warnings: taken.length === 0 ? [] : [`${what}: ConfigMap ${configMap} is not mounted there`],
     holds: taken.length < containers.length,
   };
 }
 
-function containersOf(spec: Json): readonly Container[] {
-  const at = (field: 'containers' | 'initContainers'): readonly Container[] =>
-    listOf(spec[field]).flatMap((value, index) => {
-      const json = asRecord(value);
-      if (json === null || !isList(json['volumeMounts'])) return [];
+function containersOf(spec: PodSpec): readonly MountTarget[] {
+  const at = (field: 'containers' | 'initContainers'): readonly MountTarget[] =>
+    (spec[field] ?? []).flatMap((definition, index) => {
+      // The parser turns a malformed item into a container without a name, which can't be patched.
+      if (definition.name === '') return [];
       const path = `/spec/${field}/${index}`;
-      const name = stringOf(json['name']);
-      return [{ path, name, init: field === 'initContainers', json, added: [] }];
+      return [{ path, init: field === 'initContainers', definition, added: [] }];
     });
   return [...at('initContainers'), ...at('containers')];
 }
 
 /** Returns what the container has at the file's mount path: nothing, the file, or something else. */
 function usesOf(
-  container: Json,
+  { volumeMounts = [], volumeDevices = [] }: Container,
   { configMap, mountPath }: InjectedFile,
 ): 'none' | 'file' | 'other' {
   const path = normal(mountPath);
-  const mounts = listOf(container['volumeMounts']).map(recordOf);
-  const there = mounts.filter((mount) => normal(stringOf(mount['mountPath'])) === path);
+  const there = volumeMounts.filter((mount) => normal(mount.mountPath) === path);
   // The API server rejects a pod that has a device and a mount at the same path.
-  const devices = listOf(container['volumeDevices']).map(recordOf);
-  if (devices.some((device) => normal(stringOf(device['devicePath'])) === path)) return 'other';
+  if (volumeDevices.some((device) => normal(device.devicePath) === path)) return 'other';
   if (there.length === 0) return 'none';
   return there.every((mount) => isOurs(mount, configMap)) ? 'file' : 'other';
 }
 
-function isOurs(mount: Json, configMap: string): boolean {
-  const part = stringOf(mount['subPath']) + stringOf(mount['subPathExpr']);
-  return mount['name'] === volumeName(configMap) && mount['readOnly'] === true && part === '';
+function isOurs(mount: Wire<V1VolumeMount>, configMap: string): boolean {
+  const part = (mount.subPath ?? '') + (mount.subPathExpr ?? '');
+  return mount.name === volumeName(configMap) && mount.readOnly === true && part === '';
 }
 
 function normal(path: string): string {
   const plain = posix.normalize(path);
   return plain.length > 1 ? plain.replace(/\/$/, '') : plain;
-}
-
-function isList(value: unknown): boolean {
-  return value === undefined || value === null || Array.isArray(value);
 }
 
 const PREFIX = 'etcd-guard-';

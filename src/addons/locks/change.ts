@@ -1,13 +1,7 @@
 import { isDryRun, userIn } from '../../webhook/admission/request.ts';
-import {
-  asRecord,
-  listOf,
-  nonEmpty,
-  recordOf,
-  stringOf,
-  stringsOf,
-  type Json,
-} from '../../text/json.ts';
+import { asRecord, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
+import { parseAnyObject, type AnyObject } from '../../objects/metadata.ts';
+import { parseEviction } from '../../objects/kinds.ts';
 
 /** An operation that a lock can deny. Scale, eviction and other subresources map to one of these. */
 type LockOperation = 'CREATE' | 'UPDATE' | 'DELETE';
@@ -76,8 +70,8 @@ export function changeIn(requestId: string, request: Json): Change | null {
   if (operation === null) return null;
   const resource = recordOf(request['resource']);
   const carries = CARRIES_THE_OBJECT.has(subresource);
-  const before = asRecord(request['oldObject']);
-  const after = asRecord(request['object']);
+  const before = parseOptionalObject(request['oldObject']);
+  const after = parseOptionalObject(request['object']);
   return {
     requestId,
     operation,
@@ -93,7 +87,7 @@ export function changeIn(requestId: string, request: Json): Change | null {
     before: carries ? before && factsOf(before) : 'unread',
     after: carries ? after && factsOf(after) : null,
     user: userIn(request),
-    dryRun: isDryRun(request, recordOf(recordOf(request['object'])['deleteOptions'])),
+    dryRun: isDryRun(request, parseEviction(after).deleteOptions ?? {}),
   };
 }
 
@@ -114,6 +108,10 @@ const CARRIES_THE_OBJECT: ReadonlySet<string> = new Set([
  */
 const NO_CHANGE: ReadonlySet<string> = new Set(['binding', 'token', 'log']);
 
+function parseOptionalObject(value: unknown): AnyObject | null {
+  return asRecord(value) === null ? null : parseAnyObject(value);
+}
+
 function countsAs(operation: string, subresource: string): LockOperation | null {
   if (NO_CHANGE.has(subresource)) return null;
   if (subresource === 'eviction') return operation === 'CREATE' ? 'DELETE' : null;
@@ -122,25 +120,23 @@ function countsAs(operation: string, subresource: string): LockOperation | null 
 }
 
 /** Returns the object's name. request.name is empty for a delete-collection and with generateName. */
-function nameIn(request: Json, before: Json | null, after: Json | null): string {
-  const named = nonEmpty(request['name']) ?? nonEmpty(recordOf(before?.['metadata'])['name']);
-  const metadata = recordOf(after?.['metadata']);
-  return named ?? nonEmpty(metadata['name']) ?? stringOf(metadata['generateName']);
+function nameIn(request: Json, before: AnyObject | null, after: AnyObject | null): string {
+  const { name, generateName = '' } = after?.metadata ?? {};
+  const names = [request['name'], before?.metadata?.name, name].map(nonEmpty);
+  return names.find((candidate) => candidate !== null) ?? generateName;
 }
 
 /** Returns the object's identity, or null if it lacks apiVersion or kind. */
-export function identityOf(object: Json): ObjectIdentity | null {
-  const { apiVersion, kind } = object;
-  if (typeof apiVersion !== 'string' || typeof kind !== 'string' || kind === '') return null;
-  return { apiVersion, kind, uid: nonEmpty(recordOf(object['metadata'])['uid']) };
+export function identityOf({ apiVersion, kind = '', metadata }: AnyObject): ObjectIdentity | null {
+  if (apiVersion === undefined || kind === '') return null;
+  return { apiVersion, kind, uid: nonEmpty(metadata?.uid) };
 }
 
 /** Extracts the metadata that locks depend on. */
-export function factsOf(object: Json): ObjectFacts {
-  const metadata = recordOf(object['metadata']);
+export function factsOf({ metadata = {} }: AnyObject): ObjectFacts {
   return {
-    labels: stringsOf(metadata['labels']),
-    terminating: nonEmpty(metadata['deletionTimestamp']) !== null,
-    owned: listOf(metadata['ownerReferences']).length > 0,
+    labels: metadata.labels ?? {},
+    terminating: nonEmpty(metadata.deletionTimestamp) !== null,
+    owned: (metadata.ownerReferences ?? []).length > 0,
   };
 }

@@ -1,6 +1,6 @@
 import { readable, type KubernetesApi, type KubernetesObject } from '../../cluster/api/api.ts';
 import { selectorText } from '../../cluster/guards/label-selector.ts';
-import { decodeLock, locksIn } from './cluster/resource.ts';
+import { decodeLock, getRawStatus, locksIn } from './cluster/resource.ts';
 import { exclusiveText } from './cluster/status.ts';
 import { isInForce } from './judge.ts';
 import { oneLine } from '../../text/plain.ts';
@@ -50,7 +50,7 @@ function shownLock(object: KubernetesObject, nowMs: number): ShownObject {
       until: untilMs === null ? '' : new Date(untilMs).toISOString().replace('.000', ''),
       'in force': inForce(decoded, nowMs),
     },
-    item: { ...documentOf('ExclusiveLock', object), status: object['status'] ?? {} },
+    item: { ...documentOf('ExclusiveLock', object), status: getRawStatus(object) },
   };
 }
 

@@ -7,6 +7,7 @@ import {
   type Injection,
 } from '../../../src/addons/injection/inject.ts';
 import { applied } from './json-patch.ts';
+import { parsePod } from '../../../src/objects/pod.ts';
 
 const NOTHING: Injection = {
   files: [],
@@ -27,7 +28,7 @@ function injection(parts: Partial<Injection>): Injection {
 
 /** The pod after the patch, and what was said. */
 function given(pod: Readonly<Record<string, unknown>>, parts: Partial<Injection>) {
-  const { operations, warnings } = inject(pod, injection(parts));
+  const { operations, warnings } = inject(parsePod(pod), injection(parts));
   return { pod: applied(pod, operations), warnings };
 }
 
@@ -187,10 +188,10 @@ describe('a pod', () => {
 
   test('that is given a container by another webhook afterwards has that one served as well', () => {
     const pod = { metadata: {}, spec: { containers: [{ name: 'etcd' }] } };
-    const first = applied(pod, inject(pod, injection({ files: [HELLO] })).operations);
+    const first = applied(pod, inject(parsePod(pod), injection({ files: [HELLO] })).operations);
     const sidecar = { op: 'add', path: '/spec/containers/0', value: { name: 'sidecar' } };
     const second = recordOf(applied(first, [sidecar]));
-    const { operations, warnings } = inject(second, injection({ files: [HELLO] }));
+    const { operations, warnings } = inject(parsePod(second), injection({ files: [HELLO] }));
     expect(warnings).toEqual([]);
     expect(operations).toEqual([
       { op: 'add', path: '/spec/containers/0/volumeMounts', value: [MOUNT] },
@@ -315,9 +316,9 @@ describe('whatever the pod and the injection', () => {
   test('only what was asked for is changed, and a second time nothing', () => {
     fc.assert(
       fc.property(pods, injections, (pod, asked) => {
-        const after = recordOf(applied(pod, inject(pod, asked).operations));
+        const after = recordOf(applied(pod, inject(parsePod(pod), asked).operations));
         expect(stripped(after, asked)).toEqual(stripped(pod, asked));
-        expect(inject(after, asked).operations).toEqual([]);
+        expect(inject(parsePod(after), asked).operations).toEqual([]);
       }),
       { numRuns: 1_000 },
     );
@@ -326,7 +327,9 @@ describe('whatever the pod and the injection', () => {
   test('no volume, mount path or gate stands twice, and every mount that is added has its volume', () => {
     fc.assert(
       fc.property(pods, injections, (pod, asked) => {
-        const spec = recordOf(recordOf(applied(pod, inject(pod, asked).operations))['spec']);
+        const spec = recordOf(
+          recordOf(applied(pod, inject(parsePod(pod), asked).operations))['spec'],
+        );
         const names = listOf(spec['volumes']).map(({ name }) => name);
         expect(names).toEqual([...new Set(names)]);
         const gates = listOf(spec['readinessGates']).map(({ conditionType }) => conditionType);
@@ -365,7 +368,7 @@ describe('whatever the pod and the injection', () => {
     fc.assert(
       fc.property(hostile, injections, (value, asked) => {
         const pod = recordOf(value);
-        expect(() => applied(pod, inject(pod, asked).operations)).not.toThrow();
+        expect(() => applied(pod, inject(parsePod(pod), asked).operations)).not.toThrow();
       }),
       { numRuns: 1_000 },
     );

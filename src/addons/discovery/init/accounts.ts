@@ -1,4 +1,3 @@
-import { listOf, recordOf, stringOf, type Json } from '../../../text/json.ts';
 import type { Reads } from '../reads.ts';
 import type { KubernetesObject, Resource } from '../../../cluster/api/api.ts';
 import {
@@ -7,6 +6,7 @@ import {
   roleBindingsIn,
   rolesIn,
 } from '../../../cluster/api/resources.ts';
+import type { Role, RoleBinding } from '../../../objects/kinds.ts';
 
 /**
  * Finds the service accounts of an API group's operators: those that may update the status of its
@@ -23,11 +23,11 @@ export async function operatorAccounts(reads: Reads, namespace: string, group: s
   ]);
   const whoMay = (right: Right): readonly string[] =>
     bindings.flat().flatMap((binding) => {
-      const { kind, name } = recordOf(binding['roleRef']);
+      const { kind, name } = binding.roleRef ?? {};
       const role = (kind === 'Role' ? roles : clusterRoles).find(
         (one) => one.metadata.name === name,
       );
-      const isGranted = listOf(role?.['rules']).some((rule) => allows(recordOf(rule), right));
+      const isGranted = (role?.rules ?? []).some((rule) => allows(rule, right));
       return isGranted ? accountsIn(binding) : [];
     });
   const keeping = whoMay({ group, resource: /^\*$|\/status$/, verb: /^(update|patch)$/ });
@@ -35,15 +35,16 @@ export async function operatorAccounts(reads: Reads, namespace: string, group: s
   return [...new Set(keeping)].filter((account) => deleting.includes(account)).toSorted();
 }
 
-function accountsIn(binding: Json): readonly string[] {
-  return listOf(binding['subjects'])
-    .map(recordOf)
+function accountsIn({ metadata, subjects = [] }: RoleBinding): readonly string[] {
+  return subjects
     .filter(({ kind }) => kind === 'ServiceAccount')
-    .map(({ namespace, name }) => {
-      const place = namespace ?? recordOf(binding['metadata'])['namespace'];
-      return `system:serviceaccount:${stringOf(place)}:${stringOf(name)}`;
-    });
+    .map(
+      ({ namespace = metadata?.namespace ?? '', name }) =>
+        `system:serviceaccount:${namespace}:${name}`,
+    );
 }
+
+type PolicyRule = NonNullable<Role['rules']>[number];
 
 interface Right {
   readonly group: string;
@@ -55,10 +56,10 @@ interface Right {
  * True if the rule grants the permission. A wildcard API group does not count, because it indicates
  * an administrator rather than an operator.
  */
-function allows({ apiGroups, resources, verbs }: Json, right: Right): boolean {
+function allows({ apiGroups = [], resources = [], verbs = [] }: PolicyRule, right: Right): boolean {
   return (
-    listOf(apiGroups).includes(right.group) &&
-    listOf(resources).some((resource) => right.resource.test(stringOf(resource))) &&
-    listOf(verbs).some((verb) => verb === '*' || right.verb.test(stringOf(verb)))
+    apiGroups.includes(right.group) &&
+    resources.some((resource) => right.resource.test(resource)) &&
+    verbs.some((verb) => verb === '*' || right.verb.test(verb))
   );
 }

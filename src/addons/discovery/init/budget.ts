@@ -1,11 +1,12 @@
 import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
 import { labelSelector } from '../../../cluster/guards/schema.ts';
 import { quorumOf } from '../../../decision/cluster-view.ts';
-import { fieldOf, type Json } from '../../../text/json.ts';
+import type { Json } from '../../../text/json.ts';
 import type { FoundCluster } from '../clusters.ts';
 import { ENOUGH_MEMBERS } from '../peers.ts';
 import type { Reads } from '../reads.ts';
 import { budgetsIn } from '../../../cluster/api/resources.ts';
+import type { PodDisruptionBudget } from '../../../objects/kinds.ts';
 
 /**
  * Lists a namespace's PodDisruptionBudgets. Returns null if that is forbidden, or on Kubernetes
@@ -29,11 +30,11 @@ const SCALED = /^(StatefulSet|ReplicaSet|ReplicationController)\//;
 export function budgetFor(
   { name, namespace, members, selector }: FoundCluster,
   size: number,
-  budgets: readonly Json[],
+  budgets: readonly PodDisruptionBudget[],
 ): Json | null {
   if (selector === null || size < ENOUGH_MEMBERS) return null;
   const own = `etcd-guard-${name}`;
-  const others = budgets.filter((one) => fieldOf(one['metadata'], 'name') !== own);
+  const others = budgets.filter((one) => one.metadata?.name !== own);
   if (members.some(({ pod }) => others.some((one) => isFor(one, pod.labels)))) return null;
   const isScaled = members.every(({ owner }) => SCALED.test(owner ?? ''));
   // Both values are the quorum. The percentage stays correct when the cluster is resized.
@@ -50,9 +51,9 @@ export function budgetFor(
  * True if the budget selects these labels. An invalid selector counts as a match, because evictions
  * fail for a pod with two budgets.
  */
-function isFor(budget: Json, labels: Readonly<Record<string, string>>): boolean {
-  const selector = fieldOf(budget['spec'], 'selector');
-  if (selector === undefined || selector === null) return false;
+function isFor(budget: PodDisruptionBudget, labels: Readonly<Record<string, string>>): boolean {
+  const selector = budget.spec?.selector;
+  if (selector === undefined) return false;
   const { data } = labelSelector.safeParse(selector);
   return data === undefined || matchesLabels(data, labels);
 }

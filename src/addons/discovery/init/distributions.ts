@@ -1,6 +1,5 @@
-import type { KubernetesObject } from '../../../cluster/api/api.ts';
+import type { Stored } from '../../../cluster/api/api.ts';
 import type { Member } from '../../../cluster/members/member.ts';
-import { fieldOf, stringOf } from '../../../text/json.ts';
 import {
   ADVERTISED,
   directoryOf,
@@ -9,6 +8,7 @@ import {
   RANCHER_FILES,
   type EtcdNode,
 } from './etcd-nodes.ts';
+import type { Node } from '../../../objects/kinds.ts';
 
 /** The Kubernetes distribution, which determines where a node keeps its certificates. */
 type Distribution = 'kubeadm' | 'k3s' | 'RKE2' | 'k0s';
@@ -78,7 +78,7 @@ export const SETTINGS: Readonly<Record<Distribution, EtcdOnNode>> = {
  */
 export function controlPlaneOf(
   members: readonly Member[],
-  nodes: readonly KubernetesObject[],
+  nodes: readonly Stored<Node>[],
 ): ControlPlane | null {
   const staticPods = members.filter(({ pod }) => pod.mirror && pod.nodeName !== null);
   const distribution = distributionOf(nodes, staticPods[0]);
@@ -109,7 +109,7 @@ export function controlPlaneOf(
  */
 function etcdNodes(
   staticPods: readonly Member[],
-  nodes: readonly KubernetesObject[],
+  nodes: readonly Stored<Node>[],
   { nodeLabel }: EtcdOnNode,
 ): readonly EtcdNode[] {
   if (staticPods.length === 0) {
@@ -143,15 +143,10 @@ function obstaclesOn(one: EtcdNode, { nodeLabel }: EtcdOnNode): readonly string[
  * Detects the distribution from the kubelet version, such as `v1.34.1+k3s1`, or else from the
  * static pod.
  */
-function distributionOf(
-  nodes: readonly KubernetesObject[],
-  staticPod?: Member,
-): Distribution | null {
-  const versions = nodes.map(({ status }) =>
-    fieldOf(fieldOf(status, 'nodeInfo'), 'kubeletVersion'),
-  );
+function distributionOf(nodes: readonly Stored<Node>[], staticPod?: Member): Distribution | null {
+  const versions = nodes.map(({ status }) => status?.nodeInfo?.kubeletVersion ?? '');
   const named = (['k3s', 'RKE2', 'k0s'] as const).find((name) =>
-    versions.some((version) => stringOf(version).includes(`+${name.toLowerCase()}`)),
+    versions.some((version) => version.includes(`+${name.toLowerCase()}`)),
   );
   if (named !== undefined || staticPod === undefined) return named ?? null;
   const { pod, settings } = staticPod;

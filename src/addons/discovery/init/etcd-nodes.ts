@@ -1,14 +1,15 @@
 import { posix } from 'node:path';
-import type { KubernetesObject } from '../../../cluster/api/api.ts';
+import type { Stored } from '../../../cluster/api/api.ts';
 import type { Member } from '../../../cluster/members/member.ts';
 import { listOf, nonEmpty, parseJson, recordOf } from '../../../text/json.ts';
 import { CLIENT_PORT, LOOPBACK, urlsIn, type ClientUrl } from '../client-url.ts';
+import type { Node } from '../../../objects/kinds.ts';
 
 /** A control-plane node that runs an etcd member. */
 export interface EtcdNode {
   readonly name: string;
   /** Null if nodes can't be read. */
-  readonly node: KubernetesObject | null;
+  readonly node: Stored<Node> | null;
   /** The member's static pod, or null if etcd does not run in a pod. */
   readonly member: Member | null;
 }
@@ -56,10 +57,8 @@ function clientUrls({ node, member }: EtcdNode): readonly ClientUrl[] {
 /** Returns the node's address, formatted for a URL, or null if it is unknown. */
 function ownHost({ node, member }: EtcdNode): string | null {
   const ofPod = nonEmpty(recordOf(member?.object['status'])['podIP']);
-  const ofNode = listOf(recordOf(node?.['status'])['addresses'])
-    .map(recordOf)
-    .find(({ type }) => type === 'InternalIP');
-  const ip = ofPod ?? nonEmpty(ofNode?.['address']);
+  const ofNode = node?.status?.addresses?.find(({ type }) => type === 'InternalIP');
+  const ip = ofPod ?? nonEmpty(ofNode?.address);
   return ip === null ? null : inUrl(ip);
 }
 
@@ -88,7 +87,7 @@ export const RANCHER_FILES = 'server/tls/etcd';
  * Returns the data directory from the annotations in which k3s and RKE2 record their arguments and
  * environment.
  */
-function dataDirectoryOf(node: KubernetesObject | null): string | null {
+function dataDirectoryOf(node: Stored<Node> | null): string | null {
   const noted = (key: string) =>
     parseJson(ofRancher(node, (program) => `${program}.io/${key}`) ?? '');
   const args = listOf(noted('node-args'));
@@ -102,7 +101,7 @@ function dataDirectoryOf(node: KubernetesObject | null): string | null {
 }
 
 /** Returns an annotation that both k3s and RKE2 set, each with its own name in the key. */
-function ofRancher(node: KubernetesObject | null, key: (program: string) => string): string | null {
+function ofRancher(node: Stored<Node> | null, key: (program: string) => string): string | null {
   const annotations = node?.metadata.annotations ?? {};
   return annotations[key('k3s')] ?? annotations[key('rke2')] ?? null;
 }

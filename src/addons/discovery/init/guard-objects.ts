@@ -1,7 +1,8 @@
-import { recordOf, stringsOf, type Json } from '../../../text/json.ts';
+import type { Json } from '../../../text/json.ts';
 import { lastApplied } from '../applied.ts';
 import type { FoundCluster } from '../clusters.ts';
 import { namedBy, type Members } from '../part.ts';
+import { parseNamespace, type Namespace } from '../../../objects/kinds.ts';
 
 /** Builds the objects that protect a cluster, in the order in which they must be applied. */
 export function guardObjects(
@@ -47,12 +48,11 @@ function rightToRead({ name, namespace }: FoundCluster, members: Members): reado
  * their current values, because `kubectl apply` would remove them otherwise. `live` is null if the
  * Namespace can't be read.
  */
-export function namespaceWith(name: string, labels: Json, live: Json | null = null): Json {
-  const metadata = recordOf(live?.['metadata']);
-  const applied = recordOf(lastApplied(live)['metadata']);
-  const again = (field: string): Readonly<Record<string, string>> => {
-    const now = Object.entries(stringsOf(metadata[field]));
-    return Object.fromEntries(now.filter(([key]) => Object.hasOwn(recordOf(applied[field]), key)));
+export function namespaceWith(name: string, labels: Json, live: Namespace | null = null): Json {
+  const applied = parseNamespace(lastApplied(live)).metadata;
+  const again = (field: 'labels' | 'annotations'): Readonly<Record<string, string>> => {
+    const now = Object.entries(live?.metadata?.[field] ?? {});
+    return Object.fromEntries(now.filter(([key]) => Object.hasOwn(applied?.[field] ?? {}, key)));
   };
   const annotations = again('annotations');
   return {

@@ -1,5 +1,4 @@
 import { statefulSetsIn } from '../../../cluster/api/resources.ts';
-import { recordOf } from '../../../text/json.ts';
 import type { FoundCluster } from '../clusters.ts';
 import { operatedBy, type Operated } from '../operators.ts';
 import { ENOUGH_MEMBERS, initialMembers } from '../peers.ts';
@@ -20,10 +19,7 @@ export async function policyFor(
   const sets = await Promise.all(
     [...new Set(names)].map((name) => reads.get(statefulSetsIn(namespace), name)),
   );
-  const replicas = sets.reduce(
-    (sum, set) => sum + Number(recordOf(set?.['spec'])['replicas'] ?? 0),
-    0,
-  );
+  const replicas = sets.reduce((sum, set) => sum + (set?.spec?.replicas ?? 0), 0);
   const size = Math.max(members.length, voters, replicas, ...members.map(initialMembers));
   const isSmall = size < ENOUGH_MEMBERS;
   // A rolling update briefly runs a second, separate etcd, and the guard can't know which one

@@ -1,8 +1,9 @@
-import { listOf, recordOf, stringOf, type Json } from '../../../text/json.ts';
+import type { Json } from '../../../text/json.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
 import { appliedWith } from '../applied.ts';
 import type { ControlPlane, EtcdOnNode } from './distributions.ts';
 import { namespaceWith, PROTECTED } from './guard-objects.ts';
+import type { Deployment, Namespace } from '../../../objects/kinds.ts';
 
 const NAME = 'etcd-stand-in';
 const LABELS = { 'app.kubernetes.io/name': NAME };
@@ -145,7 +146,7 @@ const MOUNTED = '/etc/etcd-guard/node';
  */
 export function guardOnControlPlane(
   { settings, addresses }: ControlPlane,
-  live: { readonly namespace: Json | null; readonly deployment: Json },
+  live: { readonly namespace: Namespace | null; readonly deployment: Deployment },
 ): readonly Json[] {
   const named = { name: 'etcd-guard', namespace: 'etcd-guard' };
   return [
@@ -178,14 +179,9 @@ function portsOf(addresses: ControlPlane['addresses']): readonly number[] {
   return [...new Set([2379, ...others])];
 }
 
-function argumentsOf(deployment: Json): readonly string[] {
-  const pod = recordOf(recordOf(recordOf(deployment['spec'])['template'])['spec']);
-  const own = listOf(pod['containers'])
-    .map(recordOf)
-    .find(({ name }) => name === 'etcd-guard');
-  return listOf(own?.['args'])
-    .map(stringOf)
-    .filter((word) => !word.startsWith('--control-plane-'));
+function argumentsOf({ spec }: Deployment): readonly string[] {
+  const own = spec?.template?.spec?.containers?.find(({ name }) => name === 'etcd-guard');
+  return (own?.args ?? []).filter((word) => !word.startsWith('--control-plane-'));
 }
 
 function guardPod(settings: EtcdOnNode, args: readonly string[]): Json {

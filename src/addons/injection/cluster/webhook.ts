@@ -1,13 +1,6 @@
 import { readMs } from '../../../webhook/admission/deadline.ts';
 import { isAboutPods } from '../../../webhook/admission/request.ts';
-import {
-  asRecord,
-  nonEmpty,
-  recordOf,
-  stringOf,
-  stringsOf,
-  type Json,
-} from '../../../text/json.ts';
+import { nonEmpty, stringsOf, type Json } from '../../../text/json.ts';
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../../webhook/admission/review-handler.ts';
 import { allowed, patched } from '../../../webhook/admission/response.ts';
 import { MIRROR_ANNOTATION } from '../../../pods/pod.ts';
@@ -21,6 +14,8 @@ import { countInjections } from './metrics.ts';
 import { ReadinessGates } from './readiness-gates.ts';
 import { ASKING, inject, type Injected, type InjectedFile } from '../inject.ts';
 import { configMapsIn } from '../../../cluster/api/resources.ts';
+import { parsePod, type Pod } from '../../../objects/pod.ts';
+import type { Metadata } from '../../../objects/metadata.ts';
 
 type InjectionContext = Pick<AddOnContext, 'metrics' | 'log' | 'webhookConfiguration'> & {
   readonly api: ApiReader;
@@ -140,7 +135,7 @@ interface Creation {
   /** The name for logs. With generateName, it is the prefix followed by an asterisk. */
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
-  readonly pod: Json;
+  readonly pod: Pod;
 }
 
 /**
@@ -149,21 +144,23 @@ interface Creation {
  */
 function creationIn(uid: string, request: Json): Creation | null {
   if (!makesAPod(request)) return null;
-  const pod = asRecord(request['object']);
-  const metadata = recordOf(pod?.['metadata']);
-  const labels = stringsOf(metadata['labels']);
+  const pod = parsePod(request['object']);
+  const { metadata = {} } = pod;
+  const labels = stringsOf(metadata.labels);
   // A mirror pod must match its manifest on the node, and may not reference a ConfigMap.
-  const mirror = stringsOf(metadata['annotations'])[MIRROR_ANNOTATION] !== undefined;
-  if (pod === null || mirror || labels[ASKING.label] !== ASKING.value) return null;
-  const generated = nonEmpty(metadata['generateName']);
-  const named = nonEmpty(request['name']) ?? nonEmpty(metadata['name']);
+  const mirror = metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
+  if (mirror || labels[ASKING.label] !== ASKING.value) return null;
   return {
     uid,
-    namespace: stringOf(request['namespace']) || stringOf(metadata['namespace']),
-    name: named ?? (generated === null ? '' : `${generated}*`),
+    namespace: nonEmpty(request['namespace']) ?? metadata.namespace ?? '',
+    name: nonEmpty(request['name']) ?? formatPodName(metadata),
     labels,
     pod,
   };
+}
+
+function formatPodName({ name = '', generateName = '' }: Metadata): string {
+  return name === '' && generateName !== '' ? `${generateName}*` : name;
 }
 
 function makesAPod(request: Json): boolean {

@@ -1,4 +1,3 @@
-import { recordOf } from '../../../text/json.ts';
 import {
   ApiError,
   onApiError,
@@ -8,7 +7,7 @@ import {
 import { WorkQueue } from '../../../sharing/work-queue.ts';
 import { shortLine } from '../../../text/plain.ts';
 import type { Lock } from '../judge.ts';
-import { decodeLock, locksIn, type LockStatus } from './resource.ts';
+import { decodeLock, getRawStatus, locksIn, type LockStatus } from './resource.ts';
 
 type LastDenied = NonNullable<LockStatus['lastDenied']>;
 
@@ -112,5 +111,5 @@ function withDenials(object: KubernetesObject, count: number, last: LastDenied):
   const { denials = 0, lastDenied: before } = decodeLock(object).status;
   const isLater = before !== undefined && Date.parse(before.time) > Date.parse(last.time);
   const status = { denials: denials + count, lastDenied: isLater ? before : last };
-  return { ...object, status: { ...recordOf(object['status']), ...status } };
+  return { ...object, status: { ...getRawStatus(object), ...status } };
 }

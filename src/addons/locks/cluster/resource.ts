@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { recordOf, stringOf, type Json } from '../../../text/json.ts';
+import { recordOf, type Json } from '../../../text/json.ts';
 import { faultsIn, type Fault } from '../../../cluster/guards/faults.ts';
 import { contradiction } from '../../../cluster/guards/label-selector.ts';
 import type { KubernetesObject, Resource } from '../../../cluster/api/api.ts';
@@ -8,6 +8,7 @@ import type { ObjectPlace } from '../change.ts';
 import { isInForce, type Lock } from '../judge.ts';
 import { lockSpec, lockStatus, readableSpec } from './schema.ts';
 import { untypedResource } from '../../../cluster/api/resources.ts';
+import type { AnyObject } from '../../../objects/metadata.ts';
 
 export const API_VERSION = 'etcd-guard.io/v1alpha1';
 
@@ -43,6 +44,11 @@ export interface LockObject {
   readonly problems: readonly Fault[];
   /** The stored status, without fields that another version wrote in a different format. */
   readonly status: LockStatus;
+}
+
+/** Returns the stored status with all its fields, including those that only other versions know. */
+export function getRawStatus(object: KubernetesObject): Json {
+  return recordOf(object['status']);
 }
 
 const specOnly = z.object({ spec: lockSpec });
@@ -99,12 +105,11 @@ export function withEffect(fault: Fault, { lock }: Pick<LockObject, 'lock'>): st
 /**
  * Returns admission warnings for an ExclusiveLock that is being written. They never cause a denial.
  */
-export function adviceOn(object: Json): readonly string[] {
-  const { name, namespace } = recordOf(object['metadata']);
-  const identity = { name: stringOf(name), namespace: stringOf(namespace) };
+export function adviceOn(object: AnyObject): readonly string[] {
+  const { name = '', namespace = '' } = object.metadata ?? {};
   const decoded = decodeLock({
     ...object,
-    metadata: { ...identity, uid: '', resourceVersion: '' },
+    metadata: { name, namespace, uid: '', resourceVersion: '' },
   });
   const faults = decoded.problems.map((fault) => withEffect(fault, decoded));
   if (decoded.lock === null || isInForce(decoded.lock, Date.now())) return faults;

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { recordOf } from '../../../text/json.ts';
 import {
   reportable,
   type ApiError,
@@ -18,7 +17,7 @@ import { watchRegistrations } from '../../../serve/certificates/registration-wat
 import type { Registration } from '../../../serve/certificates/context.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
 import { LockCounting } from './counting.ts';
-import { decodeLock, locksIn, type LockObject, type LockStatus } from './resource.ts';
+import { decodeLock, getRawStatus, locksIn, type LockObject, type LockStatus } from './resource.ts';
 import { isCovered, lockStatusOf, whyNotHeld, type LockFindings } from './status.ts';
 import { NAMESPACES } from '../../../cluster/api/resources.ts';
 
@@ -184,7 +183,7 @@ function withStatus(
 ): KubernetesObject | null {
   const { lastCheckTime: checked, ...before } = lock.status;
   if (isDeepStrictEqual(before, status) && !isOld(checked, Date.now(), mayAgeMs)) return null;
-  const { reason: _reason, ...rest } = recordOf(object['status']);
+  const { reason: _reason, ...rest } = getRawStatus(object);
   const lastCheckTime = new Date().toISOString();
   return { ...object, status: { ...rest, ...status, lastCheckTime } };
 }

@@ -6,13 +6,14 @@ import { PATHS, reviewHandler } from '../../../webhook/admission/review-handler.
 import type { KubernetesApi } from '../../../cluster/api/api.ts';
 import { guardKey } from '../../../cluster/guards/guard-name.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
-import { recordOf, type Json } from '../../../text/json.ts';
+import type { Json } from '../../../text/json.ts';
 import { changeIn, resourceName, targetName, type Change } from '../change.ts';
 import type { Lock, LockVerdict } from '../judge.ts';
 import { DenialLedger } from './denial-ledger.ts';
 import { countDenials } from './metrics.ts';
 import { adviceOn, API_VERSION } from './resource.ts';
 import { reviewChange } from './review.ts';
+import { parseAnyObject } from '../../../objects/metadata.ts';
 
 /** How long a replica may spend at shutdown flushing denials to the status of locks. */
 const LAST_DENIALS_MS = 2_000;
@@ -75,7 +76,7 @@ function requestIn(uid: string, request: Json) {
   if (change === null) return null;
   const writesLock =
     change.operation !== 'DELETE' && targetName(change) === 'exclusivelocks.etcd-guard.io';
-  return { change, advice: writesLock ? adviceOn(recordOf(request['object'])) : [] };
+  return { change, advice: writesLock ? adviceOn(parseAnyObject(request['object'])) : [] };
 }
 
 /** Builds the log fields. They hold only names, because the review of a Secret includes its data. */

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { budgetFor } from '../../../../src/addons/discovery/init/budget.ts';
 import { clustersIn } from '../../../../src/addons/discovery/clusters.ts';
 import { PLAIN_FLAGS, podsOf, type PodsOptions } from '../pods.ts';
+import { parseBudget } from '../../../../src/objects/kinds.ts';
 
 const NO_JOB = { key: 'job-name', operator: 'DoesNotExist' };
 const SELECTOR = { matchLabels: { app: 'etcd' }, matchExpressions: [NO_JOB] };
@@ -9,7 +10,7 @@ const SELECTOR = { matchLabels: { app: 'etcd' }, matchExpressions: [NO_JOB] };
 function budgetBeside(budgets: readonly object[], options?: PodsOptions): unknown {
   const [cluster] = clustersIn(podsOf(PLAIN_FLAGS, options), new Map());
   if (cluster === undefined) throw new Error('an etcd is needed');
-  const objects = budgets.map((spec) => ({ metadata: { name: 'one' }, spec }));
+  const objects = budgets.map((spec) => parseBudget({ metadata: { name: 'one' }, spec }));
   return budgetFor(cluster, cluster.members.length, objects);
 }
 
@@ -33,7 +34,7 @@ it('its own is given again, as the EtcdGuard is', () => {
   if (cluster === undefined) throw new Error('an etcd is needed');
   const own = budgetFor(cluster, 3, []);
   expect(own).not.toBeNull();
-  expect(budgetFor(cluster, 3, own === null ? [] : [own])).toStrictEqual(own);
+  expect(budgetFor(cluster, 3, own === null ? [] : [parseBudget(own)])).toStrictEqual(own);
 });
 
 it.each([

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { adviceOn, decodeLock, faultText } from '../../../../src/addons/locks/cluster/resource.ts';
 import { DEFAULT_RESOURCES } from '../../../../src/addons/locks/cluster/schema.ts';
 import { lockObject } from './lock-objects.ts';
+import { parseAnyObject } from '../../../../src/objects/metadata.ts';
 
 const JONNY = { kind: 'ServiceAccount', namespace: 'default', name: 'jonny-op' };
 
@@ -179,6 +180,6 @@ test.each([
 test.each([[{}], [{ metadata: null }], [{ metadata: { generateName: 'x' }, spec: 7 }]])(
   'never throws: %j',
   (object) => {
-    expect(adviceOn(object)).not.toEqual([]);
+    expect(adviceOn(parseAnyObject(object))).not.toEqual([]);
   },
 );
