@@ -1,4 +1,5 @@
-import type { KubernetesObject } from '../cluster/api/api.ts';
+import type { Stored } from '../cluster/api/api.ts';
+import type { Pod } from '../objects/pod.ts';
 import type { Guards, CommandApi } from './guards/access.ts';
 import type { ShownObject } from './status/shown.ts';
 import type { ConfigOf } from './options.ts';
@@ -21,7 +22,7 @@ export interface CommandHooks {
   /**
    * Returns the names of the etcd clusters among the pods, guarded or not, for shell completion.
    */
-  readonly etcdNames: (pods: readonly KubernetesObject[]) => readonly string[];
+  readonly etcdNames: (pods: readonly Stored<Pod>[]) => readonly string[];
   /** Opens guards from files; throws a CommandError that names every problem. */
   readonly openFiles: (files: readonly string[], namespace: string | null) => Promise<Guards>;
   /**

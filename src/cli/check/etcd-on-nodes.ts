@@ -1,7 +1,13 @@
 import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
 import { memberIn } from '../../cluster/members/member.ts';
 import { isOfJob } from '../../cluster/members/pod-facts.ts';
-import { type KubernetesApi, type KubernetesObject, onApiError } from '../../cluster/api/api.ts';
+import {
+  type KubernetesApi,
+  type KubernetesObject,
+  onApiError,
+  type Stored,
+} from '../../cluster/api/api.ts';
+import type { Pod } from '../../objects/pod.ts';
 import { guardsIn, shownIn } from '../../cluster/guards/guard-resource.ts';
 import { byName } from '../../text/by-name.ts';
 import { selectingOf } from '../../cluster/guards/selecting-guards.ts';
@@ -57,10 +63,7 @@ export async function findingEtcd(
 }
 
 /** Returns the pod with its guard, or an empty list if the pod is unrelated to etcd. */
-function etcdPodOf(
-  object: KubernetesObject,
-  guards: readonly KubernetesObject[],
-): readonly EtcdPod[] {
+function etcdPodOf(object: Stored<Pod>, guards: readonly KubernetesObject[]): readonly EtcdPod[] {
   const pod = decodePod(object);
   if (pod === null || isOfJob(pod)) return [];
   const near = guards.filter(({ metadata }) => metadata.namespace === pod.namespace);

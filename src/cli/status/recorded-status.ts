@@ -1,14 +1,13 @@
 import type { StoredObject } from '../../status/observation.ts';
 import { shownIn } from '../../cluster/guards/guard-resource.ts';
-import { fieldOf, listOf, nonEmpty, recordOf, stringOf } from '../../text/json.ts';
+import { nonEmpty, recordOf } from '../../text/json.ts';
 import { upperFirst } from '../../text/sentence.ts';
 
 /** Returns when the status was last written (RFC 3339), or null if managedFields does not say. */
 export function lastWritten({ metadata }: StoredObject): string | null {
-  const writes = listOf(fieldOf(metadata, 'managedFields')).map(recordOf);
-  const times = writes
+  const times = (metadata.managedFields ?? [])
     .filter(({ fieldsV1 }) => Object.hasOwn(recordOf(fieldsV1), 'f:status'))
-    .map(({ time }) => stringOf(time));
+    .map(({ time = '' }) => time);
   return nonEmpty(times.toSorted().at(-1));
 }
 
