@@ -59,7 +59,7 @@ it.each([
 });
 
 it(
-  'npm installs it from git as a command, and no other package',
+  'npm installs it from git as a command, with its dependencies and without the build tools',
   async () => {
     const project = join(directory.path, 'project');
     await mkdir(project);
@@ -67,11 +67,9 @@ it(
     const url = `git+file://${await repository()}`;
     const options = ['--allow-git=all', '--prefer-offline', '--no-audit', '--no-fund'];
     await execa('npm', ['install', ...options, url], { cwd: project });
-    expect(await readdir(join(project, 'node_modules'))).toEqual([
-      '.bin',
-      '.package-lock.json',
-      'etcd-guard',
-    ]);
+    const installed = await readdir(join(project, 'node_modules'));
+    expect(installed).toEqual(expect.arrayContaining(['etcd-guard', 'etcd3', 'express']));
+    expect(installed.filter((name) => name in packageJson.devDependencies)).toEqual([]);
     for (const name of ['etcd-guard', 'kubectl-etcd_guard']) {
       const { stdout } = await execa(join(project, 'node_modules/.bin', name), ['--version']);
       expect(stdout).toBe(`etcd-guard ${packageJson.version}`);
