@@ -8,10 +8,13 @@ import type { Observers } from './observers.ts';
 
 type AccessObservers = Pick<Observers, 'metrics' | 'log'>;
 
-/** Who may ask for reviews, and who may read what on the metrics port, by the files that the configuration names. */
+/** Access control for the webhook and the metrics port, loaded from the configured files. */
 export type Access = Awaited<ReturnType<typeof accessOf>>;
 
-/** Throws a ServerError if one of the files can't be used. */
+/**
+ * Loads the client CA and the metrics port's certificate and token. Throws a ServerError if a file is
+ * unusable.
+ */
 export async function accessOf(
   { clients, metricsTls, metricsTokenFile }: ServeConfig,
   telling: AccessObservers,
@@ -21,14 +24,14 @@ export async function accessOf(
   const token = metricsTokenFile === null ? null : await openBearerToken(metricsTokenFile);
   let admits = token?.value;
   return {
-    /** null: all clients. */
+    /** Null if all clients are accepted. */
     clients: clients && authority && { ca: authority.value, names: clients.names },
-    /** What the server of the metrics port is given: without these it is plain HTTP, and for all clients. */
+    /** Options for the metrics server. By default it uses plain HTTP and accepts all clients. */
     metricsPort: {
       ...(certificate && { certificate: certificate.value }),
       admits: (given: string | undefined) => admits?.(given) ?? true,
     },
-    /** Has the servers heed new versions of the files. */
+    /** Polls the files and applies new versions to the servers. */
     follow({ webhook, observability }: Pick<ServerSetup, 'webhook' | 'observability'>): Repeating {
       const watches = [
         authority?.follow(
@@ -52,7 +55,7 @@ export async function accessOf(
   };
 }
 
-/** Says what became of a new version of a file, and has it used. */
+/** Builds reload callbacks that apply a new version of a file and log the outcome. */
 function told<T>(what: string, { metrics, log }: AccessObservers, use: (value: T) => void) {
   return {
     onReloaded(value: T) {

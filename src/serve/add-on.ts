@@ -15,16 +15,16 @@ import type { Observers } from './observers.ts';
 import type { Registration } from './certificates/context.ts';
 import type { MetricDescription } from '../telemetry/metric-definitions.ts';
 
-/** An add-on is the hooks that it has, each loaded only by the command that calls it. */
+/** An add-on is a set of hooks. Each hook is loaded only by the command that calls it. */
 export type AddOn = LazyHooks<Hooks>;
 
 /** Every place where the core calls add-ons. */
 interface Hooks extends CommandHooks {
-  /** Runs beside the reviews of pods in a cluster. */
+  /** Starts the add-on when `serve` runs against Kubernetes. */
   readonly serveCluster: (context: AddOnContext) => RunningAddOn;
-  /** Serves guards from files instead of a cluster's; throws a CommandError that names every problem. */
+  /** Loads guards from files instead of Kubernetes. Throws a CommandError that lists every problem. */
   readonly serveFiles: (files: readonly string[], observers: Observers) => Promise<Backend>;
-  /** Shows guards to people, on the metrics port. */
+  /** Serves the status page on the metrics port. */
   readonly servePage: (context: PageContext) => RunningPage;
   /** For `npm run docs:metrics`. */
   readonly metricDescriptions: Readonly<Record<string, MetricDescription>>;
@@ -32,48 +32,48 @@ interface Hooks extends CommandHooks {
   readonly crd: { readonly file: string; readonly spec: ZodType; readonly status: ZodType };
 }
 
-/** What an add-on is given in a cluster. */
+/** The dependencies passed to an add-on's `serveCluster` hook. */
 export interface AddOnContext extends Observers {
   readonly config: ServeConfig;
   readonly api: KubernetesApi & ResourceDiscovery;
   readonly reader: ClusterReader;
   readonly recordEvent: RecordEvent;
-  /** The name of the ValidatingWebhookConfiguration for pods; those of add-ons begin with it. */
+  /** The name of the ValidatingWebhookConfiguration for pods. Add-ons use it as a prefix for their own. */
   readonly webhookConfiguration: string;
-  /** Tells whether this replica holds the Lease at this moment; to be asked right before each write. */
+  /** True if this replica holds the Lease right now. Call it immediately before each write. */
   readonly mayWrite: () => boolean;
 }
 
-/** What an add-on does in a cluster; one that is turned off may do nothing. */
+/** A started add-on. All members are optional, since a disabled add-on does nothing. */
 export interface RunningAddOn {
-  /** Where the API server asks its webhook, and what answers there. */
+  /** The path of the add-on's webhook; `handle` serves it. */
   readonly path?: string;
   readonly handle?: ReviewHandler;
-  /** A webhook configuration of its own, which is to trust our certificate. */
+  /** The add-on's own webhook configuration, whose caBundle must trust the serving certificate. */
   readonly registration?: Registration;
   readonly advise?: Advise;
-  /** Makes what writes by the findings whenever a guard's status is renewed. */
+  /** Creates a listener that acts on the result each time a guard's status is reconciled. */
   followerOf?(context: FollowerContext): LookFollower;
-  /** Called in turn with `onStoppedLeading`, on the one replica that holds the Lease. */
+  /** Called when this replica acquires the Lease; alternates with `onStoppedLeading`. */
   onStartedLeading?(): void;
   onStoppedLeading?(): void;
-  /** Ends within a few seconds; never rejects. */
+  /** Resolves within a few seconds and never rejects. */
   close?(): Promise<void>;
 }
 
-/** What a page is made of. */
+/** The dependencies passed to the `servePage` hook. */
 export interface PageContext {
   readonly source: StatusSource;
   readonly version: string;
-  /** Which replica answers: its pod's name, or the host's. */
+  /** The name of this replica's pod, or the host name. */
   readonly replica: string;
-  /** Gives the reason why this replica answers no reviews; null: it does. */
+  /** Returns why this replica is not ready, or null if it is. */
   readonly unready: () => string | null;
 }
 
 export interface RunningPage {
   readonly routes: Handler;
-  /** Is told of each answered review of a guarded pod. */
+  /** Called for each answered review of a guarded pod. */
   onDecided(decided: Decided): void;
   stop(): void;
 }

@@ -4,17 +4,17 @@ import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { StatusSource } from '../status/observation.ts';
 import type { CertificateCluster } from './serving-certificate.ts';
 
-/** Where `serve` has its guards from. */
+/** The source of guards for `serve`: Kubernetes or files. */
 export interface Backend {
   readonly source: GuardSource;
   readonly recordEvent: RecordEvent;
-  /** What is answered beside `/validate`, by path. */
+  /** Handlers other than `/validate`, by path. */
   readonly others?: ReadonlyMap<string, ReviewHandler>;
   readonly status: StatusSource;
-  /** Where a certificate can be kept; absent with guards from files. */
+  /** Where the serving certificate can be stored. Absent if guards come from files. */
   readonly certificates?: CertificateCluster;
-  /** What goes on beside the reviews, from the moment that these are served. */
+  /** Starts background work. Called once the servers are listening. */
   start(): void;
-  /** Ends within a few seconds, also without answers. */
+  /** Finishes within a few seconds, even if the API server or etcd does not respond. */
   close(): Promise<void> | void;
 }

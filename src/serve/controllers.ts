@@ -14,24 +14,24 @@ import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
 interface ControllersContext
   extends Omit<AddOnContext, 'mayWrite'>, Pick<Surroundings, 'environment'> {
-  /** That of the pod in which this runs, where the Lease is; null: it runs in none. */
+  /** The namespace of this pod and of the Lease, or null outside a pod. */
   readonly namespace: string | null;
   readonly running: readonly RunningAddOn[];
 }
 
 const LEASE_NAME = 'etcd-guard-status';
-/** The shipped namespace, for a replica that is run by hand. */
+/** The namespace in the shipped manifests, used by a replica that runs outside a pod. */
 const DEFAULT_NAMESPACE = 'etcd-guard';
 
 /**
- * Knows the guards once it is started, and keeps their status while it holds the Lease. Nothing that goes wrong here
- * keeps a review from being answered.
+ * Creates the controllers that watch EtcdGuards and, while this replica holds the Lease, update their status.
+ * Their failures never block a review.
  */
 export function createControllers(context: ControllersContext) {
   const { api, reader, metrics, log, running, webhookConfiguration } = context;
   const { roleLabels, capabilities } = context.config;
   const warnings = new Warnings(log);
-  /** What the gauges show of each guard that this replica has looked at: no other has it. */
+  /** Gauge values of each guard that this replica has reconciled. Only the Lease holder exports them. */
   const looked = new Map<string, GuardRow>();
   metrics.readAtScrape(() => looked.values());
   const guards = watchGuards(api, {
@@ -91,12 +91,12 @@ export function createControllers(context: ControllersContext) {
       guards.start();
       lease.start();
     },
-    /** Takes in what a review saw. */
+    /** Passes the cluster view from a review to the reconciler. */
     reviewed: (guard: Guard, view: ClusterView) => reconciler.reviewed(guard, view),
     mayWrite,
-    /** All guards, kept by this replica or not. */
+    /** Returns all guards, whether or not this replica holds the Lease. */
     known: () => guards.all,
-    /** Ends within a few seconds; the Lease is given back. */
+    /** Stops the controllers and releases the Lease, within a few seconds. */
     async stop() {
       guards.stop();
       await lease.stop();
@@ -108,7 +108,7 @@ function claimOf({ namespace, environment }: ControllersContext): LeaseClaim {
   return {
     namespace: namespace ?? DEFAULT_NAMESPACE,
     name: LEASE_NAME,
-    // A container that starts anew in its pod is another process, and waits for what it left behind.
+    // The random suffix makes a restarted container wait for its predecessor's Lease to expire.
     identity: `${environment['POD_NAME'] || hostname()}_${randomBytes(4).toString('hex')}`,
   };
 }

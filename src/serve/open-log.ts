@@ -7,8 +7,8 @@ import type { Metrics } from '../telemetry/metrics.ts';
 const LAST_LINES_MS = 1_500;
 
 /**
- * A line is written before the answer that it tells of: while stdout is read, none is without one. `close` writes what
- * is left, if it is read.
+ * Creates the logger. While stdout is being read, a decision is logged before its response is sent. `close`
+ * flushes buffered lines, unless stdout stays blocked.
  */
 export function openLog(
   config: Pick<ServeConfig, 'logFormat' | 'logLevel'>,
@@ -29,7 +29,10 @@ export function openLog(
   };
 }
 
-/** Whatever the level of the log: nothing else says that lines are missing. */
+/**
+ * Formats the warning about dropped lines. It ignores the log level, since nothing else in the log shows the
+ * gap.
+ */
 function noticeOf(dropped: number, print?: (line: string) => string): string {
   let text = '';
   const log = createLogger('warn', { write: (line) => void (text = line) }, print);

@@ -1,18 +1,18 @@
 import type { BadRequestKind } from '../webhook/server/refusal.ts';
 import type { Logger } from '../telemetry/logger.ts';
 
-/** The lines of each kind in a minute; docs/observability.md tells of both limits. */
+/** Log lines per minute for each kind of rejection, as documented in docs/observability.md. */
 const LINES = 10;
 const SUMMARY = 'invalid request rejected';
 const MINUTE_MS = 60_000;
 
 /**
- * Logs requests that hold no review, as any client can send them by the thousand: ten lines
- * a minute of each kind, then one that says how many more there were. Decisions don't come by here.
+ * Rate-limits the logging of invalid requests, which any client can send by the thousand: ten lines per minute
+ * and kind, then one line with the number suppressed. Decisions are not logged here.
  */
 export class RefusedRequests {
   readonly #log: Logger;
-  /** Of each kind, in a minute that began with the first of any. */
+  /** Requests per kind in the current minute, which starts with the first request of any kind. */
   readonly #requests = new Map<BadRequestKind, number>();
   #timer: NodeJS.Timeout | undefined;
 
@@ -27,7 +27,7 @@ export class RefusedRequests {
     if (requests <= LINES) this.#log.warn({ kind, summary: SUMMARY }, 'refused what is no review');
   }
 
-  /** Ends the minute: says what was left out. */
+  /** Ends the current minute and logs how many lines were suppressed. */
   close(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;

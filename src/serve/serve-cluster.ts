@@ -31,7 +31,10 @@ interface ClusterContext extends Observers, Pick<Surroundings, 'environment'> {
 
 const LAST_EVENTS_MS = 2_000;
 
-/** Guards from EtcdGuard objects; throws a CommandError if there is no usable configuration. */
+/**
+ * Opens the backend that reads EtcdGuards from Kubernetes. Throws a CommandError without a usable
+ * configuration.
+ */
 export async function openCluster(
   kubeconfig: string | null,
   context: ClusterContext,
@@ -86,7 +89,7 @@ export async function openCluster(
   };
 }
 
-/** Makes the recorder of Events; nothing that goes wrong in it keeps a review from being answered. */
+/** Creates the Event recorder. Its failures never block a review. */
 function eventsOf(api: KubernetesApi, log: Logger): Events {
   return new Events(api, {
     onFailing: (error) =>
@@ -97,14 +100,14 @@ function eventsOf(api: KubernetesApi, log: Logger): Events {
   });
 }
 
-/** Pods of one guard are judged at one moment: what they have in common is read once. */
+/** How long a read is shared. The pods of one guard are evaluated together and need the same objects. */
 const SHARED_MS = 500;
-/** The webhook's configuration is read no more often than that. */
+/** How long a read of the webhook configuration is shared. */
 const SLOW_MS = 2_000;
-/** The longest that one guard and its pods may take to read, all requests together. */
+/** The total timeout for reading one guard and its pods. */
 const LOOK_MS = 10_000;
 
-/** The status page's view of EtcdGuards, with reads and connections of its own. */
+/** Creates the data source of the status page, with its own API reads and etcd connections. */
 function statusFromCluster(
   api: KubernetesApi,
   readerOf: (api: ClusterReaderContext['api']) => ClusterReader,
@@ -113,10 +116,10 @@ function statusFromCluster(
 ): StatusSource & { close(): void } {
   const reader = readerOf(withSharedReads(api, SHARED_MS));
   const source = new KubernetesSource(reader);
-  // For what people seldom change.
+  // For objects that rarely change.
   const slow = withSharedReads(api, SLOW_MS);
   return {
-    // Fewer than with files: each costs the API server some ten reads.
+    // Lower than in file mode, since each observation costs about ten API reads.
     looksPerSecond: 10,
     known,
     async look({ namespace, name }) {

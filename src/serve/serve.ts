@@ -22,14 +22,14 @@ import { RefusedRequests } from './refused-requests.ts';
 import { followCertificate } from './serving-certificate.ts';
 import type { AddOn } from './add-on.ts';
 
-/** What `serve` is given besides its command line. */
+/** The inputs of `serve` besides its command line. */
 interface ServeSurroundings extends Surroundings {
   readonly version: string;
   readonly stdout: LogStream;
   readonly addOns: readonly AddOn[];
 }
 
-/** `etcd-guard serve`: runs until it is asked to stop; resolves with the exit code, or rejects if it can't start. */
+/** Runs `etcd-guard serve` until it is asked to stop, and returns the exit code. */
 export async function serve(
   config: ServeConfig,
   { streams, version, stdout, environment, addOns }: ServeSurroundings,
@@ -53,7 +53,7 @@ async function openBackend(config: ServeConfig, around: ServeContext): Promise<B
   if (guards.kind === 'files') {
     return (await requireHook(around.addOns, 'serveFiles', '--guards'))(guards.files, around);
   }
-  // Loaded only here: client-node costs four tenths of a second and 40 MiB.
+  // Imported lazily: loading client-node costs 0.4 s and 40 MiB.
   const { openCluster } = await import('./serve-cluster.ts');
   return openCluster(guards.kubeconfig, { ...around, config });
 }
@@ -106,8 +106,8 @@ async function run(config: ServeConfig, backend: Backend, around: ServeContext):
 }
 
 /**
- * Where the Service sends reviews. The arguments may name another port: those of manifests that were written for
- * an earlier version do.
+ * Also listens on SERVICE_LISTEN, where the Service sends reviews. Manifests written for an earlier version
+ * may pass a different port in `--listen`.
  */
 async function listenForService(
   servers: RunningServers,

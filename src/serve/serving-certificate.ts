@@ -18,7 +18,7 @@ export interface CertificateCluster extends Pick<CertificatePlace, 'namespace' |
 }
 
 interface FollowedCertificate {
-  /** Resolves once there is one to serve. */
+  /** Resolves once the first certificate is being served. */
   readonly served: Promise<void>;
   stop(): void;
 }
@@ -30,12 +30,12 @@ interface CertificateSink extends Pick<Observers, 'metrics' | 'log'> {
 const monotonicMs = (): number => performance.now();
 
 const AFTER_FAULT_MS = 5_000;
-/** Between looks for changes: our own writes are among them. */
+/** The minimum time between reconciles triggered by changes, which include our own writes. */
 const SPACING_MS = 500;
 
 /**
- * Has the webhook serve the certificate from files, else the one that the cluster keeps, else one that is made for
- * this process, and whatever comes to take its place; throws a ServerError.
+ * Provides the webhook's certificate and keeps it up to date: from files if configured, otherwise from a
+ * Secret, or self-signed when there is no Kubernetes API. Throws a ServerError if the files are unusable.
  */
 export function followCertificate(
   { tls, certificate }: ServeConfig,

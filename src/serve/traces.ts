@@ -5,11 +5,11 @@ import type { Logger } from '../telemetry/logger.ts';
 import { tracedEtcd, tracedRequests, tracedReviews } from '../webhook/admission/traced.ts';
 import { wantedTraces } from '../telemetry/tracing/wanted.ts';
 
-/** How etcd is connected to and reviews are handled: as they are, or traced. */
+/** Wraps etcd connections and review handlers with tracing, or passes them through if tracing is off. */
 export interface Traces {
   connect(settings: ConnectionSettings, observer: EtcdRequestObserver): EtcdCluster;
   reviews(handle: ReviewHandler): ReviewHandler;
-  /** Ends within a few seconds. */
+  /** Flushes pending spans, within a few seconds. */
   close(): Promise<void>;
 }
 
@@ -19,7 +19,7 @@ const OFF: Traces = {
   close: () => Promise.resolve(),
 };
 
-/** Traces as the standard variables of OpenTelemetry ask for them, which is loaded only then. */
+/** Sets up tracing from the standard OTEL_* variables. OpenTelemetry is loaded only if tracing is on. */
 export async function openTraces(
   environment: Readonly<Record<string, string | undefined>>,
   { version, log }: { readonly version: string; readonly log: Logger },

@@ -1,7 +1,10 @@
 import { monitorEventLoopDelay, type Histogram } from 'node:perf_hooks';
 import { Gauge, type Registry } from 'prom-client';
 
-/** Each look wakes the process: 10 ms, as prom-client has it, took a third of what one guard takes at rest. */
+/**
+ * The sampling interval. Each sample wakes the process: prom-client's 10 ms took a third of an idle guard's
+ * CPU time.
+ */
 const EVERY_MS = 100;
 
 const FIGURES: Readonly<Record<string, (delays: Histogram) => number>> = {
@@ -14,7 +17,7 @@ const FIGURES: Readonly<Record<string, (delays: Histogram) => number>> = {
   p99: (delays) => late(delays.percentile(99)),
 };
 
-/** Begins to look how punctual timers are: nanoseconds between two of them. */
+/** Starts sampling the time between timer ticks, in nanoseconds. */
 function delaysOfTimers(): Histogram {
   const delays = monitorEventLoopDelay({ resolution: EVERY_MS });
   delays.enable();
@@ -22,8 +25,8 @@ function delaysOfTimers(): Histogram {
 }
 
 /**
- * Puts gauges of how late timers were since the last scrape in the place of those that prom-client has; gives what
- * brings them up to date.
+ * Replaces prom-client's event loop gauges with ones that show timer lag since the last scrape. Returns the
+ * function that updates them.
  */
 export function measureEventLoopLag(registry: Registry, delays = delaysOfTimers()): () => void {
   const gauges = Object.entries(FIGURES).map(([figure, read]) => {

@@ -6,14 +6,17 @@ export interface Exposition {
 export const TEXT = 'text/plain; version=0.0.4; charset=utf-8';
 export const OPEN_METRICS = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
 
-/** `text` is in Prometheus' format; it becomes OpenMetrics if `accept`, an HTTP header, likes that no less. */
+/**
+ * Returns `text`, which is in the Prometheus format, converted to OpenMetrics if the Accept header prefers
+ * that.
+ */
 export function expositionFor(accept: string, text: string): Exposition {
   return prefersOpenMetrics(accept)
     ? { contentType: OPEN_METRICS, body: openMetrics(text) }
     : { contentType: TEXT, body: text };
 }
 
-/** Tells whether the header names OpenMetrics itself: `*` is what browsers and curl send. */
+/** True if the header names OpenMetrics and ranks it no lower than text. Wildcards, as from curl, don't count. */
 function prefersOpenMetrics(accept: string): boolean {
   const ranges = accept.toLowerCase().replaceAll(/[\s"]/g, '').split(',').map(rangeOf);
   const qualityOf = (wanted: (range: ReturnType<typeof rangeOf>) => boolean): number =>
@@ -31,7 +34,10 @@ function rangeOf(text: string) {
   return { type, version: given.get('version') ?? '1.0.0', quality: quality > 0 ? quality : 0 };
 }
 
-/** prom-client's own can't be had beside the other format: it renames a registry's counters for good. */
+/**
+ * Converts to OpenMetrics. prom-client can't serve both formats, as it permanently renames a registry's
+ * counters.
+ */
 function openMetrics(text: string): string {
   const lines: string[] = [];
   const families = text.matchAll(/^# HELP (\S+) (.*)\n# TYPE \S+ (\w+)\n((?:[^#\n].*\n)*)/gm);

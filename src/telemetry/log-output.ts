@@ -1,33 +1,33 @@
-/** The destination of a log: stdout, as far as it is needed here. */
+/** The part of stdout's interface that the log uses. */
 export interface LogStream {
-  /** Writes to it; false: it is full, until it says 'drain' or 'error'. */
+  /** Returns false if the stream is full. It stays full until it emits 'drain' or 'error'. */
   write(text: string | Uint8Array, written: (error?: Error | null) => void): boolean;
   on(event: 'drain' | 'error', listener: () => void): unknown;
 }
 
 interface LogOutputOptions {
-  /** The line that stands where that many are missing. */
+  /** Formats the line that reports how many lines were dropped. */
   readonly notice: (dropped: number) => string;
   readonly onDropped: (lines: number) => void;
-  /** What is kept at most while the pipe is full. */
+  /** The most bytes to buffer while the stream is full. */
   readonly keptBytes?: number;
 }
 
-/** Ten seconds of 1,000 decisions a second, as Buffers: their bytes are not in the heap. */
+/** Enough for ten seconds at 1,000 decisions per second. Lines are stored as Buffers, outside the heap. */
 const KEPT_BYTES = 4 * 1024 * 1024;
 
 /**
- * Writes a log to a stream that may not be read for a while, as where a node's disk hangs. Lines are then
- * kept up to a bound, and the oldest are dropped: left to the stream, they would fill the heap.
+ * Writes log lines to a stream that may stall, for example when a node's disk hangs. It buffers up to a limit
+ * and then drops the oldest lines; the stream's own buffer would grow until the heap is full.
  */
 export class LogOutput {
   readonly #to: LogStream;
   readonly #options: LogOutputOptions;
   readonly #keptBytes: number;
-  /** What is not written yet, in its order. */
+  /** Lines not yet written, oldest first. */
   readonly #kept: Buffer[] = [];
   #bytes = 0;
-  /** Dropped since the last notice. */
+  /** The number of lines dropped since the last notice. */
   #missing = 0;
   #blocked = false;
   #onEmpty: (() => void) | null = null;
@@ -40,16 +40,17 @@ export class LogOutput {
       this.#blocked = false;
       this.#flush();
     });
-    // Its reader has gone, and no 'drain' will come. Another reader may: the next line tries it.
+    // The reader has closed the pipe, so 'drain' won't come. A new reader may appear, so try again with the
+    // next line.
     to.on('error', () => {
       this.#blocked = false;
     });
   }
 
-  /** Takes one line, which is written at once while the stream is read. */
+  /** Writes one line at once, or buffers it if the stream is full. */
   write(line: string): void {
     const bytes = Buffer.from(line);
-    // It would push all others out, and go itself.
+    // A line larger than the buffer would evict all others and then be dropped itself.
     if (this.#blocked && bytes.length > this.#keptBytes) return this.#drop();
     this.#kept.push(bytes);
     this.#bytes += bytes.length;
@@ -60,7 +61,7 @@ export class LogOutput {
     }
   }
 
-  /** Resolves once everything is written, or has not been taken for so long. */
+  /** Resolves when all lines are written or the timeout expires. */
   async end(withinMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = setTimeout(resolve, withinMs);

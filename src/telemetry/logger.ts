@@ -7,8 +7,9 @@ export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 type LogLevel = (typeof LOG_LEVELS)[number];
 
 /**
- * Lines of JSON, or what `print` makes of them; errors are logged by code and message, never with a stack. Where they
- * go is always told: pino's own way to stdout retries for ever at exit once the reader has gone.
+ * Creates a logger that passes JSON lines through `print`. Errors are logged with code and message, never a
+ * stack. The destination is required, because pino's default retries forever at exit if stdout's reader is
+ * gone.
  */
 export function createLogger(
   level: LogLevel,
@@ -42,7 +43,7 @@ const COLORS: Readonly<Record<string, string>> = {
   error: '\u001B[31m',
 };
 
-/** Makes a line for people of one of JSON; the fields stay `name=value`. */
+/** Formats a JSON log line for humans, with fields as `name=value`. */
 export function prettyLine(line: string, color: boolean): string {
   const { level, time, msg, ...rest } = {
     level: '',
@@ -56,7 +57,7 @@ export function prettyLine(line: string, color: boolean): string {
   return `${[time.slice(11, 23), shown, oneLine(msg), ...more].join(' ').trimEnd()}\n`;
 }
 
-/** Prints a value, without quotes where that is unambiguous. */
+/** Formats a value, without quotes if that is unambiguous. */
 function valueText(value: unknown): string {
   if (typeof value === 'string' && /^[^\s"=\p{Cc}\p{Cf}]+$/u.test(value)) return value;
   return printableJson(JSON.stringify(value) ?? '');

@@ -4,13 +4,13 @@ import type { EtcdMethod } from '../etcd/port.ts';
 export interface MetricDescription {
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
-  /** What it says and in which unit, in whole sentences. */
+  /** What the metric measures and in which unit, in whole sentences. */
   readonly what: string;
-  /** When it, or a series of it, is not there; absent itself: that never is. */
+  /** When the metric or one of its series is absent. Omitted if it is always present. */
   readonly absent?: string;
-  /** All values that a label can have, or what bounds them. */
+  /** For each label, its possible values, or a description of them. */
   readonly labels: Readonly<Record<string, readonly string[] | string>>;
-  /** Which of several replicas has it; absent: each. */
+  /** Which replica exports the metric. Omitted if all do. */
   readonly from?: 'the replica that keeps the status';
 }
 
@@ -25,10 +25,10 @@ const DENYING: readonly Reason[] = [
 ];
 const METHODS: readonly EtcdMethod[] = ['Status', 'MemberList', 'Range', 'MoveLeader', 'Alarm'];
 
-/** Seconds, from a local answer to the webhook's timeout. */
+/** Histogram buckets in seconds, from a local response up to the webhook's timeout. */
 export const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-/** The labels of what is said of one guard. */
+/** The labels that identify a guard. */
 export const GUARD = {
   namespace: 'that of the EtcdGuard; empty where there is none',
   guard: 'name of the EtcdGuard; empty where there is none',
@@ -36,7 +36,7 @@ export const GUARD = {
 const KEEPER = 'the replica that keeps the status' as const;
 const NOT_LOOKED_AT = 'Absent until the cluster was checked, and on other replicas.';
 
-/** Every metric but those of add-ons, which bring their own. */
+/** All core metrics. Add-ons define their own. */
 export const METRICS = {
   requests: {
     name: 'etcdguard_admission_requests_total',
@@ -221,12 +221,15 @@ export const METRICS = {
   },
 } as const satisfies Readonly<Record<string, MetricDescription>>;
 
-/** The text of `# HELP`. */
+/** Returns the text of `# HELP`. */
 export function helpOf({ what, absent }: MetricDescription): string {
   return absent === undefined ? what : `${what} ${absent}`;
 }
 
-/** The labels of all series that a metric can have with these values of labels that list none. */
+/**
+ * Lists the label sets of all series of a metric. Labels without a fixed list of values take theirs from the
+ * second argument.
+ */
 export function seriesOf(
   { labels }: MetricDescription,
   given: Readonly<Record<string, string>> = {},

@@ -13,7 +13,7 @@ import {
   type MetricDescription,
 } from './metric-definitions.ts';
 
-/** A guard by its name. */
+/** The namespace and name of a guard. */
 type Named = Pick<Guard, 'namespace' | 'name'>;
 
 /** One answered review. */
@@ -26,13 +26,13 @@ interface AdmissionRecord {
   readonly seconds: number;
 }
 
-/** What became of a leader that a caller was entitled to have handed over. */
+/** The outcome of a leadership hand-off that the caller was entitled to. */
 export type HandOffOutcome = (typeof METRICS.handOffs.labels.outcome)[number];
 
 const DAY_MS = 86_400_000;
-/** Long enough for every Prometheus to have seen what was counted last. */
+/** How long a deleted guard's counters are kept, so that every Prometheus scrapes their final values. */
 const KEPT_AFTER_REMOVAL_MS = 3_600_000;
-/** promtool calls these malformed: gauges that end in _total. */
+/** Default metrics that promtool rejects, because they are gauges that end in _total. */
 const MISNAMED = [
   'nodejs_active_handles_total',
   'nodejs_active_requests_total',
@@ -43,45 +43,45 @@ export interface GuardRow extends Named {
   readonly reservations: number;
   readonly pods: number;
   readonly suspended: boolean;
-  /** What it can't judge is judged by its policy, not let go because its etcd was never seen. */
+  /** False while the guard allows unverifiable deletions because it has never seen a quorum of its etcd. */
   readonly inForce: boolean;
-  /** Pods that lose their data with their claim. */
+  /** The number of pods that will lose their data because their claim is terminating, lost or removed. */
   readonly losing: number;
 }
 
-/** What was last seen of a cluster. */
+/** The last observed state of an etcd cluster. */
 interface ClusterGauges extends Pick<ClusterView, 'members'> {
   readonly labels: typeof NO_GUARD;
-  /** Voters of the last member list that was agreed on, while none is. */
+  /** While no member list is agreed on, the number of voters in the last agreed list; otherwise 0. */
   readonly former: number;
   readonly disruptionsAllowed: number;
   readonly hasLeader: boolean;
-  /** Id of the last that was confirmed; null: none was yet. */
+  /** The id of the last confirmed leader, or null if there has been none. */
   readonly leader: string | null;
-  /** How many voters the last member list had that was agreed on; null: there was none. */
+  /** The number of voters in the last agreed member list, or null if there has been none. */
   readonly listed: number | null;
 }
 
 const UNSEEN = { leader: null, listed: null };
 
-/** Every metric of the guard, as METRICS describes it. */
+/** Records and exposes the metrics defined in METRICS. */
 export class Metrics implements EtcdRequestObserver {
   readonly #registry = new Registry();
   readonly #metrics: MetricsOf<typeof METRICS>;
-  /** Those with a label for the guard. */
+  /** The counters that have a `guard` label. */
   readonly #countersOfGuards: Counter<'namespace' | 'guard'>[] = [];
-  /** Brings up to date what nobody tells of. */
+  /** Callbacks that update metrics before each scrape. */
   readonly #beforeScrape: (() => void | Promise<void>)[] = [];
   readonly #monotonicMs: () => number;
-  /** By guard. */
+  /** The last observed cluster state, by guard key. */
   readonly #seen = new Map<string, ClusterGauges>();
-  /** Guards that are gone, and since when; their counters are still there. */
+  /** When each deleted guard was removed, as long as its counters are kept. */
   readonly #removed = new Map<string, number>();
 
   constructor(version: string, monotonicMs: () => number = () => performance.now()) {
     this.#monotonicMs = monotonicMs;
     this.#metrics = this.add(METRICS);
-    // Ours take the place of its event loop gauges, so it need not look.
+    // We replace prom-client's event loop gauges, so make its own sampling as rare as possible.
     collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: DAY_MS });
     for (const name of MISNAMED) this.#registry.removeSingleMetric(name);
     this.#beforeScrape.push(
@@ -90,12 +90,12 @@ export class Metrics implements EtcdRequestObserver {
       () => this.#showClusters(),
     );
     this.#metrics.buildInfo.set({ version, node: process.version }, 1);
-    // Zero would be a certificate that expired in 1970.
+    // A value of zero would look like a certificate that expired in 1970.
     this.#metrics.certificateExpiry.remove();
     this.#createKnownSeries();
   }
 
-  /** Registers them; the labels that each takes are those that it is described with. */
+  /** Registers the described metrics and returns them, typed with their label names. */
   add<const D extends MetricDescriptions>(described: D): MetricsOf<D>;
   add(described: MetricDescriptions): MetricsOf<MetricDescriptions> {
     const all = Object.entries(described).map(([key, description]) => {
@@ -113,18 +113,18 @@ export class Metrics implements EtcdRequestObserver {
     return Object.fromEntries(all);
   }
 
-  /** Has something brought up to date before the metrics are read. */
+  /** Registers a callback that runs before each scrape. */
   atScrape(update: () => void): void {
     this.#beforeScrape.push(update);
   }
 
-  /** What `/metrics` answers to this Accept header. */
+  /** Renders the response of `/metrics` for this Accept header. */
   async exposition(accept: string): Promise<Exposition> {
     for (const update of this.#beforeScrape) await update();
     return expositionFor(accept, await this.#registry.metrics());
   }
 
-  /** Live reservations, guarded pods and whether they are protected, a row a guard, read when they are scraped. */
+  /** Sets the per-guard gauges from `rows` at each scrape. */
   readAtScrape(rows: () => Iterable<GuardRow>): void {
     const { reservations, guardedPods, suspended, inForce, losing } = this.#metrics;
     this.#beforeScrape.push(() => {
@@ -140,12 +140,12 @@ export class Metrics implements EtcdRequestObserver {
     });
   }
 
-  /** Pods that look like etcd and have no guard, by namespace, read when they are scraped. */
+  /** Adds to the gauge of unguarded etcd pods at each scrape. Several sources may be registered. */
   unguardedAtScrape(
     pods: () => Iterable<readonly [namespace: string, pods: number, reason?: string]>,
   ): void {
     const { unguardedPods } = this.#metrics;
-    // Before any of those who count.
+    // The reset must run before all sources add their counts.
     this.#beforeScrape.unshift(() => unguardedPods.reset());
     this.#beforeScrape.push(() => {
       for (const [namespace, count, reason] of pods()) {
@@ -154,12 +154,12 @@ export class Metrics implements EtcdRequestObserver {
     });
   }
 
-  /** Whether this replica takes reviews, asked when it is scraped. */
+  /** Sets the readiness gauge from `ready` at each scrape. */
   readyAtScrape(ready: () => boolean): void {
     this.#beforeScrape.push(() => this.#metrics.ready.set(ready() ? 1 : 0));
   }
 
-  /** Creates the series of a guard, so that the first refusal is an increase and not a new series. */
+  /** Creates a guard's series at zero, so that its first denial shows as an increase. */
   addGuard(guard: Named): void {
     this.#removed.delete(keyOf(guard));
     const labels = labelsOf(guard);
@@ -175,18 +175,18 @@ export class Metrics implements EtcdRequestObserver {
     }
   }
 
-  /** The guard is gone: so is what was seen of its cluster, and its counters an hour later. */
+  /** Drops a deleted guard's cluster gauges now, and its counters an hour later. */
   removeGuard(guard: Named): void {
     this.#seen.delete(keyOf(guard));
     this.#removed.set(keyOf(guard), this.#monotonicMs());
   }
 
-  /** Another replica looks at the clusters from now on. */
+  /** Drops all cluster gauges, because another replica now exports them. */
   forgetClusters(): void {
     this.#seen.clear();
   }
 
-  /** Whether this process is the one that looks at clusters. */
+  /** Records whether this replica is the one that maintains the status of guards. */
   keepsStatus(keeps: boolean): void {
     this.#metrics.keepsStatus.set(keeps ? 1 : 0);
   }
@@ -206,7 +206,7 @@ export class Metrics implements EtcdRequestObserver {
     if (reason === 'BreakGlass') breakGlass.inc(guard);
   }
 
-  /** A request that never became a review: not JSON, too large, too slow. */
+  /** Counts a request that was rejected before review, for example as not JSON, too large or too slow. */
   badRequest(): void {
     this.#metrics.requests.inc(BAD_REQUEST);
   }
@@ -223,7 +223,10 @@ export class Metrics implements EtcdRequestObserver {
     this.#metrics.etcdDuration.observe({ method, outcome }, seconds);
   }
 
-  /** `lastKnown` are the voters of the last member list that was agreed on; without it, that was seen here. */
+  /**
+   * Records a cluster view. `lastKnown` is the number of voters in the last agreed member list; it defaults to
+   * the number that this replica last saw.
+   */
   cluster(guard: Named, view: ClusterView, lastKnown?: number | null): void {
     const labels = labelsOf(guard);
     const before = this.#seen.get(keyOf(guard)) ?? UNSEEN;
@@ -284,7 +287,10 @@ export class Metrics implements EtcdRequestObserver {
     requests.inc(BAD_REQUEST, 0);
   }
 
-  /** Where guards come and go with namespaces, what is counted of them would grow for ever. */
+  /**
+   * Removes the counters of guards deleted over an hour ago. With short-lived namespaces they would pile up
+   * forever.
+   */
   async #forgetRemoved(): Promise<void> {
     const over = this.#monotonicMs() - KEPT_AFTER_REMOVAL_MS;
     const forgotten = new Set(
@@ -308,7 +314,7 @@ interface Kinds<Label extends string> {
   readonly histogram: Histogram<Label>;
 }
 
-/** Each as its kind, with its own labels. */
+/** The prom-client metric for each description, typed with its label names. */
 export type MetricsOf<D extends MetricDescriptions> = {
   readonly [Name in keyof D]: Kinds<keyof D[Name]['labels'] & string>[D[Name]['type']];
 };
@@ -322,7 +328,7 @@ const BAD_REQUEST = {
   dry_run: 'false',
 };
 
-/** The values of the labels that say which guard. */
+/** Returns the label values that identify a guard. */
 export function labelsOf(guard: Named | null): typeof NO_GUARD {
   return guard === null ? NO_GUARD : { namespace: guard.namespace, guard: guard.name };
 }
@@ -331,7 +337,7 @@ function keyOf({ namespace, name }: Named): string {
   return `${namespace}/${name}`;
 }
 
-/** Counts the changes of the leader, as far as it was known both times. */
+/** Returns 1 if both leaders are known and differ, otherwise 0. */
 function changes(before: string | null, now: string | null): 0 | 1 {
   return before !== null && now !== null && now !== before ? 1 : 0;
 }

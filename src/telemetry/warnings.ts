@@ -4,7 +4,7 @@ import type { Logger } from './logger.ts';
 /** How often a warning is repeated while its cause lasts. */
 const REPEAT_MS = 10 * 60_000;
 
-/** One warning for what goes on failing in the same way, repeated from time to time. */
+/** Throttles warnings: the same failure is logged once per REPEAT_MS. */
 export class Warnings {
   readonly #log: Logger;
   readonly #last = new ExpiringCache<Set<string>>(REPEAT_MS);

@@ -16,14 +16,14 @@ import { certificatesIn, distinct, has, isOurs, nameOf, pemOf } from './pem.ts';
 import { configurationsOf, registrationsOf } from './registration-watch.ts';
 import { WriteBackoff } from './write-backoff.ts';
 
-/** API servers see a changed webhook configuration within a second; this is for slow ones. */
+/** How long a caBundle change is given to reach all API servers. It normally takes under a second. */
 const SETTLE_MS = 15_000;
 
-/** The caBundles of our webhooks: whom the API server trusts, since when, and what we do to have it trust us. */
+/** Tracks which CAs the caBundles of our webhooks contain and since when, and updates the caBundles. */
 export class CallerTrust {
   readonly #monotonicMs: () => number;
   readonly #configurations: readonly TrustingConfiguration[];
-  /** Which authorities all our webhooks trust, by fingerprint, and since when we have seen that they do. */
+  /** For each CA that all our webhooks trust, by fingerprint, when that was first observed. */
   #sinceMs: ReadonlyMap<string, number> = new Map();
   #trusted: readonly X509Certificate[] = [];
 
@@ -38,45 +38,49 @@ export class CallerTrust {
     ];
   }
 
-  /** Rejects with an ApiError where the API server can't be asked. */
+  /** Reads all webhook configurations. Throws an ApiError if a request fails. */
   async read(): Promise<void> {
-    // All to their ends: one that is late must not replace what the next look reads.
+    // Wait for all reads: a late one must not overwrite what the next reconcile reads.
     const readings = await Promise.allSettled(this.#configurations.map((one) => one.read()));
     const failed = readings.find((reading) => reading.status === 'rejected');
     if (failed !== undefined) throw failed.reason;
-    // One whose caBundle may not be written must not hold up the others; alone, it is all there is.
+    // Ignore configurations that we may not write, so that they don't block the others, unless there are no
+    // others.
     const ours = this.#configurations.filter(({ refused }) => !refused);
     const inOurHands = ours.flatMap(({ webhooks }) => webhooks);
     this.#observe(inOurHands.length > 0 ? inOurHands : this.webhooks);
   }
 
-  /** All that are ours, as they were read last. */
+  /** Our webhooks, as last read. */
   get webhooks(): readonly TrustingWebhook[] {
     return this.#configurations.flatMap(({ webhooks }) => webhooks);
   }
 
-  /** Authorities of guards that some webhook of ours trusts; any replica may serve from them. */
+  /**
+   * The etcd-guard CAs that at least one of our webhooks trusts. Any replica may be serving a certificate from
+   * them.
+   */
   get trusted(): readonly X509Certificate[] {
     return this.#trusted;
   }
 
-  /** No webhook is registered, or its caBundle is managed by others. */
+  /** True if we can't write any caBundle: no webhook is registered, or another tool manages the caBundles. */
   get isPowerless(): boolean {
     return this.#configurations.every((one) => one.refused || one.webhooks.length === 0);
   }
 
-  /** All our webhooks trust it. */
+  /** True if all our webhooks trust the CA. */
   isTrusted({ fingerprint256 }: X509Certificate): boolean {
     return this.#sinceMs.has(fingerprint256);
   }
 
-  /** All our webhooks trust it, and have done so for long enough for API servers to know. */
+  /** True if all our webhooks have trusted the CA for at least SETTLE_MS. */
   isSettled({ fingerprint256 }: X509Certificate): boolean {
     const sinceMs = this.#sinceMs.get(fingerprint256) ?? Infinity;
     return this.#monotonicMs() - sinceMs >= SETTLE_MS;
   }
 
-  /** Makes the caBundles trust exactly these; true if any had to be written. */
+  /** Sets all caBundles to exactly these CAs. Returns true if any was written or hit a conflict. */
   async spread(authorities: readonly X509Certificate[]): Promise<boolean> {
     if (authorities.length === 0) return false;
     const written = await Promise.all(this.#configurations.map((one) => one.spread(authorities)));
@@ -94,24 +98,24 @@ export class CallerTrust {
   }
 }
 
-/** A webhook of ours, as its configuration has it now. */
+/** One of our webhooks, as last read from its configuration. */
 interface TrustingWebhook {
   readonly json: Json;
-  /** What its caBundle holds; `clean` is false if something in it is no certificate. */
+  /** The certificates in the caBundle. `clean` is false if it also contains anything else. */
   readonly trusted: readonly X509Certificate[];
   readonly clean: boolean;
-  /** Under this name the API server asks for us where it goes by URL. */
+  /** The host of `clientConfig.url`, or null if the webhook uses a Service. */
   readonly host: string | null;
 }
 
-/** One webhook configuration, and whom its webhooks trust. */
+/** Reads and writes the caBundles of one webhook configuration. */
 class TrustingConfiguration {
-  /** Those that are ours; none where there is no configuration, or we may not read it. */
+  /** Our webhooks. Empty if the configuration is missing or we may not read it. */
   webhooks: readonly TrustingWebhook[] = [];
-  /** The API server refuses our writes. */
+  /** True if the API server rejected the last write. */
   refused = false;
   readonly #registration: Registration;
-  /** What problems are told by. */
+  /** The key under which problems are logged. */
   readonly #subject: string;
   readonly #context: RotatorContext;
   readonly #resource: Resource;
@@ -126,7 +130,7 @@ class TrustingConfiguration {
     this.#backoff = new WriteBackoff(5, context.monotonicMs);
   }
 
-  /** Rejects with an ApiError where the API server can't be asked. */
+  /** Reads the configuration. Throws an ApiError if the request fails, unless it is forbidden. */
   async read(): Promise<void> {
     const { api, place } = this.#context;
     const { name, without } = this.#registration;
@@ -149,7 +153,7 @@ class TrustingConfiguration {
     );
   }
 
-  /** Makes the caBundle trust exactly these; true if it had to be written. */
+  /** Sets the caBundles to exactly these CAs. Returns true if they were written or the write hit a conflict. */
   async spread(authorities: readonly X509Certificate[]): Promise<boolean> {
     const object = this.#object;
     if (object === null || this.webhooks.length === 0) return false;
@@ -157,11 +161,11 @@ class TrustingConfiguration {
     const { mayWrite } = this.#backoff;
     if (wrong.length === 0) {
       this.refused = false;
-      // In a quarrel it is right for a moment after each of our writes.
+      // While another client keeps overwriting the caBundle, it is briefly correct after each of our writes.
       if (mayWrite) this.#context.problems.resolve(this.#subject);
       return false;
     }
-    // An empty one has no rival, and until it is filled every review fails.
+    // Always fill an empty caBundle: no other client manages it, and every review fails until it is filled.
     const writable = mayWrite ? wrong : wrong.filter(isEmpty);
     if (writable.length < wrong.length) {
       this.#report(
@@ -212,8 +216,8 @@ class TrustingConfiguration {
 }
 
 /**
- * The webhooks of a configuration that are ours: all of it is, but for those that name another
- * Service. One with a URL is ours: that is how a guard outside of the cluster is registered.
+ * Returns the webhooks that call this guard: those that name our Service, and those with a URL, which is how a
+ * guard outside Kubernetes is registered.
  */
 function webhooksOf(
   configuration: KubernetesObject,
@@ -235,12 +239,12 @@ function webhooksOf(
   });
 }
 
-/** The host without the brackets of an IPv6 address and the dot that ends an absolute name. */
+/** Returns the URL's host, without IPv6 brackets or a trailing dot. */
 function hostOf(url: string): string {
   return new URL(url).hostname.replaceAll(/^\[|[\].]$/g, '');
 }
 
-/** Whether it trusts exactly these; their order means nothing. */
+/** True if the caBundle contains exactly these CAs, in any order. */
 function trustsExactly(
   { trusted, clean }: TrustingWebhook,
   authorities: readonly X509Certificate[],
@@ -249,12 +253,15 @@ function trustsExactly(
   return isWhole && authorities.every((authority) => has(trusted, authority));
 }
 
-/** Whether the caBundle is empty, as in manifests and after `kubectl replace`. */
+/** True if the caBundle is empty, as it is in the manifests and after `kubectl replace`. */
 function isEmpty({ trusted }: TrustingWebhook): boolean {
   return trusted.length === 0;
 }
 
-/** A merge patch that makes these webhooks trust these, and fails if anything has changed meanwhile. */
+/**
+ * Builds a merge patch that sets the caBundle of these webhooks. It fails if the object has changed since it
+ * was read.
+ */
 function bundlePatch(
   { metadata: { resourceVersion }, webhooks }: KubernetesObject,
   changed: readonly TrustingWebhook[],

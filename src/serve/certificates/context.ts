@@ -1,46 +1,46 @@
 import type { KubernetesApi } from '../../cluster/api/api.ts';
 import type { ServingCertificate } from '../../webhook/server/certificate.ts';
 
-/** A webhook configuration that has the API server ask us. */
+/** A webhook configuration that points to this guard. */
 export interface Registration {
   readonly kind: 'ValidatingWebhookConfiguration' | 'MutatingWebhookConfiguration';
   readonly name: string;
-  /** What follows where it is not there, as in "nothing is guarded". */
+  /** The consequence if the configuration is missing, for log messages: "nothing is guarded". */
   readonly without: string;
 }
 
-/** Where the certificate is kept, and who is to trust it. */
+/** Where the certificate is stored, and which webhook configurations must trust it. */
 export interface CertificatePlace {
-  /** Of the Secret and of the Service. */
+  /** The namespace of the Secret and the Service. */
   readonly namespace: string;
   readonly secret: string;
   readonly service: string;
   /** The name of the ValidatingWebhookConfiguration. */
   readonly configuration: string;
-  /** What else has the API server ask us. */
+  /** The webhook configurations of add-ons. */
   readonly others?: readonly Registration[];
 }
 
-/** What keeping the certificate needs from outside. */
+/** The dependencies of the CertificateRotator. */
 export interface RotatorOptions {
   readonly api: KubernetesApi;
   readonly place: CertificatePlace;
   readonly log: CertificateLog;
-  /** Called with the first certificate, and with each that takes its place. */
+  /** Called with the first certificate and with each replacement. */
   readonly serve: (certificate: ServingCertificate) => void;
-  /** Told once of each content of the Secret that can't be used. */
+  /** Called once for each distinct problem with the Secret's content. */
   readonly onUnusable: () => void;
   /** Wall clock and monotonic clock, in milliseconds. */
   readonly nowMs: () => number;
   readonly monotonicMs: () => number;
 }
 
-/** The same for the parts of the rotator. */
+/** The rotator's options, plus the problem log that its parts share. */
 export interface RotatorContext extends RotatorOptions {
   readonly problems: ProblemLog;
 }
 
-/** How long one request to the API server may take. */
+/** The timeout of one request to the API server. */
 export const WITHIN_MS = 5_000;
 
 export interface CertificateLog {
@@ -49,7 +49,7 @@ export interface CertificateLog {
   error(fields: object, message: string): void;
 }
 
-/** Tells of each problem once, and of its end; of one subject there is one at a time. */
+/** Logs each problem once, and again when it is resolved. Each subject has at most one problem at a time. */
 export class ProblemLog {
   readonly #log: CertificateLog;
   readonly #problems = new Map<string, string>();
@@ -58,14 +58,14 @@ export class ProblemLog {
     this.#log = log;
   }
 
-  /** True if this is new. */
+  /** Logs the problem as an error and returns true, unless it was already logged. */
   report(about: string, why: string): boolean {
     const isNew = this.#isNew(about, why);
     if (isNew) this.#log.error({ about, why }, 'the certificate needs attention');
     return isNew;
   }
 
-  /** Logs, once, what passes by itself. */
+  /** Logs a transient condition once, at info level. */
   waiting(about: string, why: string): void {
     if (this.#isNew(about, why)) this.#log.info({ about, why }, 'waiting');
   }

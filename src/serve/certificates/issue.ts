@@ -12,7 +12,7 @@ import { checkCertificate, type ServingCertificate } from '../../webhook/server/
 import { AUTHORITY_NAME } from './pem.ts';
 import { succeeding, type Validity } from './validity.ts';
 
-/** In PEM. */
+/** A certificate and its private key, in PEM. */
 interface Issued {
   readonly cert: string;
   readonly key: string;
@@ -22,7 +22,7 @@ const SERVING_NAME = 'CN=etcd-guard';
 const YEAR_MS = 365 * 86_400_000;
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
-/** An authority of its own name, so that an old and a new one are told apart. */
+/** Creates a CA. Its name has a random suffix, so that an old and a new CA can be told apart. */
 export function newAuthority(validity: Validity): Promise<Issued> {
   const name = `CN=${AUTHORITY_NAME} ${randomBytes(4).toString('hex')}`;
   return issued(name, validity, async (x509, publicKey) => [
@@ -33,8 +33,8 @@ export function newAuthority(validity: Validity): Promise<Issued> {
 }
 
 /**
- * Makes a certificate for this process only, for the local names and `host`, valid a year. It is its own
- * authority, so its `cert` is what callers have to trust.
+ * Creates a self-signed certificate for the local names and `host`, valid for a year. Clients must trust its
+ * `cert` as their CA.
  */
 export async function selfSignedCertificate(
   now: Date,
@@ -53,7 +53,7 @@ export async function selfSignedCertificate(
   return checkCertificate(cert, key);
 }
 
-/** The authority's key is in PEM. */
+/** Issues a serving certificate for `names`. The CA's key is in PEM. */
 export async function issueServing(
   authority: { readonly certificate: X509Certificate; readonly key: string },
   names: readonly string[],
@@ -74,7 +74,7 @@ export async function issueServing(
 
 type Extensions = X509.Extension[];
 
-/** Makes a key and its certificate, signed by itself where there is no signer. */
+/** Generates a key and its certificate, which is self-signed if there is no signer. */
 async function issued(
   subject: string,
   { validFromDate: notBefore, validToDate: notAfter }: Validity,
@@ -98,7 +98,7 @@ async function issued(
   return { cert: `${certificate.toString('pem')}\n`, key: key.toString() };
 }
 
-/** Makes the extensions by which a certificate serves under these names and IPs. */
+/** Builds the extensions of a server certificate for these DNS names and IP addresses. */
 function servingExtensions(x509: Library, names: readonly string[]): Extensions {
   return [
     new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
@@ -110,7 +110,7 @@ function servingExtensions(x509: Library, names: readonly string[]): Extensions 
 
 type Library = typeof X509;
 
-/** Loaded only here: it costs a tenth of a second that most starts do not need. */
+/** Imports the X.509 library lazily: it takes 0.1 s to load, and most starts don't need it. */
 async function library(): Promise<Library> {
   await import('reflect-metadata');
   return import('@peculiar/x509');

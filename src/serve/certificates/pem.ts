@@ -3,10 +3,10 @@ import { subjectOf } from '../../webhook/server/certificate.ts';
 
 const BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
-/** Authorities of ours have a name that begins so. */
+/** The prefix of the common name of every CA that etcd-guard creates. */
 export const AUTHORITY_NAME = 'etcd-guard CA';
 
-/** All certificates of a PEM text; not `clean` if it holds anything else. */
+/** Parses the distinct certificates in a PEM text. `clean` is false if the text contains anything else. */
 export function certificatesIn(pem: string) {
   const blocks = pem.match(BLOCK) ?? [];
   const found = blocks.flatMap((block) => attempt(() => new X509Certificate(block)) ?? []);
@@ -26,29 +26,29 @@ export function has(certificates: readonly X509Certificate[], one: X509Certifica
   return certificates.some((other) => isSame(one, other));
 }
 
-/** Each of them once. */
+/** Removes duplicates. */
 export function distinct(certificates: readonly X509Certificate[]): readonly X509Certificate[] {
   return [...new Map(certificates.map((one) => [one.fingerprint256, one])).values()];
 }
 
-/** Whether this authority has signed it; names alone prove nothing. */
+/** True if the CA signed the certificate. Verifies the signature, since a matching issuer name proves nothing. */
 export function hasSigned(authority: X509Certificate, certificate: X509Certificate): boolean {
   return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
 }
 
-/** Whether a guard has made it, as far as a name can tell. */
+/** True if the CA's name says that etcd-guard created it. */
 export function isOurs(authority: X509Certificate): boolean {
   return subjectOf(authority).startsWith(`CN=${AUTHORITY_NAME} `);
 }
 
-/** Whether this key can sign for the authority as we do, which is ECDSA on P-256. */
+/** True if the key belongs to the CA and is ECDSA P-256, the only algorithm that we sign with. */
 export function isSigningKey(pem: string, authority: X509Certificate): boolean {
   const key = attempt(() => createPrivateKey(pem));
   if (key === null || !authority.checkPrivateKey(key)) return false;
   return key.asymmetricKeyDetails?.namedCurve === 'prime256v1';
 }
 
-/** How messages name an authority: its name and the beginning of its fingerprint. */
+/** Formats a CA for messages: its subject and the start of its fingerprint. */
 export function nameOf(authority: X509Certificate): string {
   return `${subjectOf(authority).replaceAll('\n', ', ')} (${authority.fingerprint256.slice(0, 11)})`;
 }

@@ -8,35 +8,34 @@ import type { Serving, Stored } from './secret-store.ts';
 import { AUTHORITY_MS, dueBecause, hasExpired, SERVING_MS, succeeding } from './validity.ts';
 
 interface RotationState {
-  /** What the Secret holds. */
+  /** The current content of the Secret. */
   readonly stored: Stored;
-  /** What this replica serves; null: nothing yet. */
+  /** The certificate that this replica serves, or null if it has none yet. */
   readonly served: Serving | null;
-  /** The last whole content of the Secret that this replica has seen; null: none. */
+  /** The last complete content of the Secret that this replica saw, if any. */
   readonly remembered: Stored | null;
-  /** Names under which callers ask for us. */
+  /** The DNS names and IP addresses that the certificate must cover. */
   readonly names: readonly string[];
   readonly nowMs: number;
   readonly trust: Pick<CallerTrust, 'isSettled' | 'trusted' | 'isPowerless'>;
 }
 
-/** One change of the Secret. Each leaves it such that any replica can go on from there. */
+/** One update of the Secret. After each update, any replica can continue the rotation. */
 interface SecretChange {
-  /** What the Secret is to hold. */
+  /** The new content of the Secret. */
   readonly next: Stored;
-  /** Says that it is written; `fields` name the Secret and the authority that signs. */
+  /** Logs the update after it is written. `fields` name the Secret and the signing CA. */
   readonly tell: (log: CertificateLog, fields: { readonly secret: string }) => void;
-  /** Until it is written the webhooks must go on trusting what they trust. */
+  /** If set, the caBundles must not change until this update is written. */
   readonly keepsTrust?: true;
 }
 
-/** What is over by this clock may be valid by that of a replica that still serves it. */
+/** Margin for clock skew: a certificate that has expired here may still be valid on a replica that serves it. */
 const HAND_OVER_MS = 3_600_000;
 
 /**
- * What is to be done to the Secret next; null: nothing. The order keeps callers' trust ahead of what is
- * served: an authority is added first and signs only once callers trust it; one is dropped only after the
- * last certificate that it signed has expired.
+ * Returns the next update of the Secret, or null if none is due. Trust always precedes use: a new CA signs
+ * only after the webhooks trust it, and an old CA is removed only after its last certificate has expired.
  */
 export async function nextChange(situation: RotationState): Promise<SecretChange | null> {
   const { stored, nowMs } = situation;
@@ -55,8 +54,8 @@ export async function nextChange(situation: RotationState): Promise<SecretChange
 }
 
 /**
- * What a replica serves is better than anything new: callers trust it already. Whatever else they
- * trust now, another replica may serve from.
+ * Fills a Secret that has no CA. Restores the previous content if possible, since the webhooks already trust
+ * it. Keeps our other CAs that they trust, since another replica may be using them.
  */
 async function beginAnew(situation: RotationState): Promise<SecretChange> {
   const { trust, nowMs, remembered } = situation;
@@ -71,14 +70,14 @@ async function beginAnew(situation: RotationState): Promise<SecretChange> {
   const others = trust.trusted.filter(
     (one) => !hasExpired(one, nowMs) && !has(remembered?.authorities ?? [], one),
   );
-  // What they have signed last is not known, but no guard signs for longer than that.
+  // The expiry of their last certificate is unknown, but it is at most SERVING_MS away.
   const until = new Date(nowMs + SERVING_MS);
   return { next: others.length === 0 ? next : trusting(next, others, until), tell };
 }
 
 /**
- * What this replica serves from, and, before the first certificate, what others may serve from: the
- * Secret has to know it, or the next caBundle would leave it out.
+ * Returns an update that adds CAs missing from the Secret, or the next caBundle would drop them: the issuer of
+ * this replica's certificate and, while the Secret has no certificate, CAs that other replicas may be using.
  */
 function adoptionOf({ stored, served, trust, nowMs }: RotationState): SecretChange | null {
   const isLost = (one: X509Certificate): boolean => !has(stored.authorities, one);
@@ -103,7 +102,7 @@ function adopt(authorities: readonly X509Certificate[], until: Date, stored: Sto
   };
 }
 
-/** Adds authorities behind the others; something that they signed may be valid until then. */
+/** Appends CAs, and keeps them at least until `until`, when their last certificate may expire. */
 function trusting(stored: Stored, others: readonly X509Certificate[], until: Date): Stored {
   return {
     ...stored,
@@ -134,7 +133,7 @@ function maySign({ stored, trust, nowMs }: RotationState, signer: X509Certificat
   if (serving !== null && isSame(serving.issuer, signer)) return true;
   if (trust.isSettled(signer)) return true;
   if (serving !== null) return trust.isPowerless && hasExpired(serving.leaf, nowMs);
-  // With another authority about, some replica may serve from it.
+  // If there is another CA, some replica may be serving a certificate from it.
   const about = [...stored.authorities, ...trust.trusted];
   return trust.isPowerless || about.every((one) => isSame(one, signer));
 }
@@ -158,7 +157,7 @@ function retirement(
   };
 }
 
-/** Puts a new authority in front of the others. */
+/** Creates a CA and puts it first, which makes it the signer. */
 async function addAuthority(why: string, { stored, nowMs }: RotationState): Promise<SecretChange> {
   const [previous] = stored.authorities;
   const made = await newAuthority(succeeding(previous, AUTHORITY_MS, nowMs));
@@ -169,7 +168,7 @@ async function addAuthority(why: string, { stored, nowMs }: RotationState): Prom
       authorities: [certificate, ...stored.authorities],
       key: made.key,
       serving: stored.serving,
-      // Without authorities it means nothing.
+      // The date has no meaning if there were no CAs before.
       retireAfter: previous === undefined ? null : stored.retireAfter,
     },
     tell: (log, fields) => log.info({ ...fields, why, notAfter }, 'made a new authority'),

@@ -2,11 +2,11 @@ import type { KubernetesApi } from '../../cluster/api/api.ts';
 import { MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS } from '../../cluster/api/resources.ts';
 import type { CertificatePlace, Registration } from './context.ts';
 
-/** So many changes are told of at once, and one more every so often. */
+/** The rate limit on change notifications: a burst size, and the time in which one more is allowed. */
 const AT_ONCE = 50;
 const ANOTHER_MS = 2_000;
 
-/** All that are to trust us; the first has the API server ask about pods. */
+/** Lists the webhook configurations that must trust our certificate. The first is the one for pods. */
 export function registrationsOf({
   configuration: name,
   others = [],
@@ -20,9 +20,9 @@ export function configurationsOf({ kind }: Registration) {
 }
 
 /**
- * Tells of changes of the configurations, since until an emptied caBundle is filled every review fails. What is
- * missed, for lack of the right to watch or because a rival undoes our writes without end, is found by the looks
- * that are made anyway.
+ * Calls `onChanged` when a webhook configuration changes, because every review fails until an emptied caBundle
+ * is filled. The periodic reconcile catches changes that are missed for lack of the watch permission or
+ * because of the rate limit.
  */
 export function watchRegistrations(
   api: Pick<KubernetesApi, 'watch'>,

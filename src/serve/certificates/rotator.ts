@@ -7,12 +7,15 @@ import { SecretStore, type SecretReading, type Serving, type Stored } from './se
 import { hasExpired } from './validity.ts';
 
 const POLL_MS = 5_000;
-/** While there is nothing to serve. */
+/** The poll interval until there is a certificate to serve. */
 const IMPATIENT_MS = 500;
-/** Writes in one look: from no Secret to a trusted certificate it takes three, and others may be first at each. */
+/**
+ * The most steps in one reconcile. From no Secret to a trusted certificate takes three writes, and each can
+ * conflict with another replica's.
+ */
 const ROUNDS = 8;
 
-/** Keeps the certificate of one replica: made, shared, trusted, renewed, served. */
+/** Creates, stores, renews and serves the certificate that all replicas share, and maintains the caBundles. */
 export class CertificateRotator {
   readonly #context: RotatorContext;
   readonly #secret: SecretStore;
@@ -26,7 +29,7 @@ export class CertificateRotator {
     this.#trust = new CallerTrust(this.#context);
   }
 
-  /** Looks at everything once and does what is due; resolves with the time until the next look. */
+  /** Reconciles the Secret and the caBundles once. Returns the milliseconds until the next reconcile. */
   async look(): Promise<number> {
     const { problems } = this.#context;
     try {
@@ -42,8 +45,8 @@ export class CertificateRotator {
   }
 
   /**
-   * The configuration is read before the Secret, and written only as it was read: so no caBundle that
-   * rests on an older Secret can replace one that rests on a newer.
+   * Performs one step. The configuration is read before the Secret and written with that resourceVersion, so a
+   * caBundle based on an older Secret can't replace one based on a newer Secret.
    */
   async #round(): Promise<'again' | 'done'> {
     await this.#trust.read();
@@ -59,7 +62,7 @@ export class CertificateRotator {
     return (await this.#trust.spread(authorities)) ? 'again' : 'done';
   }
 
-  /** Serves what the Secret holds, as soon as those who trust what we serve now trust that too. */
+  /** Switches to the Secret's certificate once that is safe for clients that trust the current one. */
   #switchTo(stored: Stored): void {
     const { serving } = stored;
     if (serving === null) return;
@@ -82,7 +85,7 @@ export class CertificateRotator {
   #mayServe({ issuer }: Serving): boolean {
     const served = this.#served;
     if (served === null) {
-      // Another replica may be trusted where we are not: then it has to be asked, and not we.
+      // If the webhooks trust only another replica's CA, stay unready so that reviews go to that replica.
       const isAlone = this.#trust.trusted.every((one) => isSame(one, issuer));
       return this.#trust.isTrusted(issuer) || isAlone || this.#trust.isPowerless;
     }
@@ -93,7 +96,7 @@ export class CertificateRotator {
     );
   }
 
-  /** Makes the next change to the Secret, if one is due and may be made. */
+  /** Writes the next update of the Secret, if one is due and allowed. */
   async #advance(reading: SecretReading, stored: Stored): Promise<'nothing' | 'again' | 'done'> {
     const { nowMs, log } = this.#context;
     const change = await nextChange({
@@ -126,7 +129,10 @@ export class CertificateRotator {
     return change.keepsTrust ? 'done' : 'nothing';
   }
 
-  /** Gives the names of the Service, and of webhooks with a URL; while these can't be read, those that it had. */
+  /**
+   * Returns the Service's DNS names plus the hosts of webhooks with a URL. If the webhooks can't be read,
+   * keeps the current certificate's names.
+   */
   #names({ serving }: Stored): readonly string[] {
     const { namespace, service: name } = this.#context.place;
     const service = `${name}.${namespace}.svc`;

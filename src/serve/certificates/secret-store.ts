@@ -13,29 +13,32 @@ import { certificatesIn, hasSigned, isSigningKey, pemOf } from './pem.ts';
 import { WriteBackoff } from './write-backoff.ts';
 import { secretsIn } from '../../cluster/api/resources.ts';
 
-/** The serving certificate of the Secret, and which of its authorities has signed it. */
+/** The serving certificate in the Secret, and the CA that signed it. */
 export interface Serving extends ServingCertificate {
   readonly issuer: X509Certificate;
 }
 
-/** What replicas share. All that a renewal needs to go on after a crash is in it. */
+/** The content of the shared Secret. It has all the state needed to resume a rotation after a crash. */
 export interface Stored {
-  /** All that callers have to trust; the first signs, if its key is there. */
+  /** The CAs that the webhooks must trust. The first one signs, if its key is present. */
   readonly authorities: readonly X509Certificate[];
-  /** In PEM; null: a new authority is needed. */
+  /** The private key of the first CA in PEM, or null if a new CA is needed. */
   readonly key: string | null;
   readonly serving: Serving | null;
-  /** When the last certificate that an authority behind the first has signed is known to expire. */
+  /** When the last certificate signed by any CA but the first expires, if known. */
   readonly retireAfter: Date | null;
 }
 
 const LABEL = 'app.kubernetes.io/managed-by';
 const OURS = 'etcd-guard';
-/** The mark of Secrets that may be written, as `kubectl label` takes it. */
+/** The label of Secrets that etcd-guard may write, in the syntax of `kubectl label`. */
 const MARK = `${LABEL}=${OURS}`;
 const RETIRE_AFTER = 'etcd-guard.io/retire-after';
 
-/** What is broken in it is left out, and named among the faults. What is missing is no fault: it is made. */
+/**
+ * Parses the Secret. Invalid parts are skipped and described in the array passed in. Missing parts are not a
+ * problem, since the rotator creates them.
+ */
 function decodeSecret(secret: KubernetesObject | null, faults: string[]): Stored {
   const authorities = authoritiesIn(textOf(secret, 'ca.crt'), faults);
   const retireAfter = new Date(secret?.metadata.annotations?.[RETIRE_AFTER] ?? '');
@@ -47,7 +50,7 @@ function decodeSecret(secret: KubernetesObject | null, faults: string[]): Stored
   };
 }
 
-/** The parts of a Secret that say this; what else it holds stays. */
+/** Builds the Secret's labels, annotations and data for this content, preserving unrelated entries. */
 function secretContent(
   { authorities, serving, key, retireAfter }: Stored,
   secret: KubernetesObject | null,
@@ -106,7 +109,7 @@ function servingOf(
   return null;
 }
 
-/** Gives the text under a key; empty: there is none. */
+/** Returns the decoded value of a key, or '' if it is missing. */
 function textOf(secret: KubernetesObject | null, key: string): string {
   return Buffer.from(stringOf(recordOf(secret?.['data'])[key]), 'base64').toString();
 }
@@ -115,16 +118,19 @@ function base64(text: string): string {
   return Buffer.from(text).toString('base64');
 }
 
-/** The Secret as it was read; `stored` is null where another program wrote it. */
+/** The Secret as it was read. `stored` is null if another program owns the Secret. */
 export interface SecretReading {
-  /** null: there is none. */
+  /** Null if the Secret does not exist. */
   readonly object: KubernetesObject | null;
   readonly stored: Stored | null;
 }
 
-/** The Secret that replicas share; the second replica to write reads what the first has written. */
+/**
+ * Reads and writes the Secret that replicas share. A replica that loses a write conflict reads the winner's
+ * content.
+ */
 export class SecretStore {
-  /** `Secret etcd-guard/etcd-guard-tls` */
+  /** The name for messages, such as `Secret etcd-guard/etcd-guard-tls`. */
   readonly named: string;
   readonly #context: RotatorContext;
   readonly #resource: Resource;
@@ -138,7 +144,7 @@ export class SecretStore {
     this.#backoff = new WriteBackoff(8, context.monotonicMs);
   }
 
-  /** Reads the Secret; null: it can't be read. */
+  /** Reads the Secret. Logs the error and returns null if the request fails. */
   async read(): Promise<SecretReading | null> {
     const { api, place, problems } = this.#context;
     const object = await orApiError(api.get(this.#resource, place.secret, WITHIN_MS));
@@ -147,7 +153,10 @@ export class SecretStore {
     return null;
   }
 
-  /** `lost`: others have written meanwhile. `failed`: said why, with these words after it. */
+  /**
+   * Writes the Secret. Returns 'lost' if another client changed it first, or 'failed' after logging the error
+   * followed by `consequence`.
+   */
   async write(
     { object }: SecretReading,
     stored: Stored,
@@ -158,7 +167,8 @@ export class SecretStore {
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       if (error.code === 'conflict' || error.code === 'exists') return 'lost';
-      // Deleted between reading and writing; where it was to be created, its namespace is missing.
+      // On update, 404 means that the Secret was just deleted. On create, it means that the namespace is
+      // missing.
       if (error.code === 'not-found' && object !== null) return 'lost';
       this.#context.problems.report('secret-writes', `${error.message} (${consequence})`);
       return 'failed';
@@ -167,7 +177,7 @@ export class SecretStore {
     return 'written';
   }
 
-  /** False while others undo what we write. One that is missing has no rival: it is always put back. */
+  /** False while backing off from a client that keeps undoing our writes. A missing Secret is always recreated. */
   mayWrite({ object }: SecretReading): boolean {
     if (object === null || this.#backoff.mayWrite) return true;
     this.#context.problems.report(
@@ -177,7 +187,7 @@ export class SecretStore {
     return false;
   }
 
-  /** There is nothing to write. */
+  /** Records that no write is needed, which resolves an earlier write problem. */
   settled(): void {
     if (this.#backoff.mayWrite) this.#context.problems.resolve('secret-writes');
   }

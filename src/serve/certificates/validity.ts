@@ -1,18 +1,18 @@
 import type { X509Certificate } from 'node:crypto';
 
-/** When a certificate is valid, as it says so itself. */
+/** The validity period of a certificate. */
 export type Validity = Pick<X509Certificate, 'validFromDate' | 'validToDate'>;
 
 const DAY_MS = 86_400_000;
 
-/** How long an authority is valid, and what it signs; a third of it before the end each is made anew. */
+/** The lifetimes of a CA and of a serving certificate. Each is renewed when a third of it remains. */
 export const AUTHORITY_MS = 3_652 * DAY_MS;
 export const SERVING_MS = 90 * DAY_MS;
 
-/** The validity begins this much earlier, for callers whose clock is behind ours. */
+/** Certificates are backdated by this much, for clients whose clock is behind. */
 const SKEW_MS = 3_600_000;
 
-/** Whether it is to be made anew; null: no, else why. What is left counts, not what is past. */
+/** Returns why the certificate must be renewed, or null. It goes by the remaining time, not by the age. */
 export function dueBecause(
   { validFromDate: from, validToDate: to }: Validity,
   lifetimeMs: number,
@@ -25,8 +25,9 @@ export function dueBecause(
 }
 
 /**
- * The validity of a successor: valid wherever its predecessor was. So a replica whose clock is wrong
- * takes nothing from those whose clock is right, and two that disagree don't renew against each other.
+ * Returns the validity of a new certificate, which covers that of its predecessor. A replica with a wrong
+ * clock then can't break the others, and two replicas that disagree don't keep renewing each other's
+ * certificates.
  */
 export function succeeding(
   previous: Validity | undefined,

@@ -1,14 +1,14 @@
 const FIRST_MS = 10_000;
 const LONGEST_MS = 300_000;
 
-/** Backs off where another client keeps undoing what we write. */
+/** Backs off when another client keeps undoing our writes. */
 export class WriteBackoff {
   readonly #burst: number;
   readonly #monotonicMs: () => number;
   #count = 0;
   #lastMs = -Infinity;
 
-  /** Allows so many writes at once, then ever fewer; after a long quiet as at first. */
+  /** Allows `burst` writes at once, then backs off exponentially. Resets after a long time without writes. */
   constructor(burst: number, monotonicMs: () => number) {
     this.#burst = burst;
     this.#monotonicMs = monotonicMs;

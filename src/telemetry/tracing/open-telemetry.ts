@@ -21,27 +21,27 @@ import { messageOf } from '../../text/error.ts';
 
 export type Attributes = Readonly<Record<string, string | number | boolean>>;
 
-/** How a piece of work came out. */
+/** The outcome of a traced operation. */
 export interface SpanResult {
   readonly attributes: Attributes;
   readonly failed: boolean;
 }
 
-/** How traces are kept; the exporter and the resource read the other standard variables themselves. */
+/** Tracing options. The exporter and the resource detector read the other OTEL_* variables themselves. */
 interface OpenTelemetryOptions {
-  /** Of reviews that are traced. */
+  /** The fraction of reviews to trace, from 0 to 1. */
   readonly share: number;
   readonly version: string;
   readonly onFailed: (message: string) => void;
 }
 
 const CLOSE_MS = 2_000;
-/** Only what has failed is worth a line of the log. */
+/** Only OpenTelemetry's errors are logged. */
 const ignore = (): void => undefined;
 
 /**
- * Sends what it is told of as spans to an OTLP endpoint over HTTP, in batches; a failure in that is only told.
- * Loading this file loads OpenTelemetry.
+ * Exports spans in batches to an OTLP endpoint over HTTP. Export failures only call `onFailed`. Importing this
+ * file loads OpenTelemetry.
  */
 export class Tracing {
   readonly #provider: TracerProvider;
@@ -62,18 +62,21 @@ export class Tracing {
     this.#tracer = this.#provider.getTracer('etcd-guard', version);
   }
 
-  /** Traces a request to us: the work that follows from it is part of it. */
+  /** Runs `work` in a server span. Spans started during it become its children. */
   request<T>(name: string, work: () => Promise<T>, outcome: (result: T) => SpanResult): Promise<T> {
     return this.#traced(this.#start(name, SpanKind.SERVER), work, outcome);
   }
 
-  /** Traces a part of such work; background work is not traced. */
+  /** Runs `work` in a child span of the current request. Outside a request, nothing is traced. */
   part<T>(name: string, work: () => Promise<T>, outcome: (result: T) => SpanResult): Promise<T> {
     if (this.#active.getStore() === undefined) return work();
     return this.#traced(this.#start(name, SpanKind.INTERNAL), work, outcome);
   }
 
-  /** An outgoing request, as part of such work, that has just ended after so many seconds. */
+  /**
+   * Records a client span for an outgoing request that just ended after `seconds`. Does nothing outside a
+   * request.
+   */
   asked(name: string, seconds: number, outcome: SpanResult): void {
     if (this.#active.getStore() === undefined) return;
     const span = this.#start(name, SpanKind.CLIENT, Date.now() - seconds * 1_000);
@@ -81,7 +84,7 @@ export class Tracing {
     span.end();
   }
 
-  /** Ends within a few seconds, with what could be sent by then. */
+  /** Exports the pending spans, waiting at most CLOSE_MS. */
   async close(): Promise<void> {
     const late = delay(CLOSE_MS, undefined, { ref: false });
     await Promise.race([this.#provider.shutdown().catch(() => undefined), late]);

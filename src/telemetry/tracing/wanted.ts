@@ -1,13 +1,13 @@
-/** What the standard variables ask for; `problems` are sentences for the log. */
+/** The settings from the standard OTEL_* variables. `problems` are messages for the log. */
 interface TraceSettings {
   readonly on: boolean;
-  /** Of reviews that are traced, from 0 to 1. */
+  /** The fraction of reviews to trace, from 0 to 1. */
   readonly share: number;
   readonly problems: readonly string[];
 }
 
 const OFF: TraceSettings = { on: false, share: 0, problems: [] };
-/** Each review begins its own trace, so there is no parent to go by. */
+/** Each review starts its own trace, so `parentbased_` makes no difference. */
 const SAMPLER = /^(?:parentbased_)?(always_on|always_off|traceidratio)$/;
 const PROTOCOLS: ReadonlySet<string> = new Set(['', 'http/json', 'http/protobuf']);
 const ENDPOINTS = ['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_EXPORTER_OTLP_ENDPOINT'];
@@ -15,8 +15,8 @@ const ENDPOINTS = ['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_EXPORTER_OTLP_END
 type ReadVariable = (name: string) => string;
 
 /**
- * Off unless an endpoint or the exporter is named. As the specification has it, an empty variable is
- * none, and one that can't be used is told of and ignored.
+ * Parses the OTEL_* variables. Tracing is off unless an endpoint or the exporter is set. As the specification
+ * requires, an empty variable counts as unset, and an invalid one is reported and ignored.
  */
 export function wantedTraces(
   environment: Readonly<Record<string, string | undefined>>,
@@ -37,7 +37,7 @@ export function wantedTraces(
 
 function transportProblems(given: ReadVariable, endpoint: string | undefined): string[] {
   const problems: string[] = [];
-  // Not repeated: it may hold a password.
+  // The message omits the URL, which may contain a password.
   if (endpoint !== undefined && !isHttp(given(endpoint))) {
     problems.push(
       `${endpoint} is no URL such as http://collector:4318: traces do not arrive there`,

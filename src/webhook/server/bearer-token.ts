@@ -2,13 +2,13 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { ServerError } from './error.ts';
 import { openFiles, type FollowedFiles } from './followed-files.ts';
 
-/** RFC 6750 has no more characters than these; the last may be padding. */
+/** The token syntax of RFC 6750, with optional padding at the end. */
 const TOKEN = /^[A-Za-z0-9\-._~+/]{8,4096}=*$/;
 
-/** Whether an Authorization header has the token; takes as long whatever it holds. */
+/** Returns true if an Authorization header carries the token. Compares in constant time. */
 export type Admits = (authorization: string | undefined) => boolean;
 
-/** A token that a file holds, and that nothing here ever tells; throws a ServerError that names the file. */
+/** Loads a bearer token from a file. Throws a ServerError that names the file, never the token. */
 export function openBearerToken(file: string): Promise<FollowedFiles<Admits>> {
   return openFiles([file], ([content = '']) => {
     const token = content.trim();

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { HttpRefusal } from './refusal.ts';
 
-/** All of it, why it is refused, or that its sender has cut the request off. */
+/** The complete body, the reason why it is rejected, or 'gone' if the client aborted the request. */
 export type Body = Buffer | HttpRefusal | 'gone';
 
 const NO_ROOM: HttpRefusal = {
@@ -16,11 +16,11 @@ function tooLarge(limit: number): HttpRefusal {
 type End = (body: Body) => void;
 
 /**
- * What all bodies that are being received may take together. The client that sends the largest is turned away
- * when there is no more: usual reviews are a few KiB, and get through beside any number of large ones.
+ * Limits the total size of all bodies that are being received. Over the limit, the largest body is rejected,
+ * so normal reviews of a few KiB get through beside any number of large ones.
  */
 export class ByteBudget {
-  /** The bytes of each body, by what ends it. */
+  /** The size of each body, keyed by the callback that finishes it. */
   readonly #held = new Map<End, number>();
   #free: number;
 
@@ -28,7 +28,7 @@ export class ByteBudget {
     this.#free = bytes;
   }
 
-  /** Takes note that a body holds so many bytes now. */
+  /** Records the current size of a body, and rejects the largest bodies until the total fits. */
   hold(end: End, bytes: number): void {
     this.release(end);
     this.#held.set(end, bytes);
@@ -46,8 +46,8 @@ export class ByteBudget {
 }
 
 /**
- * Collects a request's body and gives it to `done`, once and perhaps at once; beyond `limit` the rest is discarded.
- * Not a promise, which would keep the body for as long as the request lives.
+ * Reads a request's body and calls `done` exactly once, possibly synchronously. Data beyond `limit` is
+ * discarded. It takes a callback because a promise would keep the body alive as long as the request.
  */
 export function readBody(
   request: IncomingMessage,
@@ -56,7 +56,7 @@ export function readBody(
   done: End,
 ): void {
   if (Number(request.headers['content-length']) > limit) return done(tooLarge(limit));
-  // One buffer that grows: chunks of one byte, kept as they come, would take a hundred times as much.
+  // One growing buffer: a list of one-byte chunks would take a hundred times the size of the body.
   let buffer: Buffer | null = Buffer.alloc(0);
   let size = 0;
   const end: End = (body) => {
@@ -79,18 +79,18 @@ export function readBody(
 }
 
 /**
- * What a pod could hold at most: 3 MiB of JSON in which every sixth byte separates two values.
- * 8 MiB of nothing but keys or brackets would take 300 MiB of heap, and the process with it.
+ * The most JSON values that a pod can have: 3 MiB in which every sixth byte is a separator. Parsing 8 MiB of
+ * only keys or brackets would take 300 MiB of heap and crash the process.
  */
 export const MAX_VALUES = 500_000;
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
-/** Each of `, : [ {` stands before a value (or a key) of its own. */
+/** Each of `, : [ {` precedes one value or key. */
 const SEPARATORS = new Uint8Array(256);
 for (const separator of ',:[{') SEPARATORS[separator.charCodeAt(0)] = 1;
 
-/** Whether JSON would become more values than any pod has; counted without building them. */
+/** True if the JSON has more than MAX_VALUES values. Counts them without parsing. */
 export function isTooDense(bytes: Buffer): boolean {
   if (bytes.length <= MAX_VALUES) return false;
   let values = 0;

@@ -4,21 +4,21 @@ import { messageOf } from '../../text/error.ts';
 import { ServerError } from './error.ts';
 import { openFiles, type FollowedFiles } from './followed-files.ts';
 
-/** A certificate and its key in PEM, checked to belong together. */
+/** A certificate and its matching private key, in PEM. */
 export interface ServingCertificate {
   readonly cert: string;
   readonly key: string;
-  /** The certificate itself, of a chain the first. */
+  /** The parsed certificate; the first one if `cert` is a chain. */
   readonly leaf: X509Certificate;
 }
 
-/** Where `--tls-cert` and `--tls-key` point. */
+/** The paths given by `--tls-cert` and `--tls-key`. */
 export interface CertificateFiles {
   readonly certFile: string;
   readonly keyFile: string;
 }
 
-/** Reads and checks both files; throws a ServerError that names the file at fault. */
+/** Reads and validates both files. Throws a ServerError that names the invalid file. */
 export function openCertificate(
   files: CertificateFiles,
 ): Promise<FollowedFiles<ServingCertificate>> {
@@ -27,7 +27,7 @@ export function openCertificate(
   );
 }
 
-/** Checks that both parse, belong together and are accepted by TLS; throws a ServerError. */
+/** Checks that certificate and key parse, match and are accepted by TLS. Throws a ServerError if not. */
 export function checkCertificate(
   cert: string,
   key: string,
@@ -52,22 +52,22 @@ export function checkCertificate(
   return { cert, key, leaf };
 }
 
-/** What a server serves it with, to create one as for its setSecureContext; null: none to serve yet. */
+/** Builds the TLS options for createServer and setSecureContext. Pass null if there is no certificate yet. */
 export function secureContextOf(certificate: ServingCertificate | null): SecureContextOptions {
   return {
     ...(certificate && { cert: certificate.cert, key: certificate.key }),
     minVersion: 'TLSv1.2',
-    // Costs us ten times what it costs the client, and no client of ours does.
+    // Renegotiation costs the server ten times what it costs the client, and the API server never uses it.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
   };
 }
 
-/** A line for each attribute. Of an empty subject Node gives undefined, whatever its types say. */
+/** Returns the subject, one attribute per line. Node gives undefined for an empty subject, despite its types. */
 export function subjectOf({ subject = '' }: { readonly subject?: string }): string {
   return subject;
 }
 
-/** Makes a ServerError that begins with `failure` of whatever the action throws. */
+/** Runs the action, and wraps any error in a ServerError whose message begins with `failure`. */
 export function orInvalid<T>(failure: string, action: () => T): T {
   try {
     return action();

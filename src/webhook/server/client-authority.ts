@@ -5,7 +5,10 @@ import { orInvalid, subjectOf } from './certificate.ts';
 import { openFiles, type FollowedFiles } from './followed-files.ts';
 import type { HttpRefusal } from './refusal.ts';
 
-/** The authorities whose certificates callers have to present, in PEM; throws a ServerError that names the file. */
+/**
+ * Loads the CA bundle (PEM) that client certificates are verified against. Throws a ServerError that names the
+ * file.
+ */
 export function openClientAuthority(file: string): Promise<FollowedFiles<string>> {
   return openFiles([file], ([ca = '']) => {
     orInvalid(`${file} can't be used as an authority for clients`, () => checkAuthorities(ca));
@@ -18,33 +21,33 @@ const NO_CERTIFICATE: HttpRefusal = {
   error: 'no client certificate was presented, and this server wants one (--client-ca)',
 };
 
-/** What the handshake of a connection has shown; no later one changes it, as none is negotiated anew. */
+/** The result of checking a connection's client certificate. It can't change, as renegotiation is disabled. */
 interface Handshake {
   readonly refusal: HttpRefusal | null;
-  /** Connections that were let in stay so until then. */
+  /** When the client certificate expires, in milliseconds since the epoch. */
   readonly untilMs: number;
 }
 
-/** Who may ask: what a connection's certificate says is read once, its expiry looked at each time. */
+/** Authenticates clients. A certificate is checked once per connection, its expiry on every request. */
 export class ClientGate {
   readonly #names: readonly string[];
   readonly #nowMs: () => number;
   readonly #shown = new WeakMap<TLSSocket, Handshake>();
 
-  /** Without names each certificate of the authority is let in; the clock is that of certificates. */
+  /** If `names` is empty, any certificate from the CA is accepted. `nowMs` is the wall clock. */
   constructor(names: readonly string[], nowMs: () => number = () => Date.now()) {
     this.#names = names;
     this.#nowMs = nowMs;
   }
 
   /**
-   * Why the peer of a connection may not ask, or null if it may. Handshakes succeed without a
-   * certificate, so that a client without one is told so in words, and a probe still sees that TLS works.
+   * Returns why the client is rejected, or null if it is accepted. The handshake succeeds without a
+   * certificate, so that such a client gets a readable error and a probe can still check TLS.
    */
   clientCertificateError(socket: unknown): HttpRefusal | null {
     if (!(socket instanceof TLSSocket)) return NO_CERTIFICATE;
     const { refusal, untilMs } = this.#shown.get(socket) ?? this.#read(socket);
-    // A connection, or a session that is resumed, can outlive the certificate that opened it.
+    // A connection or a resumed session can outlive the certificate that opened it.
     return refusal ?? (this.#nowMs() >= untilMs ? notAccepted('CERT_HAS_EXPIRED') : null);
   }
 
@@ -75,13 +78,13 @@ function notAccepted(why: string): HttpRefusal {
   return { kind: 'Unauthenticated', error };
 }
 
-/** The common name and the DNS names, each whole. */
+/** Returns the certificate's common names and DNS names. */
 function namesOf(certificate: X509Certificate): readonly string[] {
   const { subjectAltName = '' } = certificate;
   // Line breaks in a value are escaped.
   const attributes = subjectOf(certificate).split('\n');
   const common = attributes.filter((line) => line.startsWith('CN='));
-  // A value that holds a comma is quoted: what stands inside is no name of its own.
+  // A value that contains a comma is quoted. Text inside the quotes must not be read as another name.
   const other = [
     ...subjectAltName.matchAll(/(?<=^|, )(?<type>[\w ]+):(?:"(?:[^"\\]|\\.)*"|(?<name>[^",]*))/g),
   ];

@@ -12,9 +12,9 @@ interface ClientSocket {
 }
 
 /**
- * Follows connections from TCP accept through the TLS handshake to use. Node counts a connection
- * that never sent anything as busy, so closing the idle ones would wait for it. Of more than `most`
- * the one goes that has been open longest without use, or else the newest.
+ * Tracks connections from TCP accept through the TLS handshake to their first request. Node treats a
+ * connection that never sent anything as busy, so closeIdleConnections() misses it. Over the limit, the oldest
+ * unused connection is closed, or the newest if all others are in use.
  */
 export function trackConnections(server: Server | PlainServer, most = Infinity) {
   const open = new Map<string, ClientSocket>();
@@ -23,7 +23,7 @@ export function trackConnections(server: Server | PlainServer, most = Infinity) 
     // The TLS socket replaces the raw one: there is no public link between the two.
     const peer = `${socket.remoteAddress}|${socket.remotePort}`;
     const connection = { socket, sinceMs: performance.now() };
-    // Set anew, it would keep the place of the raw socket.
+    // Delete first, or the entry would keep the raw socket's position in the map.
     open.delete(peer);
     open.set(peer, connection);
     socket.once('close', () => {
@@ -32,7 +32,7 @@ export function trackConnections(server: Server | PlainServer, most = Infinity) 
     if (open.size > most) makeRoom(socket);
   }
   function makeRoom(newest: Socket): void {
-    // In the order in which they came; one whose handshake has ended since then is behind it.
+    // Oldest first, counted from the accept or, if the handshake has finished, from its end.
     for (const [peer, { socket }] of open) {
       if (socket !== newest && !isUnused(socket)) continue;
       open.delete(peer);
@@ -40,7 +40,7 @@ export function trackConnections(server: Server | PlainServer, most = Infinity) 
       return;
     }
   }
-  /** Closes those that have been open for `ageMs` and never carried an application byte. */
+  /** Closes connections that have been open for `ageMs` and never sent application data. */
   function closeUnused(ageMs: number): void {
     const before = performance.now() - ageMs;
     for (const { socket, sinceMs } of open.values()) {
@@ -52,7 +52,7 @@ export function trackConnections(server: Server | PlainServer, most = Infinity) 
   emitter.on('secureConnection', track);
   return {
     closeUnused,
-    /** Closes those that are idle; busy ones are asked to close after their answer. */
+    /** Closes idle connections now, and marks busy ones to be closed after their response. */
     retire(): void {
       for (const { socket } of open.values()) retired.add(socket);
       server.closeIdleConnections();
@@ -66,7 +66,7 @@ export function trackConnections(server: Server | PlainServer, most = Infinity) 
   };
 }
 
-/** A raw socket is one whose handshake has not ended; a TLS socket counts what was decrypted. */
+/** True if the handshake has not finished, or no application data has arrived since. */
 export function isUnused(socket: Socket): boolean {
   return !(socket instanceof TLSSocket) || socket.bytesRead === 0;
 }

@@ -5,7 +5,7 @@ type ServerErrorCode =
   | 'certificate-invalid'
   | 'token-invalid';
 
-/** A failure to serve; `message` is a sentence for the operator, `cause` the system's own error. */
+/** An error in setting up a server. `message` is for the operator; `cause` is the underlying error. */
 export class ServerError extends Error {
   readonly code: ServerErrorCode;
 

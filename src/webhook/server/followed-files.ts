@@ -3,25 +3,28 @@ import { readText } from '../../text/decode.ts';
 import { messageOf } from '../../text/error.ts';
 import { ServerError } from './error.ts';
 
-/** Told of new versions of files; a broken one is reported once. */
+/** Callbacks for changed files. Each invalid version is reported once. */
 interface ReloadEvents<T> {
   readonly onReloaded: (value: T) => void;
   readonly onReloadFailed: (error: ServerError) => void;
 }
 
-/** What files mean together now, and whatever they come to mean. */
+/** A value parsed from a set of files, which can be reloaded when they change. */
 export interface FollowedFiles<T> {
   readonly value: T;
   /**
-   * Reads the files every second: watching the directory misses the symbolic links that Kubernetes swaps when a
-   * Secret changes, and 4 KiB a second cost nothing.
+   * Polls the files every second. Watching the directory would miss the symlink swap by which Kubernetes
+   * updates a Secret, and reading 4 KiB a second is cheap.
    */
   follow(events: ReloadEvents<T>, pollMs?: number): Repeating;
 }
 
 const POLL_MS = 1_000;
 
-/** `meaning` is given all contents in order, and throws a ServerError if they can't be used, as this does then. */
+/**
+ * Reads the files and parses their contents, in the order given. Throws a ServerError if a file is unreadable;
+ * the parser must throw one if the contents are invalid.
+ */
 export async function openFiles<T>(
   files: readonly string[],
   meaning: (contents: readonly string[]) => T,
@@ -32,7 +35,7 @@ export async function openFiles<T>(
     value: meaning(first),
     follow({ onReloaded, onReloadFailed }, pollMs = POLL_MS) {
       let used = first.join('\0');
-      // null: nothing; an empty file is something.
+      // null rather than '', which is the content of an empty file.
       let suspect: string | null = null;
       let reported: string | null = null;
       async function look(): Promise<void> {
@@ -41,12 +44,12 @@ export async function openFiles<T>(
           const contents = await read();
           seen = contents.join('\0');
           if (seen !== used) onReloaded(meaning(contents));
-          // Only what has been taken over is in use: else the next look would call it fine.
+          // Set only after the reload succeeded, or the next poll would take invalid contents for unchanged.
           used = seen;
           suspect = null;
           reported = null;
         } catch (error) {
-          // A pair half replaced is broken for a moment: only what is still broken at the next look counts.
+          // A half-replaced pair of files is briefly invalid, so report only what fails two polls in a row.
           if (seen === suspect && seen !== reported) {
             reported = seen;
             onReloadFailed(asServerError(error));

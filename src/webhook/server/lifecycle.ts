@@ -13,16 +13,19 @@ export interface ServerSetup {
   readonly metricsListen: ListenAddress;
 }
 
-/** Both servers while they run. */
+/** The running webhook and metrics servers. */
 export type RunningServers = Awaited<ReturnType<typeof startServers>>;
 
-/** The time for open requests at the end: with the delay of 5 s before it, below the 30 s that Kubernetes grants a pod by default. */
+/**
+ * How long shutdown waits for open requests. With the 5 s delay before it, this stays below a pod's default
+ * grace period of 30 s.
+ */
 const DEADLINE_MS = 20_000;
 const SWEEP_MS = 50;
 /** A connection this young may be about to send its first request. */
 const UNUSED_MS = 1_000;
 
-/** Binds both ports, or neither: throws a ServerError that names the address at fault. */
+/** Binds both ports or neither. Throws a ServerError that names the address that failed. */
 export async function startServers(setup: ServerSetup) {
   const { webhook, observability } = setup;
   const open = trackConnections(observability);
@@ -33,10 +36,10 @@ export async function startServers(setup: ServerSetup) {
   });
   const listeners: Listener[] = [webhook.server];
   return {
-    /** What was bound, as HOST:PORT. */
+    /** The bound addresses, as HOST:PORT. */
     https: formatAddress(https),
     http: formatAddress(http),
-    /** Has reviews answered at one more address; throws a ServerError that names it if it can't be had. */
+    /** Serves reviews on an additional address. Throws a ServerError if it can't be bound. */
     async listenAlso(address: ListenAddress): Promise<void> {
       const also = createServer({ noDelay: true }, (socket) => {
         webhook.server.emit('connection', socket);
@@ -45,16 +48,16 @@ export async function startServers(setup: ServerSetup) {
       listeners.push(also);
     },
     /**
-     * Turns unready at once, goes on serving for `delayMs`, then lets requests in flight finish and
-     * resolves; what is still open `deadlineMs` after the delay is cut off.
+     * Reports not ready at once, keeps serving for `delayMs`, then waits for requests in flight. Connections
+     * still open `deadlineMs` after the delay are closed.
      */
     async shutdown(delayMs: number, deadlineMs = DEADLINE_MS): Promise<void> {
       webhook.drain();
       if (delayMs > 0) await sleep(delayMs);
       await closeWebhook(webhook, listeners, deadlineMs);
-      // Last, so that probes and Prometheus get answers as long as there is anything to ask about.
+      // The metrics server closes last, so that probes and Prometheus get answers while reviews finish.
       const closed = close(observability);
-      // With TLS, also those whose handshake has not ended: Node's own list lacks them.
+      // Includes connections still in the TLS handshake, which Node's own list lacks.
       open.closeAll();
       await closed;
     },
@@ -67,12 +70,12 @@ async function closeWebhook(
   deadlineMs: number,
 ): Promise<void> {
   const deadline = setTimeout(() => connections.closeAll(), deadlineMs);
-  // Again and again: a connection may become idle only after its last answer has gone out.
+  // Repeated, because a busy connection becomes idle only after its last response is sent.
   const sweep = setInterval(() => {
     server.closeIdleConnections();
     connections.closeUnused(UNUSED_MS);
   }, SWEEP_MS);
-  // Each waits for the connections that came by it.
+  // Each listener waits for the connections that it accepted.
   await Promise.all(listeners.map(close));
   clearTimeout(deadline);
   clearInterval(sweep);

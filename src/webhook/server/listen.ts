@@ -3,7 +3,7 @@ import type { Server } from 'node:net';
 import { messageOf, errorCode } from '../../text/error.ts';
 import { ServerError } from './error.ts';
 
-/** Where to listen; `host` null is every address, IPv6 and IPv4. */
+/** An address to listen on. A null `host` means all IPv4 and IPv6 addresses. */
 export interface ListenAddress {
   readonly host: string | null;
   readonly port: number;
@@ -13,7 +13,7 @@ const ADDRESS =
   /^(?:\[(?<ipv6>[0-9A-Fa-f:.]+(?:%[\w.-]+)?)\]|(?<host>[^\s:[\]]*)):(?<port>\d{1,5})$/;
 const MAX_PORT = 65_535;
 
-/** Reads `HOST:PORT`, `[IPV6]:PORT` or `:PORT`; null when it is none of them. */
+/** Parses `HOST:PORT`, `[IPV6]:PORT` or `:PORT`. Returns null for anything else. */
 export function parseListenAddress(text: string): ListenAddress | null {
   const groups = ADDRESS.exec(text)?.groups;
   if (groups === undefined) return null;
@@ -22,13 +22,13 @@ export function parseListenAddress(text: string): ListenAddress | null {
   return { host: groups['ipv6'] ?? (groups['host'] || null), port };
 }
 
-/** Prints an address as `HOST:PORT`, an IPv6 host in brackets. */
+/** Formats an address as `HOST:PORT`, with an IPv6 host in brackets. */
 export function formatAddress(address: { readonly host: string; readonly port: number }): string {
   const host = address.host.includes(':') ? `[${address.host}]` : address.host;
   return `${host}:${address.port}`;
 }
 
-/** Starts listening and tells what was bound; throws a ServerError that names the address. */
+/** Starts listening and returns the bound address. Throws a ServerError that names the address. */
 export async function listenOn(
   server: Server,
   { host, port }: ListenAddress,

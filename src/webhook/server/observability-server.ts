@@ -8,25 +8,25 @@ import { secureContextOf, type ServingCertificate } from './certificate.ts';
 import { createExpressApp } from './express-app.ts';
 
 interface ObservabilityOptions {
-  /** In whichever format the Accept header asks for. */
+  /** Renders the metrics in the format that the Accept header asks for. */
   readonly metrics: {
     exposition(accept: string): Promise<{ readonly contentType: string; readonly body: string }>;
   };
-  /** The reason why reviews can't be taken; null: they can. */
+  /** Returns why the webhook is not ready, or null if it is. */
   readonly unready: () => string | null;
   readonly version: string;
-  /** The status page and what belongs to it; without it `/` only names what else there is. */
+  /** The routes of the status page. Without them, `/` only lists the other endpoints. */
   readonly page?: express.Handler | undefined;
-  /** Whether a request may see more than health; absent: each may. */
+  /** Authorizes requests other than health probes. If absent, all requests are allowed. */
   readonly admits?: (authorization: string | undefined) => boolean;
-  /** Absent: plain HTTP. */
+  /** If absent, the server uses plain HTTP. */
   readonly certificate?: ServingCertificate;
-  /** Told what made an endpoint answer 500; must not throw. */
+  /** Called with the error behind each HTTP 500. Must not throw. */
   readonly onFailed?: (error: unknown) => void;
 }
 
 const SLOW_SENDER_MS = 10_000;
-/** The limit for answers that are not read: hundreds of scrapes of a guard with a thousand clusters. */
+/** The limit on buffered responses that clients have not read: hundreds of scrapes with a thousand clusters. */
 const MOST_UNREAD_BYTES = 32 * 1024 * 1024;
 
 const STYLE =
@@ -42,7 +42,7 @@ const CONTENT_SECURITY_POLICY = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-/** The side of `/metrics`, `/healthz`, `/readyz` and the status page, for GET and HEAD. */
+/** Creates the server for `/metrics`, `/healthz`, `/readyz` and the status page. It accepts only GET and HEAD. */
 export function createObservabilityServer(options: ObservabilityOptions): Server | TlsServer {
   const app = createExpressApp();
   const makeRoom = unreadLimit();
@@ -62,7 +62,7 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
     if (why === null) response.type('text').send('ok\n');
     else response.status(503).type('text').send(`not ready: ${why}\n`);
   });
-  // The probes above carry no token; whatever comes below tells of clusters.
+  // Probes carry no token. The routes below expose information about clusters.
   app.use((request, response, next) => {
     if (options.admits?.(request.headers.authorization) ?? true) next();
     else
@@ -119,8 +119,8 @@ function signpost(version: string, unready: string | null): string {
 }
 
 /**
- * Makes room for the answer to a request on this connection: what has been answered and is not read is kept in memory
- * for as long as the connection is open, so of too much those with most to read are closed.
+ * Returns a function to call with the socket of each request. Unread responses stay in memory while their
+ * connection is open, so above MOST_UNREAD_BYTES it closes the connections with the most unread data.
  */
 function unreadLimit(): (socket: Socket) => void {
   const sockets = new Set<Socket>();

@@ -2,7 +2,7 @@ import { STATUS_CODES, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { Socket } from 'node:net';
 import { finished } from 'node:stream';
 
-/** Why a request may be turned away before its review is looked at, with the HTTP status. */
+/** The reasons for rejecting a request before it reaches a review handler, with their HTTP status codes. */
 const STATUSES = {
   BadHttp: 400,
   Forbidden: 403,
@@ -21,29 +21,33 @@ export type BadRequestKind = keyof typeof STATUSES;
 
 export interface HttpRefusal {
   readonly kind: BadRequestKind;
-  /** The sentence that goes with it. */
+  /** The message in the response body. */
   readonly error: string;
 }
 
-/** How long a connection that is to be closed may go on sending, so that it can read our answer. */
+/**
+ * How long a rejected client may keep sending before its connection is closed, so that it can read the
+ * response.
+ */
 const LINGER_MS = 1_000;
 
-/** Sends a body as JSON; `close` asks the caller not to use the connection again. */
+/** Sends a JSON response. `close` adds `Connection: close`. */
 export function sendJson(
   response: ServerResponse,
   status: number,
   body: unknown,
   close: boolean,
 ): void {
-  // A string goes out with the headers in one write, a Buffer in a second one: a tenth of our rate.
+  // A string is sent in one write with the headers. A Buffer needs a second write, which costs 10 % of
+  // throughput.
   const text = JSON.stringify(body);
   response.writeHead(status, headersFor(text, close));
   response.end(text);
 }
 
 /**
- * Answers without having read the body. Closing at once would reset a connection that still
- * sends, and the caller might lose the answer: the rest is discarded, but not for ever.
+ * Sends an error response, even if the body is unread. Closing at once would reset a connection that is still
+ * sending, and the client could lose the response, so the rest is discarded for up to LINGER_MS.
  */
 export function refuse(
   request: IncomingMessage,
@@ -66,7 +70,7 @@ export function refuse(
   });
 }
 
-/** What a connection gets on which HTTP itself went wrong, by the code of the parser's error. */
+/** Maps an error code of Node's HTTP parser to a rejection. */
 export function refusalOf(code: string): HttpRefusal {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') {
     return { kind: 'TooSlow', error: 'the request took too long to arrive' };
@@ -77,18 +81,18 @@ export function refusalOf(code: string): HttpRefusal {
   return { kind: 'BadHttp', error: 'the request is not valid HTTP' };
 }
 
-/** Answers on a connection that has no response object (any more), and closes it. */
+/** Writes an error response directly to a socket that has no response object, and closes it. */
 export function refuseRaw(socket: Socket, { kind, error }: HttpRefusal): void {
   const body = JSON.stringify({ error });
   const status = STATUSES[kind];
   const headers = Object.entries(headersFor(body, true)).map((header) => header.join(': '));
   const head = [`HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`, ...headers];
-  // A sender who was too slow must not complete its request after all and have it judged.
+  // A client that timed out must not be able to finish its request and have it reviewed.
   const lingerMs = kind === 'TooSlow' ? 0 : LINGER_MS;
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`, () => {
     setTimeout(() => socket.destroy(), lingerMs).unref();
   });
-  // One that reads nothing would never let the answer out.
+  // If the client reads nothing, the callback of end() never runs.
   setTimeout(() => socket.destroy(), 2 * LINGER_MS).unref();
 }
 

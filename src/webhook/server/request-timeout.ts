@@ -1,4 +1,4 @@
-/** What the API server allows a webhook that names no timeout. */
+/** The API server's default timeout for a webhook. */
 const DEFAULT_TIMEOUT_MS = 10_000;
 
 /** The most that a webhook configuration may ask for (timeoutSeconds: 30). */
@@ -18,7 +18,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 const DURATION = /^(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/;
 const PART = /(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g;
 
-/** Reads a positive Go duration (`1m30s`, `500ms`) as milliseconds; null for anything else. */
+/** Parses a positive Go duration (`1m30s`, `500ms`) into milliseconds. Returns null for anything else. */
 export function parseGoDuration(text: string): number | null {
   if (text.length > 64 || !DURATION.test(text)) return null;
   let total = 0;
@@ -28,18 +28,18 @@ export function parseGoDuration(text: string): number | null {
   return total > 0 && Number.isFinite(total) ? total : null;
 }
 
-/** What the API server may have added to a timeout by rounding it up to whole seconds. */
+/** The most that the API server adds to a timeout by rounding it up to whole seconds. */
 const ROUNDING_MS = 1_000;
 
 /**
- * How long callers wait for an answer. The API server names what is left of its request's time, rounded up to
- * whole seconds, and no more than the webhook's `timeoutSeconds`. These are the longest that a path is asked
- * with, and exact; anything shorter may be over up to a second earlier.
+ * Estimates how long the callers of one webhook wait. The API server sends its request's remaining time,
+ * rounded up to whole seconds and capped at `timeoutSeconds`. The longest timeout seen is taken to be that
+ * cap, which is exact; a shorter one may expire up to a second early.
  */
 export class RequestTimeouts {
   #longestMs = 0;
 
-  /** The time that the caller surely waits, by the `timeout` in the URL; 10 s where it is unreadable or missing. */
+  /** Returns how long the caller is sure to wait, from the URL's `timeout` (10 s if missing or invalid). */
   of(url: string): number {
     const timeoutMs = timeoutIn(url);
     this.#longestMs = Math.max(timeoutMs, this.#longestMs);

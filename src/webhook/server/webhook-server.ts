@@ -23,14 +23,14 @@ import {
 import { RequestTimeouts } from './request-timeout.ts';
 
 export interface WebhookOptions {
-  /** By path; a path that is not here is not found. What one throws all the same becomes HTTP 500. */
+  /** Review handlers by path. Other paths get HTTP 404; an exception in a handler becomes HTTP 500. */
   readonly handlers: ReadonlyMap<string, ReviewHandler>;
   /**
-   * Which clients may ask: those with a certificate of these authorities, in PEM, and one of these names if there are
-   * any; null: all clients.
+   * Requires a client certificate issued by `ca` (PEM) and, unless `names` is empty, for one of those names.
+   * If null or absent, all clients are accepted.
    */
   readonly clients?: { readonly ca: string; readonly names: readonly string[] } | null;
-  /** Told what never reaches a handler, and what one threw. */
+  /** Callbacks for rejected requests and for exceptions in handlers. */
   readonly events?: {
     readonly onBadRequest?: (kind: BadRequestKind) => void;
     readonly onHandlerFailed?: (error: unknown) => void;
@@ -40,22 +40,22 @@ export interface WebhookOptions {
 
 const MIB = 1024 * 1024;
 
-// The API server takes request bodies of up to 3 MiB (twice etcd's 1.5 MiB an object, since JSON is longer
-// than protobuf); a review may hold two, object and oldObject: 6 MiB. The rest is room for options, user
-// groups and the escaping of what arrived as protobuf.
+// The API server accepts bodies of up to 3 MiB (twice etcd's 1.5 MiB per object, since JSON is longer than
+// protobuf). A review can hold two, object and oldObject: 6 MiB. The rest is for options, user groups and the
+// escaping of data that arrived as protobuf.
 const BODY_BYTES = 8 * MIB;
 // Of all bodies that are being received at one time: four of the largest; reviews are a few KiB.
 const BODIES_BYTES = 32 * MIB;
 
 const LIMITS = {
-  // An API server holds one for each review under way, and with its default limits can't have more
-  // than 600 of those; idle ones take some 50 KB each.
+  // An API server holds one connection per review in flight, at most 600 with its default limits. An idle
+  // connection takes about 50 KB.
   connections: 1_500,
-  /** From a request's first byte to its last. */
+  /** The time allowed from a request's first byte to its last. */
   senderMs: 10_000,
   /**
-   * How long a connection may stay open without a request, used before or not. The API server keeps idle ones for 90 s
-   * and must be the one that closes them.
+   * How long a connection may stay idle, used or not. The API server keeps idle connections for 90 s and must
+   * be the side that closes them.
    */
   idleMs: 120_000,
 };
@@ -81,17 +81,17 @@ const TOO_DENSE: HttpRefusal = {
 };
 const NOT_JSON: HttpRefusal = { kind: 'NotJson', error: 'the body is not valid JSON' };
 
-/** `gone`: the client has left. */
+/** 'gone' means that the client disconnected. */
 type RequestResult = Reply | HttpRefusal | 'gone';
 
-/** The HTTPS side of the webhook: reviews by POST, and nothing else; handshakes fail until there is a certificate. */
+/** The webhook's HTTPS server. It accepts only reviews by POST. Handshakes fail until it has a certificate. */
 export class WebhookServer {
   readonly server: Server;
   readonly connections: ClientSockets;
   readonly #events: NonNullable<WebhookOptions['events']>;
   readonly #limits: typeof LIMITS;
   readonly #budget = new ByteBudget(BODIES_BYTES);
-  /** null: all clients. */
+  /** Null if all clients are accepted. */
   readonly #gate: ClientGate | null;
   #clientCa: string | null;
   #certificate: ServingCertificate | null = null;
@@ -106,22 +106,22 @@ export class WebhookServer {
     this.connections = trackConnections(this.server, this.#limits.connections);
   }
 
-  /** The reason why it takes no reviews, for /readyz; null: it does. */
+  /** Why the server is not ready, for /readyz, or null if it is. */
   get unready(): string | null {
     if (this.#draining) return 'shutting down';
     if (!this.server.listening) return 'not listening yet';
     return this.#certificate === null ? 'no certificate to serve yet; the log says why' : null;
   }
 
-  /** Serves another certificate to new connections; those that are open keep theirs. */
+  /** Serves this certificate on new connections. Open connections are not affected. */
   useCertificate(certificate: ServingCertificate): void {
     this.#certificate = certificate;
     this.server.setSecureContext(this.#secureContext());
   }
 
   /**
-   * Asks for certificates of another authority. A connection that was let in by the one before has its
-   * connection closed, at once or after its answer, and no session of theirs can be resumed.
+   * Replaces the client CA. Open connections are closed, at once or after their response, and their TLS
+   * sessions can't be resumed.
    */
   useClientAuthority(ca: string): void {
     this.#clientCa = ca;
@@ -136,12 +136,12 @@ export class WebhookServer {
 
   #createServer(app: RequestListener): Server {
     const { senderMs, idleMs } = this.#limits;
-    // Node looks for slow senders at intervals; one interval less, so that none stays longer.
+    // Node checks request timeouts periodically. Subtract one interval so that no request exceeds the limit.
     const checkMs = Math.max(10, Math.floor(senderMs / 40));
     const server = createServer(
       {
         ...this.#secureContext(),
-        // What is wrong with a certificate is said in an answer; see ClientGate.
+        // ClientGate reports a bad certificate in an HTTP response instead of failing the handshake.
         requestCert: this.#gate !== null,
         rejectUnauthorized: false,
         handshakeTimeout: HANDSHAKE_MS,
@@ -231,13 +231,14 @@ export class WebhookServer {
 
   #onClientError(error: NodeJS.ErrnoException, socket: Duplex): void {
     const code = error.code ?? '';
-    // There is no client to answer: a failed handshake, or it has left, or was answered already.
+    // No response is possible: the handshake failed, the client disconnected, or it already got one.
     if (!isAnswerable(code) || !(socket instanceof TLSSocket) || !socket.writable) {
       socket.destroy();
       return;
     }
     if (code === 'ERR_HTTP_REQUEST_TIMEOUT' && isUnused(socket)) {
-      // Go may open a connection and keep it for later: a 408 now would answer its next request.
+      // Go's client may open a connection for later use, and would read a 408 as the response to its next
+      // request.
       socket.setTimeout(this.#limits.idleMs);
       return;
     }
@@ -258,7 +259,7 @@ async function answerTo(
   return review === undefined ? NOT_JSON : handle(review, context);
 }
 
-/** An end of stream in the middle of a request is a caller who gave up. */
+/** True if the error gets an HTTP response. EOF in the middle of a request means that the client gave up. */
 function isAnswerable(code: string): boolean {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return true;
   return code.startsWith('HPE_') && code !== 'HPE_INVALID_EOF_STATE';
