@@ -14,6 +14,12 @@ import { until } from '../harness/until.ts';
 
 /** Two thirds of what the container may take (deploy/webhook/40-deployment.yaml). */
 const MEMORY_LIMIT_KIB = 256 * 1024;
+/**
+ * Five sixths of it, from the large bodies on: they add about 80 MiB to what the connections before them
+ * left behind. Without a budget, the bodies alone would take more than this.
+ */
+const MEMORY_LIMIT_WITH_BODIES_KIB = 320 * 1024;
+const LARGE_BODIES = 64;
 /** The webhook's timeoutSeconds. The attackers take their share of the processor here as well. */
 const HONEST_MS = 10_000;
 const IDLE = 1_800;
@@ -292,21 +298,21 @@ describe('while they go on, honest callers are served and memory is bounded', ()
     const peak = await peakAfter('large bodies', async () => {
       const part = Buffer.alloc(6 * 1024 * 1024, 0x20);
       const answers: string[] = [];
-      for (let nth = 0; nth < 16; nth += 1) {
+      for (let nth = 0; nth < LARGE_BODIES; nth += 1) {
         const socket = tls();
         socket.on('data', (chunk: Buffer) => answers.push(chunk.toString().slice(0, 12)));
         socket.write(`${HEAD}Content-Length: ${8 * 1024 * 1024}\r\n\r\n`);
         socket.write(part);
       }
       const times = [await honest(), await honest()];
-      await until('most have been turned away', () => answers.length >= 10, {
+      await until('most have been turned away', () => answers.length >= LARGE_BODIES - 6, {
         timeoutMs: 90_000,
       });
       times.push(await honest());
       expect(answers).toContain('HTTP/1.1 503');
       return { turnedAway: answers.length, 'honest ms': Math.max(...times) };
     });
-    expect(peak).toBeLessThan(MEMORY_LIMIT_KIB);
+    expect(peak).toBeLessThan(MEMORY_LIMIT_WITH_BODIES_KIB);
   }, 180_000);
 
   test('bodies in chunks of one byte', async () => {
@@ -325,13 +331,13 @@ describe('while they go on, honest callers are served and memory is bounded', ()
       await Promise.all(written);
       return { 'honest ms': honestMs };
     });
-    expect(peak).toBeLessThan(MEMORY_LIMIT_KIB);
+    expect(peak).toBeLessThan(MEMORY_LIMIT_WITH_BODIES_KIB);
   }, 180_000);
 
   test('and the same process goes on', async () => {
     expect(guard.process.output).not.toMatch(/uncaught|unhandled|heap out of memory/i);
     told('in the end', { KiB: memoryKib('VmRSS'), peak: memoryKib('VmHWM') });
-    expect(memoryKib('VmHWM')).toBeLessThan(MEMORY_LIMIT_KIB);
+    expect(memoryKib('VmHWM')).toBeLessThan(MEMORY_LIMIT_WITH_BODIES_KIB);
     const response = await fetch(`${guard.url}/healthz`);
     expect(await response.text()).toBe('ok\n');
   });

@@ -57,10 +57,11 @@ export function readBody(
 ): void {
   if (Number(request.headers['content-length']) > limit) return done(tooLarge(limit));
   // One growing buffer: a list of one-byte chunks would take a hundred times the size of the body.
-  let buffer: Buffer | null = Buffer.alloc(0);
+  let buffer: Buffer<ArrayBuffer> | null = Buffer.alloc(0);
   let size = 0;
   const end: End = (body) => {
     if (buffer === null) return;
+    if (!Buffer.isBuffer(body)) freeBuffer(buffer);
     buffer = null;
     budget.release(end);
     done(body);
@@ -69,13 +70,29 @@ export function readBody(
     if (buffer === null) return;
     const needed = size + chunk.length;
     if (needed > limit) return end(tooLarge(limit));
-    if (needed > buffer.length) buffer = Buffer.concat([buffer], Math.min(limit, needed + size));
+    if (needed > buffer.length) buffer = growBuffer(buffer, Math.min(limit, needed + size));
     size += chunk.copy(buffer, size);
     budget.hold(end, buffer.length);
   });
   request.on('end', () => buffer && end(buffer.subarray(0, size)));
   request.on('error', () => end('gone'));
   request.on('close', () => end('gone'));
+}
+
+/**
+ * Buffers above this size are freed explicitly, by transferring their ArrayBuffer. Smaller ones are left
+ * to the garbage collector: they may be slices of Node's shared pool, which must not be transferred.
+ */
+const LARGE_BUFFER_BYTES = 128 * 1024;
+
+/** Returns a larger buffer with the same content. The old buffer must not be used afterwards. */
+function growBuffer(buffer: Buffer<ArrayBuffer>, bytes: number): Buffer<ArrayBuffer> {
+  if (buffer.length <= LARGE_BUFFER_BYTES) return Buffer.concat([buffer], bytes);
+  return Buffer.from(buffer.buffer.transfer(bytes));
+}
+
+function freeBuffer(buffer: Buffer<ArrayBuffer>): void {
+  if (buffer.length > LARGE_BUFFER_BYTES) buffer.buffer.transfer(0);
 }
 
 /**

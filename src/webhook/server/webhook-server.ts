@@ -44,7 +44,10 @@ const MIB = 1024 * 1024;
 // protobuf). A review can hold two, object and oldObject: 6 MiB. The rest is for options, user groups and the
 // escaping of data that arrived as protobuf.
 const BODY_BYTES = 8 * MIB;
-// Of all bodies that are being received at one time: four of the largest; reviews are a few KiB.
+// The budget for all bodies that are being received: four of the largest. Normal reviews are a few KiB.
+// Under a flood the process grows by about 80 MiB, not 32: Node allocates a Buffer for every chunk that it
+// reads, discarded ones too, and V8 lets tens of MiB of dead Buffers pile up before it collects them.
+// Outgrown and rejected bodies would add 40 MiB more, so readBody frees those itself.
 const BODIES_BYTES = 32 * MIB;
 
 const LIMITS = {

@@ -1,11 +1,13 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import {
   createServer,
   request as httpRequest,
   type ClientRequest,
-  type IncomingMessage,
+  IncomingMessage,
   type ServerResponse,
 } from 'node:http';
+import { Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ByteBudget, readBody, type Body } from '../../../src/webhook/server/body.ts';
 import { listen } from './client.ts';
@@ -92,5 +94,31 @@ describe('bodies that are received at the same time', () => {
     for await (const chunk of response) text += String(chunk);
     expect(text).toBe(pieces.join(''));
     received.close();
+  });
+});
+
+describe('a large body', () => {
+  const MIB = 1024 * KIB;
+
+  it('stays intact while its buffer grows', () => {
+    const chunks = Array.from({ length: 100 }, () => randomBytes(16 * KIB));
+    const request = new IncomingMessage(new Socket());
+    const bodies: Body[] = [];
+    readBody(request, 8 * MIB, new ByteBudget(8 * MIB), (body) => bodies.push(body));
+    for (const chunk of chunks) request.emit('data', chunk);
+    request.emit('end');
+    request.emit('close');
+    const sent = Buffer.concat(chunks);
+    expect(bodies.map((body) => Buffer.isBuffer(body) && body.equals(sent))).toEqual([true]);
+  });
+
+  it('leaves no memory to the garbage collector when it is aborted', () => {
+    const chunk = Buffer.alloc(16 * KIB);
+    const request = new IncomingMessage(new Socket());
+    const bytesBefore = process.memoryUsage().arrayBuffers;
+    readBody(request, 8 * MIB, new ByteBudget(8 * MIB), () => undefined);
+    for (let bytes = 0; bytes < 6 * MIB; bytes += chunk.length) request.emit('data', chunk);
+    request.emit('close');
+    expect(process.memoryUsage().arrayBuffers - bytesBefore).toBeLessThan(MIB);
   });
 });
