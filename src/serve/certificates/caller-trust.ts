@@ -1,11 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
-import {
-  ApiError,
-  isTransient,
-  type KubernetesObject,
-  type Resource,
-} from '../../cluster/api/api.ts';
-import { asRecord, listOf, recordOf, stringOf, type Json } from '../../text/json.ts';
+import { ApiError, isTransient, type Stored, type Resource } from '../../cluster/api/api.ts';
+import type { WebhookConfiguration } from '../../objects/kinds.ts';
 import {
   WITHIN_MS,
   type CertificatePlace,
@@ -100,7 +95,7 @@ export class CallerTrust {
 
 /** One of our webhooks, as last read from its configuration. */
 interface TrustingWebhook {
-  readonly json: Json;
+  readonly definition: NonNullable<WebhookConfiguration['webhooks']>[number];
   /** The certificates in the caBundle. `clean` is false if it also contains anything else. */
   readonly trusted: readonly X509Certificate[];
   readonly clean: boolean;
@@ -118,9 +113,9 @@ class TrustingConfiguration {
   /** The key under which problems are logged. */
   readonly #subject: string;
   readonly #context: RotatorContext;
-  readonly #resource: Resource;
+  readonly #resource: Resource<Stored<WebhookConfiguration>>;
   readonly #backoff: WriteBackoff;
-  #object: KubernetesObject | null = null;
+  #object: Stored<WebhookConfiguration> | null = null;
 
   constructor(registration: Registration, subject: string, context: RotatorContext) {
     this.#registration = registration;
@@ -184,7 +179,7 @@ class TrustingConfiguration {
   }
 
   async #write(
-    object: KubernetesObject,
+    object: Stored<WebhookConfiguration>,
     wrong: readonly TrustingWebhook[],
     authorities: readonly X509Certificate[],
   ): Promise<boolean> {
@@ -205,7 +200,7 @@ class TrustingConfiguration {
     log.info(
       {
         configuration: name,
-        webhooks: wrong.map(({ json }) => stringOf(json['name'])),
+        webhooks: wrong.map(({ definition }) => definition.name),
         authorities: authorities.map(nameOf),
         before: wrong.map(({ trusted }) => trusted.map(nameOf).join('; ')),
       },
@@ -220,22 +215,16 @@ class TrustingConfiguration {
  * guard outside Kubernetes is registered.
  */
 function webhooksOf(
-  configuration: KubernetesObject,
+  configuration: Stored<WebhookConfiguration>,
   { namespace, service: ours }: CertificatePlace,
 ): readonly TrustingWebhook[] {
-  return listOf(configuration['webhooks']).flatMap((webhook) => {
-    const json = recordOf(webhook);
-    const client = recordOf(json['clientConfig']);
-    const service = asRecord(client['service']);
-    const url = stringOf(client['url']);
-    const asksUs = service
-      ? service['namespace'] === namespace && service['name'] === ours
-      : url !== '';
+  return (configuration.webhooks ?? []).flatMap((definition) => {
+    const { service, url = '', caBundle = '' } = definition.clientConfig ?? {};
+    const asksUs = service ? service.namespace === namespace && service.name === ours : url !== '';
     if (!asksUs) return [];
-    const caBundle = Buffer.from(stringOf(client['caBundle']), 'base64').toString();
-    const { certificates, clean } = certificatesIn(caBundle);
+    const { certificates, clean } = certificatesIn(Buffer.from(caBundle, 'base64').toString());
     const host = URL.canParse(url) ? hostOf(url) : null;
-    return { json, trusted: certificates, clean, host };
+    return { definition, trusted: certificates, clean, host };
   });
 }
 
@@ -263,17 +252,16 @@ function isEmpty({ trusted }: TrustingWebhook): boolean {
  * was read.
  */
 function bundlePatch(
-  { metadata: { resourceVersion }, webhooks }: KubernetesObject,
+  { metadata: { resourceVersion }, webhooks }: Stored<WebhookConfiguration>,
   changed: readonly TrustingWebhook[],
   authorities: readonly X509Certificate[],
 ): unknown {
   const caBundle = Buffer.from(pemOf(authorities)).toString('base64');
   return {
     metadata: { resourceVersion },
-    webhooks: listOf(webhooks).map((webhook) => {
-      if (!changed.some(({ json }) => json === webhook)) return webhook;
-      const json = recordOf(webhook);
-      return { ...json, clientConfig: { ...recordOf(json['clientConfig']), caBundle } };
+    webhooks: webhooks?.map((webhook) => {
+      if (!changed.some(({ definition }) => definition === webhook)) return webhook;
+      return { ...webhook, clientConfig: { ...webhook.clientConfig, caBundle } };
     }),
   };
 }

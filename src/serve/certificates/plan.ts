@@ -4,16 +4,16 @@ import type { CallerTrust } from './caller-trust.ts';
 import type { CertificateLog } from './context.ts';
 import { issueServing, newAuthority } from './issue.ts';
 import { has, isSame, nameOf } from './pem.ts';
-import type { Serving, Stored } from './secret-store.ts';
+import type { Serving, SecretContent } from './secret-store.ts';
 import { AUTHORITY_MS, dueBecause, hasExpired, SERVING_MS, succeeding } from './validity.ts';
 
 interface RotationState {
   /** The current content of the Secret. */
-  readonly stored: Stored;
+  readonly stored: SecretContent;
   /** The certificate that this replica serves, or null if it has none yet. */
   readonly served: Serving | null;
   /** The last complete content of the Secret that this replica saw, if any. */
-  readonly remembered: Stored | null;
+  readonly remembered: SecretContent | null;
   /** The DNS names and IP addresses that the certificate must cover. */
   readonly names: readonly string[];
   readonly nowMs: number;
@@ -23,7 +23,7 @@ interface RotationState {
 /** One update of the Secret. After each update, any replica can continue the rotation. */
 interface SecretChange {
   /** The new content of the Secret. */
-  readonly next: Stored;
+  readonly next: SecretContent;
   /** Logs the update after it is written. `fields` name the Secret and the signing CA. */
   readonly tell: (log: CertificateLog, fields: { readonly secret: string }) => void;
   /** If set, the caBundles must not change until this update is written. */
@@ -90,7 +90,11 @@ function adoptionOf({ stored, served, trust, nowMs }: RotationState): SecretChan
   return missing.length === 0 ? null : adopt(missing, until, stored);
 }
 
-function adopt(authorities: readonly X509Certificate[], until: Date, stored: Stored): SecretChange {
+function adopt(
+  authorities: readonly X509Certificate[],
+  until: Date,
+  stored: SecretContent,
+): SecretChange {
   return {
     next: trusting(stored, authorities, until),
     tell: (log, { secret }) =>
@@ -103,7 +107,11 @@ function adopt(authorities: readonly X509Certificate[], until: Date, stored: Sto
 }
 
 /** Appends CAs, and keeps them at least until `until`, when their last certificate may expire. */
-function trusting(stored: Stored, others: readonly X509Certificate[], until: Date): Stored {
+function trusting(
+  stored: SecretContent,
+  others: readonly X509Certificate[],
+  until: Date,
+): SecretContent {
   return {
     ...stored,
     authorities: [...stored.authorities, ...others],

@@ -3,7 +3,12 @@ import { CallerTrust } from './caller-trust.ts';
 import { ProblemLog, type RotatorContext, type RotatorOptions } from './context.ts';
 import { nextChange } from './plan.ts';
 import { isSame, nameOf } from './pem.ts';
-import { SecretStore, type SecretReading, type Serving, type Stored } from './secret-store.ts';
+import {
+  SecretStore,
+  type SecretReading,
+  type Serving,
+  type SecretContent,
+} from './secret-store.ts';
 import { hasExpired } from './validity.ts';
 
 const POLL_MS = 5_000;
@@ -21,7 +26,7 @@ export class CertificateRotator {
   readonly #secret: SecretStore;
   readonly #trust: CallerTrust;
   #served: Serving | null = null;
-  #remembered: Stored | null = null;
+  #remembered: SecretContent | null = null;
 
   constructor(options: RotatorOptions) {
     this.#context = { ...options, problems: new ProblemLog(options.log) };
@@ -63,7 +68,7 @@ export class CertificateRotator {
   }
 
   /** Switches to the Secret's certificate once that is safe for clients that trust the current one. */
-  #switchTo(stored: Stored): void {
+  #switchTo(stored: SecretContent): void {
     const { serving } = stored;
     if (serving === null) return;
     if (stored.key !== null) this.#remembered = stored;
@@ -97,7 +102,10 @@ export class CertificateRotator {
   }
 
   /** Writes the next update of the Secret, if one is due and allowed. */
-  async #advance(reading: SecretReading, stored: Stored): Promise<'nothing' | 'again' | 'done'> {
+  async #advance(
+    reading: SecretReading,
+    stored: SecretContent,
+  ): Promise<'nothing' | 'again' | 'done'> {
     const { nowMs, log } = this.#context;
     const change = await nextChange({
       stored,
@@ -133,7 +141,7 @@ export class CertificateRotator {
    * Returns the Service's DNS names plus the hosts of webhooks with a URL. If the webhooks can't be read,
    * keeps the current certificate's names.
    */
-  #names({ serving }: Stored): readonly string[] {
+  #names({ serving }: SecretContent): readonly string[] {
     const { namespace, service: name } = this.#context.place;
     const service = `${name}.${namespace}.svc`;
     const { webhooks } = this.#trust;

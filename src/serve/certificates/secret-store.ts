@@ -1,12 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
-import {
-  ApiError,
-  orApiError,
-  type KubernetesObject,
-  type Resource,
-} from '../../cluster/api/api.ts';
+import { ApiError, orApiError, type Stored, type Resource } from '../../cluster/api/api.ts';
 import { checkCertificate, type ServingCertificate } from '../../webhook/server/certificate.ts';
-import { recordOf, stringOf } from '../../text/json.ts';
+import type { Secret } from '../../objects/kinds.ts';
 import { messageOf } from '../../text/error.ts';
 import { WITHIN_MS, type RotatorContext } from './context.ts';
 import { certificatesIn, hasSigned, isSigningKey, pemOf } from './pem.ts';
@@ -19,7 +14,7 @@ export interface Serving extends ServingCertificate {
 }
 
 /** The content of the shared Secret. It has all the state needed to resume a rotation after a crash. */
-export interface Stored {
+export interface SecretContent {
   /** The CAs that the webhooks must trust. The first one signs, if its key is present. */
   readonly authorities: readonly X509Certificate[];
   /** The private key of the first CA in PEM, or null if a new CA is needed. */
@@ -39,7 +34,7 @@ const RETIRE_AFTER = 'etcd-guard.io/retire-after';
  * Parses the Secret. Invalid parts are skipped and described in the array passed in. Missing parts are not a
  * problem, since the rotator creates them.
  */
-function decodeSecret(secret: KubernetesObject | null, faults: string[]): Stored {
+function decodeSecret(secret: Stored<Secret> | null, faults: string[]): SecretContent {
   const authorities = authoritiesIn(textOf(secret, 'ca.crt'), faults);
   const retireAfter = new Date(secret?.metadata.annotations?.[RETIRE_AFTER] ?? '');
   return {
@@ -52,10 +47,10 @@ function decodeSecret(secret: KubernetesObject | null, faults: string[]): Stored
 
 /** Builds the Secret's labels, annotations and data for this content, preserving unrelated entries. */
 function secretContent(
-  { authorities, serving, key, retireAfter }: Stored,
-  secret: KubernetesObject | null,
+  { authorities, serving, key, retireAfter }: SecretContent,
+  secret: Stored<Secret> | null,
 ) {
-  const { 'tls.crt': _crt, 'tls.key': _key, 'ca.key': _ca, ...others } = recordOf(secret?.['data']);
+  const { 'tls.crt': _crt, 'tls.key': _key, 'ca.key': _ca, ...others } = secret?.data ?? {};
   const { [RETIRE_AFTER]: _retire, ...annotations } = secret?.metadata.annotations ?? {};
   return {
     metadata: {
@@ -92,7 +87,7 @@ function keyOf(pem: string, [first]: readonly X509Certificate[], faults: string[
 }
 
 function servingOf(
-  secret: KubernetesObject | null,
+  secret: Stored<Secret> | null,
   authorities: readonly X509Certificate[],
   faults: string[],
 ): Serving | null {
@@ -110,8 +105,8 @@ function servingOf(
 }
 
 /** Returns the decoded value of a key, or '' if it is missing. */
-function textOf(secret: KubernetesObject | null, key: string): string {
-  return Buffer.from(stringOf(recordOf(secret?.['data'])[key]), 'base64').toString();
+function textOf(secret: Stored<Secret> | null, key: string): string {
+  return Buffer.from(secret?.data?.[key] ?? '', 'base64').toString();
 }
 
 function base64(text: string): string {
@@ -121,8 +116,8 @@ function base64(text: string): string {
 /** The Secret as it was read. `stored` is null if another program owns the Secret. */
 export interface SecretReading {
   /** Null if the Secret does not exist. */
-  readonly object: KubernetesObject | null;
-  readonly stored: Stored | null;
+  readonly object: Stored<Secret> | null;
+  readonly stored: SecretContent | null;
 }
 
 /**
@@ -133,7 +128,7 @@ export class SecretStore {
   /** The name for messages, such as `Secret etcd-guard/etcd-guard-tls`. */
   readonly named: string;
   readonly #context: RotatorContext;
-  readonly #resource: Resource;
+  readonly #resource: Resource<Stored<Secret>>;
   readonly #backoff: WriteBackoff;
 
   constructor(context: RotatorContext) {
@@ -159,7 +154,7 @@ export class SecretStore {
    */
   async write(
     { object }: SecretReading,
-    stored: Stored,
+    stored: SecretContent,
     consequence: string,
   ): Promise<'written' | 'lost' | 'failed'> {
     try {
@@ -192,7 +187,7 @@ export class SecretStore {
     if (this.#backoff.mayWrite) this.#context.problems.resolve('secret-writes');
   }
 
-  async #put(object: KubernetesObject | null, stored: Stored): Promise<void> {
+  async #put(object: Stored<Secret> | null, stored: SecretContent): Promise<void> {
     const { api, place } = this.#context;
     const { metadata, data } = secretContent(stored, object);
     if (object === null) {
@@ -205,7 +200,7 @@ export class SecretStore {
     }
   }
 
-  #decode(object: KubernetesObject | null): Stored | null {
+  #decode(object: Stored<Secret> | null): SecretContent | null {
     if (object !== null && object.metadata.labels?.[LABEL] !== OURS) {
       this.#unusable(
         `${this.named} is not etcd-guard's: delete it, or label it ${MARK} to have it replaced, or name another with --certificate-secret`,
