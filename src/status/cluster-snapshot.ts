@@ -18,7 +18,7 @@ import type { GuardSnapshot } from './observation.ts';
 import type { Answered } from './cluster-status.ts';
 import { acceptance, type ReadEtcdGuard } from './spec-acceptance.ts';
 
-/** The snapshot of an EtcdGuard in a cluster; its status is the one that is written to the object. */
+/** Builds the snapshot of an EtcdGuard. Its status is computed as the reconciler computes it. */
 export function clusterSnapshot(read: ReadEtcdGuard): GuardSnapshot {
   const { object, cluster, reading, unprotected } = read;
   return {
@@ -31,7 +31,10 @@ export function clusterSnapshot(read: ReadEtcdGuard): GuardSnapshot {
   };
 }
 
-/** The status of an EtcdGuard, by what etcd has answered (null: it was not asked) and what was recorded before. */
+/**
+ * Builds the status of an EtcdGuard from etcd's answers (null if etcd was not asked) and the stored
+ * status.
+ */
 export function guardStatus(
   read: ReadEtcdGuard,
   answered: Answered | null,
@@ -48,7 +51,10 @@ export function guardStatus(
   return { ...withTimes(known, read.recorded.conditions ?? []), quorumSeenTime };
 }
 
-/** When a quorum of its etcd was first seen; null: never. Earlier versions kept the number of voters alone. */
+/**
+ * Returns when a quorum of the cluster was first seen, or null if none ever was. Earlier versions
+ * stored no such time, only the number of voters.
+ */
 function seenSince(
   { guard, recorded }: ResolvedGuard,
   isSeen: boolean,
@@ -61,9 +67,9 @@ function seenSince(
 }
 
 /**
- * The status with voters, quorum and members as they were last agreed on where no list is agreed on
- * now: none of them healthy if they were asked, else it is not known how many. For people and metrics
- * alone: decisions read none of it.
+ * Fills in voters, quorum and members from the stored status while there is no agreed member list.
+ * The healthy count is 0 if the members were asked, and unknown otherwise. These values are for
+ * display and metrics only; no decision reads them.
  */
 function withLastKnown(status: ClusterStatus, read: ReadEtcdGuard): ClusterStatus {
   const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = read.recorded;
@@ -80,13 +86,15 @@ function withLastKnown(status: ClusterStatus, read: ReadEtcdGuard): ClusterStatu
   };
 }
 
-/** A guard that can't be used, or selects no pod, says nothing about how its etcd is. */
+/**
+ * True if etcd was asked. A guard that is unusable or selects no pod says nothing about its health.
+ */
 function wasAsked({ conditions }: ClusterStatus, { reading }: ReadEtcdGuard): boolean {
   const hasPods = reading !== null && reading.live.length > 0;
   return hasPods && !conditions.some(({ reason }) => reason === 'NotAsked');
 }
 
-/** A selector may have been changed to another cluster's pods, whose voters are others. */
+/** False if the selector has been changed to other pods, so that the stored voters don't apply. */
 function isSameCluster({ object, recorded, reading }: ReadEtcdGuard): boolean {
   const { observedGeneration, members = [] } = recorded;
   if (observedGeneration === (object.metadata.generation ?? 0) || reading === null) return true;
@@ -97,7 +105,10 @@ function silent({ pod, name, id }: MemberStatus): ObservedMember {
   return { ...UNSEEN, pod: pod ?? null, name: name ?? null, id: id ?? null };
 }
 
-/** Says that nothing is injected, although the spec names something; null: it does not, or the component is installed. */
+/**
+ * Returns the Injects=False condition if `spec.inject` is set but the injection component is not
+ * installed, and null otherwise.
+ */
 function injectsNothing({ object, recorded, injects }: ReadEtcdGuard): ConditionState | null {
   const isInstalled = injects ?? !recorded.conditions?.some(({ type }) => type === 'Injects');
   const { inject = null } = recordOf(object['spec']);

@@ -2,12 +2,12 @@ import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import type { Reservation } from '../decision/situation.ts';
 
-/** A static pod, or one of a DaemonSet: a drain leaves it on its node. */
+/** True for static and DaemonSet pods, which a drain leaves on the node. */
 export function outlastsDrain({ mirror, owner }: PodSnapshot): boolean {
   return mirror || owner?.kind === 'DaemonSet';
 }
 
-/** Gives the same guards, as if these pods had been allowed to go a moment ago. */
+/** Wraps a guard source so that it behaves as if these pods' deletion had just been allowed. */
 export function assumingGone(
   source: GuardSource,
   gone: readonly Pick<PodSnapshot, 'namespace' | 'name'>[],
@@ -35,8 +35,9 @@ export function assumingGone(
 }
 
 /**
- * Puts nodes into rounds: those of one round can be drained at the same time, the next one once the members of the
- * round before are healthy again. Nodes of leaders come last, so that leadership moves to where it can stay.
+ * Groups nodes into rounds. The nodes of a round can be drained together; the next round can start
+ * once the members of the previous one are healthy again. Nodes that host a leader come last, so
+ * that leadership moves to a node that is already drained.
  */
 export async function drainRounds<Node extends { readonly leads: boolean }>(
   nodes: readonly Node[],

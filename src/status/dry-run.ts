@@ -8,18 +8,20 @@ import type { DryRunAnswer } from '../cluster/api/dry-run.ts';
 import type { Unprotected } from '../cluster/guards/protection.ts';
 import { sentence } from '../text/sentence.ts';
 
-/** What a dry run came to, by our own code or by the API server. */
+/** The result of a dry run, evaluated locally or through the API server. */
 export interface DryRun {
   readonly decision: 'allow' | 'deny';
-  /** null: the API server let it pass, or refused it for a reason of its own. */
+  /** Null if the API server allowed or denied the request without a reason from etcd-guard. */
   readonly reason: Reason | null;
   readonly message: string;
   readonly warnings: readonly string[];
   readonly guard: Guard | null;
-  /** null: etcd was not asked from here. */
+  /** Null if this process did not ask etcd. */
   readonly view: ClusterView | null;
   readonly via: 'direct' | 'webhook';
-  /** The pod that leadership would be moved to first; absent: it need not be moved, or that is not known. */
+  /**
+   * The pod that leadership would be moved to first. Absent if unknown or no hand-off is needed.
+   */
   readonly successor?: string;
 }
 
@@ -27,8 +29,9 @@ const NOT_ASKED =
   'its webhook is not registered, does not run and is registered to fail open, or is older than this program.';
 
 /**
- * The result of a dry run by the API server and all of its webhooks. `mustBeJudged`: a guard selects the pod, or may,
- * so that who lets it go has to say why.
+ * Converts the API server's answer to a dry run into a result. `mustBeJudged` means that a guard
+ * selects the pod or might, so an allow without a reason from etcd-guard is reported as
+ * Unverifiable.
  */
 export function answered(
   answer: Exclude<DryRunAnswer, { kind: 'gone' }>,
@@ -53,7 +56,7 @@ export function answered(
 
 const SERVICE = /https:\/\/(?<name>[-a-z0-9]+)\.(?<namespace>[-a-z0-9]+)\.svc\b/;
 
-/** The API server names the service that it asked, and why in vain; what to look at it can't know. */
+/** Appends troubleshooting advice to the API server's message about a failed webhook call. */
 function withAdvice(message: string): string {
   const { name = 'etcd-guard', namespace = 'etcd-guard' } = SERVICE.exec(message)?.groups ?? {};
   const said = message.replace(/\.?$/, '.');
@@ -68,19 +71,23 @@ function withAdvice(message: string): string {
   return `${said} What to look at: ${look.join('; ')}.`;
 }
 
-/** Tells whether a dry run counts: that no member has answered may be so only from here. */
+/**
+ * True if the result can be relied on. If no member answered, they may just be unreachable from
+ * here.
+ */
 export function isConclusive({ reason, view }: DryRun): boolean {
   return reason !== 'Unverifiable' && !(view !== null && heardNobody(view));
 }
 
-/** Tells whether not one voter answered. */
+/** True if no voter answered. */
 export function heardNobody(view: ClusterView): boolean {
   return view.term === null;
 }
 
 /**
- * What a dry run comes to where the API server asks no guard: the pod is not judged, whatever a guard
- * would say. A guard's own answer by way of the API server shows that it is asked after all.
+ * Turns the result into an allow if the API server would not call the webhook for this pod. A
+ * result that came from the webhook is returned unchanged, because it proves that the webhook is
+ * called.
  */
 export function unlessUnprotected(
   finding: DryRun,
@@ -91,7 +98,7 @@ export function unlessUnprotected(
   if (unprotected === null || guard === null || !isOf(pod, unprotected)) return finding;
   if (via === 'webhook' && reason !== null && reason !== 'Unverifiable') return finding;
   const because = sentence(unprotected.message);
-  // Others refuse it, or it is going already, whether a guard is asked or not.
+  // Something else denies the request, or the pod is already terminating: the guard has no effect.
   if (reason === null || reason === 'AlreadyGoing') {
     return { ...finding, warnings: [...finding.warnings, because] };
   }
@@ -112,16 +119,16 @@ function isOf(pod: string, { pods }: Unprotected): boolean {
   return pods === undefined || pods.includes(pod);
 }
 
-/** What the API server allows a webhook by default. */
+/** The API server's default timeout for a webhook call. */
 export const REVIEW_MS = 10_000;
 
-/** Whom a dry run asks, and how long a review would take that is like it. */
+/** Where a dry run reads guards from, and the timeout of the review that it simulates. */
 export interface Judges {
   readonly source: GuardSource;
   readonly timeoutMs?: number | undefined;
 }
 
-/** What a delete or an eviction of the pod would get now, by the webhook's own code; a dry run, without a user. */
+/** Runs the webhook's review of a delete or eviction locally, as a dry run without a user. */
 export async function judgePod(
   pod: PodSnapshot,
   operation: Operation,
@@ -148,7 +155,7 @@ export async function judgePod(
   return { ...found, ...(successor && { successor }) };
 }
 
-/** A pod that is named, not shown: what only its object could tell is taken as absent. */
+/** Builds a pod snapshot from a name alone. All other fields are empty. */
 export function namedPod(namespace: string, name: string): PodSnapshot {
   const pod = decodePod({ metadata: { name } }, namespace);
   if (pod === null) throw new Error('a pod has a name and a namespace');

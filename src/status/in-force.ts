@@ -1,7 +1,7 @@
 import { CONNECTION_REFUSED, type Answer, type Policy } from '../decision/situation.ts';
 import { isFalse, isTrue, type ConditionState } from '../cluster/api/metav1.ts';
 
-/** What keeps a guard from reaching a quorum, by what its members said or why they were not asked. */
+/** Maps the members' error messages to a condition reason. The first match wins. */
 const CAUSES: readonly (readonly [RegExp, reason: string])[] = [
   [/\bTLS\b|certificate/i, 'NotInForceTLS'],
   [/\buser\b|password|permission denied|authentication/i, 'NotInForceLogin'],
@@ -11,13 +11,13 @@ const CAUSES: readonly (readonly [RegExp, reason: string])[] = [
 
 const NEVER_SEEN = "no quorum of its etcd has ever been seen, so pods that can't be judged may go";
 
-/** An etcd that was asked, or why it was not. */
+/** The members' answers, or the reason why they could not be asked. */
 type AnswersOrFault =
   { readonly answers: ReadonlyMap<string, Answer> } | { readonly fault: string };
 
 /**
- * Whether a guard refuses what it can't judge, which one with `unknown: AllowUntilSeen` does only once it has seen a
- * quorum. null: its policy does not depend on that.
+ * Builds the InForce condition. A guard with `unknown: AllowUntilSeen` denies deletions that it
+ * can't verify only after it has seen a quorum. Returns null for any other policy.
  */
 export function inForce(
   { unknown }: Pick<Policy, 'unknown'>,

@@ -1,33 +1,39 @@
 /*
- * How often clusters are looked at between reviews, and their status written. A look opens connections to every
- * member, which takes most of its processor time.
+ * How often clusters are reconciled and their status is written. Most of a reconcile's CPU time
+ * goes into opening a connection to every member.
  */
 
-/** Without news a cluster is looked at once in this time, or less often where there are many. */
+/** The minimum reconcile interval of a cluster without recent changes. */
 const QUIET_MS = 30_000;
 const QUIET_PER_SECOND = 8;
-/** Clusters about which there is news, or reservations: they take turns as well. */
+/** The rate limit shared by all clusters that changed recently or have reservations. */
 export const PRESSING_PER_SECOND = 20;
 
-/** Milliseconds between two looks at a quiet cluster, one of so many. */
+/**
+ * Returns the reconcile interval of an unchanged cluster, which grows with the number of clusters.
+ */
 export function quietMs(clusters: number): number {
   return Math.max(QUIET_MS, (clusters * 1_000) / QUIET_PER_SECOND);
 }
 
-/** The shortest time between two looks at one cluster. */
+/** The minimum time between two reconciles of one cluster. */
 export const SOON_MS = 1_000;
 
-/** What decides when a cluster is looked at next. */
+/** The state from which a cluster's next reconcile is scheduled. */
 export interface Pace {
-  /** When something of it last changed, by `performance.now()`. */
+  /** When the cluster last changed, as a `performance.now()` value. */
   changedAt: number;
-  /** Its place in the interval, from 0 to 1 at random: a new holder of the Lease begins with all at once. */
+  /**
+   * A random offset into the interval, from 0 to 1. It spreads the load, because a new Lease holder
+   * starts on all clusters at once.
+   */
   readonly jitter: number;
 }
 
 /**
- * Gives the milliseconds until the next look at one of these clusters: at its place in the interval. A change seldom
- * comes alone, so after one it waits only as long as that is ago, until it counts as quiet.
+ * Returns the delay until a cluster's next reconcile. An unchanged cluster runs at its offset in
+ * the interval. Changes tend to come in bursts, so after one the delay is the time since that
+ * change, until the cluster counts as unchanged again.
  */
 export function nextLookMs(pace: Pace, all: ReadonlyMap<string, Pace>): number {
   const now = performance.now();
@@ -42,21 +48,30 @@ export function nextLookMs(pace: Pace, all: ReadonlyMap<string, Pace>): number {
   return untilPlaceMs < SOON_MS ? intervalMs : untilPlaceMs;
 }
 
-/** A `lastCheckTime` that old is written anew: else a status that nobody keeps would look like a quiet one. */
+/**
+ * The age at which `lastCheckTime` is renewed, so that an abandoned status can be told from a
+ * stable one.
+ */
 const RENEW_MS = 60_000;
-/** The rate of such writes for all objects of a kind together: each costs the API server as much as a node's heartbeat. */
+/**
+ * The rate limit for renewals across all objects of a kind. Each costs the API server as much as a
+ * node heartbeat.
+ */
 const RENEWALS_PER_SECOND = 4;
 
 /**
- * Gives how old `lastCheckTime` may get where there are so many objects. Infinity while the last write is young: an older CRD
- * has no place for the time, and drops it.
+ * Returns the maximum age of `lastCheckTime` for this number of objects. Returns Infinity if the
+ * last write is recent: an older CRD prunes the field, which would cause a write on every
+ * reconcile.
  */
 export function renewAfterMs(objects: number, sinceWrittenMs: number): number {
   const renewMs = Math.max(RENEW_MS, (objects * 1_000) / RENEWALS_PER_SECOND);
   return sinceWrittenMs < renewMs ? Infinity : renewMs;
 }
 
-/** Tells whether it is due, as is a time to come that a clock that was wrong has left. */
+/**
+ * True if `lastCheckTime` needs renewing. A time far in the future, from a wrong clock, does too.
+ */
 export function isOld(lastCheckTime: string | undefined, nowMs: number, mayAgeMs: number): boolean {
   if (lastCheckTime === undefined) return mayAgeMs < Infinity;
   return Math.abs(nowMs - Date.parse(lastCheckTime)) > mayAgeMs;

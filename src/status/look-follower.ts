@@ -2,25 +2,27 @@ import type { Answer } from '../decision/situation.ts';
 import type { ApiError, KubernetesApi } from '../cluster/api/api.ts';
 import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 
-/** What an add-on writes by what was found at a look at a guard, on the one replica that keeps the status. */
+/** Lets an add-on act on the result of each reconcile. Runs only on the Lease holder. */
 export interface LookFollower {
-  /** Takes in a look; true: something waits, and the guard should be looked at again soon. */
+  /**
+   * Called after each reconcile. Returns true if work is pending and another should follow soon.
+   */
   follow(
     guard: string,
     read: ResolvedGuard,
     answers: ReadonlyMap<string, Answer>,
   ): Promise<boolean>;
-  /** The guard is gone. */
+  /** Called when the guard has been deleted. */
   forget(guard: string): void;
-  /** Another replica follows from now on. */
+  /** Called when this replica stops holding the Lease. */
   clear(): void;
 }
 
-/** What the holder of the Lease writes with. */
+/** What the Lease holder needs to write to the API server. */
 export interface FollowerContext {
   readonly api: KubernetesApi;
-  /** Asked right before each write. */
+  /** Checked immediately before each write. */
   readonly mayWrite: () => boolean;
-  /** `about` is what could not be written. */
+  /** Reports a failure. `subject` names what could not be written. */
   readonly onFailed: (about: string, error: ApiError) => void;
 }

@@ -3,7 +3,10 @@ import { guardCommand } from '../decision/words/guard-command.ts';
 import { names } from '../decision/words/wording.ts';
 import { isFalse, type ConditionState } from '../cluster/api/metav1.ts';
 
-/** The condition that some members lose their data with their pods; null while none does. */
+/**
+ * Returns the DataKept=False condition if any member would lose its data with its pod, and null
+ * otherwise.
+ */
 export function dataKept(
   pods: readonly Pick<PodFacts, 'name' | 'losing'>[],
 ): ConditionState | null {

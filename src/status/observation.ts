@@ -14,63 +14,64 @@ import { isConclusive, judgePod, REVIEW_MS, type Judges, unlessUnprotected } fro
 import type { Acceptance } from './spec-acceptance.ts';
 import type { Standing } from './weaknesses.ts';
 
-/** An object as the API server has it, or as a file does: then it has no status. */
+/** A guard object from the API server or from a file. One from a file has no status. */
 export interface StoredObject {
   readonly metadata: Partial<ObjectMeta>;
   readonly [field: string]: unknown;
 }
 
-/** A guard and its pods as they were just read, before etcd is asked. */
+/** A freshly read guard and its pods, before etcd is asked. */
 export interface GuardSnapshot {
   readonly object: StoredObject;
-  /** No pod of it is about to go. */
+  /** The cluster, read without a target pod. */
   readonly cluster: GuardedCluster;
-  /** Those that the guard selects. */
+  /** The pods that the guard selects. */
   readonly pods: readonly PodSnapshot[];
-  /** null: the API server asks the webhook about its pods, as far as is known. */
+  /** Null if the API server calls the webhook for these pods, as far as is known. */
   readonly unprotected: Unprotected | null;
   readonly accepted: Acceptance;
-  /** null: etcd was not asked. `now` is RFC 3339. */
+  /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
   readonly statusOf: (answered: Answered | null, now: string) => ClusterStatus;
 }
 
-/** What taking away a pod would get. */
+/** The verdict that deleting or evicting a pod would get. */
 export interface BriefVerdict {
   readonly decision: 'allow' | 'deny';
   readonly reason: Reason;
-  /** One line, as the caller would read it. */
+  /** The one-line message that the caller would see. */
   readonly message: string;
 }
 
-/** What a delete of a pod would get at that moment. */
+/** The verdict that deleting a pod would get at the time of the observation. */
 export interface PodVerdict extends BriefVerdict {
   readonly pod: string;
-  /** null: it has none, or that is not known. */
+  /** Null if the pod is not scheduled or its node is unknown. */
   readonly node: string | null;
-  /** What its eviction would get, as by the drain of its node; null: a drain leaves it there. */
+  /** The verdict on an eviction during a drain. Null if a drain leaves the pod on its node. */
   readonly drain: BriefVerdict | null;
   readonly terminating: boolean;
-  /** Its deletion was allowed, and that still counts. */
+  /** True if the pod has an active reservation. */
   readonly reserved: boolean;
-  /** false: no member answered, which may be so only from here. */
+  /** False if no member answered; they may just be unreachable from here. */
   readonly conclusive: boolean;
 }
 
-/** A guard and its cluster at one moment: whatever shows them is made of this. */
+/** A guard and its cluster at one moment. The CLI and the status page are rendered from this. */
 export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'statusOf'> {
   readonly guard: Guard;
-  /** Why its cluster can't be asked; null: it was. */
+  /** Why the cluster could not be asked, or null if it was asked. */
   readonly fault: string | null;
   readonly status: ClusterStatus;
-  /** null: etcd was not asked. */
+  /** Null if etcd was not asked. */
   readonly view: ClusterView | null;
   readonly answers: ReadonlyMap<string, Answer>;
   readonly pods: readonly PodVerdict[];
 }
 
 /**
- * Asks etcd, and judges a delete of each pod as a dry run. For people and programs that look on: a review reads
- * everything anew. A member is silent if it takes longer than a review of `timeoutMs` would wait.
+ * Asks etcd and dry-runs the deletion of each pod. The result is for display only; a review reads
+ * everything again. A member counts as not answering if a review with `timeoutMs` would not have
+ * waited for it.
  */
 export async function observe(snapshot: GuardSnapshot, judges: Judges): Promise<Observation> {
   const { cluster, statusOf, pods: selected, ...rest } = snapshot;
@@ -89,7 +90,7 @@ export async function observe(snapshot: GuardSnapshot, judges: Judges): Promise<
   };
 }
 
-/** Asks all members once, with the time that a review of `timeoutMs` would give each. */
+/** Asks all members once, with the per-member timeout of a review that has `timeoutMs`. */
 export async function askMembers(
   cluster: GuardedCluster,
   timeoutMs = REVIEW_MS,
@@ -97,7 +98,7 @@ export async function askMembers(
 ): Promise<Answered> {
   const { fullMemberMs } = deadlineFor(timeoutMs, 0, () => 0);
   const answers = await cluster.etcd.ask(cluster.endpoints, fullMemberMs, options);
-  // The status alone remembers how many voters there were: one read that fails must not make it forget.
+  // Only the status stores the former voter count, so one failed read must not erase it.
   const view = await currentView(cluster, answers, fullMemberMs, cluster.formerVoters?.count);
   return { answers, view };
 }
@@ -117,7 +118,7 @@ async function verdictOn(
     return { finding, verdict: { decision, reason: reason ?? finding.reason, message } };
   };
   const { finding, verdict } = await judge('delete');
-  // In no other case does it matter which of the two is asked for.
+  // These are the only cases in which a delete and an eviction get different verdicts.
   const differs = finding.reason === 'LeaderProtected' || unprotected?.pods?.includes(name);
   const evicted = differs && nodeName !== null ? (await judge('eviction')).verdict : verdict;
   return {
@@ -131,30 +132,33 @@ async function verdictOn(
   };
 }
 
-/** What a member said, in a few words. */
+/** Describes a member's answer in a few words. */
 export function answerWords(answer: Answer | undefined): string {
   if (answer === undefined) return 'no answer';
   if (answer.kind !== 'status') return answer.cause;
   return answer.leader === null ? 'names no leader' : `names ${answer.leader} leader`;
 }
 
-/** Says that nobody has answered from here, with what the first members said instead. */
+/** Builds the message that no member answered, with the causes for the first three. */
 export function unheardWords(answers: ReadonlyMap<string, Answer>): string {
   const causes = [...answers].slice(0, 3).map(([pod, answer]) => `${pod}: ${answerWords(answer)}`);
   return `no member answers from here (${causes.join(', ')})`;
 }
 
-/** A guard, and all that is known of it without asking. */
+/** A guard's name and last known health, which are available without asking etcd. */
 export interface ListedGuard extends GuardName {
   readonly standing: Standing;
 }
 
-/** The port to the guards, wherever they come from. */
+/** Provides guards and their observations, from Kubernetes or from files. */
 export interface StatusSource {
-  /** Looks that may begin within any second, for all clients together. */
+  /** The maximum number of observations started per second, across all clients. */
   readonly looksPerSecond: number;
-  /** Lists the guards from memory, in no order. */
+  /** Lists the cached guards, in no particular order. */
   known(): readonly ListedGuard[];
-  /** Asks etcd and judges each pod as a dry run; null: there is no such guard. Rejects with a sentence. */
+  /**
+   * Asks etcd and dry-runs the deletion of each pod. Returns null if the guard does not exist.
+   * Rejects with a message meant for users.
+   */
   look(guard: GuardName): Promise<Observation | null>;
 }

@@ -15,38 +15,38 @@ import { type WatchedGuards, maySelect } from './watched-guards.ts';
 import { podsIn } from '../cluster/api/resources.ts';
 
 export interface KnownPod extends Pick<PodSnapshot, 'namespace' | 'labels' | 'uid'> {
-  /** Neither terminating nor ended. */
+  /** True if the pod is neither terminating nor finished. */
   readonly runs: boolean;
 }
 
 interface PodEvents {
-  /** Also of a pod that is gone, as it was last known. */
+  /** Also called for a deleted pod, with its last known state. */
   readonly onChanged: (pod: KnownPod) => void;
   readonly onFailed: (error: ApiError) => void;
 }
 
 type PodWatch = Informer<KnownPod>;
 
-/** The labels that pods of etcd have, one watch of all namespaces for each: a selector can't say "or". */
+/** The usual labels of etcd pods. Each needs its own watch, because a selector can't express OR. */
 const LIKE_ETCD = [
   ['app', 'etcd'],
   ['app.kubernetes.io/name', 'etcd'],
 ] as const;
 
 /**
- * Each watch is a connection and some memory, and all begin with a list at the same moment, for which
- * reviews would have to wait.
+ * The limit on per-namespace watches. Each costs a connection and memory, and their initial lists
+ * all run at once and delay reviews.
  */
 const MOST_WATCHES = 100;
 
 /**
- * Follows the pods that guards select. Those that are labelled as etcd by two watches, however many guards there
- * are; others by a watch for each of the first hundred namespaces.
+ * Watches the pods that guards select. Two watches across all namespaces cover pods with the usual
+ * etcd labels. Other pods need one watch per namespace, for at most 100 namespaces.
  */
 export class PodWatches {
   readonly #api: Pick<KubernetesApi, 'watch'>;
   readonly #events: PodEvents;
-  /** By namespace. */
+  /** The watches of single namespaces, by namespace. */
   readonly #own = new Map<string, PodWatch>();
   #likeEtcd: readonly PodWatch[] = [];
 
@@ -68,19 +68,22 @@ export class PodWatches {
     this.#own.clear();
   }
 
-  /** All pods that are labelled as etcd, guarded or not, by uid. */
+  /** All pods with an etcd label, guarded or not, by uid. */
   get likeEtcd(): ReadonlyMap<string | null, KnownPod> {
     return new Map(this.#likeEtcd.flatMap(({ all }) => all.map((pod) => [pod.uid, pod])));
   }
 
-  /** Follows what the guards of a namespace may select; null is a selector that can't be read. */
+  /**
+   * Starts or stops a namespace's own watch, as its guards' selectors require. Null stands for an
+   * invalid selector.
+   */
   follow(namespace: string, selectors: readonly (LabelSelector | null)[]): void {
     const watch = this.#own.get(namespace);
     if (selectors.every(isLikeEtcd)) {
       watch?.stop();
       this.#own.delete(namespace);
     } else if (watch === undefined && this.#own.size < MOST_WATCHES) {
-      // A list takes one selector, and other guards may come: all pods of the namespace are followed.
+      // A watch takes only one selector and more guards may be added, so watch all pods.
       this.#own.set(namespace, this.#watch(podsIn(namespace), {}));
     }
   }
@@ -92,7 +95,7 @@ export class PodWatches {
       { resource, options: { ...options, narrowed }, read: knownPod },
       {
         onChanged(pod, before) {
-          // Other guards may have selected it until now.
+          // The old labels may have matched other guards.
           if (before !== null && !isDeepStrictEqual(before.labels, pod.labels)) onChanged(before);
           onChanged(pod);
         },
@@ -111,7 +114,7 @@ function knownPod({ metadata, status }: KubernetesObject): KnownPod {
   return { uid, namespace, labels, runs };
 }
 
-/** What a list keeps of a pod until all of its pages have come. */
+/** Strips a pod down to the fields needed here, to save memory during a paginated list. */
 function narrowed({ metadata, status }: KubernetesObject): KubernetesObject {
   const { name, namespace = '', uid, resourceVersion, labels = {}, deletionTimestamp } = metadata;
   const terminating = deletionTimestamp !== undefined && { deletionTimestamp };
@@ -121,7 +124,7 @@ function narrowed({ metadata, status }: KubernetesObject): KubernetesObject {
   };
 }
 
-/** Whether all pods that it selects have one of the labels of etcd. */
+/** True if the selector requires one of the usual etcd labels. */
 function isLikeEtcd(selector: LabelSelector | null): boolean {
   return LIKE_ETCD.some(([key, value]) => selector?.matchLabels?.[key] === value);
 }

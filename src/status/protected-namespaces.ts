@@ -19,21 +19,21 @@ import { WorkQueue } from '../sharing/work-queue.ts';
 import { NAMESPACES } from '../cluster/api/resources.ts';
 
 interface NamespaceEvents {
-  /** The webhook may be asked there now, or no longer; null: perhaps anywhere. */
+  /** Called when a namespace's protection may have changed. Null means all namespaces. */
   readonly onChanged: (namespace: string | null) => void;
   readonly onFailed: (error: ApiError) => void;
 }
 
-/** How often the webhook's configuration is read: not every role of the guard may watch it. */
+/** How often the webhook configuration is polled. Not every installation's role may watch it. */
 const CONFIGURATION_MS = 30_000;
-/** The same while there is none: it may be being installed. */
+/** The poll interval while the configuration is missing, as it is during installation. */
 const MISSING_MS = 2_000;
-/** The longest wait for what is read first. */
+/** The maximum wait for the initial reads. */
 const SETTLE_MS = 5_000;
 
 /**
- * Knows in which namespaces the webhook is asked, for any number of guards by one watch of all namespaces, and one read
- * of the webhook's configuration every 30 s.
+ * Tracks the namespaces in which the API server calls the webhook. It uses one watch of all
+ * namespaces and polls the webhook configuration every 30 s, regardless of the number of guards.
  */
 export class ProtectedNamespaces {
   readonly #api: KubernetesApi;
@@ -77,22 +77,22 @@ export class ProtectedNamespaces {
   }
 
   /**
-   * Resolves once it is known, or is known not to be known; never rejects. A configuration that was missing
-   * is looked for again: it may have been applied just before what is to be told of.
+   * Resolves once the initial reads have finished, failed or timed out. Never rejects. A missing
+   * configuration is read again, because it may have been applied just before the guard.
    */
   async settled(): Promise<void> {
     await this.#settling.promise;
     if (this.#isMissing) await this.#readScope();
   }
 
-  /** Tells why deletions of these pods are not judged; null: they are, as far as is known. */
+  /** Returns why deletions of these pods are not reviewed, or null if they are or it is unknown. */
   unprotected(name: string, pods: readonly PodSnapshot[]): Unprotected | null {
     if (this.#scope === null || !this.#namespaces.complete) return null;
     const namespace = this.#namespaces.get({ name }) ?? { name, labels: {} };
     return unprotectedAmong(this.#scope, namespace, pods);
   }
 
-  /** Whether deletions there are judged, for certain, and it is there to stay. */
+  /** True if deletions in the namespace are known to be reviewed and it is not terminating. */
   isProtected(name: string): boolean {
     const namespace = this.#namespaces.get({ name });
     if (this.#scope === null || namespace === null || namespace.terminating) return false;
@@ -103,7 +103,7 @@ export class ProtectedNamespaces {
     return this.#scope?.webhooks.length === 0;
   }
 
-  /** Reads the configuration; gives the milliseconds until that is due again. */
+  /** Reads the webhook configuration and returns the delay until the next poll. */
   async #readScope(): Promise<number> {
     try {
       const scope = await readScope(this.#api, this.#configuration);

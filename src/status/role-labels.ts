@@ -6,22 +6,22 @@ import { maySelect, type WatchedGuards } from './watched-guards.ts';
 import type { FollowerContext } from './look-follower.ts';
 import { podsIn } from '../cluster/api/resources.ts';
 
-/** On the pods of members, for policies that can't ask etcd. */
+/** The label that shows a member's role on its pod, for admission policies that can't ask etcd. */
 export const ROLE_LABEL = 'etcd-guard.io/role';
 
 type Role = 'leader' | 'follower' | 'learner';
 
 /**
- * Keeps `etcd-guard.io/role` on the pods of members: writes what has changed. As long as no leader is confirmed
- * everything stays as it was last known: the labels are for the time when etcd can't be asked. A new leader gets its
- * label before the former one loses it, so that at no time neither has it.
+ * Updates `etcd-guard.io/role` on the members' pods. Does nothing while no leader is confirmed,
+ * because the labels are meant for the time when etcd can't be asked. The new leader is labelled
+ * before the old one is relabelled, so that one pod always has the leader label.
  */
 export async function labelRoles(
   { cluster, reading }: ResolvedGuard,
   seen: ClusterView,
   writing: FollowerContext,
 ): Promise<void> {
-  // The fallback policy would keep the leader of an etcd that is being shut down.
+  // Remove the labels of a suspended cluster, or the fallback policy would protect its leader.
   const view = cluster.guard.suspended === true ? null : seen;
   if (view !== null && (view.list !== 'agreed' || view.leader.kind !== 'confirmed')) return;
   const changes = (reading?.live ?? [])
@@ -29,12 +29,12 @@ export async function labelRoles(
     .filter(({ pod, role }) => (pod.labels[ROLE_LABEL] ?? null) !== role)
     .toSorted((one, other) => Number(other.role === 'leader') - Number(one.role === 'leader'));
   for (const { pod, role } of changes) {
-    // Without the new leader's label the former one keeps its own.
+    // Stop at a failure, so that the old leader keeps its label until the new one has it.
     if (!(await label(pod, role, writing))) break;
   }
 }
 
-/** Takes the label from pods that no guard selects any more. */
+/** Removes the label from pods that no guard selects any more. */
 export async function sweepRoles(guards: WatchedGuards, writing: FollowerContext): Promise<void> {
   try {
     const labelled = await writing.api.list(podsIn(null), { labelSelector: ROLE_LABEL }, API_MS);
@@ -47,14 +47,14 @@ export async function sweepRoles(guards: WatchedGuards, writing: FollowerContext
   }
 }
 
-/** Writes the label, or takes it away (null); false: that failed. */
+/** Sets the label, or removes it if `role` is null. Returns false on failure. */
 async function label(
   { namespace, name, uid }: LivePod,
   role: Role | null,
   writing: FollowerContext,
 ): Promise<boolean> {
   if (!writing.mayWrite()) return false;
-  // The uid makes it fail for a pod that has taken the other's name meanwhile.
+  // With the uid, the patch fails if the pod has been replaced by one of the same name.
   const patch = { metadata: { uid, labels: { [ROLE_LABEL]: role } } };
   try {
     await writing.api.patch(podsIn(namespace), name, patch, { withinMs: API_MS });
@@ -64,7 +64,7 @@ async function label(
   }
 }
 
-/** Whether the pod is gone, and its label with it; any other failure is told. */
+/** Returns true if the error means that the pod was deleted. Reports any other error. */
 function isGone(error: unknown, { onFailed }: FollowerContext): boolean {
   const failure = reportable(error, 'role labels could not be kept');
   if (failure.code === 'not-found' || failure.code === 'conflict') return true;
@@ -72,7 +72,7 @@ function isGone(error: unknown, { onFailed }: FollowerContext): boolean {
   return false;
 }
 
-/** Gives the role of a pod's member; null: it is no member's, or it can't be told whose. */
+/** Returns the role of the pod's member, or null if the pod can't be matched to a member. */
 function roleOf({ name }: LivePod, view: ClusterView): Role | null {
   const member = view.members.find(({ pods }) => pods[0] === name);
   if (member === undefined) return null;

@@ -6,23 +6,23 @@ import type { Unprotected } from '../cluster/guards/protection.ts';
 import { isFalse, isTrue, isUnknown, type ConditionState } from '../cluster/api/metav1.ts';
 import type { KnownGuard } from './watched-guards.ts';
 
-/** An EtcdGuard as it was read, and what stands around it. */
+/** A resolved EtcdGuard, with the context needed to compute its conditions. */
 export interface ReadEtcdGuard extends ResolvedGuard {
-  /** All guards of its namespace, or more. */
+  /** All guards of its namespace. May include those of other namespaces. */
   readonly others: readonly KnownGuard[];
-  /** Why deletions in its namespace are not judged; null: they are, or it is not known. */
+  /** Why deletions in its namespace are not reviewed. Null if they are or it is unknown. */
   readonly unprotected: Unprotected | null;
-  /** Whether pods are given what the spec names; absent: not known, and as last written. */
+  /** True if injection is installed. If absent, the stored Injects condition is used. */
   readonly injects?: boolean;
 }
 
-/** What is found of the spec, apart from what etcd says. */
+/** The Accepted condition, which does not depend on etcd's answers. */
 export interface Acceptance extends ConditionState {
-  /** Every deletion is refused, whatever the cluster could spare. */
+  /** True if every deletion is denied, however healthy the cluster is. */
   readonly refusesAll?: boolean;
 }
 
-/** Whether the spec can do what it is for; what etcd says plays no part. */
+/** Builds the Accepted condition, which says whether the spec can protect its pods. */
 export function acceptance(read: ReadEtcdGuard): Acceptance {
   const { guard, fault, reading, unprotected } = read;
   if (guard === null) return isFalse('Invalid', fault);
@@ -55,7 +55,10 @@ function overlap({ object, reading, others }: ReadEtcdGuard): Acceptance | null 
   return overlapping(rivals.map(({ name }) => name));
 }
 
-/** Gives the condition of a guard that yields to those that people made; nothing is refused because of two. */
+/**
+ * Builds the condition of an auto-made guard that yields to user guards. This overlap denies
+ * nothing.
+ */
 function yielding(others: readonly string[]): Acceptance {
   const message = `it was made by itself, and EtcdGuard ${others.join(', ')} counts instead for the pods that both select`;
   return isFalse('OverlapsAnotherGuard', message);
@@ -74,7 +77,10 @@ function acceptanceOf(guard: EtcdGuard, reading: ClusterReading): Acceptance {
   return accepted(reading.live.length);
 }
 
-/** What becomes of a guard whose pods these other guards have too; null: none has. */
+/**
+ * Builds the condition of a guard that shares pods with the named guards. Returns null if there are
+ * none.
+ */
 export function overlapping(rivals: readonly string[]): Acceptance | null {
   if (rivals.length === 0) return null;
   const names = rivals.join(', ');
@@ -83,19 +89,19 @@ export function overlapping(rivals: readonly string[]): Acceptance | null {
   return { ...isFalse('OverlapsAnotherGuard', message), refusesAll: true };
 }
 
-/** Gives the condition of a guard whose etcd is being shut down. */
+/** Builds the condition of a guard whose etcd is being shut down. */
 export function suspended(): Acceptance {
   const message =
     'spec.suspend is true: this etcd is being shut down, so each of its pods may be deleted';
   return isFalse('Suspended', message);
 }
 
-/** Gives the condition of a guard that nothing is wrong with. */
+/** Builds the Accepted=True condition of a guard without problems. */
 export function accepted(pods: number): Acceptance {
   return isTrue('Accepted', `guards ${pods} pods`);
 }
 
-/** Says that a selector matches no pod; it is given as `kubectl get pods -l` takes it. */
+/** Builds the message that a selector matches no pod. `selector` is in `kubectl get -l` syntax. */
 export function nothingSelected(selector: string | null): string {
   const which = selector === null ? '' : ` (${selector})`;
   return `no pod of this namespace matches spec.selector${which}`;

@@ -11,21 +11,24 @@ import {
   type GuardStatus,
 } from '../cluster/guards/guard-resource.ts';
 
-/** What is remembered of a guard: no more than that, since there may be thousands. */
+/** The cached part of a guard. It is kept small because there may be thousands. */
 export interface KnownGuard extends GuardName {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation: number;
-  /** null: it can't be read. */
+  /** Null if the selector is invalid. */
   readonly selector: LabelSelector | null;
   readonly autoMade: boolean;
-  /** True if it has seen a quorum or is suspended. */
+  /** True if the guard has seen a quorum or is suspended. */
   readonly established: boolean;
-  /** Its cluster's, as it was written last; trouble too if the guard itself is not accepted. */
+  /**
+   * The cluster's health according to the stored status. A guard that is not accepted counts as
+   * `trouble`.
+   */
   readonly standing: Standing;
 }
 
-/** The guards of all namespaces, as a watch shows them: to know which there are, never to decide. */
+/** The informer cache of all guards. It tells which guards exist; decisions never read it. */
 export type WatchedGuards = Informer<KnownGuard>;
 
 export function watchGuards(api: KubernetesApi, events: InformerEvents<KnownGuard>): WatchedGuards {
@@ -33,7 +36,7 @@ export function watchGuards(api: KubernetesApi, events: InformerEvents<KnownGuar
     api,
     {
       resource: guardsIn(null),
-      // One that is being deleted guards nothing any more.
+      // A terminating guard no longer protects anything.
       read: (one) => (one.metadata.deletionTimestamp === undefined ? knownGuard(one) : null),
     },
     events,
@@ -50,7 +53,7 @@ export function knownGuard(object: KubernetesObject): KnownGuard {
   return { ...identity, selector, autoMade, established, standing };
 }
 
-/** Whether the guard selects a pod of these labels, or may: its selector can't be read, which its own status says. */
+/** True if the guard selects a pod with these labels, or might because its selector is invalid. */
 export function maySelect(
   { selector }: KnownGuard,
   labels: Readonly<Record<string, string>>,
@@ -60,7 +63,7 @@ export function maySelect(
 
 const UNSAFE: ReadonlySet<string> = new Set(['Accepted', 'Resilient', 'DataKept']);
 
-/** Reads the standing from a written status; a health that is Unknown there is trouble too. */
+/** Derives the overall health from a stored status. Healthy=Unknown counts as `trouble`. */
 function standingIn({ conditions = [] }: GuardStatus): Standing {
   const isWrong = conditions.some(({ type, status }) => status === 'False' && UNSAFE.has(type));
   if (isWrong) return 'trouble';

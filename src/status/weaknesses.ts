@@ -1,17 +1,21 @@
 import { memberName, type ClusterView, type MemberView } from '../decision/cluster-view.ts';
 import { names } from '../decision/words/wording.ts';
 
-/** What keeps a cluster from outlasting the loss of a member, even while all its voters are healthy. */
+/**
+ * A reason why a cluster would not survive the loss of a member, even if all voters are healthy.
+ */
 interface Weakness {
   readonly reason: 'TooFewVoters' | 'VotersLost' | 'LearnerNotInSync';
-  /** Without a full stop. */
+  /** The explanation, without a trailing full stop. */
   readonly sentence: string;
 }
 
-/** Etcd needs that many, or it stops with the first voter that is lost. */
+/** With fewer voters, the loss of a single one stops etcd. */
 const ENOUGH_VOTERS = 3;
 
-/** The gravest first; none while no member list is agreed on. */
+/**
+ * Lists the cluster's weaknesses, most severe first. Returns none without an agreed member list.
+ */
 export function weaknessesOf(view: ClusterView, pods: readonly string[]): readonly Weakness[] {
   if (view.list !== 'agreed') return [];
   const learners = view.members.filter(({ learner, health }) => learner && health !== 'Healthy');
@@ -22,7 +26,7 @@ function tooFewVoters(view: ClusterView, pods: readonly string[]): readonly Weak
   const { voters } = view;
   if (voters >= ENOUGH_VOTERS) return [];
   const whose = voters === 1 ? 'its only voter' : 'either of its two voters';
-  // Where a cluster has shrunk, these are what it shrank by.
+  // If the cluster has shrunk, these are the pods of the removed members.
   const others = pods.filter((pod) => view.readingsOf(pod).every((id) => id === null));
   const verb = others.length === 1 ? 'runs' : 'run';
   const idle = others.length === 0 ? '' : ` (${names(others)} ${verb} no member)`;
@@ -44,12 +48,12 @@ function notInSync(learner: MemberView): Weakness {
 }
 
 /**
- * How a cluster stands. fine: a leader is confirmed, every voter healthy, and one of them could be lost, when last
- * seen; unknown: not seen yet.
+ * The overall health of a cluster when it was last observed. `fine` means that a leader is
+ * confirmed, all voters are healthy and one could be lost. `unknown` means not observed yet.
  */
 export type Standing = 'trouble' | 'unknown' | 'fine';
 
-/** Tells how a cluster stands by what etcd says; null: it could not be asked. */
+/** Returns the overall health for a view, which is null if etcd could not be asked. */
 export function standingOf(view: ClusterView | null): Standing {
   if (view === null || view.leader.kind !== 'confirmed') return 'trouble';
   const isWell = view.healthyVoters === view.voters && weaknessesOf(view, []).length === 0;

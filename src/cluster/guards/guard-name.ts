@@ -1,22 +1,22 @@
-/** What names a guard; no two have the same. */
+/** Uniquely identifies a guard. */
 export interface GuardName {
   readonly namespace: string;
   readonly name: string;
 }
 
-/** `default/etcd`; neither part holds a slash. */
+/** Returns `namespace/name`. Neither part can contain a slash. */
 export function guardKey({ namespace, name }: GuardName): string {
   return `${namespace}/${name}`;
 }
 
-/** What `guardKey` was made of. */
+/** The inverse of `guardKey`. */
 export function guardOf(key: string): GuardName {
   const [namespace = '', name = ''] = key.split('/');
   return { namespace, name };
 }
 
 /**
- * The namespace of the pods that stand for the members of a control plane. Its EtcdGuards alone may have the guard
- * show the certificate of its node, which opens all of that etcd.
+ * The namespace of the stand-in pods for control-plane members. Only EtcdGuards in this namespace
+ * may use the node's client certificate, which gives full access to that etcd.
  */
 export const CONTROL_PLANE_NAMESPACE = 'etcd-control-plane';

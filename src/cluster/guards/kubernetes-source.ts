@@ -35,21 +35,25 @@ import type { ReadGuard } from './resource-ledger.ts';
 import { isSuspended, selectingOf } from './selecting-guards.ts';
 import { podsIn } from '../api/resources.ts';
 
-/** How much of the time allowed one read may take: who reads has to say what was not read. */
+/**
+ * The share of the timeout that reads may use. The rest lets the error name the read that timed
+ * out.
+ */
 const SHARE = 0.9;
 
-/** What one read is about. */
+/** The parameters of one `read` call. */
 interface TargetRead {
   readonly subject: Subject;
-  /** As the request brought it, or as it was read for an eviction. */
+  /** The pod from the request or, for an eviction, from the API server. */
   readonly pod: LivePod;
   readonly left: TimeLeft;
   readonly readBy: ReadBy;
 }
 
 /**
- * Guards from EtcdGuard objects. Every call reads the guard with its ledger first, then its pods, and remembers
- * nothing. Reading by name avoids consistent LISTs, which may wait 100 ms since Kubernetes 1.31 (docs/adr/0008).
+ * A GuardSource backed by EtcdGuard objects. Every call reads the guard with its ledger first, then
+ * its pods, and keeps no state. Reading by name avoids consistent LISTs, which may wait 100 ms
+ * since Kubernetes 1.31 (docs/adr/0008).
  */
 export class KubernetesSource implements GuardSource {
   readonly #reader: ClusterReader;
@@ -68,7 +72,7 @@ export class KubernetesSource implements GuardSource {
     const cached = readBy === 'name';
     const objects = await this.#guardsFor(subject, cached, left);
     const pod = await this.#podOf(subject, left);
-    // An eviction of a pod that is not there: the API server will say so itself.
+    // The pod to evict does not exist. The API server reports that itself.
     if (pod === null) return { target: factsOfName(subject.namespace, subject.name), clusters: [] };
     if (isOfJob(pod)) return { target: factsOfPod(pod, null), clusters: [] };
     const selecting = selectingOf(objects, pod);
@@ -78,7 +82,10 @@ export class KubernetesSource implements GuardSource {
     return found === null || mayGoUnasked(found) ? this.#read(subject, left, 'list') : found;
   }
 
-  /** Lists the guards. A pod that goes anyway has none if that fails: the kubelet's last DELETE must not hang. */
+  /**
+   * Lists the namespace's guards. On failure, returns none for a pod that is always allowed, so
+   * that the kubelet's final DELETE is not blocked.
+   */
   async #guardsFor({ namespace, pod }: Subject, cached: boolean, left: TimeLeft) {
     try {
       return await this.#reader.reads.list(guardsIn(namespace), cached ? { cached } : {}, left());
@@ -89,8 +96,9 @@ export class KubernetesSource implements GuardSource {
   }
 
   /**
-   * Reads the pods that a cached guard names, and beside them the guard as it is now. Gives null where the cache can't
-   * be relied on: the guard has changed, or the verdict would rest on which other guards there are.
+   * Reads the pods named by a cached guard and, in parallel, the live guard. Returns null if the
+   * cache can't be relied on: the guard has changed, or the verdict depends on which other guards
+   * exist.
    */
   async #readIfCurrent(
     [cached, another]: readonly NamedGuard[],
@@ -105,16 +113,18 @@ export class KubernetesSource implements GuardSource {
     ]);
     if (live === null || !hasSameSpec(live, cached.object)) return null;
     if (live.metadata.resourceVersion === cached.object.metadata.resourceVersion) return found;
-    // Its ledger is newer, and the pods have to be read after it.
+    // The live ledger is newer, and pods must be read after the ledger, so read them again.
     return this.#readGuarded(selectingOf([live], read.pod), read);
   }
 
-  /** Reads the cluster where exactly one valid guard selects the pod; other guards are only named. */
+  /**
+   * Reads the cluster if exactly one valid guard selects the pod. Otherwise only names the guards.
+   */
   async #readGuarded(selecting: readonly NamedGuard[], read: TargetRead): Promise<GuardedTarget> {
     const { pod, left } = read;
     const [only, another] = selecting;
     const unread = { target: factsOfPod(pod, null), clusters: selecting.map(unreadCluster) };
-    // These go whatever the rest is, and must not hang because of it.
+    // These deletions are always allowed, so further reads must not block them.
     if (only === undefined || pod.terminating || selecting.every(isSuspended)) return unread;
     const { object, guard } = only;
     const { reads } = this.#reader;
@@ -126,12 +136,15 @@ export class KubernetesSource implements GuardSource {
         ? unread
         : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, read),
     ]);
-    // Nothing is guarded in a namespace that is being deleted, or it would stay Terminating for good.
+    // Guard nothing in a terminating namespace, or it would never finish terminating.
     if (isTerminating) return { target: { ...unread.target, looksLikeEtcd: false }, clusters: [] };
     return shutDown ? { ...found, target: { ...found.target, shutDown } } : found;
   }
 
-  /** A DELETE brings its pod along; the one of an eviction is read live, since a cache may hold its predecessor. */
+  /**
+   * Returns the target pod. A DELETE request includes it. For an eviction it is read live, because
+   * a cache may hold an earlier pod of the same name.
+   */
   async #podOf({ namespace, name, pod }: Subject, left: TimeLeft): Promise<LivePod | null> {
     if (pod !== null) {
       return { ...pod, podIps: [], dnsNames: [], namedPort: null, status: undefined };
@@ -147,16 +160,18 @@ export class KubernetesSource implements GuardSource {
     const { spec } = guarding.guard;
     const reading = await this.#reader.read(guarding, left, pod, names);
     if (reading instanceof ApiError) {
-      // Its claim may go with it, and then no policy lets it go unjudged.
+      // Still read the claims: if the pod's data is deleted with it, no policy allows it
+      // unverified.
       const state = { spec, port: memberPort(spec, pod), down: null };
       const target = await factsOfTarget(pod, state, this.#reader.reads, left);
       return { target, clusters: [withoutPods(guarding, reading)] };
     }
     const now = reading.live.find((one) => one.name === name) ?? pod;
-    // A DELETE takes the pod that it shows or is reviewed again; an eviction whichever is there.
+    // A DELETE removes the pod in the request or is reviewed again. An eviction removes the current
+    // pod of that name.
     const target = subject.pod === null ? now : pod;
     const port = memberPort(spec, now);
-    // Of two pods by one name, what one's status says must not let the other go.
+    // If the pod was replaced, the new pod's status must not justify deleting the old one.
     const down = target.uid === now.uid ? await this.#whyDown(now, port, left) : null;
     return {
       target: await factsOfTarget(target, { spec, port, down }, reading.reads, left),
@@ -164,7 +179,10 @@ export class KubernetesSource implements GuardSource {
     };
   }
 
-  /** Tells a dead member from an unreachable one by its node, which is read only for a pod that is not well. */
+  /**
+   * Returns why the member is certainly down, or null if it may just be unreachable. The node is
+   * read only if the pod is stopped or not ready.
+   */
   async #whyDown(pod: LivePod, port: number, left: TimeLeft): Promise<DownCause | null> {
     const stopped = containersAreDown(pod, port);
     const { nodeName } = pod;
@@ -176,7 +194,7 @@ export class KubernetesSource implements GuardSource {
   }
 }
 
-/** Gives what the pod's object tells, and what its claims tell of its data. */
+/** Reads the pod's claims and returns the facts about the pod and its data. */
 async function factsOfTarget(
   pod: LivePod,
   state: PodState,
@@ -188,7 +206,10 @@ async function factsOfTarget(
   return { ...factsOfPod(pod, state.port), down: state.down, data };
 }
 
-/** Whether a policy may let it go without etcd's word, which a guard that the cache does not show yet would refuse. */
+/**
+ * True if a policy might allow the deletion without asking etcd. A guard that is not in the cache
+ * yet could deny it.
+ */
 function mayGoUnasked({ target, clusters }: GuardedTarget): boolean {
   return target.shutDown === true || clusters.some(({ fault }) => fault !== undefined);
 }
@@ -206,7 +227,10 @@ const HELP: Help = {
     'install the CustomResourceDefinition, or delete the webhook configuration if etcd-guard is to go.',
 };
 
-/** What was read, or a GuardSourceError that tells the caller what could not be found out, and what helps. */
+/**
+ * Awaits the read. Converts an ApiError into a GuardSourceError that tells the user what could not
+ * be read and what to do next.
+ */
 export async function orRefuse<T>(
   read: Promise<T>,
   what = 'what is guarded',
@@ -222,7 +246,10 @@ export async function orRefuse<T>(
   }
 }
 
-/** Whether it is allowed before any guard is looked at: it is terminating, or nothing that runs. */
+/**
+ * True if deleting the pod is always allowed: it is terminating, a mirror pod or was never
+ * scheduled.
+ */
 function needsNoGuard(pod: NonNullable<Subject['pod']>): boolean {
   return pod.terminating || pod.mirror || pod.neverScheduled;
 }

@@ -11,7 +11,10 @@ export interface LabelRequirement {
   readonly values?: readonly string[] | undefined;
 }
 
-/** An empty selector matches everything, as in Kubernetes; NotIn also matches where the key is absent. */
+/**
+ * True if the labels match the selector. As in Kubernetes, an empty selector matches everything and
+ * NotIn matches if the key is absent.
+ */
 export function matchesLabels(
   selector: LabelSelector,
   labels: Readonly<Record<string, string>>,
@@ -36,7 +39,10 @@ function meets({ operator, values = [] }: LabelRequirement, value: string | unde
   }
 }
 
-/** The requirements of a selector that these labels do not meet, its labels written as In. */
+/**
+ * Returns the requirements that the labels don't meet. `matchLabels` entries become In
+ * requirements.
+ */
 export function unmetBy(
   labels: Readonly<Record<string, string>>,
   selector: LabelSelector,
@@ -44,9 +50,9 @@ export function unmetBy(
   return requirementsOf(selector).filter((one) => !meets(one, valueOf(labels, one.key)));
 }
 
-/** The key of a label that no pod can have as the selector wants it; null: there is none. */
+/** Returns a label key whose requirements contradict each other, or null if there is none. */
 export function contradiction(selector: LabelSelector): string | null {
-  // An In of nothing is a fault of its own.
+  // The schema reports an In without values separately.
   const all = requirementsOf(selector).filter(
     ({ operator, values = [] }) => operator !== 'In' || values.length > 0,
   );
@@ -54,7 +60,7 @@ export function contradiction(selector: LabelSelector): string | null {
   return keys.find((key) => !canBeMet(all.filter((one) => one.key === key))) ?? null;
 }
 
-/** Whether an object can have labels that both selectors match. */
+/** True if some set of labels matches both selectors. */
 export function mayOverlap(a: LabelSelector, b: LabelSelector): boolean {
   const both = [...requirementsOf(a), ...requirementsOf(b)];
   return contradiction({ matchExpressions: both }) === null;
@@ -72,7 +78,10 @@ function requirementsOf({
   return [...equal, ...matchExpressions];
 }
 
-/** Tries all that matters for one key: absent, each value that is named, and one that is not. */
+/**
+ * True if the requirements on one key can all be met. Tries no value, each listed value, and one
+ * unlisted value.
+ */
 function canBeMet(requirements: readonly LabelRequirement[]): boolean {
   const named = requirements.flatMap(({ values = [] }) => values);
   const unnamed = `${named.join('')}x`;
@@ -82,8 +91,8 @@ function canBeMet(requirements: readonly LabelRequirement[]): boolean {
 }
 
 /**
- * Writes a selector as lists and watches take it. It must have passed its schema: in a key or value that
- * no label can have, the API server would read a comma as another value.
+ * Formats a selector for list and watch requests. The selector must be validated first: the API
+ * server would read a comma in a key or value as a separator.
  */
 export function selectorText({ matchLabels = {}, matchExpressions = [] }: LabelSelector): string {
   const equal = Object.entries(matchLabels).map(([key, value]) => `${key}=${value}`);

@@ -1,13 +1,14 @@
 import type { EtcdGuard } from './guard-resource.ts';
 
-/** More pods than these are read faster by one LIST. */
+/** Above this number of pods, one LIST is faster than separate GETs. */
 const MOST_GETS = 12;
 
 const OBJECT_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
 /**
- * The names of a guard's pods, sorted as by a LIST: the target's, and those in its status and its ledger. null: its
- * status is not of this spec yet, or an entry names no pod that could be read, so they have to be listed.
+ * Returns the sorted names of the target and of the pods in the guard's status and ledger. Returns
+ * null if the pods must be listed instead: the status is outdated or has no members, a name is
+ * invalid, or there are too many.
  */
 export function podNamesOf(
   { generation, status, ledger }: EtcdGuard,

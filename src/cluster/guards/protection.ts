@@ -13,11 +13,14 @@ import {
 } from '../api/api.ts';
 import { NAMESPACES, VALIDATING_WEBHOOKS } from '../api/resources.ts';
 
-/** Why deletions are not judged, and what to do, in a sentence without its full stop. */
+/** Why deletions are not reviewed, and how to fix that. The message has no trailing full stop. */
 export interface Unprotected {
   readonly reason: 'NamespaceNotLabelled' | 'WebhookNotRegistered' | 'NoSignOfEtcd';
   readonly message: string;
-  /** Whose; their evictions are judged. Absent: those of all pods of the namespace, and evictions, too. */
+  /**
+   * The affected pods, whose evictions are still reviewed. If absent, neither deletions nor
+   * evictions are reviewed in the whole namespace.
+   */
   readonly pods?: readonly string[];
 }
 
@@ -30,8 +33,8 @@ const clientConfig = z.object({
 type ClientConfig = z.infer<typeof clientConfig>;
 
 /**
- * Whether a webhook of ours is asked for this, rather than for something else that we answer. A URL may
- * lead through a proxy that renames paths: then the configuration that the webhook stands in tells.
+ * True unless the webhook points to one of etcd-guard's other endpoints. An unknown path counts as
+ * a match, because a proxy may rewrite paths.
  */
 function isAskedFor(wanted: keyof typeof PATHS, client: ClientConfig): boolean {
   const end = lastSegment(pathOf(client));
@@ -47,7 +50,7 @@ function lastSegment(path: string): string {
   return path.replace(/\/+$/, '').split('/').at(-1) ?? '';
 }
 
-/** A webhook of a ValidatingWebhookConfiguration, as far as it tells what it is asked about. */
+/** The fields of a validating webhook that determine which requests it receives. */
 const webhook = z.object({
   name: z.string().default(''),
   clientConfig: clientConfig.default({}),
@@ -67,28 +70,33 @@ const webhookConfiguration = z.object({ webhooks: z.array(webhook).default([]) }
 
 type Webhook = z.output<typeof webhook>;
 
-/** What the API server asks a guard about, by a ValidatingWebhookConfiguration. */
+/** The requests that a ValidatingWebhookConfiguration sends to etcd-guard. */
 export interface Scope {
   readonly configuration: string;
-  /** Those that are ours; none: it asks nothing. */
+  /** etcd-guard's webhooks. If empty, the API server sends no requests. */
   readonly webhooks: readonly Webhook[];
 }
 
 const EVERYTHING = { apiGroups: ['*'], operations: ['*'], resources: ['*'] };
-/** `auto` is written by guards themselves: while none answers, the pods of these namespaces can go. */
+/**
+ * etcd-guard sets `auto` itself. Pods in those namespaces can be deleted while the webhook is down.
+ */
 const PROTECTED = {
   matchExpressions: [{ key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] }],
 };
-/** By which the API server itself looks for signs of etcd: deploy/webhook/components/etcd-only. */
+/**
+ * The name of the match condition by which the API server filters for pods that look like etcd. See
+ * deploy/webhook/components/etcd-only.
+ */
 export const LOOKS_LIKE_ETCD = 'looks-like-etcd';
 
-/** Gives what is taken for a configuration that can't be read or understood. */
+/** Returns the webhook to assume if the configuration can't be read or parsed. */
 function assumed(wanted: keyof typeof PATHS): Webhook {
   const ofPods = { namespaceSelector: PROTECTED, matchConditions: [{ name: LOOKS_LIKE_ETCD }] };
   return webhook.parse({ rules: [EVERYTHING], ...(wanted === 'reviews' && ofPods) });
 }
 
-/** Reads the scope from a configuration; null is one that is not there. */
+/** Parses the scope from a webhook configuration, which is null if it does not exist. */
 export function scopeOf(
   object: KubernetesObject | null,
   configuration: string,
@@ -101,8 +109,8 @@ export function scopeOf(
 }
 
 /**
- * The scope of the configuration of that name, or `unread` where there is no right to read it, as with
- * certificates by others. Rejects with any other ApiError.
+ * Reads the scope of the named configuration. Uses `fallback` if reading is forbidden, as it is
+ * when certificates are managed externally. Rejects with any other ApiError.
  */
 export async function readScope(
   api: ApiGetter,
@@ -116,13 +124,17 @@ export async function readScope(
     .catch(onApiError({ configuration, webhooks: unread }, 'forbidden'));
 }
 
-/** Reads the scope without a name: of the standard configuration, and of all others with a webhook of ours. */
+/**
+ * Reads the combined scope of the default configuration and of all others with an etcd-guard
+ * webhook.
+ */
 export async function findScope(api: ApiReader): Promise<Scope> {
   const configuration = 'etcd-guard';
   const all = await orApiError(api.list(VALIDATING_WEBHOOKS, {}, API_MS));
   if (all instanceof ApiError) {
     const unread = { configuration, webhooks: [assumed('reviews')] };
-    // The guard's own account, which commands in its pod have, may read its configuration alone.
+    // Commands run in the guard's pod use its service account, which may read only its own
+    // configuration.
     return all.code === 'forbidden'
       ? readScope(api, configuration).catch(onApiError(unread))
       : unread;
@@ -135,7 +147,7 @@ export async function findScope(api: ApiReader): Promise<Scope> {
   return { configuration, webhooks };
 }
 
-/** Whether a webhook is asked about an operation on these objects. */
+/** True if the webhook's rules match the operation on this resource. */
 export function isAskedAbout(
   { rules }: Webhook,
   operation: string,
@@ -147,7 +159,7 @@ export function isAskedAbout(
   );
 }
 
-/** Whether a rule's list has one of them, or all there is. */
+/** True if a rule's list contains `*` or one of the values. */
 function names(all: readonly string[], ...wanted: readonly string[]): boolean {
   return all.some((one) => one === '*' || wanted.includes(one));
 }
@@ -157,12 +169,14 @@ export interface NamespaceLabels {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Gives the webhooks that are asked about deletions of pods in some namespace. */
+/** Returns the webhooks whose rules match pod deletions, in any namespace. */
 function askedAboutPods({ webhooks }: Scope): readonly Webhook[] {
   return webhooks.filter((one) => isAskedAbout(one, 'DELETE', { group: '', resource: 'pods' }));
 }
 
-/** Whether the API server looks for signs of etcd in a pod of the namespace before it asks about its deletion. */
+/**
+ * True if, in this namespace, the API server calls the webhook only for pods that look like etcd.
+ */
 export function looksForEtcdIn(scope: Scope, { labels }: NamespaceLabels): boolean {
   const asked = askedAboutPods(scope).filter((one) => matchesLabels(one.namespaceSelector, labels));
   return asked.every(({ matchConditions }) =>
@@ -170,7 +184,7 @@ export function looksForEtcdIn(scope: Scope, { labels }: NamespaceLabels): boole
   );
 }
 
-/** Tells why the webhook is not asked in a namespace; null: it is. */
+/** Returns why the webhook is not called in a namespace, or null if it is. */
 export function unprotectedIn(scope: Scope, namespace: NamespaceLabels): Unprotected | null {
   const { configuration } = scope;
   const asked = askedAboutPods(scope);
@@ -184,11 +198,11 @@ export function unprotectedIn(scope: Scope, namespace: NamespaceLabels): Unprote
   return { reason: 'NamespaceNotLabelled', message };
 }
 
-/** Set by the API server itself, and unchangeable. */
+/** The API server sets this label, and users can't change it. */
 const NAME_LABEL = 'kubernetes.io/metadata.name';
 const SO = 'so the API server does not ask the guard about its pods';
 
-/** Why a webhook's selector leaves a namespace out, what comes of it, and what to do. */
+/** Describes why a webhook's selector excludes a namespace, the consequence, and the fix. */
 export function notSelected(
   unmet: readonly LabelRequirement[],
   { name, labels }: NamespaceLabels,
@@ -219,8 +233,9 @@ function isPositive({ operator }: LabelRequirement): boolean {
 }
 
 /**
- * A namespace that is being deleted can't be kept. Its guards guard nothing: from Kubernetes 1.33 on
- * its pods have to go before they do. One that can't be read is taken as staying.
+ * True if the namespace is being deleted; false if it can't be read. Guards in a terminating
+ * namespace protect nothing: its deletion can't be undone, and from Kubernetes 1.33 its pods must
+ * be deleted before its guards are.
  */
 export async function isNamespaceTerminating(
   reads: ApiGetter,

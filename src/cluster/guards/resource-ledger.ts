@@ -13,27 +13,29 @@ import {
   type LedgerEntry,
 } from './guard-resource.ts';
 
-/** How often taking an entry back is tried; among many replicas and reviews most tries may lose. */
+/** The maximum attempts to release an entry. With many concurrent reviews, most may conflict. */
 const RELEASE_ATTEMPTS = 20;
-/** Between tries that did not reach the API server, times the number of the try. */
+/** The backoff after a transient failure, multiplied by the attempt number. */
 const RELEASE_PAUSE_MS = 50;
-/** Longer user names are cut: every entry is part of one object. */
+/** Longer user names are truncated, because all entries share one object's size limit. */
 const LONGEST_NAME = 256;
 
-/** A guard as the API server has it, and what it says. */
+/** An EtcdGuard object together with its parsed form. */
 export interface ReadGuard {
   readonly object: KubernetesObject;
   readonly guard: EtcdGuard;
-  /** By the wall clock, before any pod was read: what the ages of its ledger's entries are judged by. */
+  /**
+   * Wall-clock time before any pod was read. The ages of ledger entries are measured against it.
+   */
   readonly readAtMs: number;
 }
 
-/** What an entry rests on: the guard, and its pods, read after it. */
+/** What a reservation is based on: the guard, and its pods as read after it. */
 export interface LedgerReading extends ReadGuard {
   readonly pods: readonly LedgerPod[];
 }
 
-/** The pod that would be taken away, or a claim that it keeps data on: then the uid is that of the claim. */
+/** The pod to be deleted. If one of its data claims is to be deleted, `uid` is the claim's. */
 export interface ReadTarget {
   readonly uid: string;
   readonly name: string;
@@ -47,12 +49,15 @@ interface Written {
   readonly replaced: LedgerEntry | undefined;
 }
 
-/** Reservations in `status.disruptedPods`, by compare-and-swap on the guard's resourceVersion. */
+/**
+ * Stores reservations in `status.disruptedPods`, by compare-and-swap on the guard's
+ * resourceVersion.
+ */
 export class ResourceLedger {
   readonly #api: LedgerApi;
   readonly #nowMs: () => number;
   readonly #withinMs: number;
-  /** The swaps under way, by the guard's uid and the version that they rest on. */
+  /** The writes in flight, by the guard's uid and the resourceVersion that they are based on. */
   readonly #swaps = new Map<string, Promise<unknown>>();
 
   constructor(api: LedgerApi, nowMs: () => number, withinMs: number) {
@@ -61,7 +66,10 @@ export class ResourceLedger {
     this.#withinMs = withinMs;
   }
 
-  /** Enters the target, and drops entries that have ended. A guard that is gone is a conflict too; rejects with an ApiError. */
+  /**
+   * Adds an entry for the target and drops expired entries. Returns 'conflict' if the guard has
+   * changed or was deleted. Rejects with an ApiError on other failures.
+   */
   async reserve(
     { object, guard, pods, readAtMs }: LedgerReading,
     target: ReadTarget,
@@ -81,16 +89,17 @@ export class ResourceLedger {
       const swapped = await this.#swap(object, { ...active, [target.uid]: entry });
       return swapped === 'conflict' ? swapped : { release };
     } catch (error) {
-      // It may stand all the same, and would keep its candidate for a hand-off that is never made.
-      // Any other entry may have been relied on at once; it ends by itself.
+      // The write may have succeeded. Release a hand-off entry, or it would hold its successor for
+      // a hand-off that never happens. Leave any other entry to expire, because another review may
+      // already rely on it.
       if (handOffTo !== null && isUnclear(error)) void release();
       throw error;
     }
   }
 
   /**
-   * Makes sure that the entry still stands as it was read. One of a hand-off, which its writer takes back if the move
-   * fails, is written anew, so that its writer no longer finds it.
+   * Checks that the entry is unchanged since it was read. A hand-off entry is also rewritten, so
+   * that its original writer can't release it if the leadership transfer fails.
    */
   async confirm({ guard }: LedgerReading, uid: string): Promise<'kept' | 'conflict'> {
     const object = await this.#get(guard);
@@ -103,14 +112,14 @@ export class ResourceLedger {
     return this.#swap(object, { ...now, [uid]: rewritten(entry) });
   }
 
-  /** Writes down that a quorum of its etcd has been seen. */
+  /** Records in the status that a quorum of the cluster has been seen. */
   async recordQuorum({ object, guard }: LedgerReading): Promise<'recorded' | 'conflict'> {
     const quorumSeenTime = new Date(this.#nowMs()).toISOString();
     const written = await this.#swap(object, guard.ledger, { quorumSeenTime });
     return written === 'kept' ? 'recorded' : written;
   }
 
-  /** Takes an entry back, with several tries; one that stays ends by itself after two minutes. */
+  /** Removes an entry, with retries. If they all fail, the entry expires after two minutes. */
   async #release(guard: EtcdGuard, uid: string, written: Written): Promise<void> {
     for (let attempt = 1; attempt <= RELEASE_ATTEMPTS; attempt += 1) {
       try {
@@ -139,8 +148,8 @@ export class ResourceLedger {
   }
 
   /**
-   * Writes the ledger if the guard is still as it was read. Of swaps that rest on one version only the first can win:
-   * the others wait for it, and then read anew.
+   * Writes the ledger if the guard is unchanged since it was read. Only one write per
+   * resourceVersion can succeed, so concurrent ones wait for the first and then return 'conflict'.
    */
   #swap(object: KubernetesObject, ledger: Ledger, more: Json = {}): Promise<'kept' | 'conflict'> {
     const base = `${object.metadata.uid} ${object.metadata.resourceVersion}`;
@@ -153,7 +162,7 @@ export class ResourceLedger {
     return swap;
   }
 
-  /** Replaces the whole status, which only the resourceVersion that it was read with allows. */
+  /** Replaces the whole status, with the object's resourceVersion as the precondition. */
   async #put(object: KubernetesObject, changed: Json): Promise<'kept' | 'conflict'> {
     const status = { ...recordOf(object['status']), ...changed };
     const resource = guardsIn(object.metadata.namespace ?? null);
@@ -169,7 +178,7 @@ export class ResourceLedger {
   }
 }
 
-/** Whether the request may have been carried out all the same. */
+/** True if the request may have been applied despite the error. */
 function isUnclear(error: unknown): boolean {
   return error instanceof ApiError && isTransient(error);
 }
@@ -177,15 +186,16 @@ function isUnclear(error: unknown): boolean {
 export type LedgerPod = Pick<PodSnapshot, 'uid' | 'terminating'>;
 
 /**
- * An API request may live 60 s and other webhooks take up to 30 s: an allowed pod has gone or
- * been refused by then.
+ * How long an entry lasts. An API request may take 60 s and other webhooks up to 30 s, so by then
+ * an allowed deletion has either happened or been denied.
  */
 const ENTRY_MS = 120_000;
 
 /**
- * Entries that still count: not yet 120 s old when the ledger was read, and of a pod that is there and not
- * terminating; then the pod itself counts as not healthy. Ages of a later moment would end an entry whose
- * pod was read before it went. Clocks of replicas differ: a time to come is now.
+ * Returns the entries that still count: those less than 120 s old when the ledger was read, for a
+ * claim or for a pod that exists and is not terminating. A terminating pod counts as unhealthy
+ * anyway. Ages are taken at `readAtMs`, because a later time could expire an entry whose pod was
+ * read just before its deletion. Replicas' clocks differ, so a time in the future counts as now.
  */
 export function activeReservations(
   ledger: Ledger,
@@ -201,13 +211,13 @@ export function activeReservations(
   );
 }
 
-/** The entries as a decision sees them. */
+/** Converts ledger entries into the reservations that a decision takes. */
 export function reservationsOf(
   ledger: Ledger,
   targetUid: string,
   readAtMs: number,
 ): readonly Reservation[] {
-  // A claim that may go takes no pod away: `losingPods` knows of it.
+  // Deleting a claim removes no pod. `losingPods` handles those entries.
   const ofPods = Object.entries(ledger).filter(([, { claim }]) => claim === undefined);
   return ofPods.map(([uid, entry]) => ({
     pod: entry.pod,
@@ -219,32 +229,35 @@ export function reservationsOf(
   }));
 }
 
-/** Whether these are one entry, as one write left it; `entryTime` makes no time twice. */
+/** True if both entries come from the same write. `entryTime` makes timestamps unique. */
 export function isSameEntry(a: LedgerEntry | undefined, b: LedgerEntry | undefined): boolean {
   return a?.time === b?.time && a?.by === b?.by && a?.handOffTo === b?.handOffTo;
 }
 
 /**
- * Gives an entry's time in RFC 3339, random below the milliseconds: two entries of one user for one pod,
- * written in the same millisecond by two replicas, must not be taken for each other.
+ * Returns an RFC 3339 timestamp with random digits below the millisecond. They distinguish entries
+ * that two replicas write for the same user and pod in the same millisecond.
  */
 export function entryTime(atMs: number): string {
   const digits = String(randomInt(1_000_000)).padStart(6, '0');
   return new Date(atMs).toISOString().replace('Z', `${digits}Z`);
 }
 
-/** The same entry, at the same time, which its writer no longer takes for its own. */
+/** Returns a copy with new random timestamp digits, which the original writer won't recognise. */
 export function rewritten(entry: LedgerEntry): LedgerEntry {
   return { ...entry, time: entryTime(Date.parse(entry.time)) };
 }
 
-/** Gives an entry's age. A time that can't be read must not end it: the pod goes, or the entry is mended. */
+/**
+ * Returns an entry's age. An invalid time counts as age 0, so the entry stays until its pod is
+ * deleted or the time is fixed.
+ */
 function ageMs({ time }: LedgerEntry, atMs: number): number {
   const writtenMs = Date.parse(time);
   return Number.isNaN(writtenMs) ? 0 : Math.max(0, atMs - writtenMs);
 }
 
-/** A reason that only another version knows is told as the plainest of ours. */
+/** Parses a stored reason. One that only another version knows becomes 'Spared'. */
 function knownReason(text: string): Reason {
   return REASONS.find((reason) => reason === text) ?? 'Spared';
 }

@@ -17,7 +17,7 @@ export const address = z.string().superRefine((value, context) => {
   }
 });
 
-/** A label's key, as Kubernetes has it: a name, before which a DNS subdomain and a slash may stand. */
+/** A Kubernetes label key: a name with an optional prefix of a DNS subdomain and a slash. */
 export const labelKey = z
   .string()
   .min(1)
@@ -37,7 +37,7 @@ export const labelValue = z
     'must be a label value: letters, digits, -, _ and ., beginning and ending with a letter or digit',
   );
 
-/** One requirement of a selector; Kubernetes' own rule on which operators take values. */
+/** One requirement of a selector. As in Kubernetes, only In and NotIn take values. */
 export const requirement = z
   .strictObject({
     key: labelKey,
@@ -60,7 +60,7 @@ export const labelSelector = z.strictObject({
   matchExpressions: z.array(requirement).optional(),
 });
 
-/** Refuses a selector that nothing of that kind can meet, whatever its labels. */
+/** Returns a refinement that rejects a selector that no set of labels can match. */
 export function isSatisfiableBy(what: 'pod' | 'object') {
   return (selector: LabelSelector, context: z.RefinementCtx): void => {
     const key = contradiction(selector);
@@ -70,14 +70,18 @@ export function isSatisfiableBy(what: 'pod' | 'object') {
   };
 }
 
-/** How many voters the cluster is to have; etcd itself advises against more than seven. */
+/** The intended number of voters. etcd advises against more than seven. */
 export const voters = z.int().min(1).max(1_000);
 
-/** Near misses of the two words; taken for the names of users, they would match no user. */
+/**
+ * Misspellings of Evictions and Controllers, which would be taken as user names and never match.
+ */
 const NEAR_MISS = /^(eviction|controller)s?$/i;
 const CALLERS: ReadonlySet<string> = new Set(['Evictions', 'Controllers']);
 
-/** `group:` alone, or with a blank after it, would match no group and look as if it did. */
+/**
+ * A user name or `group:NAME`. Rejects `group:` alone or before a space, which would never match.
+ */
 const caller = z
   .string()
   .min(1, { abort: true })
@@ -95,15 +99,15 @@ const exemptEntry = caller.refine(
   'is no user: callers are exempt by name, or by group:NAME',
 );
 
-/** `spec.policy` of files and resources alike, with its defaults. */
+/** `spec.policy` with its defaults, for both files and EtcdGuard objects. */
 export const policy = z.strictObject({
   leader: z.enum(['Deny', 'HandOff']).default('Deny'),
   handOff: z.array(handOffEntry).max(64).default(['Evictions', 'Controllers']),
-  // Without a default, which versions that don't know the field would say that they ignore.
+  // No default, or older versions would report the field as ignored.
   exempt: z.array(exemptEntry).max(64).optional(),
   quorum: z.enum(['Enforce', 'Warn']).default('Enforce'),
   unknown: z.enum(['Deny', 'Allow', 'AllowUntilSeen']).default('Deny'),
-  // Without a default, as `exempt`.
+  // No default, for the same reason as `exempt`.
   shutdown: z.enum(['Deny', 'Allow']).optional(),
   maxRaftLag: z.int().min(1).max(Number.MAX_SAFE_INTEGER).default(1000),
 });

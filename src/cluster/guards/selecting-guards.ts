@@ -8,8 +8,9 @@ import type { NamedGuard } from './cluster-reader.ts';
 import { decodeGuard } from './guard-resource.ts';
 
 /**
- * A guard whose selector can't be read may mean any pod that looks like etcd and is no other's. `choose` decides
- * between auto-made guards and user guards, since two guards of one pod would deny every deletion.
+ * Returns the guards that select the pod, sorted by name. If none does and the pod has an etcd
+ * label, returns the guards with an invalid selector, which may be meant for it. `choose` decides
+ * between auto-made and user guards, because two guards on one pod would deny every deletion.
  */
 export function selectingOf(
   objects: readonly KubernetesObject[],
@@ -27,11 +28,11 @@ export function selectingOf(
   }
   const chosen = choose(sure);
   const found = chosen.length > 0 || !isLabelledAsEtcd(labels) ? chosen : perhaps;
-  // The API server's cache has them in any order; what is said of them must not depend on it.
+  // The API server's cache returns objects in any order, and messages must not depend on it.
   return found.toSorted((a, b) => byName(a.object.metadata.name, b.object.metadata.name));
 }
 
-/** Tells whether its etcd is being shut down. */
+/** True if the guard's etcd is being shut down (`spec.suspend`). */
 export function isSuspended({ guard }: NamedGuard): boolean {
   return guard?.spec.suspend === true;
 }

@@ -11,12 +11,14 @@ import {
 } from './protection.ts';
 import { NAMESPACES } from '../api/resources.ts';
 
-/** Any label with that value is a sign; this one stands in nobody's selector. */
+/**
+ * The label to suggest. Any label with the value `etcd` would work, but no selector uses this one.
+ */
 const LABEL = 'etcd-guard.io/runs=etcd';
 
 /**
- * Tells why deletions of these pods are not judged: their namespace is left out, or they don't look like etcd.
- * null: they are.
+ * Returns why deletions of these pods are not reviewed: their namespace is excluded, or they don't
+ * look like etcd. Returns null if they are reviewed.
  */
 export function unprotectedAmong(
   scope: Scope,
@@ -37,7 +39,10 @@ export function unprotectedAmong(
   return { reason: 'NoSignOfEtcd', message, pods: names };
 }
 
-/** Why deletions of these pods of a namespace are not judged; null: they are, or there is no telling. */
+/**
+ * Reads the namespace and returns why deletions of these pods are not reviewed. Returns null if
+ * they are reviewed or a read fails.
+ */
 export async function unprotectedNow(
   reads: ApiGetter,
   name: string,
