@@ -1,14 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import { fieldOf } from '../text/json.ts';
+import type { Pod } from '../objects/pod.ts';
 import { type PodSnapshot, isFinished } from '../pods/pod.ts';
 import type { LabelSelector } from '../cluster/guards/label-selector.ts';
-import type {
-  ApiError,
-  KubernetesApi,
-  KubernetesObject,
-  ListOptions,
-  Resource,
-} from '../cluster/api/api.ts';
+import type { ApiError, KubernetesApi, ListOptions, Resource, Stored } from '../cluster/api/api.ts';
 import { Informer } from '../cluster/api/informer.ts';
 import type { ProtectedNamespaces } from './protected-namespaces.ts';
 import { type WatchedGuards, maySelect } from './watched-guards.ts';
@@ -25,7 +19,7 @@ interface PodEvents {
   readonly onFailed: (error: ApiError) => void;
 }
 
-type PodWatch = Informer<KnownPod>;
+type PodWatch = Informer<KnownPod, Stored<Pod>>;
 
 /** The usual labels of etcd pods. Each needs its own watch, because a selector can't express OR. */
 const LIKE_ETCD = [
@@ -88,7 +82,7 @@ export class PodWatches {
     }
   }
 
-  #watch(resource: Resource, options: ListOptions): PodWatch {
+  #watch(resource: Resource<Stored<Pod>>, options: ListOptions<Stored<Pod>>): PodWatch {
     const { onChanged, onFailed } = this.#events;
     const watch = new Informer(
       this.#api,
@@ -108,19 +102,19 @@ export class PodWatches {
   }
 }
 
-function knownPod({ metadata, status }: KubernetesObject): KnownPod {
+function knownPod({ metadata, status }: Stored<Pod>): KnownPod {
   const { uid, namespace = '', labels = {}, deletionTimestamp } = metadata;
-  const runs = deletionTimestamp === undefined && !isFinished({ phase: fieldOf(status, 'phase') });
+  const runs = deletionTimestamp === undefined && !isFinished({ phase: status?.phase });
   return { uid, namespace, labels, runs };
 }
 
 /** Strips a pod down to the fields needed here, to save memory during a paginated list. */
-function narrowed({ metadata, status }: KubernetesObject): KubernetesObject {
+function narrowed({ metadata, status }: Stored<Pod>): Stored<Pod> {
   const { name, namespace = '', uid, resourceVersion, labels = {}, deletionTimestamp } = metadata;
   const terminating = deletionTimestamp !== undefined && { deletionTimestamp };
   return {
     metadata: { name, namespace, uid, resourceVersion, labels, ...terminating },
-    status: { phase: fieldOf(status, 'phase') },
+    status: status?.phase === undefined ? {} : { phase: status.phase },
   };
 }
 
