@@ -14,7 +14,7 @@
 #   e2e            the built program behind a real kube-apiserver, with real etcd and kubectl
 #   main           a subset of e2e: pods, claims and auto-protect
 #   oldest         the e2e tests that depend on the API server's version, on the oldest supported one
-#   chaos          half a minute of npm run chaos (test/chaos/README.md)
+#   chaos          a short run of each setting of npm run chaos (test/chaos/README.md)
 #   demo           scripts/demo.sh, with Kubernetes and without
 #   cluster        scripts/e2e-cluster.sh on a local Kubernetes build; needs root
 #
@@ -254,6 +254,12 @@ chaos_part() {
       --history "$logs/chaos.jsonl"
   else
     leave_out 'chaos, half a minute'
+  fi
+  if [ -n "${KUBEBUILDER_ASSETS:-}" ] && [ -n "${LOGIN_ETCD:-}" ]; then
+    step 'chaos, setting data' npm run --silent chaos -- --setting data --seed 9 --seconds 20 \
+      --history "$logs/chaos-data.jsonl"
+  else
+    leave_out 'chaos, setting data'
   fi
 }
 

@@ -15,6 +15,11 @@ export class Dice {
     return new Dice(mixed);
   }
 
+  /** Returns a stream of its own, for choices whose number depends on timing. */
+  fork(): Dice {
+    return new Dice(this.between(0, 2 ** 31));
+  }
+
   chance(probability: number): boolean {
     return this.#next() < probability;
   }
@@ -28,6 +33,12 @@ export class Dice {
     const found = from[this.between(0, from.length - 1)];
     if (found === undefined) throw new Error('nothing to pick from');
     return found;
+  }
+
+  /** Returns the items in a random order. */
+  shuffle<T>(items: readonly T[]): T[] {
+    const ranked = items.map((item) => ({ item, rank: this.#next() }));
+    return ranked.toSorted((a, b) => a.rank - b.rank).map(({ item }) => item);
   }
 
   /** A key of the record, as often as its number among all numbers. */

@@ -1,5 +1,5 @@
-import { createWriteStream, readFileSync, type WriteStream } from 'node:fs';
 import { z } from 'zod';
+import { EventLog, readEvents, type WithoutTime } from './event-log.ts';
 import { BREAKAGES } from './options.ts';
 
 const t = z.number();
@@ -128,32 +128,12 @@ export type EventOf<K extends Event['kind']> = Extract<Event, { kind: K }>;
 export type Review = EventOf<'review'>;
 
 /** What is left to say once the time is known. */
-export type Untimed = Event extends infer E ? (E extends Event ? Omit<E, 't'> : never) : never;
+export type Untimed = WithoutTime<Event>;
 
 /** Records what happens, in a file and for those who check on the way. */
-export class History {
-  readonly path: string;
-  readonly #file: WriteStream;
-  readonly #events: Event[] = [];
-
+export class History extends EventLog<Event> {
   constructor(path: string) {
-    this.path = path;
-    this.#file = createWriteStream(path);
-  }
-
-  get events(): readonly Event[] {
-    return this.#events;
-  }
-
-  /** Now, unless it is known when. */
-  add(event: Untimed, at = now()): void {
-    const timed: Event = eventSchema.parse({ ...event, t: at });
-    this.#events.push(timed);
-    this.#file.write(`${JSON.stringify(timed)}\n`);
-  }
-
-  close(): Promise<void> {
-    return new Promise((resolve) => void this.#file.end(() => resolve()));
+    super(path, eventSchema);
   }
 }
 
@@ -164,15 +144,5 @@ export function now(): number {
 
 /** Throws where a line is none of a history's. */
 export function readHistory(path: string): readonly Event[] {
-  const lines = readFileSync(path, 'utf8').split('\n');
-  return lines.flatMap((line, index) => {
-    if (line === '') return [];
-    try {
-      return [eventSchema.parse(JSON.parse(line))];
-    } catch (error) {
-      // A run that was killed may have left half a line.
-      if (index === lines.length - 1) return [];
-      throw new Error(`${path}:${index + 1} is not a line of a history`, { cause: error });
-    }
-  });
+  return readEvents(path, eventSchema);
 }

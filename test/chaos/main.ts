@@ -2,10 +2,13 @@ import { randomInt } from 'node:crypto';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeFile } from 'node:fs/promises';
+import { earlierProgram } from '../harness/earlier-program.ts';
 import { kubernetesBinaries } from '../harness/kubernetes-binaries.ts';
 import { reapEverything } from '../harness/reaper.ts';
 import { MissingBinary, requireBinary } from '../harness/require-binary.ts';
 import { check, PROMISES, type Findings } from './check.ts';
+import { reportDataHistory } from './data/report.ts';
+import { runDataSetting } from './data/run.ts';
 import { figuresOf } from './figures.ts';
 import { History, readHistory } from './history.ts';
 import { parseOptions, USAGE, type RunOptions } from './options.ts';
@@ -46,9 +49,21 @@ function verdict({ violations }: Findings, path: string): number {
 
 async function run(options: RunOptions): Promise<number> {
   const path = options.history ?? join(tmpdir(), `chaos-${options.seed}-${Date.now()}.jsonl`);
-  const history = new History(path);
   // Said first: whoever interrupts the run has it too.
   say(`history: ${path}`);
+  const { revision } = options;
+  const program = revision === null ? options.program : await earlierProgram({ revision });
+  if (options.setting === 'quorum') return runQuorumSetting({ ...options, program }, path);
+  await runDataSetting({ ...options, program, history: path }, say);
+  return judgeData(path);
+}
+
+function judgeData(path: string): number {
+  return reportDataHistory(path, say) ? EXIT.kept : EXIT.broken;
+}
+
+async function runQuorumSetting(options: RunOptions, path: string): Promise<number> {
+  const history = new History(path);
   const one = new Run(options, history, say);
   await one.run();
   await history.close();
@@ -68,7 +83,7 @@ async function main(): Promise<number> {
   }
   switch (options.command) {
     case 'check':
-      return judge(options.file);
+      return options.setting === 'data' ? judgeData(options.file) : judge(options.file);
     case 'schedule': {
       const { seed, members } = options;
       const round = { seed, number: 0, members, lengthMs: 60_000, namespaces: true };

@@ -6,9 +6,17 @@ export const BREAKAGES = ['allow-all', 'deny-all', 'slow', 'forget'] as const;
 /** One of `BREAKAGES`. */
 export type Breakage = (typeof BREAKAGES)[number];
 
+/** `quorum` disturbs members, network and processes; `data` is in ./data. */
+const SETTINGS = ['quorum', 'data'] as const;
+type Setting = (typeof SETTINGS)[number];
+
+/** Options that the setting `data` has no use for. */
+const QUORUM_ONLY = ['members', 'actors', 'broken', 'plain'];
+
 /** What a run is made from. */
 export interface RunOptions {
   readonly command: 'run';
+  readonly setting: Setting;
   readonly seed: number;
   readonly seconds: number;
   /** How many voters the cluster begins with. */
@@ -18,6 +26,8 @@ export interface RunOptions {
   readonly history: string | null;
   /** main.js of a build; null: the sources are built. */
   readonly program: string | null;
+  /** A git revision whose program is built and run instead. */
+  readonly revision: string | null;
   readonly broken: Breakage | null;
   /** No namespaces, even where they are allowed. */
   readonly plain: boolean;
@@ -26,24 +36,29 @@ export interface RunOptions {
 /** What the command line asked for. */
 export type Options =
   | RunOptions
-  | { readonly command: 'check'; readonly file: string }
+  | { readonly command: 'check'; readonly setting: Setting; readonly file: string }
   | { readonly command: 'schedule'; readonly seed: number; readonly members: number };
 
 export const USAGE = `Usage: npm run chaos -- [--seed N] [--minutes M | --seconds S] [--members 3|5]
-                        [--actors N] [--history FILE] [--program FILE] [--plain]
-                        [--broken WHAT]
-       npm run chaos -- check FILE
+                        [--actors N] [--history FILE] [--program FILE | --revision REV]
+                        [--plain] [--broken WHAT]
+       npm run chaos -- --setting data [--seed N] [--minutes M | --seconds S]
+                        [--history FILE] [--program FILE | --revision REV]
+       npm run chaos -- check FILE [--setting data]
        npm run chaos -- schedule [--seed N] [--members 3|5]
 
 Disturbs a real etcd cluster behind two replicas of the guard and a real kube-apiserver, deletes
 and evicts its pods all the while, and checks that the guard kept its promises. test/chaos/README.md
 says which, and what is disturbed.
+  --setting data   auto-protect, and an etcd with TLS and a login whose claims somebody keeps
+                   deleting: no acknowledged write may lose its last copy; quorum otherwise
   --seed N         what is done, and when; any number otherwise
   --minutes M      how long; 1 otherwise
   --members 3|5    voters of the etcd cluster; 3 otherwise
   --actors N       how many delete and evict at the same time; 4 otherwise
   --history FILE   where all that happens is recorded
   --program FILE   main.js of a build; else the sources are built
+  --revision REV   builds and runs the program of this git revision
   --plain          without namespaces, as where they are not allowed: nobody is cut off or slowed
   --broken WHAT    breaks something on purpose, to see that it is noticed: ${BREAKAGES.join(', ')}
   check FILE       judges a recorded history once more
@@ -54,6 +69,7 @@ Exit code: 0 all promises kept, 1 one was broken, 2 wrong usage, 3 something tha
 
 const VALUE = { type: 'string' } as const;
 const OPTIONS = {
+  setting: VALUE,
   seed: VALUE,
   minutes: VALUE,
   seconds: VALUE,
@@ -61,9 +77,10 @@ const OPTIONS = {
   actors: VALUE,
   history: VALUE,
   program: VALUE,
+  revision: VALUE,
   broken: VALUE,
 };
-type Values = Readonly<Partial<Record<keyof typeof OPTIONS, string>>>;
+type Values = Readonly<Partial<Record<keyof typeof OPTIONS, string> & { plain: boolean }>>;
 
 /** null: the arguments are wrong, or help was asked for. */
 export function parseOptions(args: readonly string[], freshSeed: () => number): Options | null {
@@ -78,32 +95,54 @@ function parsed(args: readonly string[], freshSeed: () => number): Options | nul
   const { values, positionals } = parseArgs({
     args: [...args],
     allowPositionals: true,
-    options: { ...OPTIONS, plain: { type: 'boolean', default: false } },
+    options: { ...OPTIONS, plain: { type: 'boolean' } },
   });
-  const [command = 'run', file = '', ...more] = positionals;
-  if (more.length > 0 || (file !== '') !== (command === 'check')) return null;
+  const { command, file } = parseCommand(positionals);
   const seed = values.seed === undefined ? freshSeed() : numberFrom(values.seed, 0, 2 ** 31);
   const members = membersFrom(values.members ?? '3');
+  const setting = parseSetting(values);
   switch (command) {
     case 'check':
-      return { command, file };
+      return { command, setting, file };
     case 'schedule':
-      return { command, seed, members };
+      return setting === 'quorum' ? { command, seed, members } : null;
     case 'run':
-      return { command, seed, members, plain: values.plain, ...detailsOf(values) };
+      return { command, setting, seed, members, ...detailsOf(values), ...parseProgram(values) };
     default:
       return null;
   }
 }
 
-function detailsOf(values: Values): Omit<RunOptions, 'command' | 'seed' | 'members' | 'plain'> {
-  const { minutes = '1', seconds, actors = '4', history = null, program = null, broken } = values;
+function parseCommand(positionals: readonly string[]): { command: string; file: string } {
+  const [command = 'run', file = '', ...more] = positionals;
+  if (more.length > 0 || (file !== '') !== (command === 'check')) throw new RangeError(command);
+  return { command, file };
+}
+
+function parseSetting(values: Values): Setting {
+  const setting = SETTINGS.find((name) => name === (values.setting ?? 'quorum'));
+  if (setting === undefined) throw new RangeError(values.setting);
+  const misplaced = QUORUM_ONLY.find((option) => option in values);
+  if (setting === 'data' && misplaced !== undefined) throw new RangeError(misplaced);
+  return setting;
+}
+
+function parseProgram(values: Values): Pick<RunOptions, 'program' | 'revision'> {
+  const { program = null, revision = null } = values;
+  if (program !== null && revision !== null) throw new RangeError('two programs');
+  return { program, revision };
+}
+
+function detailsOf(
+  values: Values,
+): Pick<RunOptions, 'seconds' | 'actors' | 'history' | 'broken' | 'plain'> {
+  const { minutes = '1', seconds, actors = '4', history = null, plain = false, broken } = values;
   return {
     seconds:
       seconds === undefined ? numberFrom(minutes, 0.1, 1_440) * 60 : numberFrom(seconds, 5, 86_400),
     actors: numberFrom(actors, 1, 20),
     history,
-    program,
+    plain,
     broken: broken === undefined ? null : breakageFrom(broken),
   };
 }

@@ -85,6 +85,8 @@ describe('the command line', () => {
   it('has something to say for everything that is left out', () => {
     expect(parse()).toEqual({
       command: 'run',
+      setting: 'quorum',
+      revision: null,
       seed: 42,
       seconds: 60,
       members: 3,

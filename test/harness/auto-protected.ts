@@ -23,6 +23,42 @@ const workloadSchema = z.object({
   }),
 });
 
+/** Installs or upgrades the chart with `autoProtect.enabled` and these values. */
+export async function installChart(api: KubeApiserver, values: readonly string[]): Promise<void> {
+  await execa(await helmBinary(), [
+    ...'upgrade --install etcd-guard -n etcd-guard --create-namespace'.split(' '),
+    join(ROOT, CHART),
+    `--kubeconfig=${api.kubeconfig}`,
+    `--set=${['autoProtect.enabled=true', ...values].join(',')}`,
+  ]);
+}
+
+/** Starts a replica with the arguments of the installed Deployment. Returns it with its two addresses (host:port). */
+export async function startChartReplica(options: {
+  readonly api: KubeApiserver;
+  readonly program: string;
+  readonly kubeconfig: string;
+  readonly logLevel: 'debug' | 'info';
+}): Promise<{ process: ManagedProcess; reviews: string; metrics: string }> {
+  const { template } = workloadSchema.parse((await options.api.admin.get(DEPLOYMENT)).spec);
+  const chartArgs = template.spec.containers.flatMap(({ args }) => args);
+  const [reviews, metrics] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+  const args = [
+    ...chartArgs.filter((arg) => !/^--(?:listen|metrics-listen|shutdown-delay)=/.test(arg)),
+    `--kubeconfig=${options.kubeconfig}`,
+    `--listen=${reviews}`,
+    `--metrics-listen=${metrics}`,
+    '--shutdown-delay=0s',
+    `--log-level=${options.logLevel}`,
+  ];
+  const replica = await ManagedProcess.start(process.execPath, [options.program, ...args], {
+    env: { ...process.env, ...containerEnvironment(), POD_NAMESPACE: 'etcd-guard' },
+    ready: async () => (await fetch(`http://${metrics}/readyz`)).ok,
+    readyTimeoutMs: 60_000,
+  });
+  return { process: replica, reviews, metrics };
+}
+
 /**
  * An API server with the chart installed and `autoProtect.enabled`, and one replica with the chart's arguments and rights.
  * Pods are made here and not by their controller, which takes minutes for hundreds.
@@ -52,35 +88,19 @@ export class AutoProtected {
   /** Installs or upgrades with these values besides, and starts the replica anew. */
   async install(...values: readonly string[]): Promise<void> {
     await this.stopReplica();
-    await execa(await helmBinary(), [
-      ...'upgrade --install etcd-guard -n etcd-guard --create-namespace'.split(' '),
-      join(ROOT, CHART),
-      `--kubeconfig=${this.api.kubeconfig}`,
-      `--set=${['autoProtect.enabled=true', ...values].join(',')}`,
-    ]);
+    await installChart(this.api, values);
     await this.startReplica();
   }
 
   async startReplica(): Promise<void> {
-    const { template } = workloadSchema.parse((await this.api.admin.get(DEPLOYMENT)).spec);
-    const given = template.spec.containers.flatMap(({ args }) => args);
-    const [reviews, metrics] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+    const { process, reviews, metrics } = await startChartReplica({
+      api: this.api,
+      program: this.#program,
+      kubeconfig: await this.api.kubeconfigFor({ user: GUARD_USER }),
+      logLevel: 'debug',
+    });
     this.#url = `http://${metrics}`;
-    const args = [
-      ...given.filter((arg) => !/^--(?:listen|metrics-listen|shutdown-delay)=/.test(arg)),
-      `--kubeconfig=${await this.api.kubeconfigFor({ user: GUARD_USER })}`,
-      `--listen=${reviews}`,
-      `--metrics-listen=${metrics}`,
-      '--shutdown-delay=0s',
-      '--log-level=debug',
-    ];
-    this.#replicas.push(
-      await ManagedProcess.start(process.execPath, [this.#program, ...args], {
-        env: { ...process.env, ...containerEnvironment(), POD_NAMESPACE: 'etcd-guard' },
-        ready: async () => (await fetch(`${this.#url}/readyz`)).ok,
-        readyTimeoutMs: 60_000,
-      }),
-    );
+    this.#replicas.push(process);
     this.#network.endpoints.add(reviews);
   }
 

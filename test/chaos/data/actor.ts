@@ -1,0 +1,89 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { claimOf, CLAIMS } from '../../harness/claims.ts';
+import type { KubeClient } from '../../harness/kube-client.ts';
+import type { Dice } from '../dice.ts';
+import { PODS } from './layout.ts';
+import { POD_PATH, STATEFULSET_PATH } from './objects.ts';
+
+const ACTIONS = {
+  allClaims: 3,
+  allClaimsAtOnce: 2,
+  claimAndPod: 2,
+  pod: 2,
+  forcePod: 1,
+  evict: 1,
+  scale: 1,
+};
+
+/** Each request resolves to true if the API server accepted it. The audit log has the details. */
+export class Requests {
+  readonly #client: KubeClient;
+
+  constructor(client: KubeClient) {
+    this.#client = client;
+  }
+
+  deleteClaim(pod: string): Promise<boolean> {
+    return succeeds(this.#client.delete(`${CLAIMS}/${claimOf(pod)}`));
+  }
+
+  deletePod(pod: string, options: object = {}): Promise<boolean> {
+    return succeeds(this.#client.delete(`${POD_PATH}/${pod}`, options));
+  }
+
+  evict(pod: string): Promise<boolean> {
+    const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: pod } };
+    return succeeds(this.#client.text('POST', `${POD_PATH}/${pod}/eviction`, eviction));
+  }
+
+  scale(replicas: number): Promise<boolean> {
+    return succeeds(this.#client.patch(`${STATEFULSET_PATH}/scale`, { spec: { replicas } }));
+  }
+}
+
+export function succeeds(promise: Promise<unknown>): Promise<boolean> {
+  return promise.then(
+    () => true,
+    () => false,
+  );
+}
+
+/** Deletes claims and pods and scales for some seconds, like a careless user. It begins and ends with all claims. */
+export async function act(client: KubeClient, parent: Dice, durationMs = 5_000): Promise<void> {
+  const dice = parent.fork();
+  const requests = new Requests(client);
+  const deadline = Date.now() + durationMs;
+  await perform('allClaims', requests, dice);
+  while (Date.now() < deadline) {
+    await perform(dice.weighted(ACTIONS), requests, dice);
+    await sleep(dice.between(100, 900));
+  }
+  await perform('allClaims', requests, dice);
+}
+
+async function perform(
+  action: keyof typeof ACTIONS,
+  requests: Requests,
+  dice: Dice,
+): Promise<unknown> {
+  const pod = dice.pick(PODS);
+  switch (action) {
+    case 'allClaims':
+      for (const name of dice.shuffle(PODS)) await requests.deleteClaim(name);
+      return undefined;
+    case 'allClaimsAtOnce':
+      return Promise.all(PODS.map((name) => requests.deleteClaim(name)));
+    case 'claimAndPod':
+      await requests.deleteClaim(pod);
+      return requests.deletePod(pod);
+    case 'pod':
+      return requests.deletePod(pod);
+    case 'forcePod':
+      return requests.deletePod(pod, { gracePeriodSeconds: 0 });
+    case 'evict':
+      return requests.evict(pod);
+    case 'scale':
+      // Never to 0: auto-protect takes that for a shutdown, and lets data go with a warning.
+      return requests.scale(dice.between(1, PODS.length));
+  }
+}

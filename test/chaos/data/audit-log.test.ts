@@ -1,0 +1,44 @@
+import { expect, it } from 'vitest';
+import { parseAuditLine } from './audit-log.ts';
+
+function formatLine(fields: object): string {
+  return JSON.stringify({
+    requestReceivedTimestamp: '1970-01-01T00:00:01.000000Z',
+    stageTimestamp: '1970-01-01T00:00:02.500000Z',
+    user: { username: 'alice' },
+    objectRef: { resource: 'persistentvolumeclaims', name: 'data-etcd-0' },
+    responseStatus: { code: 200 },
+    responseObject: { metadata: { uid: 'u' } },
+    ...fields,
+  });
+}
+
+it('reads which claim was deleted, and when', () => {
+  expect(parseAuditLine(formatLine({}))).toMatchObject({
+    resource: 'claim',
+    uid: 'u',
+    from: 1_000,
+    t: 2_500,
+    dryRun: false,
+  });
+});
+
+it.each([
+  ['allowed', { annotations: { 'claims.auto.etcd-guard.io/reason': 'NotAMember' } }],
+  [
+    'failedOpen',
+    {
+      annotations: {
+        'failed-open.validating.webhook.admission.k8s.io/round_0_index_0':
+          'claims.auto.etcd-guard.io',
+      },
+    },
+  ],
+  [
+    'denied',
+    { responseStatus: { code: 403, message: 'admission webhook "x" denied the request: no' } },
+  ],
+  ['error', { responseStatus: { code: 404, message: 'not found' } }],
+])('tells the outcome %s', (outcome, fields) => {
+  expect(parseAuditLine(formatLine(fields)).outcome).toBe(outcome);
+});

@@ -1,0 +1,106 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { Tail } from '../raft-log.ts';
+import type { EventOf, History } from './history.ts';
+
+const POLICY = {
+  apiVersion: 'audit.k8s.io/v1',
+  kind: 'Policy',
+  omitStages: ['RequestReceived'],
+  rules: [
+    { level: 'None', userGroups: ['system:nodes'] },
+    {
+      level: 'RequestResponse',
+      verbs: ['delete', 'create', 'patch'],
+      resources: [
+        { resources: ['pods/eviction'] },
+        { group: 'apps', resources: ['statefulsets/scale'] },
+      ],
+    },
+    {
+      level: 'RequestResponse',
+      verbs: ['delete'],
+      resources: [{ resources: ['pods', 'persistentvolumeclaims'] }],
+    },
+  ],
+};
+const RESOURCES = { persistentvolumeclaims: 'claim', pods: 'pod', statefulsets: 'scale' } as const;
+
+const entrySchema = z.object({
+  requestReceivedTimestamp: z.string(),
+  stageTimestamp: z.string(),
+  user: z.object({ username: z.string() }),
+  objectRef: z.object({
+    resource: z.enum(['persistentvolumeclaims', 'pods', 'statefulsets']),
+    name: z.string(),
+  }),
+  requestObject: z.object({ dryRun: z.array(z.string()).optional() }).optional(),
+  responseStatus: z.object({ code: z.number(), message: z.string().default('') }),
+  responseObject: z.object({ metadata: z.object({ uid: z.string().optional() }) }).optional(),
+  annotations: z.record(z.string(), z.string()).default({}),
+});
+
+/** Parses a line of the audit log. */
+export function parseAuditLine(line: string): EventOf<'request'> {
+  const entry = entrySchema.parse(JSON.parse(line));
+  const resource = RESOURCES[entry.objectRef.resource];
+  const annotations = Object.entries(entry.annotations).filter(([key]) =>
+    key.includes('etcd-guard.io/'),
+  );
+  return {
+    kind: 'request',
+    from: Date.parse(entry.requestReceivedTimestamp),
+    t: Date.parse(entry.stageTimestamp),
+    user: entry.user.username,
+    resource,
+    name: entry.objectRef.name,
+    uid: resource === 'claim' ? (entry.responseObject?.metadata.uid ?? null) : null,
+    dryRun: entry.requestObject?.dryRun !== undefined,
+    outcome: getOutcome(entry),
+    message:
+      entry.responseStatus.message ||
+      annotations.map(([key, value]) => `${key.split('/')[1]}=${value}`).join(' '),
+  };
+}
+
+function getOutcome({
+  responseStatus,
+  annotations,
+}: z.infer<typeof entrySchema>): EventOf<'request'>['outcome'] {
+  if (responseStatus.message.includes('denied the request')) return 'denied';
+  if (responseStatus.code >= 300) return 'error';
+  return Object.keys(annotations).some((key) => key.startsWith('failed-open.'))
+    ? 'failedOpen'
+    : 'allowed';
+}
+
+/** The API server's own record of who deleted what, and of the reviews that it gave up on. */
+export class AuditLog {
+  /** Flags for the API server. */
+  readonly args: readonly string[];
+  readonly #tail: Tail;
+
+  private constructor(policy: string, log: string) {
+    this.args = [`--audit-policy-file=${policy}`, `--audit-log-path=${log}`];
+    this.#tail = new Tail(log);
+  }
+
+  static async create(directory: string): Promise<AuditLog> {
+    const policy = join(directory, 'audit-policy.json');
+    await writeFile(policy, JSON.stringify(POLICY));
+    return new AuditLog(policy, join(directory, 'audit.log'));
+  }
+
+  /** Adds the requests since the last call to the history. */
+  async copyTo(history: History): Promise<void> {
+    for (let lines = await this.#tail.lines(); lines.length > 0; lines = await this.#tail.lines()) {
+      for (const request of lines.map((line) => parseAuditLine(line)))
+        history.add(request, request.t);
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#tail.close();
+  }
+}

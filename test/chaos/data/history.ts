@@ -1,0 +1,109 @@
+import { z } from 'zod';
+import { EventLog, readEvents } from '../event-log.ts';
+
+/** The kinds of fault; each is the subject of one episode. */
+export const FAULTS = [
+  'tokensExpire',
+  'apiErrors',
+  'guardRestart',
+  'memberDown',
+  'scaleWithRemove',
+  'scaleWithoutRemove',
+  'oneEmpty',
+  'twoEmpty',
+  'ownCluster',
+  'noSpace',
+  'corruptMember',
+  'corruptCluster',
+] as const;
+export type Fault = (typeof FAULTS)[number];
+
+const t = z.number();
+/** Numbers of writes, as ranges with both ends included. */
+const ranges = z.array(z.tuple([z.number(), z.number()]));
+export type Ranges = z.infer<typeof ranges>;
+
+const eventSchema = z.discriminatedUnion('kind', [
+  z.object({
+    t,
+    kind: z.literal('begin'),
+    seed: z.number(),
+    tokens: z.string(),
+    /** The faults that a run of this length has to meet. */
+    required: z.array(z.enum(FAULTS)),
+  }),
+  z.object({ t, kind: z.literal('episode'), fault: z.enum(FAULTS) }),
+  /** The fault was seen to take effect. */
+  z.object({ t, kind: z.literal('fault'), fault: z.enum(FAULTS), detail: z.string() }),
+  /** A request to delete, evict or scale, from the API server's audit log. `t` is its end. */
+  z.object({
+    t,
+    kind: z.literal('request'),
+    from: z.number(),
+    user: z.string(),
+    resource: z.enum(['claim', 'pod', 'scale']),
+    name: z.string(),
+    /** The uid of the claim, if one was deleted. */
+    uid: z.string().nullable(),
+    dryRun: z.boolean(),
+    /** failedOpen: the webhook gave no answer, and the API server went on without one. */
+    outcome: z.enum(['allowed', 'denied', 'failedOpen', 'error']),
+    message: z.string(),
+  }),
+  /** The harness emptied the volume of this claim. */
+  z.object({ t, kind: z.literal('wipe'), name: z.string(), uid: z.string(), writes: ranges }),
+  /** What etcd had acknowledged, and what each volume held. Deleted claims are listed as well. */
+  z.object({
+    t,
+    kind: z.literal('census'),
+    acknowledged: ranges,
+    claims: z.array(
+      z.object({ name: z.string(), uid: z.string(), deleted: z.boolean(), writes: ranges }),
+    ),
+  }),
+  /** The end of an episode. `problem` is null if etcd was repaired and a follower may be deleted. */
+  z.object({ t, kind: z.literal('repair'), tookMs: z.number(), problem: z.string().nullable() }),
+  /** For diagnosis only: pods, members, steps of the repair, the EtcdGuard. */
+  z.object({ t, kind: z.literal('note'), text: z.string(), object: z.unknown().optional() }),
+]);
+
+export type Event = z.infer<typeof eventSchema>;
+export type EventOf<K extends Event['kind']> = Extract<Event, { kind: K }>;
+
+/** The history of a run of the setting `data`. */
+export class History extends EventLog<Event> {
+  constructor(path: string) {
+    super(path, eventSchema);
+  }
+
+  note(text: string, object?: unknown): void {
+    this.add({ kind: 'note', text, object });
+  }
+}
+
+export function readHistory(path: string): readonly Event[] {
+  return readEvents(path, eventSchema);
+}
+
+export function filterEvents<K extends Event['kind']>(
+  events: readonly Event[],
+  kind: K,
+): EventOf<K>[] {
+  return events.filter((event): event is EventOf<K> => event.kind === kind);
+}
+
+export function toRanges(numbers: Iterable<number>): Ranges {
+  const result: Ranges = [];
+  for (const number of [...numbers].toSorted((a, b) => a - b)) {
+    const last = result.at(-1);
+    if (last?.[1] === number - 1) last[1] = number;
+    else result.push([number, number]);
+  }
+  return result;
+}
+
+export function fromRanges(list: Ranges): number[] {
+  return list.flatMap(([low, high]) =>
+    Array.from({ length: high - low + 1 }, (_, index) => low + index),
+  );
+}

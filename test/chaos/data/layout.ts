@@ -1,0 +1,79 @@
+import { randomBytes, randomInt } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  CertificateAuthority,
+  writeCertificate,
+  type Certificate,
+} from '../../harness/certificates.ts';
+import { loginEtcd } from '../../harness/login-etcd.ts';
+import { freePort } from '../../harness/loopback.ts';
+
+export const PODS: readonly string[] = ['etcd-0', 'etcd-1', 'etcd-2'];
+export const TOKEN_SECONDS = 4;
+export type TokenKind = 'simple' | 'jwt';
+
+/** The addresses, credentials and flags of one run's etcd. */
+export interface Layout {
+  readonly program: string;
+  readonly clientPort: number;
+  readonly healthPort: number;
+  /** PEM */
+  readonly ca: string;
+  /** Serves members and clients. It names no user, so clients have to log in. */
+  readonly certificate: Certificate;
+  readonly password: string;
+  getHost(pod: string): string;
+  getPeerUrl(pod: string): string;
+  /** Returns the flags that are the same at each start of this pod's member. */
+  getFlags(pod: string): string[];
+}
+
+export async function createLayout(directory: string, tokens: TokenKind): Promise<Layout> {
+  // Not from the seed: two runs of one seed may share a machine.
+  const network = `127.${randomInt(10, 250)}.${randomInt(250)}`;
+  const getHost = (pod: string): string => `${network}.${PODS.indexOf(pod) + 1}`;
+  const [clientPort, peerPort, healthPort] = [await freePort(), await freePort(), await freePort()];
+  const getPeerUrl = (pod: string): string => `http://${getHost(pod)}:${peerPort}`;
+  const authority = await CertificateAuthority.create('etcd authority');
+  const certificate = await authority.issue({
+    commonName: '',
+    organizations: ['etcd'],
+    names: PODS.flatMap((pod) => [getHost(pod), `${pod}.etcd.default.svc`]),
+  });
+  const caFile = await authority.writeTo(directory);
+  const { certFile, keyFile } = await writeCertificate(directory, 'etcd', certificate);
+  const jwtKey = join(directory, 'jwt.key');
+  await writeFile(jwtKey, randomBytes(32));
+  const getFlags = (pod: string): string[] => [
+    `--name=${pod}`,
+    `--listen-client-urls=https://${getHost(pod)}:${clientPort}`,
+    `--advertise-client-urls=https://${getHost(pod)}:${clientPort}`,
+    `--listen-peer-urls=${getPeerUrl(pod)}`,
+    `--initial-advertise-peer-urls=${getPeerUrl(pod)}`,
+    `--listen-metrics-urls=http://${getHost(pod)}:${healthPort}`,
+    `--cert-file=${certFile}`,
+    `--key-file=${keyFile}`,
+    `--trusted-ca-file=${caFile}`,
+    '--client-cert-auth',
+    tokens === 'jwt'
+      ? `--auth-token=jwt,priv-key=${jwtKey},sign-method=HS256,ttl=${TOKEN_SECONDS}s`
+      : `--auth-token-ttl=${TOKEN_SECONDS}`,
+    // The rest saves time: cheap logins, no waiting for the disk, and no 5 s between changes of membership.
+    '--bcrypt-cost=4',
+    '--unsafe-no-fsync',
+    '--strict-reconfig-check=false',
+    '--log-level=error',
+  ];
+  return {
+    program: join(await loginEtcd(), 'etcd'),
+    clientPort,
+    healthPort,
+    ca: authority.cert,
+    certificate,
+    password: randomBytes(12).toString('hex'),
+    getHost,
+    getPeerUrl,
+    getFlags,
+  };
+}

@@ -1,0 +1,55 @@
+import { statefulSet } from '../../harness/stateful-etcd.ts';
+import { PODS, type Layout } from './layout.ts';
+
+/** Builds the Secrets and the StatefulSet of an etcd as a chart would: nothing in them mentions the guard. */
+export function buildManifests({ ca, certificate, password, clientPort }: Layout): unknown[] {
+  const peers = PODS.map((pod) => `${pod}=http://${pod}.etcd.default.svc:2380`);
+  const container = {
+    name: 'etcd',
+    image: 'etcd:test',
+    command: [
+      'etcd',
+      '--name=$(POD_NAME)',
+      '--data-dir=/data/etcd',
+      `--listen-client-urls=https://0.0.0.0:${clientPort}`,
+      `--advertise-client-urls=https://$(POD_NAME).etcd.default.svc:${clientPort}`,
+      `--initial-cluster=${peers.join(',')}`,
+      '--cert-file=/tls/tls.crt',
+      '--key-file=/tls/tls.key',
+      '--trusted-ca-file=/tls/ca.crt',
+      '--client-cert-auth',
+    ],
+    env: [
+      { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
+      {
+        name: 'ETCD_ROOT_PASSWORD',
+        valueFrom: { secretKeyRef: { name: 'etcd-root', key: 'password' } },
+      },
+    ],
+    ports: [{ name: 'client', containerPort: clientPort }],
+    volumeMounts: [
+      { name: 'data', mountPath: '/data' },
+      { name: 'tls', mountPath: '/tls' },
+    ],
+  };
+  const spec = {
+    containers: [container],
+    volumes: [{ name: 'tls', secret: { secretName: 'etcd-tls' } }],
+  };
+  return [
+    buildSecret('etcd-tls', {
+      'ca.crt': ca,
+      'tls.crt': certificate.cert,
+      'tls.key': certificate.key,
+    }),
+    buildSecret('etcd-root', { password }),
+    statefulSet(
+      { name: 'etcd', podManagementPolicy: 'Parallel', claims: true },
+      { replicas: PODS.length, port: clientPort, spec },
+    ),
+  ];
+}
+
+function buildSecret(name: string, stringData: Readonly<Record<string, string>>): unknown {
+  return { apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace: 'default' }, stringData };
+}

@@ -1,0 +1,135 @@
+import { buildProgram } from '../../harness/built-program.ts';
+import { bindClaim, CLAIM_PROTECTION, CLAIMS } from '../../harness/claims.ts';
+import { nodeOf } from '../../harness/guarded-cluster.ts';
+import { startKubeApiserver } from '../../harness/kube-apiserver.ts';
+import type { KubeClient, KubeObject } from '../../harness/kube-client.ts';
+import { temporaryDirectory } from '../../harness/reaper.ts';
+import { serviceNetwork } from '../../harness/service-network.ts';
+import { until } from '../../harness/until.ts';
+import { ApiProxy } from './api-proxy.ts';
+import { AuditLog } from './audit-log.ts';
+import { EtcdClient } from './etcd-client.ts';
+import type { History } from './history.ts';
+import { Installation } from './installation.ts';
+import { createLayout, PODS, type TokenKind } from './layout.ts';
+import { buildManifests } from './manifests.ts';
+import { Member } from './member.ts';
+import { MemberNode } from './node.ts';
+import { GUARDS_PATH, POD_PATH, watchObjects } from './objects.ts';
+import { Volumes } from './volumes.ts';
+import { Writer } from './writer.ts';
+
+const START = { timeoutMs: 180_000, intervalMs: 500 };
+/** An etcd in use is far ahead of an empty one. */
+const FIRST_WRITES = 300;
+
+/** Everything that runs: the API server and its controllers, the guard, etcd and its client. */
+export interface World {
+  readonly admin: KubeClient;
+  readonly history: History;
+  readonly audit: AuditLog;
+  readonly proxy: ApiProxy;
+  readonly installation: Installation;
+  readonly etcd: EtcdClient;
+  readonly writer: Writer;
+  readonly volumes: Volumes;
+  readonly members: readonly Member[];
+  readonly findPod: (name: string) => KubeObject | undefined;
+  stop(): Promise<void>;
+}
+
+/** Resolves once auto-protect has made an EtcdGuard that has seen a quorum. `program` null builds the sources. */
+export async function startWorld(
+  history: History,
+  program: string | null,
+  tokens: TokenKind,
+): Promise<World> {
+  const directory = await temporaryDirectory('chaos');
+  const layout = await createLayout(directory.path, tokens);
+  const network = await serviceNetwork();
+  const audit = await AuditLog.create(directory.path);
+  const [built, api] = await Promise.all([
+    program === null ? buildProgram() : { program, remove: () => Promise.resolve() },
+    startKubeApiserver({ args: [...network.args, ...audit.args] }),
+  ]);
+  const { admin } = api;
+  const proxy = await ApiProxy.start(api, directory.path);
+  const installation = new Installation({
+    api,
+    network,
+    program: built.program,
+    kubeconfig: proxy.kubeconfig,
+    logFile: `${history.path}.guard.log`,
+  });
+  await api.startControllerManager(['statefulset', 'garbagecollector', CLAIM_PROTECTION]);
+
+  const etcd = new EtcdClient(layout);
+  const writer = new Writer(etcd);
+  const volumes = new Volumes(directory.path, history, writer.acknowledged);
+  const context = { layout, etcd, volumes, history };
+  const members = PODS.map((name) => new Member(name, context));
+  let pods: readonly KubeObject[] = [];
+  const findPod = (name: string): KubeObject | undefined =>
+    pods.find(({ metadata }) => metadata.name === name);
+  const onClaims = (claims: readonly KubeObject[]): void => {
+    volumes.update(claims);
+    for (const claim of claims) void bindClaim(api, claim);
+  };
+  const onGuards = ([guard]: readonly KubeObject[]): void =>
+    history.note('EtcdGuard', { spec: guard?.spec, status: guard?.status });
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const loops = Promise.all([
+    watchObjects(admin, POD_PATH, (current) => (pods = current), signal),
+    watchObjects(admin, CLAIMS, onClaims, signal),
+    ...members.map(async (member) => {
+      const kubelet = await api.client({
+        user: `system:node:${nodeOf(member.name)}`,
+        groups: ['system:nodes'],
+      });
+      await new MemberNode(member, { kubelet, admin }, context).run(
+        () => findPod(member.name),
+        signal,
+      );
+    }),
+  ]);
+
+  await api.apply(...buildManifests(layout));
+  await until('etcd demands a login', () => etcd.enableAuth('etcd-0').then(() => true), START);
+  const fill = async (): Promise<boolean> => {
+    while (writer.acknowledged.size < FIRST_WRITES) {
+      await Promise.all(PODS.map((pod) => writer.write(pod)));
+    }
+    return true;
+  };
+  await until('etcd takes writes', fill, START);
+  await installation.install();
+  const guardWatch = watchObjects(admin, GUARDS_PATH, onGuards, signal);
+  const isGuarded = async (): Promise<boolean> =>
+    (await admin.get(`${GUARDS_PATH}/etcd`)).status?.['quorumSeenTime'] !== undefined;
+  await until('auto-protect guards etcd', isGuarded, START);
+
+  const stop = async (): Promise<void> => {
+    await writer.stop();
+    stopping.abort();
+    await Promise.all([loops, guardWatch]);
+    await installation.stop();
+    etcd.close();
+    proxy.close();
+    await Promise.all([audit.close(), network.close(), api.stop()]);
+    await Promise.all([directory.remove(), built.remove()]);
+  };
+  return {
+    admin,
+    history,
+    audit,
+    proxy,
+    installation,
+    etcd,
+    writer,
+    volumes,
+    members,
+    findPod,
+    stop,
+  };
+}
