@@ -1,3 +1,4 @@
+import { InterceptingCall } from '@grpc/grpc-js';
 import type { Clock } from '../sharing/clock.ts';
 import type { Failure, Outcome } from './failure.ts';
 import {
@@ -31,8 +32,12 @@ export class Authentication {
   readonly #running = new Map<Requester, Promise<Outcome<Interceptor>>>();
   /** The member of each request that is under way. */
   readonly #asked: Requester[] = [];
-  /** Puts the latest token into a request. */
-  #token: Interceptor | null = null;
+  /** The token that each member issued last. While a JWT key is rolled out, members reject each other's. */
+  readonly #issuedBy = new WeakMap<Requester, Interceptor>();
+  /** The members whose last request with a token timed out. */
+  readonly #timedOut = new WeakSet<Requester>();
+  /** The token for members that have issued none. */
+  #latestToken: Interceptor | null = null;
 
   constructor(credentials: Credentials | null, clock: Clock) {
     this.#credentials = credentials;
@@ -60,19 +65,41 @@ export class Authentication {
     window: RequestWindow,
     onRefusal: (failure: Failure) => void,
   ): Promise<Outcome<T>> {
+    // A simple token holds a raft index, and etcd does not answer until it has got that far: a
+    // reinstalled cluster may never. A request without the token tells that from a hung member.
+    const isProbe = this.#timedOut.has(connection);
+    let token = isProbe ? null : this.#getToken(connection);
     for (let attempt = 1; ; attempt += 1) {
-      const token = this.#token;
       const outcome = await connection.request(request, window, token);
+      this.#recordTimeout(connection, token, outcome);
       if (outcome.ok || outcome.failure.kind !== 'refused') return outcome;
       const { failure } = outcome;
-      const credentials = attempt < ATTEMPTS && curable(failure, token) ? this.#credentials : null;
+      const credentials =
+        attempt < ATTEMPTS && needsLogin(failure, token) ? this.#credentials : null;
       if (credentials === null) {
         return { ok: false, failure: { ...failure, words: this.#words(failure.words, request) } };
       }
       onRefusal(failure);
-      const renewed = await this.#renew(connection, token, credentials);
+      // Not awaited: without a quorum a login hangs, while the old token may still be good.
+      if (isProbe && attempt === 1) void this.#logIn(connection, credentials);
+      const renewed = await this.#renew(connection, token, credentials, attempt);
       if (!renewed.ok) return renewed;
+      token = renewed.value;
     }
+  }
+
+  #getToken(connection: Requester): Interceptor | null {
+    return this.#issuedBy.get(connection) ?? this.#latestToken;
+  }
+
+  #recordTimeout(
+    connection: Requester,
+    token: Interceptor | null,
+    outcome: Outcome<unknown>,
+  ): void {
+    if (token === null) return;
+    if (!outcome.ok && outcome.failure.kind === 'timeout') this.#timedOut.add(connection);
+    else this.#timedOut.delete(connection);
   }
 
   #words(refusal: string, { method }: MemberRequest<unknown>): string {
@@ -92,17 +119,22 @@ export class Authentication {
     return `${user} lacks the root role, which this etcd wants for ${method} (${refusal})`;
   }
 
+  /** Returns the token for the next attempt: another one that is at hand, or else a new one. */
   async #renew(
     connection: Requester,
-    stale: Interceptor | null,
+    rejected: Interceptor | null,
     credentials: Credentials,
+    attempt: number,
   ): Promise<Outcome<Interceptor>> {
-    const renewed = this.#otherThan(stale);
-    if (renewed !== null) return renewed;
+    if (this.#issuedBy.get(connection) === rejected) this.#issuedBy.delete(connection);
+    // The last attempt needs the member's own token: it may be the only one with a new JWT key.
+    const token =
+      attempt === 1 ? this.#getToken(connection) : (this.#issuedBy.get(connection) ?? null);
+    if (token !== null && token !== rejected) return { ok: true, value: token };
     const issued = await this.#logIn(connection, credentials);
     if (issued.ok || !issued.failure.words.endsWith(NO_LOGIN_HERE)) return issued;
-    const another = this.#otherThan(stale);
-    if (another !== null) return another;
+    const latest = this.#latestToken;
+    if (latest !== null && latest !== rejected) return { ok: true, value: latest };
     const others = new Set(this.#asked.filter((other) => other !== connection));
     const logIns = [...others].map(async (other) => {
       const outcome = await this.#logIn(other, credentials);
@@ -110,11 +142,6 @@ export class Authentication {
       return outcome;
     });
     return Promise.any(logIns).catch(() => issued);
-  }
-
-  #otherThan(stale: Interceptor | null): Outcome<Interceptor> | null {
-    if (this.#token === null || this.#token === stale) return null;
-    return { ok: true, value: this.#token };
   }
 
   /** Logs in, once at a time for each member: one that cannot authenticate must not hold up the others. */
@@ -144,8 +171,10 @@ export class Authentication {
     );
     if (!outcome.ok)
       return { ok: false, failure: failedToAuthenticate(shownName(credentials), outcome.failure) };
-    this.#token = tokenOf(outcome.value.token);
-    return { ok: true, value: this.#token };
+    const token = createTokenInterceptor(outcome.value.token);
+    this.#issuedBy.set(connection, token);
+    this.#latestToken = token;
+    return { ok: true, value: token };
   }
 }
 
@@ -163,11 +192,12 @@ function failedToAuthenticate(username: string, failure: Failure): Failure {
 }
 
 /** A token of this user would help; a right that the user lacks is not to be had. */
-function curable(failure: Failure, token: Interceptor | null): boolean {
+function needsLogin(failure: Failure, token: Interceptor | null): boolean {
   switch (failure.words) {
     case 'user name is empty':
     case 'invalid auth token':
     case 'revision of auth store is old':
+    case 'auth: revision in header is old':
       return true;
     // Without a token etcd takes the client certificate's common name for the user's.
     case 'user name not found':
@@ -178,20 +208,13 @@ function curable(failure: Failure, token: Interceptor | null): boolean {
   }
 }
 
-/** Puts a token into requests. grpc-js' own call credentials are for TLS only, which etcd does not insist on. */
-function tokenOf(value: string): Interceptor {
-  return (options, nextCall) => {
-    const call = nextCall(options);
-    const start = call.start.bind(call);
-    // Not call.start = …: a function assigned like that outlives its request (session.ts).
-    Object.assign<typeof call, Pick<typeof call, 'start'>>(call, {
-      start: (metadata, listener) => {
-        metadata.set('token', value);
-        start(metadata, listener);
+/** Adds a token to requests. grpc-js' own call credentials need TLS, which etcd does not. */
+function createTokenInterceptor(token: string): Interceptor {
+  return (options, nextCall) =>
+    new InterceptingCall(nextCall(options), {
+      start(metadata, listener, next) {
+        metadata.set('token', token);
+        next(metadata, listener);
       },
     });
-    // Typed as grpc-js' own class, of which it uses nothing but the interface.
-    // oxlint-disable-next-line typescript/no-unsafe-type-assertion
-    return call as ReturnType<Interceptor>;
-  };
 }

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { InterceptingCall } from '@grpc/grpc-js';
 import type { Etcd3 } from 'etcd3';
 import type { Clock } from '../sharing/clock.ts';
 import { failureOf, failureOfLookUp, TIMED_OUT, type Failure, type Outcome } from './failure.ts';
@@ -40,6 +41,7 @@ export interface ConnectionContext {
 
 // One lost connection, and others that broke while it was replaced.
 const ATTEMPTS = 4;
+const INVALID_TOKEN = 'invalid auth token';
 
 /**
  * Asks one member over one connection that is kept, and made anew after any request that was lost
@@ -114,7 +116,8 @@ export class MemberConnection {
     const { clock, observer } = this.#context;
     const startMs = clock.now();
     if (startMs >= window.untilMs) return { ok: false, failure: TIMED_OUT };
-    const options = { deadline: window.deadline, interceptors: token === null ? [] : [token] };
+    const interceptors = token === null ? [reportInvalidToken] : [reportInvalidToken, token];
+    const options = { deadline: window.deadline, interceptors };
     let outcome: Outcome<T>;
     try {
       outcome = { ok: true, value: await session.run((client) => request.send(client, options)) };
@@ -163,6 +166,22 @@ export class MemberConnection {
     }
   }
 }
+
+/**
+ * Takes the prefix off etcd's `etcdserver: invalid auth token`. etcd3 recognizes the full text, and then repeats the
+ * call with the same token until the deadline, so that a healthy member would seem silent.
+ */
+const reportInvalidToken: Interceptor = (options, nextCall) =>
+  new InterceptingCall(nextCall(options), {
+    start(metadata, _listener, next) {
+      next(metadata, {
+        onReceiveStatus(status, report) {
+          const isInvalid = status.details.includes(INVALID_TOKEN);
+          report(isInvalid ? { ...status, details: INVALID_TOKEN } : status);
+        },
+      });
+    },
+  });
 
 function worthAnother(failure: Failure, session: Session, window: RequestWindow): boolean {
   // Not after a timeout: there is no time left.

@@ -1,0 +1,75 @@
+import { afterAll, beforeAll, expect, inject, it } from 'vitest';
+import { claimOf, CLAIMS } from '../harness/claims.ts';
+import { GuardedCluster } from '../harness/guarded-cluster.ts';
+import { loginEtcd } from '../harness/login-etcd.ts';
+import { StatefulEtcd } from '../harness/stateful-etcd.ts';
+import { until } from '../harness/until.ts';
+
+const ROOT = { username: 'root', password: 'root-secret' };
+const DENIED = 'admission webhook "claims.etcd-guard.io" denied the request: ';
+
+let cluster: GuardedCluster;
+let db: StatefulEtcd;
+
+beforeAll(async () => {
+  cluster = await GuardedCluster.start(inject('program'));
+  const { api } = cluster;
+  await cluster.registerFrom('60-webhook.yaml');
+  const metadata = { name: 'db-login', namespace: 'default' };
+  const rbac = 'rbac.authorization.k8s.io';
+  await api.apply(
+    { apiVersion: 'v1', kind: 'Secret', metadata, stringData: ROOT },
+    {
+      apiVersion: `${rbac}/v1`,
+      kind: 'Role',
+      metadata,
+      rules: [{ apiGroups: [''], resources: ['secrets'], verbs: ['get'] }],
+    },
+    {
+      apiVersion: `${rbac}/v1`,
+      kind: 'RoleBinding',
+      metadata,
+      roleRef: { apiGroup: rbac, kind: 'Role', name: metadata.name },
+      subjects: [{ kind: 'ServiceAccount', namespace: 'etcd-guard', name: 'etcd-guard' }],
+    },
+  );
+  db = await StatefulEtcd.start(api, {
+    name: 'db',
+    firstHost: 237,
+    claims: true,
+    etcd: { binaries: await loginEtcd(), auth: ROOT, args: ['--bcrypt-cost=4'] },
+    guard: { members: { auth: { secretName: metadata.name } } },
+  });
+  await api.startControllerManager(['statefulset']);
+  await db.apply();
+}, 300_000);
+
+afterAll(async () => {
+  await db?.stop();
+  await cluster?.stop();
+});
+
+/** Returns the API server's error for a dry run, or 'allowed'. */
+function tryDelete(path: string): Promise<string> {
+  return cluster.api.admin.delete(path, { dryRun: ['All'] }).then(() => 'allowed', String);
+}
+
+it("keeps the claim of a healthy member that has forgotten the guard's token", async () => {
+  const [{ name = '', id = '' } = {}] = await db.etcd.followers();
+  const claim = `${CLAIMS}/${claimOf(name)}`;
+  const isDeniedAsHealthy = async () => (await tryDelete(claim)).includes(`member remove ${id}`);
+  await until('claims are judged', isDeniedAsHealthy);
+  // Both replicas have logged in, since both have reviewed it.
+  await until('each replica has denied it', async () => {
+    await tryDelete(claim);
+    return cluster.replicas.every(({ log }) => log.some(({ msg }) => msg === 'decided'));
+  });
+  await db.etcd.restartMember(name);
+  await db.etcd.waitHealthy();
+
+  expect(await tryDelete(claim)).toContain(DENIED);
+  // The guard counts on the restarted member again, so a rollout goes on.
+  const [other] = (await db.etcd.followers()).filter((member) => member.name !== name);
+  const pod = `/api/v1/namespaces/default/pods/${other?.name}`;
+  await until('another follower may go', async () => (await tryDelete(pod)) === 'allowed');
+}, 120_000);
