@@ -14,23 +14,23 @@ type Credentials = NonNullable<ConnectionSettings['auth']>;
 
 export type Requester = Pick<MemberConnection, 'request'>;
 
-// Checking a password takes etcd 0.1 s of its processor, and a write that needs the quorum.
+// A login costs etcd 0.1 s of CPU time and a write, which needs a quorum.
 const AUTHENTICATE_MS = 5000;
-// With the token at hand, then with a new one, then with one that this member issued itself.
+// First with the cached token, then with a newer one, then with one that this member issued itself.
 const ATTEMPTS = 3;
-// Learners take the tokens that voters issue, but refuse logins.
+// Learners accept the tokens that voters issue, but reject logins.
 const NO_LOGIN_HERE = 'rpc not supported for learner';
 
 /**
- * Sends requests that some versions of etcd want a user for. Authenticating is a write, which a
- * cluster without quorum cannot serve, while most versions give their status without one: so it is done
- * only when a member has refused without it. etcd3's own way uses a channel without our options.
+ * Sends requests for which some versions of etcd require a user. It logs in only after a member has rejected a
+ * request: a login is a write, which needs a quorum, while many versions answer Status without one. etcd3's own login
+ * is not used, because it opens a channel without our options.
  */
 export class Authentication {
   readonly #credentials: Credentials | null;
   readonly #clock: Clock;
   readonly #running = new Map<Requester, Promise<Outcome<Interceptor>>>();
-  /** The member of each request that is under way. */
+  /** The connection of each request in flight. A learner borrows a token from one of them. */
   readonly #asked: Requester[] = [];
   /** The token that each member issued last. While a JWT key is rolled out, members reject each other's. */
   readonly #issuedBy = new WeakMap<Requester, Interceptor>();
@@ -44,7 +44,10 @@ export class Authentication {
     this.#clock = clock;
   }
 
-  /** Tells onRefusal of a refusal that it tries to overcome: the member did answer, if only that. */
+  /**
+   * Sends the request, and logs in if necessary. Calls `onRefusal` before each retry, so that the caller knows that
+   * the member has answered even if the retry times out.
+   */
   async request<T>(
     connection: Requester,
     request: MemberRequest<T>,
@@ -144,7 +147,7 @@ export class Authentication {
     return Promise.any(logIns).catch(() => issued);
   }
 
-  /** Logs in, once at a time for each member: one that cannot authenticate must not hold up the others. */
+  /** Logs in, or joins the login in flight at this member. A hung login does not delay those at other members. */
   #logIn(connection: Requester, credentials: Credentials): Promise<Outcome<Interceptor>> {
     const running = this.#running.get(connection);
     if (running !== undefined) return running;
@@ -182,7 +185,7 @@ function shownName({ username, shownAs = username }: Credentials): string {
   return shownAs;
 }
 
-/** etcd had answered before it was asked to authenticate: whatever went wrong then, it is not silent. */
+/** Builds the failure of a login. It is always `refused`, never silence: the member has just answered a request. */
 function failedToAuthenticate(username: string, failure: Failure): Failure {
   return {
     kind: 'refused',
@@ -191,7 +194,7 @@ function failedToAuthenticate(username: string, failure: Failure): Failure {
   };
 }
 
-/** A token of this user would help; a right that the user lacks is not to be had. */
+/** True if a new token could overcome the failure. */
 function needsLogin(failure: Failure, token: Interceptor | null): boolean {
   switch (failure.words) {
     case 'user name is empty':
@@ -199,7 +202,7 @@ function needsLogin(failure: Failure, token: Interceptor | null): boolean {
     case 'revision of auth store is old':
     case 'auth: revision in header is old':
       return true;
-    // Without a token etcd takes the client certificate's common name for the user's.
+    // Without a token, etcd uses the client certificate's common name as the user name.
     case 'user name not found':
     case 'permission denied':
       return token === null;

@@ -17,31 +17,31 @@ import {
 import { askProof, askStatus, type Question } from './questions.ts';
 import { SingleFlight } from './single-flight.ts';
 
-/** What tests and commands change. */
+/** Overrides for tests and for the command line. */
 export interface ConnectOptions {
   readonly clock?: Clock;
   /** Rejects unless the host resolves. */
   readonly lookup?: (host: string) => Promise<unknown>;
-  /** Of a command: its connections are kept however many they are. */
+  /** Keeps idle connections open without a limit. For short-lived commands. */
   readonly keepsAll?: true;
 }
 
 const IDLE_MS = 5 * 60_000;
-// All clusters share these two: what is scarce is the memory and the processor of this process. A connection takes
-// some 100 KB; and of hundreds of rounds at once, all would hear their members too late.
+// All clusters share the pool and the semaphore, which limit this process's memory and CPU use. A connection takes
+// about 100 KB, and hundreds of concurrent rounds would all time out.
 const POOL: IdlePool = { idle: new Set(), most: 256 };
 const ROUND_SLOTS = new Semaphore(32);
-// The leader keeps the request's deadline as well, and may say before us that it has passed.
+// The leader enforces the request's deadline too, and may report the timeout before we notice it.
 const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
 
-/** Opens nothing yet: connections are made by the first request to a member. */
+/** Creates a client for one etcd cluster. Each connection is opened by the first request to its member. */
 export function connectEtcd(
   { tls, auth }: ConnectionSettings,
   observer: EtcdRequestObserver,
   { clock = systemClock, lookup = lookUpName, keepsAll }: ConnectOptions = {},
 ): EtcdCluster {
   const lookUps = new Map<string, Promise<unknown>>();
-  /** One that hangs holds one of libuv's few threads, however many members go by that name. */
+  /** Shares concurrent look-ups of a host, because each hung look-up occupies one of libuv's few threads. */
   const lookUpOnce = (host: string): Promise<unknown> => {
     const running = lookUps.get(host) ?? lookup(host).finally(() => lookUps.delete(host));
     lookUps.set(host, running);
@@ -73,7 +73,7 @@ export function connectEtcd(
     return new Map(await Promise.all(answers).finally(cancel));
   }
 
-  /** Calls share a round when they name the same time, and the same endpoints in the same order. */
+  /** Wraps a query so that concurrent calls with the same timeout and endpoints (in order) share one round. */
   function asking<A>(question: Question<A>) {
     const flights = new SingleFlight<ReadonlyMap<string, A>>(ROUND_SLOTS, clock);
     return (
@@ -93,9 +93,9 @@ export function connectEtcd(
       if (address === null) {
         throw new EtcdRequestError('unreachable', `MoveLeader: ${leader.pod} has no address yet`);
       }
-      // Nothing is sent twice: the first may have moved the leadership already.
+      // `sinceMs: 0` disables the retry after a lost connection: the first request may have moved the leadership.
       const window = { ...requestWindow(clock, clock.now() + withinMs), sinceMs: 0 };
-      // grpc-js keeps deadlines, but a name that is being looked up has none.
+      // grpc-js enforces the deadline of the call, but the DNS look-up before it has none.
       const { promise: timeout, resolve } = Promise.withResolvers<Outcome<never>>();
       const cancel = clock.after(withinMs, () => resolve({ ok: false, failure: TIMED_OUT }));
       const request: MemberRequest<unknown> = {

@@ -2,20 +2,20 @@ import { CONNECTION_REFUSED } from '../decision/situation.ts';
 import { shortLine } from '../text/plain.ts';
 import { messageOf } from '../text/error.ts';
 
-/** The longest text that is taken over from a member. */
+/** The maximum length of an error text from a member. */
 const LONGEST = 200;
 
-/** Why a request to a member brought no answer of the kind that was asked for. */
+/** Describes why a request to a member failed. */
 export interface Failure {
   /** Only `timeout` and `unreachable` mean that nothing answered. */
   readonly kind: 'timeout' | 'unreachable' | 'refused';
-  /** For an operator; etcd's own words without their `etcdserver: `. */
+  /** The message for an operator. Messages of etcd have no `etcdserver: ` prefix. */
   readonly words: string;
-  /** What it says about the connection that the request was sent over. */
+  /** The state of the connection that the request used. */
   readonly connection: 'fine' | 'lost' | 'not-tried';
 }
 
-/** What a request brought; nothing in `src/etcd` throws because of a member. */
+/** The result of a request. `src/etcd` returns a member's failures instead of throwing them. */
 export type Outcome<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly failure: Failure };
 
@@ -39,11 +39,11 @@ const UNREACHABLE: readonly (readonly [RegExp, string])[] = [
   [/EHOSTUNREACH|ENETUNREACH|EHOSTDOWN/, 'no route to it'],
   [/ENOTFOUND|EAI_AGAIN|ENODATA|Name resolution failed/, 'name does not resolve'],
   [/^Connection dropped/, 'connection lost'],
-  // Sidecars answer for a member that does not run.
+  // A sidecar proxy answers like this when its member is not running.
   [/^upstream connect error.*connection failure|connection refused/i, 'no answer behind its proxy'],
 ];
 
-// Closed on our side, or (null) found to be failing by a channel that did not see the reason.
+// The channel was closed on our side, or is failing without a recorded cause ("Last error: null").
 const NOT_TRIED =
   /^(?:Channel closed before call started|The channel has been closed|No connection established\. Last error: null)/;
 
@@ -57,7 +57,7 @@ const PROTOCOL: readonly (readonly [RegExp, string])[] = [
   [/^Protocol error/, 'it does not speak gRPC'],
 ];
 
-/** Reads what etcd3 threw; what is not recognised counts as an answer, since silence can help to allow. */
+/** Classifies an error from etcd3. Unknown errors count as answers, because silence can lead to an allow. */
 export function failureOf(error: unknown): Failure {
   const { code, details } = grpcError(error);
   const own = /^etcdserver: (?<words>.*)$/s.exec(details)?.groups?.['words'];
@@ -81,7 +81,7 @@ function unresolved(words: string): Failure {
   return { kind: 'unreachable', words, connection: 'lost' };
 }
 
-/** etcd3 keeps of a gRPC error only its text: code, name of the code, details. */
+/** Extracts the gRPC code and details from the message, which is all that etcd3 keeps of the error. */
 function grpcError(error: unknown): { readonly code: string; readonly details: string } {
   const message = messageOf(error);
   const groups = GRPC_ERROR.exec(message)?.groups;
@@ -89,7 +89,7 @@ function grpcError(error: unknown): { readonly code: string; readonly details: s
 }
 
 function transportFailure(code: string, cause: string): Failure {
-  // 1 CANCELLED, 13 INTERNAL, 14 UNAVAILABLE: what grpc-js makes of a connection that broke.
+  // grpc-js reports a broken connection as 1 CANCELLED, 13 INTERNAL or 14 UNAVAILABLE.
   const connection = ['1', '13', '14'].includes(code) ? 'lost' : 'fine';
   if (connection === 'lost') {
     const unreachable = UNREACHABLE.find(([pattern]) => pattern.test(cause));

@@ -3,18 +3,18 @@ import { memberIdFromDecimal, type MemberId } from '../decision/member-id.ts';
 import type { ListedMember, ProofAnswer, StatusAnswer } from '../decision/situation.ts';
 import type { Failure } from './failure.ts';
 
-/** What a Status that names no member counts as. */
+/** The failure for a Status response without a member id. */
 export const WITHOUT_ID: Failure = {
   kind: 'refused',
   words: 'it answers Status without a member id',
   connection: 'fine',
 };
 
-// No etcd is as large, and looking through such a list would keep everybody else waiting.
+// No real cluster is this large, and processing a longer list would block the event loop.
 const MAX_MEMBERS = 100;
 const MAX_ID = 2n ** 64n - 1n;
 
-/** Reads a Status, which has no list yet; null from something without a member id. */
+/** Parses a Status response, leaving `list` null. Returns null if the member id or cluster id is missing. */
 export function statusIn(status: IStatusResponse): StatusAnswer | null {
   const identity = identityIn(status);
   if (identity === null) return null;
@@ -31,9 +31,9 @@ export function statusIn(status: IStatusResponse): StatusAnswer | null {
   };
 }
 
-/** Who a Status comes from, and whom it names; null from something without a member id. */
+/** Returns the member, cluster and leader ids of a Status response, or null if one of the first two is missing. */
 export function identityIn(status: IStatusResponse): ProofAnswer['after'] {
-  // Typed as always there, but an answer without it is read all the same.
+  // The type says that the header is always present, but a response can omit it.
   const header: IStatusResponse['header'] | null = status.header;
   if (header === null) return null;
   const id = idOf(header.member_id);
@@ -42,7 +42,7 @@ export function identityIn(status: IStatusResponse): ProofAnswer['after'] {
   return { id, clusterId, leader: idOf(status.leader) };
 }
 
-/** Reads a member list; null for what no etcd gives: a member without an id, one id twice, more members than any has. */
+/** Parses a member list. Returns null if an id is missing or duplicated, or if the list is implausibly long. */
 export function listIn(members: readonly IMember[]): readonly ListedMember[] | null {
   if (members.length > MAX_MEMBERS) return null;
   const list = members.flatMap((member) => {
@@ -54,7 +54,7 @@ export function listIn(members: readonly IMember[]): readonly ListedMember[] | n
   return ids.size === members.length ? list : null;
 }
 
-/** Finds the members with an alarm in the server's text, where some versions put two spaces between the fields. */
+/** Returns the members that have this alarm. Some etcd versions put two spaces between the fields of the text. */
 function alarmed(errors: readonly string[], alarm: string): readonly MemberId[] {
   return errors.flatMap((error) => {
     const match = /memberID:(?<id>\d{1,20})\s+alarm:(?<alarm>\w+)/.exec(error)?.groups;
@@ -63,20 +63,20 @@ function alarmed(errors: readonly string[], alarm: string): readonly MemberId[] 
   });
 }
 
-/** Reads an id; null too for more digits than an id has, as a text may have them. */
+/** Parses a decimal id. Returns null if it is 0 or exceeds 64 bits, which an id in an alarm text can. */
 function idOf(decimal: string): MemberId | null {
   return BigInt(decimal) > MAX_ID ? null : memberIdFromDecimal(decimal);
 }
 
 /**
- * Status has the applied index from 3.4 on. There a 0 is true of a member that has only just
- * joined, which lags; before 3.4 it means nothing, and the committed index has to do.
+ * True if Status reports the applied index, as it does from etcd 3.4 on. There, 0 means that the member has just
+ * joined and lags. Older versions always send 0, so the committed index is used instead.
  */
 function reportsAppliedIndex(version: string): boolean {
   return !/^3\.[0-3]\./.test(version);
 }
 
-/** A host may have quotes and dollars in it, which a shell would heed. */
+/** URLs that are safe in a suggested shell command. A valid host can contain quotes and dollar signs. */
 const PLAIN_URL = /^https?:\/\/[\w.:[\]-]+$/;
 
 function listedMember(id: MemberId, member: IMember): ListedMember {
@@ -95,7 +95,7 @@ function listedMember(id: MemberId, member: IMember): ListedMember {
   };
 }
 
-/** Anything but http and https (unix sockets) names no host; what does not parse is left out. */
+/** Returns the valid http and https URLs. Others, such as unix sockets, have no host. */
 function parsedUrls(urls: readonly string[]): readonly URL[] {
   return urls.flatMap((text) => {
     const url = URL.parse(text);
@@ -103,7 +103,7 @@ function parsedUrls(urls: readonly string[]): readonly URL[] {
   });
 }
 
-/** URL hides the port that is its scheme's default. */
+/** Returns the port. `URL.port` is empty for the default port of the scheme. */
 function portOf(url: URL): string {
   if (url.port !== '') return url.port;
   return url.protocol === 'https:' ? '443' : '80';

@@ -7,22 +7,22 @@ import type { EtcdMethod, EtcdRequestObserver, TlsSettings } from './port.ts';
 import { clientOptions, hostOf, Session, type MemberTarget } from './session.ts';
 import { messageOf } from '../text/error.ts';
 
-/** What grpc-js takes with each call; etcd3 does not export the type. */
+/** The options of a grpc-js call. etcd3 does not export the type. */
 type CallOptions = NonNullable<Parameters<Etcd3['maintenance']['status']>[0]>;
 export type Interceptor = NonNullable<CallOptions['interceptors']>[number];
 
-/** One kind of request; a method that the observer is not told about is null. */
+/** One kind of request to a member. Requests whose `method` is null are not reported to the observer. */
 export interface MemberRequest<T> {
   readonly method: EtcdMethod | null;
   send(client: Etcd3, options: CallOptions): Promise<T>;
 }
 
-/** The time that a request has, and which connections count as fresh to it. */
+/** The start and the deadline of a request. */
 export interface RequestWindow {
-  /** A connection opened since then is not tried twice. */
+  /** The start. A request that fails on a connection opened after it is not retried. */
   readonly sinceMs: number;
   readonly untilMs: number;
-  /** untilMs on the wall clock, as grpc-js wants it. */
+  /** `untilMs` as wall-clock time, which grpc-js requires. */
   readonly deadline: number;
 }
 
@@ -39,13 +39,13 @@ export interface ConnectionContext {
   readonly lookup: (host: string) => Promise<unknown>;
 }
 
-// One lost connection, and others that broke while it was replaced.
+// Allows for one lost connection, and for others that break while it is being replaced.
 const ATTEMPTS = 4;
 const INVALID_TOKEN = 'invalid auth token';
 
 /**
- * Asks one member over one connection that is kept, and made anew after any request that was lost
- * on it: grpc-js' own reconnecting backs off, and would make a member that is up again look down.
+ * A persistent connection to one member. It is replaced whenever a request is lost on it, because grpc-js reconnects
+ * with a backoff, which would make a restarted member seem to be down.
  */
 export class MemberConnection {
   readonly #target: MemberTarget;
@@ -59,15 +59,12 @@ export class MemberConnection {
     this.#context = context;
   }
 
-  /** Its name is being looked up, so nothing has been sent. */
+  /** True while the host name is being looked up, in which case nothing has been sent yet. */
   get resolving(): boolean {
     return this.#opening !== null;
   }
 
-  /**
-   * Sends a request, with the token if one is given. Never rejects; may outlive the window only while a name is
-   * being looked up.
-   */
+  /** Sends a request, with the token if there is one. Never rejects. Only a DNS look-up can outlast the deadline. */
   async request<T>(
     request: MemberRequest<T>,
     window: RequestWindow,
@@ -78,13 +75,13 @@ export class MemberConnection {
     return outcome;
   }
 
-  /** Lets running requests end; no connection stays open after them. */
+  /** Closes the connection once the requests in flight have ended. */
   close(): void {
     this.#closed = true;
     this.discard();
   }
 
-  /** Forgets the present connection, so that the next request makes a new one. */
+  /** Drops the current connection, so that the next request opens a new one. */
   discard(): void {
     const session = this.#session;
     this.#session = null;
@@ -132,8 +129,8 @@ export class MemberConnection {
   }
 
   /**
-   * A name is looked up before grpc-js does it: one look-up at a time, whose failure is known by
-   * its code, and whose hanging occupies one thread of the pool rather than one more each round.
+   * Opens a session. It resolves the host name before grpc-js does, so that a failure has an error code, and so that a
+   * hung look-up occupies only one libuv thread instead of another one in each round.
    */
   #open(): Promise<Session | Failure> {
     const host = hostOf(this.#target.address);
@@ -184,7 +181,7 @@ const reportInvalidToken: Interceptor = (options, nextCall) =>
   });
 
 function worthAnother(failure: Failure, session: Session, window: RequestWindow): boolean {
-  // Not after a timeout: there is no time left.
+  // After a timeout there is no time left for a retry.
   if (failure.kind === 'timeout') return false;
   return failure.connection === 'not-tried' || session.openedAtMs < window.sinceMs;
 }

@@ -10,13 +10,13 @@ interface KeptConnection {
   cancelTimer: () => void;
 }
 
-/** The idle connections of all clusters, least recently used first, and how many of them are kept. */
+/** The idle connections of all clusters, least recently used first, and their maximum number. */
 export interface IdlePool {
   readonly idle: Set<KeptConnection>;
   readonly most: number;
 }
 
-/** The connections of one cluster by address: opened on first use, closed when they have been idle for long. */
+/** The connections of one cluster, by address. Each is opened on first use and closed after an idle timeout. */
 export class MemberConnections {
   readonly #context: ConnectionContext;
   readonly #pool: IdlePool;
@@ -28,7 +28,7 @@ export class MemberConnections {
     this.#pool = pool;
   }
 
-  /** Lends the connection to `work`, and keeps it for at least `keepMs` from now while the pool has room. */
+  /** Runs `work` with the member's connection, which then stays open for at least `keepMs` unless the pool is full. */
   async use<T>(
     { pod, address, dnsNames = [] }: MemberEndpoint & { readonly address: string },
     keepMs: number,

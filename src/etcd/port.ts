@@ -3,19 +3,19 @@ import type { Answer, ProofAnswer } from '../decision/situation.ts';
 
 export interface MemberEndpoint {
   readonly pod: string;
-  /** host:port, or null while the pod has no address: it is silent then. */
+  /** host:port, or null if the pod has no address yet. The member then counts as silent. */
   readonly address: string | null;
-  /** In DNS: its certificate may have one of them instead of the address. Absent: none are known. */
+  /** The pod's DNS names, if known. Its certificate may have one of them instead of the address. */
   readonly dnsNames?: readonly string[];
 }
 
-/** How to reach the members of one cluster; file contents, already read. */
+/** The TLS settings and credentials for one cluster. They hold contents, not file names. */
 export interface ConnectionSettings {
   readonly tls: TlsSettings | null;
   readonly auth: {
     readonly username: string;
     readonly password: string;
-    /** What messages have in place of the name, where that must not be shown. */
+    /** Replaces the user name in messages if that must stay secret. */
     readonly shownAs?: string;
   } | null;
 }
@@ -25,30 +25,30 @@ export interface TlsSettings {
   readonly ca: Buffer | null;
   readonly cert: Buffer | null;
   readonly key: Buffer | null;
-  /** `{pod}` stands for the pod's name; null: a name of the endpoint in DNS, or the host of its address. */
+  /** `{pod}` stands for the pod's name. If null, the endpoint's DNS names and the host of its address are accepted. */
   readonly serverName: string | null;
   /** Any certificate is accepted. */
   readonly insecureSkipVerify?: boolean;
 }
 
 export interface RoundOptions {
-  /** Milliseconds from now for which the connections stay open at least; absent: as for reviews. */
+  /** The minimum time for which the connections stay open. Defaults to the idle timeout of reviews. */
   readonly keepMs?: number;
 }
 
 /**
- * Spares a watched status a new connection for each look, also where a silent member is waited for: two
- * seconds, and one until the next look.
+ * Keeps a connection open between two polls of a watched status: up to two seconds of waiting for a silent member, and
+ * one second until the next poll.
  */
 export const UNTIL_NEXT_LOOK_MS = 3_500;
 
-/** What the guard asks of one etcd cluster. No method rejects because of a member that fails. */
+/** The client for one etcd cluster. `ask` and `prove` return a member's failure as its answer and do not reject. */
 export interface EtcdCluster {
   /**
-   * Status and MemberList of every endpoint, side by side. Calls that wait at the same time and
-   * name the same endpoints share one round; a round that began before the call never answers it.
-   * A member that has not answered `withinMs` after the round began is silent. The round may have to
-   * wait for others first, so a caller with a deadline keeps it itself.
+   * Sends Status and MemberList to all endpoints concurrently. Calls that are waiting with the same endpoints share
+   * one round, but a call never gets the result of a round that began before it. A member that has not answered
+   * `withinMs` after the round began is silent. The round may first have to wait for other rounds, so callers must
+   * enforce their own deadlines.
    */
   ask(
     endpoints: readonly MemberEndpoint[],
@@ -56,20 +56,20 @@ export interface EtcdCluster {
     options?: RoundOptions,
   ): Promise<ReadonlyMap<string, Answer>>;
 
-  /** A linearizable read served by each endpoint itself, then its Status. Shared like `ask`. */
+  /** Has each endpoint serve a linearizable read, and then asks for its Status. Rounds are shared as in `ask`. */
   prove(
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
   ): Promise<ReadonlyMap<string, ProofAnswer>>;
 
-  /** Moves leadership, by a request to the leader's own endpoint; rejects with an EtcdRequestError. */
+  /** Asks the leader to transfer the leadership. Rejects with an EtcdRequestError. */
   moveLeader(leader: MemberEndpoint, to: MemberId, withinMs: number): Promise<void>;
 
-  /** Lets running requests end, then closes all connections. */
+  /** Closes all connections once the requests in flight have ended. */
   close(): void;
 }
 
-/** A request to etcd that failed, in words fit for an operator. */
+/** A failed request to etcd. The message is meant for an operator. */
 export class EtcdRequestError extends Error {
   override readonly name = 'EtcdRequestError';
   readonly code: 'timeout' | 'unreachable' | 'refused';
@@ -83,7 +83,7 @@ export class EtcdRequestError extends Error {
 /** The requests that `etcdguard_etcd_request_duration_seconds` counts. */
 export type EtcdMethod = 'Status' | 'MemberList' | 'Range' | 'MoveLeader' | 'Alarm';
 
-/** Hears of every request to etcd, once it has ended. */
+/** Is notified when a request to etcd has ended. */
 export interface EtcdRequestObserver {
   etcdRequest(
     method: EtcdMethod,

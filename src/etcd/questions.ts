@@ -11,19 +11,19 @@ import { noAnswerWithin, type Failure, type Outcome } from './failure.ts';
 import { identityIn, listIn, statusIn, WITHOUT_ID } from './member-answer.ts';
 import type { MemberRequest, MemberConnection, RequestWindow } from './member-connection.ts';
 
-/** Answered by the member alone, whether or not there is a quorum. */
+/** The member answers Status locally, with or without a quorum. */
 export const STATUS: MemberRequest<IStatusResponse> = {
   method: 'Status',
   send: (client, options) => client.maintenance.status(options),
 };
 
-/** The member's own list: from 3.5 on a linearizable one could be had, which needs a quorum. */
+/** Reads the member's local list. The linearizable variant of etcd 3.5 and later would need a quorum. */
 const MEMBER_LIST: MemberRequest<readonly IMember[]> = {
   method: 'MemberList',
   send: async (client, options) => (await client.cluster.memberList({}, options)).members,
 };
 
-// Counts a key that need not exist, so that nothing of the data is read.
+// Only counts a key, which need not exist, so that no user data is read.
 const READ = { key: Buffer.from('etcd-guard'), count_only: true, limit: 1 };
 
 /** A linearizable read: the member has to confirm its read index with a quorum. */
@@ -34,35 +34,35 @@ export const LINEARIZABLE_READ: MemberRequest<IRangeResponse> = {
 
 type Connection = Pick<MemberConnection, 'request' | 'resolving' | 'discard'>;
 
-/** What the members of one round have in common. */
+/** The state that all requests of one round share. */
 export interface RoundContext {
   readonly authentication: Authentication;
   readonly window: RequestWindow;
-  /** The time that each member has, and what resolves when it has passed. */
+  /** The timeout for each member. `timeUp` resolves when it has expired. */
   readonly withinMs: number;
   readonly timeUp: Promise<void>;
 }
 
-/** Asks one member; `connection` is null while it has no address. */
+/** Queries one member. `connection` is null if the member has no address yet. */
 export type Question<A> = (connection: Connection | null, context: RoundContext) => Promise<A>;
 
 const NO_ADDRESS = 'no address yet';
 
-/** Whether the round's time is up before the member has said all. */
+/** Resolves to true if the round times out before the requests have ended. */
 function isLate(saying: Promise<unknown>, { timeUp }: RoundContext): Promise<boolean> {
   return Promise.race([saying.then(() => false), timeUp.then(() => true)]);
 }
 
-/** What a member has said so far. */
+/** The responses of a member so far. */
 interface Said {
-  /** Still without its list. */
+  /** The Status response, whose `list` is still null. */
   status?: Outcome<StatusAnswer>;
   list?: Outcome<readonly ListedMember[] | null>;
-  /** It refused, and the request is being tried again. */
+  /** Set if the member rejected a request that is now being retried. */
   refusal?: Failure;
 }
 
-/** Asks for Status and MemberList side by side. Answers are read as they come, while others are still waited for. */
+/** Sends Status and MemberList concurrently, and parses each response as soon as it arrives. */
 export const askStatus: Question<Answer> = async (connection, context) => {
   if (connection === null) return { kind: 'silent', cause: NO_ADDRESS };
   const { authentication, window, withinMs } = context;
@@ -75,12 +75,12 @@ export const askStatus: Question<Answer> = async (connection, context) => {
       (one) => (said.list = one.ok ? { ok: true, value: listIn(one.value) } : one),
     ),
   ]);
-  // Its requests end at this moment too, but the next round must not be sent over the same connection.
+  // The requests time out now as well, but the next round must not reuse the hung connection.
   if ((await isLate(saying, context)) && said.status === undefined) connection.discard();
   return answerOf(said, connection, withinMs);
 };
 
-/** Makes the answer of whatever has come within that many milliseconds. */
+/** Builds the member's answer from the responses that arrived within the timeout. */
 function answerOf(said: Said, connection: Connection, withinMs: number): Answer {
   const { status, list } = said;
   if (status?.ok) return { ...status.value, list: list?.ok ? list.value : null };
@@ -96,7 +96,7 @@ function statusFrom(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswer> {
   return value === null ? { ok: false, failure: WITHOUT_ID } : { ok: true, value };
 }
 
-/** What it said beside its Status: a member that said anything is not silent. */
+/** Describes any response other than a Status, or returns null. A member that responded at all is not silent. */
 function heardOtherwise({ refusal, list }: Said): string | null {
   if (refusal !== undefined) return refusal.words;
   if (list?.ok) return list.value === null ? null : 'it told its member list';
@@ -120,7 +120,8 @@ export const askProof: Question<ProofAnswer> = async (connection, context) => {
   const { authentication, window, withinMs } = context;
   const said: { read?: Outcome<IRangeResponse>; status?: Outcome<IStatusResponse> } = {};
   const prove = async (): Promise<void> => {
-    // Without a token: none can have expired, and etcd's complaint comes after the read index.
+    // Sent without a token, so none can be rejected. etcd checks permissions only after it has confirmed the read
+    // index.
     said.read = await connection.request(LINEARIZABLE_READ, window, null);
     if (!served(said.read)) return;
     said.status = await authentication.request(connection, STATUS, window, () => undefined);
@@ -137,11 +138,11 @@ export const askProof: Question<ProofAnswer> = async (connection, context) => {
   return { served: true, after, cause: after === null ? WITHOUT_ID.words : null };
 };
 
-// etcd checks rights once the read index is confirmed; any other error may have come before.
+// Errors that etcd returns only after it has confirmed the read index. Any other error may have come before that.
 const AFTER_READ_INDEX: ReadonlySet<string> = new Set([
   'permission denied',
   'user name is empty',
-  // Users or roles were changed meanwhile; the second is how 3.4.0 to 3.4.18 and 3.5.0 and 3.5.1 say it.
+  // Users or roles changed during the read. etcd 3.4.0 to 3.4.18, 3.5.0 and 3.5.1 use the second message.
   'revision of auth store is old',
   'auth: revision in header is old',
 ]);

@@ -16,11 +16,11 @@ import type { Clock } from '../sharing/clock.ts';
 import type { TlsSettings } from './port.ts';
 
 /*
- * Takes the listeners off HTTP/2 requests that have ended, of all clients in this process; after
- * 'close' a stream emits nothing more. Else all that grpc-js hangs on a request, some 18 KB, stays until
- * the old generation is collected: V8 allocates a function there at once that is written where it is
- * assigned to a property (CheckAssigningFunctionLiteralToProperty of its parser), and each writable
- * stream of Node has such a one, `onwrite`, which holds the stream.
+ * Removes the listeners from closed HTTP/2 streams, for all clients in this process. That is safe, because a stream
+ * emits nothing after 'close'. Otherwise about 18 KB that grpc-js attaches to each request would stay in memory until
+ * the next major GC: V8 allocates a function literal that is assigned to a property directly in the old generation
+ * (CheckAssigningFunctionLiteralToProperty in its parser), and each writable stream of Node has such a function,
+ * `onwrite`, which references the stream.
  */
 subscribe('http2.client.stream.created', (message) => {
   if (typeof message !== 'object' || message === null || !('stream' in message)) return;
@@ -30,11 +30,11 @@ subscribe('http2.client.stream.created', (message) => {
 
 interface Sockets {
   readonly open: Set<Socket>;
-  /** Nothing is to stay open any more. */
+  /** True once the session is closed. Sockets that open later are destroyed. */
   over: boolean;
 }
 
-/** The sockets of the session on whose behalf the current code runs. */
+/** The sockets of the session that the current async context belongs to. */
 const socketsOfCurrent = new AsyncLocalStorage<Sockets>();
 
 subscribe('net.client.socket', (message) => {
@@ -45,17 +45,17 @@ subscribe('net.client.socket', (message) => {
   if (!(socket instanceof Socket)) return;
   sockets.open.add(socket);
   socket.once('close', () => sockets.open.delete(socket));
-  // A client that is slow to connect may do so after it was closed. Not at once: the socket is told
-  // to connect only after this, and that would bring it back to life.
+  // A slow client may connect after it was closed. Wait one tick: connect() is called right after this event, and
+  // would revive a destroyed socket.
   if (sockets.over) process.nextTick(() => socket.destroy());
 });
 
-// Long enough to say goodbye to a member that listens.
+// Enough time for a graceful HTTP/2 shutdown with a responsive member.
 const GRACE_MS = 1000;
 
 /**
- * A client of one member with the sockets it opened. grpc-js forgets a socket whose peer has
- * accepted the connection but is frozen: nothing but the peer would ever close it.
+ * An etcd3 client for one member, and the sockets that it has opened. They are tracked because grpc-js never closes a
+ * socket whose peer accepted the connection and then froze.
  */
 export class Session {
   readonly openedAtMs: number;
@@ -65,7 +65,7 @@ export class Session {
   #requests = 0;
   #retired = false;
 
-  /** Throws on TLS settings that cannot be used. */
+  /** Throws if the TLS settings are invalid. */
   constructor(options: IOptions, clock: Clock) {
     this.#client = new Etcd3(options);
     this.#clock = clock;
@@ -82,7 +82,7 @@ export class Session {
     }
   }
 
-  /** Closes it once its requests have ended: some may be allowed longer than the one that failed. */
+  /** Closes the session once its requests have ended. Some may have a later deadline than the one that failed. */
   retire(): void {
     if (this.#retired) return;
     this.#retired = true;
@@ -92,7 +92,7 @@ export class Session {
   #close(): void {
     const sockets = this.#sockets;
     this.#client.close();
-    // Holds nothing else until then: a client takes some 20 KB.
+    // The callback must not capture `this`, which would keep a client of about 20 KB alive.
     this.#clock.afterIdle(GRACE_MS, () => {
       sockets.over = true;
       for (const socket of sockets.open) socket.destroy();
@@ -100,10 +100,10 @@ export class Session {
   }
 }
 
-/** The last event of a stream; who listens to it as well is still told. */
+/** Handles a stream's 'close' event. The other listeners of this event are still called. */
 function release(this: Duplex): void {
   this.removeAllListeners();
-  // There is no other listener left.
+  // Without a listener, a late error would crash the process.
   this.on('error', () => undefined);
 }
 
@@ -111,26 +111,26 @@ function release(this: Duplex): void {
 export interface MemberTarget {
   /** host:port */
   readonly address: string;
-  /** null: one of its names in DNS, or the host of the address. */
+  /** The name that the certificate must have. If null, any of `dnsNames` or the host of the address will do. */
   readonly serverName: string | null;
   readonly dnsNames?: readonly string[];
 }
 
-/** Sent as the TLS server name where a member goes by its IP: RFC 6066 allows only names there. */
+/** The TLS server name (SNI) for members that are addressed by IP. RFC 6066 allows only host names there. */
 const NO_NAME = 'etcd-guard.invalid';
 
-/** Options for a client of one member, whose services share one TCP connection of its own. */
+/** Builds the options for a client of one member. All its gRPC services share one TCP connection. */
 export function clientOptions(target: MemberTarget, tls: TlsSettings | null): IOptions {
   const names = namesOf(target);
   const secure = tls === null ? null : secureChannel(names, tls);
   return {
     hosts: grpcTarget(target.address),
-    // By default it retries three times and then sends nothing for 5 s; every round must really ask.
+    // By default etcd3 retries three times and then sends nothing for 5 s, but every round must reach the member.
     faultHandling: { host: () => noop, global: noop },
     grpcOptions: {
       // Connections to etcd never go through the proxy that the environment names.
       'grpc.enable_http_proxy': 0,
-      // Spares a TXT look-up of the member's name.
+      // Avoids a DNS TXT look-up of the member's name.
       'grpc.service_config_disable_resolution': 1,
       'grpc.enable_channelz': 0,
       'grpc.initial_reconnect_backoff_ms': 100,
@@ -140,39 +140,39 @@ export function clientOptions(target: MemberTarget, tls: TlsSettings | null): IO
       ...(secure !== null && {
         'grpc.ssl_target_name_override': names.find((name) => isIP(name) === 0) ?? NO_NAME,
       }),
-      // etcd3's own credentials have no way to check anything but the name that is sent.
+      // etcd3's own credentials can check the certificate only against the server name that is sent.
       channelFactoryOverride: oneChannel(secure),
     },
   };
 }
 
-/** Gives the names that a certificate may have; an error tells of the last. */
+/** Returns the names that the member's certificate may have. A mismatch error mentions the last one. */
 function namesOf({ address, serverName, dnsNames = [] }: MemberTarget): readonly string[] {
   return serverName === null ? [...dnsNames, hostOf(address) ?? address] : [serverName];
 }
 
-/** The host of host:port, an IPv6 literal without its brackets. */
+/** Returns the host of `host:port`, without the brackets of an IPv6 address, or null if the address is malformed. */
 export function hostOf(address: string): string | null {
   const groups = /^(?:\[(?<v6>[^\]]+)\]|(?<host>[^:[\]]+)):\d{1,5}$/.exec(address)?.groups;
   return groups?.['v6'] ?? groups?.['host'] ?? null;
 }
 
 /**
- * Says that an IP is one. Otherwise grpc-js makes a resolver of names for each client, which costs a fifth
- * of connecting.
+ * Adds the `ipv4:` or `ipv6:` scheme to an IP address. Without it grpc-js creates a DNS resolver for each client,
+ * which is a fifth of the cost of connecting.
  */
 function grpcTarget(address: string): string {
   const version = isIP(hostOf(address) ?? '');
   return version === 0 ? address : `ipv${version}:${address}`;
 }
 
-/** Throws on settings that can't be used. */
+/** Creates TLS credentials. Throws if the settings are invalid. */
 function secureChannel(names: readonly string[], tls: TlsSettings): ChannelCredentials {
   const { ca, key, cert, insecureSkipVerify = false } = tls;
-  // Without a CA the member's certificate is checked as Node checks others.
+  // Without a CA, the member's certificate is checked against Node's default trust store.
   return credentials.createSsl(ca, key, cert, {
     ...(insecureSkipVerify && { rejectUnauthorized: false }),
-    // grpc-js would check the server name that is sent.
+    // By default grpc-js checks only the server name that is sent.
     checkServerIdentity: (_sent, certificate) => checkIdentities(names, certificate),
   });
 }
@@ -184,9 +184,9 @@ type ChannelFactory = (
 ) => Channel;
 
 /**
- * Gives all services of one etcd3 client the same channel, and so one TCP connection. grpc-js shares
- * connections by a pool of the whole process, which it searches for each new one and goes through at
- * each end: with a thousand clusters that costs more than connecting.
+ * Returns a factory that gives all services of an etcd3 client the same channel, and thus one TCP connection. grpc-js
+ * would share connections through a global pool, which it scans on every connect and close. With a thousand clusters
+ * that costs more than connecting.
  */
 export function oneChannel(secure: ChannelCredentials | null): ChannelFactory {
   let channel: SessionChannel | null = null;
@@ -201,7 +201,7 @@ export function oneChannel(secure: ChannelCredentials | null): ChannelFactory {
   };
 }
 
-/** A channel that each service may close: etcd3 asks for its state before, and closes all of them. */
+/** A channel that can be closed more than once. For each service, etcd3 reads the channel's state and closes it. */
 class SessionChannel extends Channel {
   #closed = false;
 

@@ -1,17 +1,17 @@
 import type { Clock } from '../sharing/clock.ts';
 import type { Semaphore } from '../sharing/semaphore.ts';
 
-/** A round that takes longer only waits for a member that hangs, and must not hold up others. */
+/** After this time a round is only waiting for a hung member, so it stops blocking other rounds. */
 const HOLD_MS = 250;
 
 /**
- * Runs one round at a time for each key, in one of the slots. Callers that come meanwhile share the next round: one
- * that began before their call could show etcd as it was before they read the ledger.
+ * Runs one round at a time for each key, limited by a semaphore. Callers that arrive during a round share the next
+ * one, because the running round could show etcd as it was before they read the ledger.
  */
 export class SingleFlight<T> {
   readonly #slots: Semaphore;
   readonly #clock: Clock;
-  /** By key: resolves when the running round makes way. */
+  /** By key: resolves when the running round stops blocking the next one. */
   readonly #running = new Map<string, Promise<void>>();
   /** By key: the round that has not begun yet. */
   readonly #next = new Map<string, Promise<T>>();
@@ -21,7 +21,7 @@ export class SingleFlight<T> {
     this.#clock = clock;
   }
 
-  /** Gives the result of the next round of that key, which is `round` unless another one is waiting already. */
+  /** Returns the result of the next round for the key. Uses `round` unless another round is already queued. */
   join(key: string, round: () => Promise<T>): Promise<T> {
     const next = this.#next.get(key) ?? this.#runNext(key, round);
     this.#next.set(key, next);

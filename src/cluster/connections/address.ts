@@ -1,4 +1,4 @@
-/** The host of `host:port`, `host`, `[v6]:port` or `[v6]`, lower case; null if it is none of these. */
+/** Returns the lower-case host of `host:port`, `host`, `[v6]:port` or `[v6]`, or null for any other text. */
 export function hostOf(address: string): string | null {
   const match = /^(?:\[(?<v6>[0-9a-fA-F:.]+)\]|(?<name>[^\s:/[\]]+))(?::(?<port>\d{1,5}))?$/.exec(
     address,
@@ -9,7 +9,7 @@ export function hostOf(address: string): string | null {
   return (v6 ?? name ?? '').toLowerCase();
 }
 
-/** The address in lower case, with this port where it names none. */
+/** Returns the address in lower case, and appends `port` if it has none. */
 export function withPort(address: string, port: number): string {
   const host = hostOf(address);
   if (host === null) return address;

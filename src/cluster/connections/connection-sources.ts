@@ -10,19 +10,22 @@ export interface Source {
   readonly kind: 'Secret' | 'ConfigMap' | 'NodeFiles';
   readonly name: string;
   readonly key: string;
-  /** What messages call the object: `Secret default/etcd-ca (spec.members.tls.ca)`. */
+  /** The object's name in messages, such as `Secret default/etcd-ca (spec.members.tls.ca)`. */
   readonly title: string;
 }
 
-/** What a guard names, read; each object once. */
+/** The contents of the objects that a guard references. */
 export interface Sources {
-  /** Gives the content; null: no such key, or an empty one. Throws an Unusable if the object can't be read. */
+  /**
+   * Returns the content, or null if the key is missing or empty. Throws an `Unusable` if the object is missing or
+   * unreadable.
+   */
   find(source: Source): Buffer | null;
-  /** Gives the content; throws an Unusable without the key, too. */
+  /** Like `find`, but also throws if the key is missing or empty. */
   require(source: Source): Buffer;
 }
 
-/** Says why there are no settings, in words that a refusal can repeat. */
+/** The connection settings can't be built. The message is safe to show in a denial. */
 export class Unusable extends Error {
   override readonly name = 'Unusable';
   /** True if the cause may go away by itself, such as a slow API server. */
@@ -41,7 +44,7 @@ export interface SourceReaders {
   readonly nodeFiles: ReadNodeFiles;
 }
 
-/** Reads each object once. One that is missing or can't be read is told of where it is used. */
+/** Reads each object once. A missing or unreadable object is reported only when its content is requested. */
 export async function readSources(
   { api, nodeFiles }: SourceReaders,
   namespace: string,
@@ -83,7 +86,7 @@ function listed(keys: readonly string[]): string {
   return `the keys ${others.toReversed().join(', ')} and ${last}`;
 }
 
-/** The right is named by what it is to; the API server's own words only repeat that. */
+/** Describes a failed read. For a 403 it says how to grant the permission, which the API server's message does not. */
 function whyNot({ code, message }: ApiError): string {
   if (code !== 'forbidden') return message;
   return 'no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)';
@@ -98,7 +101,10 @@ function dataOf(object: Json, { kind, key }: Source): Buffer | null {
 
 const MOST_KEYS = 8;
 
-/** Lists the keys that are not empty: mostly the wrong key is named, and the right one stands beside it. */
+/**
+ * Lists the non-empty keys for an error message. Usually the guard names the wrong key, and the right one is among
+ * them.
+ */
 function keysOf(object: Json): string {
   const data = { ...recordOf(object['data']), ...recordOf(object['binaryData']) };
   const keys = Object.keys(data).filter((key) => stringOf(data[key]) !== '');
@@ -107,17 +113,17 @@ function keysOf(object: Json): string {
   return ` (it has ${keys.slice(0, MOST_KEYS).join(', ')}${more})`;
 }
 
-/** Where the node has what its own etcd is reached with; named by who runs the guard, never by an EtcdGuard. */
+/** The paths of the node's etcd certificates. They come from the guard's flags, never from an EtcdGuard. */
 interface NodeFiles {
   readonly caFile: string;
   readonly certFile: string;
   readonly keyFile: string;
 }
 
-/** Reads them as a ConfigMap with the usual keys; rejects with an ApiError. */
+/** Reads the node's certificates into the shape of a ConfigMap with the standard keys. Rejects with an ApiError. */
 export type ReadNodeFiles = () => Promise<Json>;
 
-/** Reads the node's files at every call, so that renewed ones count at once. */
+/** Returns a reader that reads the files on every call, so that renewed certificates take effect at once. */
 export function nodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadNodeFiles {
   return async () => {
     const [ca, cert, key] = await Promise.all([caFile, certFile, keyFile].map(contentOf));
@@ -125,14 +131,14 @@ export function nodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadN
   };
 }
 
-/** Stands in for the node's files in commands, and in a guard that has none: it always rejects. */
+/** The reader for commands, and for a guard without the node's files. Always rejects. */
 export function noNodeFiles(): Promise<never> {
   const message =
     'only a guard that runs on the control plane has them (the component control-plane); commands ask it with --via=webhook';
   return Promise.reject(new ApiError('invalid', message));
 }
 
-/** What mostly is in the way; `etcd-guard init` knows where each distribution has its files. */
+/** The most likely cause of each error code. `etcd-guard init` knows the paths of each distribution. */
 const IN_THE_WAY: Readonly<Record<string, string>> = {
   ENOENT:
     "etcd's certificates are in another folder of the node than the guard's Deployment mounts",

@@ -14,7 +14,7 @@ import {
 } from './connection-sources.ts';
 import type { EtcdGuard, GuardSpec } from '../guards/guard-resource.ts';
 
-/** How to reach a guard's cluster now, or the words that say why that can't be told. */
+/** A client for a guard's cluster, or a message that says why there is none. */
 type EtcdConnection =
   | { readonly etcd: EtcdCluster; readonly fault?: never }
   | { readonly fault: string; readonly isTransient: boolean; readonly etcd?: never };
@@ -27,7 +27,7 @@ interface PooledConnection {
 
 const NOT_THERE = `spec.members.tls.fromNode is for EtcdGuards of the namespace ${CONTROL_PLANE_NAMESPACE} alone`;
 
-/** Else whoever may write an EtcdGuard could have any Secret of its namespace sent anywhere. */
+/** Otherwise anyone who can write an EtcdGuard could have any Secret of its namespace sent to any address. */
 const NO_PASSWORD =
   'no password is sent to spec.members.addresses while etcd-guard may read all Secrets (autoProtect.secrets): leave out the addresses, or use a client certificate';
 
@@ -35,8 +35,8 @@ const NO_PASSWORD =
 const FORGET_AFTER_MS = 15 * 60_000;
 
 /**
- * One connection a guard, by uid. The Secrets and ConfigMaps that it names are read at every call, so that a
- * rotated one is used for the very next request; the connection is kept for as long as they stay the same.
+ * Caches one etcd client for each guard, by uid. The referenced Secrets and ConfigMaps are read on every call, so that
+ * a rotation takes effect with the next request. The client is reused while their contents stay the same.
  */
 export class Connections {
   readonly #readers: SourceReaders;
@@ -55,7 +55,7 @@ export class Connections {
     this.#connect = connect;
   }
 
-  /** An object that is missing, wrong or can't be read is a fault; never rejects because of one. */
+  /** Returns the guard's client. A missing, invalid or unreadable object is returned as `fault` and not thrown. */
   async to(guard: EtcdGuard, withinMs: number): Promise<EtcdConnection> {
     const { namespace, spec } = guard;
     if (spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE) {
@@ -109,7 +109,7 @@ type KeyOfObject = Pick<Source, 'name' | 'key'>;
 
 const DEFAULT_USER = 'root';
 
-/** References to everything that a guard's connections need; null: it names none. */
+/** References to a guard's certificates and credentials. Each is null if the guard does not configure it. */
 type NamedSources = Readonly<
   Record<'ca' | 'cert' | 'key' | 'username' | 'password', Source | null>
 >;
@@ -122,7 +122,7 @@ function sourcesNamed(namespace: string, { tls = {}, auth = {} }: MembersSpec): 
       : { ...of, kind, title: `${kind} ${namespace}/${of.name} (spec.members.${field})` };
   const certificate = (of: Tls['ca'], field: string): Source | null =>
     at('Secret', of?.secret, field) ?? at('ConfigMap', of?.configMap, field);
-  // One Secret with the usual keys, or each by itself.
+  // A guard references either one Secret with the standard keys, or each key separately.
   const usual = (name: string | undefined, key: string, field: string): Source | null =>
     name === undefined ? null : at('Secret', { name, key }, field);
   const inTls = (key: string): Source | null =>
@@ -143,7 +143,7 @@ function nodeFile(key: string): Source {
   return { kind: 'NodeFiles', name: 'node', key, title };
 }
 
-/** Throws an Unusable that names the object and key at fault. */
+/** Builds the connection settings. Throws an `Unusable` that names the object and key with the problem. */
 function settingsFrom(
   members: MembersSpec,
   named: NamedSources,
@@ -163,7 +163,7 @@ function settingsFrom(
     auth: password && {
       username: username === null ? (auth?.user ?? DEFAULT_USER) : line(username),
       password: line(password),
-      // Else whoever may write an EtcdGuard could read any Secret of its namespace in the status.
+      // Otherwise anyone who can write an EtcdGuard could read any Secret of its namespace from the status.
       ...(readsAllSecrets &&
         username && { shownAs: `(${username.key} of Secret ${username.name})` }),
     },
@@ -173,7 +173,7 @@ function settingsFrom(
 function tlsSettings(tls: Tls, named: NamedSources, sources: Sources): TlsSettings {
   const given = (source: Source | null): Buffer | null => source && sources.require(source);
   const ca = given(named.ca);
-  // A client certificate may be missing in the one Secret with the usual keys, but not half of it.
+  // The Secret with the standard keys may omit the client certificate and its key, but not just one of them.
   const isMissing =
     tls.secretName !== undefined &&
     [named.cert, named.key].every((source) => source === null || sources.find(source) === null);
@@ -183,7 +183,7 @@ function tlsSettings(tls: Tls, named: NamedSources, sources: Sources): TlsSettin
   return { ca, cert, key, serverName, ...(insecureSkipVerify && { insecureSkipVerify }) };
 }
 
-/** Throws an Unusable if OpenSSL can't use them; that takes too long to be asked for each request. */
+/** Throws an `Unusable` if OpenSSL rejects the certificates or the key. Too slow to call for every request. */
 function checkTls(tls: TlsSettings, named: NamedSources): void {
   const fault = faultOfTls(tls);
   if (fault === null) return;

@@ -5,8 +5,8 @@ import { checkAuthorities } from '../../sharing/server-identity.ts';
 import { messageOf } from '../../text/error.ts';
 
 /**
- * What can't be used of certificates and key, and OpenSSL's words against it, which repeat nothing of the
- * content; null: all can.
+ * Returns the first of CA, certificate and key that OpenSSL rejects, with its message, or null if all are valid. The
+ * message contains nothing of the content.
  */
 export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, PemName>) {
   const checks: Readonly<Record<PemName, () => unknown>> = {
@@ -26,7 +26,7 @@ export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, PemName>) {
 
 type PemName = 'ca' | 'cert' | 'key';
 
-/** Throws unless the key is the certificate's. Of one with a passphrase OpenSSL says now this, now that. */
+/** Throws unless the key matches the certificate. A passphrase is detected here because OpenSSL's error for it varies. */
 function checkKey(cert: Buffer, key: Buffer): void {
   if (/^(?:-----BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED)/m.test(key.toString('latin1'))) {
     throw new Error('it has a passphrase: store it without one');
@@ -35,16 +35,16 @@ function checkKey(cert: Buffer, key: Buffer): void {
 }
 
 /**
- * A name or password without the newline that editors, `echo` and `kubectl create secret --from-file`
- * leave at the end of it.
+ * Returns a user name or password without the trailing newline that editors, `echo` and `kubectl create secret --from-
+ * file` leave.
  */
 export function lineIn(content: Buffer): string {
   return content.toString('utf8').replace(/\r?\n$/, '');
 }
 
-/** Why there is no name or password in it, as in "the file is empty"; null: there is. */
+/** Returns why the content is no valid user name or password, such as "is empty", or null if it is valid. */
 export function faultOfLine(content: Buffer): string | null {
-  // In another code page it would be another password, and etcd's refusal would not tell why.
+  // In another encoding it would be a different password, and etcd's error would not explain why.
   if (!isUtf8(content)) return 'is not in UTF-8: save it so';
   return lineIn(content) === '' ? 'is empty' : null;
 }

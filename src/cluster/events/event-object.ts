@@ -5,12 +5,12 @@ import type { Json } from '../../text/json.ts';
 import { unfolded } from '../../text/refusal.ts';
 import { API_VERSION } from '../guards/guard-resource.ts';
 
-/** All that one Event tells: the same object, reason and type. */
+/** The occurrences that one Event aggregates. They have the same object, reason and type. */
 export interface Series {
-  /** That of the Event, however often it is written. */
+  /** The name of the Event object, which stays the same across updates. */
   readonly name: string;
   readonly on: ObjectReference;
-  /** The last. */
+  /** The latest occurrence. */
   readonly newEvent: NewEvent;
   /** Milliseconds since the epoch. */
   readonly firstMs: number;
@@ -19,22 +19,22 @@ export interface Series {
 }
 
 const COMPONENT = 'etcd-guard';
-/** What the API server takes, in bytes, of a message and of an instance's name. */
+/** The API server's limits, in bytes, for the message and for the reporting instance. */
 const LONGEST_MESSAGE = 1_024;
 const LONGEST_INSTANCE = 128;
-/** The longest name of an Event; 253 bytes are allowed. */
+/** The maximum length of an Event's name before its random suffix. The whole name may have 253 bytes. */
 const LONGEST_NAME = 200;
 
-/** The apiVersion of kinds that are named without it. */
+/** The apiVersion for object references that have none. */
 const API_VERSIONS: Readonly<Record<string, string>> = {
   Pod: 'v1',
   EtcdGuard: API_VERSION,
 };
 
-/** A name that no other Event on this object has. */
+/** Generates a unique name for an Event on this object. */
 export function newEventName({ name }: ObjectReference): string {
   const legal = name.toLowerCase().replaceAll(/[^-.a-z0-9]+/g, '-');
-  // What stands before a dot has to end in a letter or digit.
+  // The part before a dot must end in a letter or digit.
   const head = legal.slice(0, LONGEST_NAME).replace(/[^a-z0-9]+$/, '');
   return `${head}.${randomBytes(8).toString('hex')}`;
 }
@@ -64,7 +64,7 @@ export function eventObject(series: Series, instance: string): unknown {
   };
 }
 
-/** What of it changes when the same happens again. */
+/** Builds the fields of an Event that change with each occurrence. */
 export function eventPatch({ newEvent, lastMs, count }: Series): Json {
   return {
     action: newEvent.action,
@@ -74,18 +74,18 @@ export function eventPatch({ newEvent, lastMs, count }: Series): Json {
   };
 }
 
-/** metav1.Time knows no fractions of a second. */
+/** Formats a metav1.Time, which has no fractions of a second. */
 function timestamp(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19)}Z`;
 }
 
 const ELLIPSIS = '…';
 
-/** Cuts a text to so many bytes of well-formed UTF-8; what is cut ends in an ellipsis, never inside a character. */
+/** Truncates a text to a number of UTF-8 bytes, at a character boundary. A truncated text ends in an ellipsis. */
 export function cutToBytes(text: string, most: number): string {
   const bytes = Buffer.from(text.toWellFormed());
   if (bytes.length <= most) return bytes.toString();
   const kept = bytes.subarray(0, most - Buffer.byteLength(ELLIPSIS));
-  // In a stream the rest of a character could still come: without it, it is left out.
+  // With `stream`, the decoder omits an incomplete last character instead of replacing it.
   return new TextDecoder('utf-8', { ignoreBOM: true }).decode(kept, { stream: true }) + ELLIPSIS;
 }

@@ -6,25 +6,25 @@ import { ApiError, isTransient, type KubernetesApi, onApiError } from '../api/ap
 import { eventObject, eventPatch, newEventName, type Series } from './event-object.ts';
 import { eventsIn } from '../api/resources.ts';
 
-/** Hears of Events that do not come about. */
+/** Is notified about Events that can't be written. */
 interface EventsObserver {
-  /** Once for each stretch of failures, once a minute at most. */
+  /** Called when writes begin to fail, at most once a minute. */
   onFailing(error: unknown): void;
-  /** The first success after that. */
+  /** Called on the first successful write after `onFailing`. */
   onWrittenAgain(): void;
-  /** Is told of each that is dropped, and of how many were so far. */
+  /** Called for each dropped Event, with the total dropped so far. */
   onDropped(newEvent: NewEvent, dropped: number): void;
 }
 
 interface QueuedSeries {
   series: Series;
-  /** How many of the count the API server knows of; 0: it does not have this Event. */
+  /** The count that the API server has stored, or 0 if it does not have this Event. */
   written: number;
-  /** How many have come since it was written, or given up. */
+  /** The number of occurrences since the series was last written or dropped. */
   waiting: number;
-  /** The pause after the next write: twice as long after each. */
+  /** The backoff after the next write. It doubles with each write. */
   gapMs: number;
-  /** The end of the pause after the last write. */
+  /** When the current backoff ends. */
   dueMs: number;
   failures: number;
 }
@@ -34,31 +34,31 @@ const AT_ONCE = 2;
 const SPEAK_EVERY_MS = 60_000;
 const FIRST_GAP_MS = 5_000;
 const LONGEST_GAP_MS = 60_000;
-/** How often an Event is tried while it is not known whether it was written. */
+/** The maximum number of attempts while failures are transient. */
 const ATTEMPTS = 10;
-/** Events that wait to be written; what comes beyond is dropped. */
+/** The maximum number of Events that wait to be written. Further ones are dropped. */
 export const MOST_WAITING = 256;
-/** Those that are written and could go on; the longest unused are forgotten. */
+/** The maximum number of series that are remembered for aggregation. The least recently used are evicted. */
 const MOST_KEPT = 1_024;
 
 /**
- * Keeps Events on the objects that they are about. Recording never waits, and
- * hears of no failure; the same thing again changes the Event that is there, once in a while.
+ * Writes Kubernetes Events in the background, so recording never blocks or fails. Repeated occurrences update the
+ * existing Event, with a backoff.
  */
 export class Events {
   readonly #api: KubernetesApi;
   readonly #observer: EventsObserver;
   readonly #instance: string;
-  // Never from `recordEvent`: the answer to the review goes out first.
+  // Writes never start inside `recordEvent`, so that the review's response goes out first.
   readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: AT_ONCE });
-  /** By what goes into one Event: the same object, reason and type; the longest unused first. */
+  /** The series by object, reason and type, least recently used first. */
   readonly #kept = new Map<string, QueuedSeries>();
   #closing = false;
   #dropped = 0;
   #failing = false;
   #spokeMs = -Infinity;
 
-  /** Replicas have host names of their own, except where they are processes of one machine. */
+  /** The default instance includes the pid, because replicas on one machine share a host name. */
   constructor(
     api: KubernetesApi,
     observer: EventsObserver,
@@ -75,13 +75,13 @@ export class Events {
     }
   }
 
-  /** Writes what waits, all of it at once, but no longer than this; then no more. Never rejects. */
+  /** Flushes the pending Events within the timeout, and accepts no new ones. Never rejects. */
   async close(withinMs: number): Promise<void> {
     this.#closing = true;
     await this.#queue.close(withinMs);
   }
 
-  /** Counts it into its series; false: there is no room for it. */
+  /** Adds the occurrence to its series. Returns false if the queue is full. */
   #note(on: ObjectReference, newEvent: NewEvent): boolean {
     const { kind, namespace, name, uid } = on;
     const { type, reason } = newEvent;
@@ -116,14 +116,14 @@ export class Events {
     }
   }
 
-  /** Gives the milliseconds until it may be written again. */
+  /** Writes the series, and returns the milliseconds until it may be written again. */
   async #write(key: string): Promise<number> {
     const kept = this.#kept.get(key);
     if (kept === undefined || !isWaiting(kept)) {
       this.#queue.forget(key);
       return 0;
     }
-    // After a long silence people want to hear of it as soon as they did the first time.
+    // Reset the backoff after a long quiet period.
     if (performance.now() - kept.dueMs >= LONGEST_GAP_MS) kept.gapMs = FIRST_GAP_MS;
     const { gapMs, waiting } = kept;
     if (await this.#isOver(kept)) kept.waiting -= waiting;
@@ -132,7 +132,7 @@ export class Events {
     return gapMs;
   }
 
-  /** Tries to write it: true if it is written, or given up until it happens again. */
+  /** Tries to write the series. Returns true if it was written or dropped, and false if it should be retried. */
   async #isOver(kept: QueuedSeries): Promise<boolean> {
     try {
       await this.#put(kept);
@@ -141,7 +141,7 @@ export class Events {
       this.#failed(error);
       kept.failures += 1;
       const isUnclear = error instanceof ApiError && isTransient(error);
-      // Once we are to end, there is no time for another try.
+      // There is no time for a retry during shutdown.
       if (isUnclear && kept.failures < ATTEMPTS && !this.#closing) return false;
       this.#drop(kept.series.newEvent);
     }
@@ -152,7 +152,7 @@ export class Events {
   async #put(kept: QueuedSeries): Promise<void> {
     let sent = kept.series;
     if (kept.written > 0 && !(await this.#patch(sent))) {
-      // API servers forget Events after an hour or so: the new one counts what no other has told.
+      // Events expire after about an hour. The new one counts only the occurrences that the old one did not.
       const count = kept.series.count - kept.written;
       sent = { ...kept.series, name: newEventName(sent.on), firstMs: sent.lastMs, count };
       kept.series = sent;
@@ -167,13 +167,13 @@ export class Events {
     try {
       await this.#api.create(resource, eventObject(series, this.#instance), WRITE_MS);
     } catch (error) {
-      // It exists if the answer to the last try was lost.
+      // The Event already exists if the response to the previous attempt was lost.
       const exists = error instanceof ApiError && error.code === 'exists';
       if (!exists || !(await this.#patch(series))) throw error;
     }
   }
 
-  /** Updates the Event; false: it is not there any more. */
+  /** Updates the Event. Returns false if it no longer exists. */
   async #patch(series: Series): Promise<boolean> {
     const resource = eventsIn(series.on.namespace);
     const patching = this.#api.patch(resource, series.name, eventPatch(series), {

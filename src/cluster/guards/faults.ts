@@ -2,13 +2,13 @@ import { z } from 'zod';
 import { editDistance } from '../../text/edit-distance.ts';
 import { fieldOf } from '../../text/json.ts';
 
-/** What is wrong where: `spec.policy.quorum`, `spec.selector.matchExpressions[0].values`. */
+/** A problem in a spec, at a path such as `spec.policy.quorum` or `spec.selector.matchExpressions[0].values`. */
 export interface Fault {
   readonly path: string;
   readonly message: string;
 }
 
-/** The schema's issues with this content in an operator's words, and what the schema passes over. */
+/** Turns zod's issues into messages for an operator, and adds the problems that the schema does not detect. */
 export function faultsIn(
   content: unknown,
   issues: readonly z.core.$ZodIssue[],
@@ -23,13 +23,13 @@ export function faultsIn(
 
 const MISREAD = /^[\u2018-\u201F\u00AB\u00BB]|[\u00AD\u200B\u2060\uFEFF]/;
 
-/** Finds typographic quotes: YAML takes them for a part of the text, which no caller's name has. */
+/** Finds typographic quotes and invisible characters. YAML keeps them in the string, which then matches no name. */
 function misreadTexts(value: unknown, path: readonly PropertyKey[], seen = new Set()): Fault[] {
   if (typeof value === 'string' && MISREAD.test(value)) {
     const message = 'has a typographic quote or an invisible character in it: type it by hand';
     return [{ path: pathText(path), message }];
   }
-  // YAML's aliases can make a cycle.
+  // YAML aliases can form a cycle.
   if (typeof value !== 'object' || value === null || seen.has(value)) return [];
   seen.add(value);
   return Object.entries(value).flatMap(([key, inner]) =>
@@ -37,13 +37,13 @@ function misreadTexts(value: unknown, path: readonly PropertyKey[], seen = new S
   );
 }
 
-/** In the objects whose keys are free; in all others it is reported as any unknown field is. */
+/** `__proto__` in the maps with arbitrary keys. Elsewhere it is reported like any other unknown field. */
 const HIDDEN_KEYS = [
   ['spec', 'selector', 'matchLabels', '__proto__'],
   ['spec', 'members', 'addresses', '__proto__'],
 ];
 
-/** The schema library passes over keys called `__proto__`; a selector without them selects more. */
+/** Reports keys named `__proto__`. zod drops them, which would make a selector match more pods. */
 function hiddenKeys(content: unknown): readonly Fault[] {
   const hidden = HIDDEN_KEYS.filter((path) => valueAt(path, content) !== undefined);
   return hidden.map((path) => ({ path: pathText(path), message: 'is not a usable name' }));
@@ -95,7 +95,7 @@ function missingOrWrong(path: readonly PropertyKey[], type: string, content: unk
   return `must be ${expected}${found(path, content)}`;
 }
 
-/** Credentials are named by file or Secret; one that stands in the guard itself must not be repeated. */
+/** Formats the offending value for a message. Values under `auth` and `tls` are omitted, as they may be credentials. */
 function found(path: readonly PropertyKey[], content: unknown): string {
   if (path[2] === 'auth' || path[2] === 'tls') return '';
   const value = valueAt(path, content);
@@ -123,7 +123,7 @@ function lowerFirst(text: string): string {
 const MOST = 2;
 const SHORTEST = 4;
 
-/** What may have been meant by a field that the schema does not have there; empty: no idea. */
+/** Suggests what an unknown field may have been meant to be. Returns an empty string if there is no suggestion. */
 export function hintFor(place: string, field: string, schema: unknown): string {
   const known = fieldsAt(place, schema);
   const files = known.filter((one) => one.endsWith('File'));
@@ -139,7 +139,7 @@ function fieldsAt(place: string, root: unknown): readonly string[] {
   return Object.keys(shapeOf(schema));
 }
 
-/** Gives the fields of a schema; none if it is no object with fields of its own. */
+/** Returns the fields of an object schema, or an empty record for any other schema. */
 function shapeOf(schema: unknown): Readonly<Record<string, unknown>> {
   if (schema instanceof z.ZodOptional || schema instanceof z.ZodPrefault) {
     return shapeOf(schema.unwrap());
