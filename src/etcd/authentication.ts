@@ -80,11 +80,14 @@ export class Authentication {
       const credentials =
         attempt < ATTEMPTS && needsLogin(failure, token) ? this.#credentials : null;
       if (credentials === null) {
-        return { ok: false, failure: { ...failure, words: this.#words(failure.words, request) } };
+        return {
+          ok: false,
+          failure: { ...failure, message: this.#explain(failure.message, request) },
+        };
       }
       onRefusal(failure);
       // Not awaited: without a quorum a login hangs, while the old token may still be good.
-      if (isProbe && attempt === 1) void this.#logIn(connection, credentials);
+      if (isProbe && token === null) void this.#logIn(connection, credentials);
       const renewed = await this.#renew(connection, token, credentials, attempt);
       if (!renewed.ok) return renewed;
       token = renewed.value;
@@ -105,7 +108,7 @@ export class Authentication {
     else this.#timedOut.delete(connection);
   }
 
-  #words(refusal: string, { method }: MemberRequest<unknown>): string {
+  #explain(refusal: string, { method }: MemberRequest<unknown>): string {
     if (refusal === 'user name is empty' && this.#credentials === null) {
       return `this etcd wants a user for ${method}, and none is configured (${refusal})`;
     }
@@ -135,13 +138,13 @@ export class Authentication {
       attempt === 1 ? this.#getToken(connection) : (this.#issuedBy.get(connection) ?? null);
     if (token !== null && token !== rejected) return { ok: true, value: token };
     const issued = await this.#logIn(connection, credentials);
-    if (issued.ok || !issued.failure.words.endsWith(NO_LOGIN_HERE)) return issued;
+    if (issued.ok || !issued.failure.message.endsWith(NO_LOGIN_HERE)) return issued;
     const latest = this.#latestToken;
     if (latest !== null && latest !== rejected) return { ok: true, value: latest };
     const others = new Set(this.#asked.filter((other) => other !== connection));
     const logIns = [...others].map(async (other) => {
       const outcome = await this.#logIn(other, credentials);
-      if (!outcome.ok) throw new Error(outcome.failure.words);
+      if (!outcome.ok) throw new Error(outcome.failure.message);
       return outcome;
     });
     return Promise.any(logIns).catch(() => issued);
@@ -189,14 +192,14 @@ function shownName({ username, shownAs = username }: Credentials): string {
 function failedToAuthenticate(username: string, failure: Failure): Failure {
   return {
     kind: 'refused',
-    words: `authentication as '${username}' failed: ${failure.words}`,
+    message: `authentication as '${username}' failed: ${failure.message}`,
     connection: 'fine',
   };
 }
 
 /** True if a new token could overcome the failure. */
 function needsLogin(failure: Failure, token: Interceptor | null): boolean {
-  switch (failure.words) {
+  switch (failure.message) {
     case 'user name is empty':
     case 'invalid auth token':
     case 'revision of auth store is old':

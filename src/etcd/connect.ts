@@ -109,8 +109,8 @@ export function connectEtcd(
       const outcome = await Promise.race([moving, timeout]).finally(cancel);
       if (outcome.ok) return;
       const { failure } = outcome;
-      const { kind, words } = failure.words === TRANSFER_TIMED_OUT ? TIMED_OUT : failure;
-      const cause = kind === 'timeout' ? noAnswerWithin(withinMs) : words;
+      const { kind, message } = failure.message === TRANSFER_TIMED_OUT ? TIMED_OUT : failure;
+      const cause = kind === 'timeout' ? noAnswerWithin(withinMs) : message;
       throw new EtcdRequestError(kind, `MoveLeader at ${leader.pod}: ${cause}`);
     },
     close: () => connections.close(),

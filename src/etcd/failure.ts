@@ -10,7 +10,7 @@ export interface Failure {
   /** Only `timeout` and `unreachable` mean that nothing answered. */
   readonly kind: 'timeout' | 'unreachable' | 'refused';
   /** The message for an operator. Messages of etcd have no `etcdserver: ` prefix. */
-  readonly words: string;
+  readonly message: string;
   /** The state of the connection that the request used. */
   readonly connection: 'fine' | 'lost' | 'not-tried';
 }
@@ -25,7 +25,7 @@ export function noAnswerWithin(ms: number): string {
 
 export const TIMED_OUT: Failure = {
   kind: 'timeout',
-  words: 'no answer in time',
+  message: 'no answer in time',
   connection: 'lost',
 };
 
@@ -60,12 +60,12 @@ const PROTOCOL: readonly (readonly [RegExp, string])[] = [
 /** Classifies an error from etcd3. Unknown errors count as answers, because silence can lead to an allow. */
 export function failureOf(error: unknown): Failure {
   const { code, details } = grpcError(error);
-  const own = /^etcdserver: (?<words>.*)$/s.exec(details)?.groups?.['words'];
+  const own = /^etcdserver: (?<message>.*)$/s.exec(details)?.groups?.['message'];
   if (own !== undefined)
-    return { kind: 'refused', words: shortLine(own, LONGEST), connection: 'fine' };
+    return { kind: 'refused', message: shortLine(own, LONGEST), connection: 'fine' };
   if (code === '4') return TIMED_OUT;
   if (NOT_TRIED.test(details)) {
-    return { kind: 'refused', words: 'the request could not be sent', connection: 'not-tried' };
+    return { kind: 'refused', message: 'the request could not be sent', connection: 'not-tried' };
   }
   return transportFailure(code, stripped(details));
 }
@@ -74,11 +74,11 @@ export function failureOfLookUp(error: unknown): Failure {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   if (code === 'ENOTFOUND' || code === 'ENODATA') return unresolved('name does not resolve');
   if (code === 'EAI_AGAIN') return unresolved('name does not resolve (no name server answers)');
-  return { kind: 'refused', words: `name look-up failed: ${code}`, connection: 'fine' };
+  return { kind: 'refused', message: `name look-up failed: ${code}`, connection: 'fine' };
 }
 
-function unresolved(words: string): Failure {
-  return { kind: 'unreachable', words, connection: 'lost' };
+function unresolved(message: string): Failure {
+  return { kind: 'unreachable', message, connection: 'lost' };
 }
 
 /** Extracts the gRPC code and details from the message, which is all that etcd3 keeps of the error. */
@@ -94,16 +94,16 @@ function transportFailure(code: string, cause: string): Failure {
   if (connection === 'lost') {
     const unreachable = UNREACHABLE.find(([pattern]) => pattern.test(cause));
     if (unreachable !== undefined)
-      return { kind: 'unreachable', words: unreachable[1], connection };
+      return { kind: 'unreachable', message: unreachable[1], connection };
   }
   const protocol = PROTOCOL.find(([pattern]) => pattern.test(cause));
-  if (protocol !== undefined) return { kind: 'refused', words: protocol[1], connection };
+  if (protocol !== undefined) return { kind: 'refused', message: protocol[1], connection };
   const alert = /SSL routines:.*?\balert (?<alert>[a-z ]+)/.exec(cause)?.groups?.['alert'];
   if (alert !== undefined) {
-    return { kind: 'refused', words: `TLS: it refuses our side (${alert})`, connection };
+    return { kind: 'refused', message: `TLS: it refuses our side (${alert})`, connection };
   }
   const tls = /certificate|SSL routines|\bTLS\b|altnames|\balert\b/i.test(cause);
-  return { kind: 'refused', words: tls ? `TLS: ${cause}` : cause, connection };
+  return { kind: 'refused', message: tls ? `TLS: ${cause}` : cause, connection };
 }
 
 function stripped(details: string): string {

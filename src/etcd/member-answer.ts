@@ -6,7 +6,7 @@ import type { Failure } from './failure.ts';
 /** The failure for a Status response without a member id. */
 export const WITHOUT_ID: Failure = {
   kind: 'refused',
-  words: 'it answers Status without a member id',
+  message: 'it answers Status without a member id',
   connection: 'fine',
 };
 

@@ -191,6 +191,6 @@ function observed(outcome: Outcome<unknown>): 'ok' | 'error' | 'timeout' {
   return outcome.failure.kind === 'timeout' ? 'timeout' : 'error';
 }
 
-function refusal(words: string): Failure {
-  return { kind: 'refused', words, connection: 'fine' };
+function refusal(message: string): Failure {
+  return { kind: 'refused', message, connection: 'fine' };
 }

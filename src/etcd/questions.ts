@@ -84,7 +84,7 @@ export const askStatus: Question<Answer> = async (connection, context) => {
 function answerOf(said: Said, connection: Connection, withinMs: number): Answer {
   const { status, list } = said;
   if (status?.ok) return { ...status.value, list: list?.ok ? list.value : null };
-  if (status?.failure.kind === 'refused') return { kind: 'refused', cause: status.failure.words };
+  if (status?.failure.kind === 'refused') return { kind: 'refused', cause: status.failure.message };
   const silent = silence(connection, status?.failure, withinMs);
   const heard = heardOtherwise(said);
   return heard === null ? silent : { kind: 'refused', cause: `${heard}; then ${silent.cause}` };
@@ -98,9 +98,9 @@ function statusFrom(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswer> {
 
 /** Describes any response other than a Status, or returns null. A member that responded at all is not silent. */
 function heardOtherwise({ refusal, list }: Said): string | null {
-  if (refusal !== undefined) return refusal.words;
+  if (refusal !== undefined) return refusal.message;
   if (list?.ok) return list.value === null ? null : 'it told its member list';
-  return list?.failure.kind === 'refused' ? list.failure.words : null;
+  return list?.failure.kind === 'refused' ? list.failure.message : null;
 }
 
 function silence(
@@ -108,9 +108,9 @@ function silence(
   failure: Failure | undefined,
   withinMs: number,
 ): SilentAnswer {
-  if (failure?.kind === 'unreachable') return { kind: 'silent', cause: failure.words };
-  const words = noAnswerWithin(withinMs);
-  const cause = resolving ? `name did not resolve: ${words}` : words;
+  if (failure?.kind === 'unreachable') return { kind: 'silent', cause: failure.message };
+  const message = noAnswerWithin(withinMs);
+  const cause = resolving ? `name did not resolve: ${message}` : message;
   return { kind: 'silent', cause, timedOut: true };
 }
 
@@ -135,7 +135,7 @@ export const askProof: Question<ProofAnswer> = async (connection, context) => {
     return { served: true, after: null, cause: `Status: ${causeOf(status, withinMs)}` };
   }
   const after = identityIn(status.value);
-  return { served: true, after, cause: after === null ? WITHOUT_ID.words : null };
+  return { served: true, after, cause: after === null ? WITHOUT_ID.message : null };
 };
 
 // Errors that etcd returns only after it has confirmed the read index. Any other error may have come before that.
@@ -148,10 +148,10 @@ const AFTER_READ_INDEX: ReadonlySet<string> = new Set([
 ]);
 
 function served(read: Outcome<IRangeResponse>): boolean {
-  return read.ok || (read.failure.kind === 'refused' && AFTER_READ_INDEX.has(read.failure.words));
+  return read.ok || (read.failure.kind === 'refused' && AFTER_READ_INDEX.has(read.failure.message));
 }
 
 function causeOf(outcome: Outcome<unknown> | undefined, withinMs: number): string {
   if (outcome?.ok !== false || outcome.failure.kind === 'timeout') return noAnswerWithin(withinMs);
-  return outcome.failure.words;
+  return outcome.failure.message;
 }

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
-import { claimOf, CLAIMS } from '../harness/claims.ts';
+import { bindClaim, claimOf, CLAIMS } from '../harness/claims.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import { loginEtcd } from '../harness/login-etcd.ts';
 import { StatefulEtcd } from '../harness/stateful-etcd.ts';
@@ -42,6 +42,7 @@ beforeAll(async () => {
   });
   await api.startControllerManager(['statefulset']);
   await db.apply();
+  for (const claim of await api.admin.list(CLAIMS)) await bindClaim(api, claim);
 }, 300_000);
 
 afterAll(async () => {
@@ -55,21 +56,18 @@ function tryDelete(path: string): Promise<string> {
 }
 
 it("keeps the claim of a healthy member that has forgotten the guard's token", async () => {
-  const [{ name = '', id = '' } = {}] = await db.etcd.followers();
+  const { name = '' } = (await db.etcd.followers())[0] ?? {};
   const claim = `${CLAIMS}/${claimOf(name)}`;
-  const isDeniedAsHealthy = async () => (await tryDelete(claim)).includes(`member remove ${id}`);
-  await until('claims are judged', isDeniedAsHealthy);
-  // Both replicas have logged in, since both have reviewed it.
-  await until('each replica has denied it', async () => {
-    await tryDelete(claim);
-    return cluster.replicas.every(({ log }) => log.some(({ msg }) => msg === 'decided'));
+  await until('the guard has logged in', async () => {
+    expect(await tryDelete(claim)).toContain('to replace the member');
+    return true;
   });
   await db.etcd.restartMember(name);
   await db.etcd.waitHealthy();
 
   expect(await tryDelete(claim)).toContain(DENIED);
   // The guard counts on the restarted member again, so a rollout goes on.
-  const [other] = (await db.etcd.followers()).filter((member) => member.name !== name);
+  const other = (await db.etcd.followers()).find((member) => member.name !== name);
   const pod = `/api/v1/namespaces/default/pods/${other?.name}`;
   await until('another follower may go', async () => (await tryDelete(pod)) === 'allowed');
 }, 120_000);

@@ -15,8 +15,8 @@ const CREDENTIALS = { username: 'guard', password: 'secret' };
 const CLIENT = new Etcd3();
 CLIENT.mock({ exec: async () => JSON.parse('{"token":"issued"}') });
 
-function refusal(words: string): Failure {
-  return { kind: 'refused', words, connection: 'fine' };
+function refusal(message: string): Failure {
+  return { kind: 'refused', message, connection: 'fine' };
 }
 
 /** A member that refuses Status with these words, one a request, and then answers it. */
@@ -41,8 +41,8 @@ class FakeMember implements Requester {
       return failure === null ? { ok: true, value } : { ok: false, failure };
     }
     this.log.push(token === null ? 'without token' : 'with token');
-    const words = this.#refusals.shift();
-    return words === undefined ? { ok: true, value } : { ok: false, failure: refusal(words) };
+    const message = this.#refusals.shift();
+    return message === undefined ? { ok: true, value } : { ok: false, failure: refusal(message) };
   };
 }
 
@@ -71,13 +71,13 @@ describe('Authentication', () => {
 
   it.each(['user name is empty', 'user name not found', 'permission denied'])(
     'authenticates once after "%s", and tells who watches that the member has answered',
-    async (words) => {
+    async (message) => {
       const authentication = new Authentication(CREDENTIALS, systemClock);
-      const member = new FakeMember(words);
+      const member = new FakeMember(message);
       const heard: Failure[] = [];
       const first = await ask(authentication, member, (failure) => heard.push(failure));
       expect(first).toMatchObject({ ok: true });
-      expect(heard).toEqual([refusal(words)]);
+      expect(heard).toEqual([refusal(message)]);
       await ask(authentication, member);
       await ask(authentication, new FakeMember());
       expect(member.log).toEqual(['without token', 'authenticate', 'with token', 'with token']);
@@ -103,10 +103,10 @@ describe('Authentication', () => {
 
   it.each(['invalid auth token', 'revision of auth store is old'])(
     'authenticates again after "%s"',
-    async (words) => {
+    async (message) => {
       const authentication = new Authentication(CREDENTIALS, systemClock);
       await ask(authentication, new FakeMember('user name is empty'));
-      const member = new FakeMember(words);
+      const member = new FakeMember(message);
       expect(await ask(authentication, member)).toMatchObject({ ok: true });
       expect(member.log).toEqual(['with token', 'authenticate', 'with token']);
     },
@@ -141,8 +141,8 @@ describe('Authentication', () => {
       'user name not found',
       "this etcd wants a user for Status: the client certificate's common name is not one, and no other is configured (user name not found)",
     ],
-  ])('says after "%s" that a user is missing', async (words, said) => {
-    const member = new FakeMember(words);
+  ])('says after "%s" that a user is missing', async (message, said) => {
+    const member = new FakeMember(message);
     expect(await ask(new Authentication(null, systemClock), member)).toEqual({
       ok: false,
       failure: refusal(said),
@@ -151,9 +151,9 @@ describe('Authentication', () => {
 
   it.each(['user name not found', 'permission denied'])(
     'names no hidden user after "%s"',
-    async (words) => {
+    async (message) => {
       const hidden = new Authentication({ ...CREDENTIALS, shownAs: 'hidden' }, systemClock);
-      const outcome = await ask(hidden, new FakeMember('user name is empty', words));
+      const outcome = await ask(hidden, new FakeMember('user name is empty', message));
       expect(JSON.stringify(outcome)).toContain("user 'hidden'");
     },
   );
@@ -189,7 +189,7 @@ describe('Authentication', () => {
   it('counts as refused, whatever authenticating ran into', async () => {
     const member = new FakeMember('user name is empty');
     member.authenticate = () =>
-      Promise.resolve({ kind: 'timeout', words: 'no answer in time', connection: 'lost' });
+      Promise.resolve({ kind: 'timeout', message: 'no answer in time', connection: 'lost' });
     expect(await ask(new Authentication(CREDENTIALS, systemClock), member)).toEqual({
       ok: false,
       failure: refusal("authentication as 'guard' failed: no answer in time"),

@@ -7,8 +7,8 @@ const NO_CONNECTION = '14 UNAVAILABLE: No connection established. Last error: ';
 describe('failureOf', () => {
   it('leaves nothing in a stranger’s words that a terminal would act on', () => {
     const said = '2 UNKNOWN: etcdserver: \u001b[2Jgone\r\n\u202etxt\ud800';
-    expect(failureOf(new Error(said)).words).toBe('[2Jgone txt\ufffd');
-    expect(failureOf(new Error(`2 UNKNOWN: ${'x'.repeat(1e6)}`)).words).toHaveLength(200);
+    expect(failureOf(new Error(said)).message).toBe('[2Jgone txt\ufffd');
+    expect(failureOf(new Error(`2 UNKNOWN: ${'x'.repeat(1e6)}`)).message).toHaveLength(200);
   });
 
   // As etcd3 1.1.2 on grpc-js 1.14 words them.
@@ -110,12 +110,12 @@ describe('failureOf', () => {
     ],
     ['refused', 'Call cancelled', 'lost', '1 CANCELLED: Call cancelled'],
     ['refused', 'something new', 'fine', 'something new'],
-  ])('%s: %s (%s)', (kind, words, connection, message) => {
-    expect(failureOf(new Error(message))).toEqual({ kind, words, connection });
+  ])('%s: %s (%s)', (kind, message, connection, thrown) => {
+    expect(failureOf(new Error(thrown))).toEqual({ kind, message, connection });
   });
 
   it('takes whatever is thrown', () => {
-    expect(failureOf('x')).toEqual({ kind: 'refused', words: 'x', connection: 'fine' });
+    expect(failureOf('x')).toEqual({ kind: 'refused', message: 'x', connection: 'fine' });
   });
 
   it('does not mistake an answer that mentions a broken connection for silence', () => {
@@ -129,8 +129,8 @@ describe('failureOfLookUp', () => {
     ['unreachable', 'ENOTFOUND', 'name does not resolve'],
     ['unreachable', 'EAI_AGAIN', 'name does not resolve (no name server answers)'],
     ['refused', 'EMFILE', 'name look-up failed: EMFILE'],
-  ])('%s: %s', (kind, code, words) => {
+  ])('%s: %s', (kind, code, message) => {
     const error = Object.assign(new Error('getaddrinfo'), { code });
-    expect(failureOfLookUp(error)).toMatchObject({ kind, words });
+    expect(failureOfLookUp(error)).toMatchObject({ kind, message });
   });
 });

@@ -27,12 +27,12 @@ function member(error: string) {
   };
 }
 
-async function served(words: string): Promise<boolean | undefined> {
+async function served(message: string): Promise<boolean | undefined> {
   const authentication = new Authentication(null, systemClock);
   const window = requestWindow(systemClock, systemClock.now() + 1000);
   const { promise: timeUp } = Promise.withResolvers<void>();
   const context = { authentication, window, withinMs: 1000, timeUp };
-  return (await askProof(member(words), context)).served;
+  return (await askProof(member(message), context)).served;
 }
 
 describe('a linearizable read that fails', () => {

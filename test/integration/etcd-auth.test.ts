@@ -73,11 +73,11 @@ describe('authentication', () => {
       NOBODY,
       "user 'nobody' lacks the root role, which this etcd wants for Range (permission denied)",
     ],
-  ])('as %j is refused in words', async (auth, words) => {
+  ])('as %j is refused in words', async (auth, message) => {
     const client = reader(auth);
     expect(await client.read('etcd-0')).toMatchObject({
       ok: false,
-      failure: { kind: 'refused', words },
+      failure: { kind: 'refused', message },
     });
     client.close();
   });

@@ -61,7 +61,7 @@ async function createJwtKey(ttl: string) {
 describe('a rejected token leads to a new login', { timeout: 120_000 }, () => {
   it('after a restart, which makes a member forget simple tokens', async () => {
     const { cluster, etcd, endpoints, takeFailures } = await logIn();
-    const [{ name = '' } = {}] = await cluster.followers();
+    const { name = '' } = (await cluster.followers())[0] ?? {};
     await cluster.restartMember(name);
     const answers = await etcd.ask(endpoints, TIMEOUT_MS);
     expect(kindsOf(answers)).toEqual(ALL_ANSWER);
@@ -79,7 +79,7 @@ describe('a rejected token leads to a new login', { timeout: 120_000 }, () => {
     const { name } = await cluster.leader();
     await cluster.restartMember(name);
     const { address } = await cluster.moveLeader(name);
-    const [{ id = '' } = {}] = await cluster.followers();
+    const { id = '' } = (await cluster.followers())[0] ?? {};
     await etcd.moveLeader({ pod: name, address }, memberId(id), TIMEOUT_MS);
     expect((await cluster.leader()).id).toBe(id);
   });

@@ -41,7 +41,7 @@ export async function readConnection(
     readLine('auth.passwordFile', files.passwordFile),
   ]);
   const broken = problems.length > 0 ? null : faultOfTls({ ca, cert, key });
-  if (broken !== null) complain('tls', `unusable certificate or key: ${broken.words}`);
+  if (broken !== null) complain('tls', `unusable certificate or key: ${broken.message}`);
   if (problems.length > 0) {
     return { problems: problems.sort((a, b) => (a.path < b.path ? -1 : 1)) };
   }

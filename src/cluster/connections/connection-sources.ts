@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { recordOf, stringOf, type Json } from '../../text/json.ts';
+import type { ConfigMap } from '../../objects/kinds.ts';
 import { utf8 } from '../../text/decode.ts';
 import { ApiError, isTransient, orApiError, type ApiGetter } from '../api/api.ts';
 import { errorCode } from '../../text/error.ts';
@@ -37,7 +37,8 @@ export class Unusable extends Error {
   }
 }
 
-const RESOURCES = { Secret: secretsIn, ConfigMap: configMapsIn };
+/** The keys of a Secret, of a ConfigMap or of the node's files. */
+type Contents = Pick<ConfigMap, 'data' | 'binaryData'>;
 
 export interface SourceReaders {
   readonly api: ApiGetter;
@@ -51,12 +52,15 @@ export async function readSources(
   sources: readonly Source[],
   withinMs: number,
 ): Promise<Sources> {
-  const get = ({ kind, name }: Source): Promise<Json | null> =>
-    kind === 'NodeFiles' ? nodeFiles() : api.get(RESOURCES[kind](namespace), name, withinMs);
+  const get = ({ kind, name }: Source): Promise<Contents | null> => {
+    if (kind === 'NodeFiles') return nodeFiles();
+    if (kind === 'Secret') return api.get(secretsIn(namespace), name, withinMs);
+    return api.get(configMapsIn(namespace), name, withinMs);
+  };
   const distinct = new Map(sources.map((source) => [idOf(source), source]));
   const reads = [...distinct].map(async ([id, one]) => [id, await orApiError(get(one))] as const);
   const read = new Map(await Promise.all(reads));
-  const objectOf = (source: Source): Json => {
+  const objectOf = (source: Source): Contents => {
     const object = read.get(idOf(source)) ?? null;
     if (object instanceof ApiError) {
       throw new Unusable(`${source.title} can't be read: ${whyNot(object)}`, isTransient(object));
@@ -92,11 +96,16 @@ function whyNot({ code, message }: ApiError): string {
   return 'no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)';
 }
 
-function dataOf(object: Json, { kind, key }: Source): Buffer | null {
-  const text = stringOf(recordOf(object['data'])[key]);
+function dataOf({ data, binaryData }: Contents, { kind, key }: Source): Buffer | null {
+  const text = getValue(data, key);
   if (text !== '') return utf8(Buffer.from(text, kind === 'Secret' ? 'base64' : 'utf8'));
-  const binary = kind === 'ConfigMap' ? stringOf(recordOf(object['binaryData'])[key]) : '';
+  const binary = kind === 'ConfigMap' ? getValue(binaryData, key) : '';
   return binary === '' ? null : utf8(Buffer.from(binary, 'base64'));
+}
+
+/** Returns the value of a key, or an empty string. A key such as `constructor` must not find the prototype's. */
+function getValue(data: Contents['data'], key: string): string {
+  return data !== undefined && Object.hasOwn(data, key) ? (data[key] ?? '') : '';
 }
 
 const MOST_KEYS = 8;
@@ -105,9 +114,9 @@ const MOST_KEYS = 8;
  * Lists the non-empty keys for an error message. Usually the guard names the wrong key, and the right one is among
  * them.
  */
-function keysOf(object: Json): string {
-  const data = { ...recordOf(object['data']), ...recordOf(object['binaryData']) };
-  const keys = Object.keys(data).filter((key) => stringOf(data[key]) !== '');
+function keysOf(object: Contents): string {
+  const data = { ...object.data, ...object.binaryData };
+  const keys = Object.keys(data).filter((key) => data[key] !== '');
   if (keys.length === 0) return ' (it is empty)';
   const more = keys.length > MOST_KEYS ? ', …' : '';
   return ` (it has ${keys.slice(0, MOST_KEYS).join(', ')}${more})`;
@@ -121,12 +130,16 @@ interface NodeFiles {
 }
 
 /** Reads the node's certificates into the shape of a ConfigMap with the standard keys. Rejects with an ApiError. */
-export type ReadNodeFiles = () => Promise<Json>;
+export type ReadNodeFiles = () => Promise<Contents>;
 
 /** Returns a reader that reads the files on every call, so that renewed certificates take effect at once. */
 export function nodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadNodeFiles {
   return async () => {
-    const [ca, cert, key] = await Promise.all([caFile, certFile, keyFile].map(contentOf));
+    const [ca, cert, key] = await Promise.all([
+      contentOf(caFile),
+      contentOf(certFile),
+      contentOf(keyFile),
+    ]);
     return { data: { 'ca.crt': ca, 'tls.crt': cert, 'tls.key': key } };
   };
 }

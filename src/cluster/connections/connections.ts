@@ -188,7 +188,7 @@ function checkTls(tls: TlsSettings, named: NamedSources): void {
   const fault = faultOfTls(tls);
   if (fault === null) return;
   const source = named[fault.part];
-  const why = REASONS.find(([pattern]) => pattern.test(fault.words))?.[1] ?? fault.words;
+  const why = REASONS.find(([pattern]) => pattern.test(fault.message))?.[1] ?? fault.message;
   throw new Unusable(`${source?.title} has an unusable ${source?.key}: ${why}`);
 }
 

@@ -18,7 +18,7 @@ export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, PemName>) {
     try {
       checks[part]();
     } catch (error) {
-      return { part, words: messageOf(error) };
+      return { part, message: messageOf(error) };
     }
   }
   return null;

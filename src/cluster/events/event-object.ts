@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
+import type { CoreV1Event } from '@kubernetes/client-node';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
-import type { Json } from '../../text/json.ts';
+import type { Wire } from '../../objects/shape.ts';
 import { unfolded } from '../../text/refusal.ts';
 import { API_VERSION } from '../guards/guard-resource.ts';
 
@@ -17,6 +18,8 @@ export interface Series {
   readonly lastMs: number;
   readonly count: number;
 }
+
+type EventPatch = Pick<Wire<CoreV1Event>, 'action' | 'message' | 'lastTimestamp' | 'count'>;
 
 const COMPONENT = 'etcd-guard';
 /** The API server's limits, in bytes, for the message and for the reporting instance. */
@@ -39,7 +42,7 @@ export function newEventName({ name }: ObjectReference): string {
   return `${head}.${randomBytes(8).toString('hex')}`;
 }
 
-export function eventObject(series: Series, instance: string): unknown {
+export function eventObject(series: Series, instance: string): Wire<CoreV1Event> {
   const { on, newEvent } = series;
   const { kind, namespace, name, uid } = on;
   const apiVersion = on.apiVersion ?? API_VERSIONS[kind];
@@ -65,7 +68,7 @@ export function eventObject(series: Series, instance: string): unknown {
 }
 
 /** Builds the fields of an Event that change with each occurrence. */
-export function eventPatch({ newEvent, lastMs, count }: Series): Json {
+export function eventPatch({ newEvent, lastMs, count }: Series): EventPatch {
   return {
     action: newEvent.action,
     message: cutToBytes(unfolded(newEvent.message), LONGEST_MESSAGE),

@@ -4,7 +4,7 @@ import type { Answer } from '../../../src/decision/situation.ts';
 import { failureOf } from '../../../src/etcd/failure.ts';
 
 function refusedWith(message: string): Answer {
-  return { kind: 'refused', cause: failureOf(new Error(message)).words };
+  return { kind: 'refused', cause: failureOf(new Error(message)).message };
 }
 
 it.each([
