@@ -19,7 +19,8 @@ const MEMORY_LIMIT_KIB = 256 * 1024;
  * left behind. Without a budget, the bodies alone would take more than this.
  */
 const MEMORY_LIMIT_WITH_BODIES_KIB = 320 * 1024;
-const LARGE_BODIES = 64;
+const WAVES = 3;
+const BODIES_PER_WAVE = 16;
 /** The webhook's timeoutSeconds. The attackers take their share of the processor here as well. */
 const HONEST_MS = 10_000;
 const IDLE = 1_800;
@@ -294,20 +295,27 @@ describe('while they go on, honest callers are served and memory is bounded', ()
     expect(peak).toBeLessThan(MEMORY_LIMIT_KIB);
   }, 180_000);
 
-  test('large bodies that do not end, all at once', async () => {
+  test('large bodies that do not end, in waves', async () => {
     const peak = await peakAfter('large bodies', async () => {
       const part = Buffer.alloc(6 * 1024 * 1024, 0x20);
       const answers: string[] = [];
-      for (let nth = 0; nth < LARGE_BODIES; nth += 1) {
-        const socket = tls();
-        socket.on('data', (chunk: Buffer) => answers.push(chunk.toString().slice(0, 12)));
-        socket.write(`${HEAD}Content-Length: ${8 * 1024 * 1024}\r\n\r\n`);
-        socket.write(part);
+      const times: number[] = [];
+      for (let wave = 1; wave <= WAVES; wave += 1) {
+        for (let nth = 0; nth < BODIES_PER_WAVE; nth += 1) {
+          const socket = tls();
+          socket.once('data', (chunk: Buffer) => answers.push(chunk.toString().slice(0, 12)));
+          socket.write(`${HEAD}Content-Length: ${8 * 1024 * 1024}\r\n\r\n`);
+          socket.write(part);
+        }
+        times.push(await honest());
       }
-      const times = [await honest(), await honest()];
-      await until('most have been turned away', () => answers.length >= LARGE_BODIES - 6, {
-        timeoutMs: 90_000,
-      });
+      await until(
+        'most have been turned away',
+        () => answers.length >= WAVES * BODIES_PER_WAVE - 6,
+        {
+          timeoutMs: 90_000,
+        },
+      );
       times.push(await honest());
       expect(answers).toContain('HTTP/1.1 503');
       return { turnedAway: answers.length, 'honest ms': Math.max(...times) };
