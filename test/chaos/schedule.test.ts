@@ -101,7 +101,11 @@ describe('the command line', () => {
       seconds: 600,
       members: 5,
     });
-    expect(parse('check', 'FILE')).toEqual({ command: 'check', file: 'FILE' });
+    expect(parse('check', 'FILE')).toEqual({ command: 'check', setting: 'quorum', file: 'FILE' });
+    expect(parse('--setting', 'data', '--revision', 'v1')).toMatchObject({
+      setting: 'data',
+      revision: 'v1',
+    });
     expect(parse('schedule', '--seed', '7')).toEqual({ command: 'schedule', seed: 7, members: 3 });
   });
 
@@ -110,6 +114,9 @@ describe('the command line', () => {
     ['--seed', 'x'],
     ['--minutes', '0'],
     ['--broken', 'well'],
+    ['--setting', 'other'],
+    ['--setting=data', '--members=5'],
+    ['--program=main.js', '--revision=v1'],
     ['check'],
     ['check', 'A', 'B'],
     ['walk'],
