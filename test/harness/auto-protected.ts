@@ -8,6 +8,7 @@ import type { EtcdCluster } from './etcd-cluster.ts';
 import { GUARD_USER } from './guarded-cluster.ts';
 import { helmBinary } from './helm.ts';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver.ts';
+import type { KubeObject } from './kube-client.ts';
 import { freePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { serviceNetwork, type ServiceNetwork } from './service-network.ts';
@@ -15,9 +16,11 @@ import { serviceNetwork, type ServiceNetwork } from './service-network.ts';
 const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
 const workloadSchema = z.object({
   serviceName: z.string().optional(),
+  volumeClaimTemplates: z.array(z.object({ metadata: z.object({ name: z.string() }) })).default([]),
   template: z.object({
     metadata: z.object({ labels: z.record(z.string(), z.string()) }),
     spec: z.looseObject({
+      volumes: z.array(z.unknown()).default([]),
       containers: z.array(z.looseObject({ args: z.array(z.string()).default([]) })),
     }),
   }),
@@ -116,28 +119,41 @@ export class AutoProtected {
   async run(namespace: string, manifest: unknown, { members }: EtcdCluster): Promise<void> {
     const { admin } = this.api;
     const sets = `/apis/apps/v1/namespaces/${namespace}/statefulsets`;
-    const pods = `/api/v1/namespaces/${namespace}/pods`;
     const set = await admin.create(sets, manifest);
-    const { name, uid } = set.metadata;
-    const { template, serviceName: subdomain } = workloadSchema.parse(set.spec);
+    for (const [ordinal, { host }] of members.entries()) await this.runPod(set, ordinal, host);
+    const status = { replicas: members.length, readyReplicas: members.length };
+    await admin.patch(`${sets}/${set.metadata.name}/status`, { status });
+  }
+
+  /** Creates a Ready pod of a StatefulSet, with a volume for each of its claim templates. */
+  async runPod(set: KubeObject, ordinal: number, podIP: string): Promise<void> {
+    const { admin } = this.api;
+    const { namespace, name, uid } = set.metadata;
+    const pods = `/api/v1/namespaces/${namespace}/pods`;
+    const {
+      template,
+      serviceName: subdomain,
+      volumeClaimTemplates,
+    } = workloadSchema.parse(set.spec);
     const ownerReferences = [
       { apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid, controller: true },
     ];
-    for (const [ordinal, { host: podIP }] of members.entries()) {
-      const hostname = `${name}-${ordinal}`;
-      const labels = {
-        ...template.metadata.labels,
-        'statefulset.kubernetes.io/pod-name': hostname,
-      };
-      await admin.create(pods, {
-        metadata: { name: hostname, labels, ownerReferences },
-        spec: { ...template.spec, hostname, subdomain, nodeName: `node-${ordinal}` },
-      });
-      const status = { phase: 'Running', podIP, conditions: [{ type: 'Ready', status: 'True' }] };
-      await admin.patch(`${pods}/${hostname}/status`, { status });
-    }
-    const status = { replicas: members.length, readyReplicas: members.length };
-    await admin.patch(`${sets}/${name}/status`, { status });
+    const hostname = `${name}-${ordinal}`;
+    const labels = {
+      ...template.metadata.labels,
+      'statefulset.kubernetes.io/pod-name': hostname,
+    };
+    const claims = volumeClaimTemplates.map(({ metadata }) => ({
+      name: metadata.name,
+      persistentVolumeClaim: { claimName: `${metadata.name}-${hostname}` },
+    }));
+    const volumes = [...template.spec.volumes, ...claims];
+    await admin.create(pods, {
+      metadata: { name: hostname, labels, ownerReferences },
+      spec: { ...template.spec, volumes, hostname, subdomain, nodeName: `node-${ordinal}` },
+    });
+    const status = { phase: 'Running', podIP, conditions: [{ type: 'Ready', status: 'True' }] };
+    await admin.patch(`${pods}/${hostname}/status`, { status });
   }
 
   async stopReplica(): Promise<void> {

@@ -1,5 +1,6 @@
 import { execa } from 'execa';
 import { z } from 'zod';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   CertificateAuthority,
@@ -319,6 +320,18 @@ export class EtcdCluster {
     this.#members.set(name, started);
     await this.#learnId(started);
     return describe(started);
+  }
+
+  /** `etcdctl member remove`; the member stops, and its data is deleted. */
+  async removeMember(name: string): Promise<void> {
+    const { id, process, dataDir } = this.#find(name);
+    this.#members.delete(name);
+    await until('the member is removed', async () => {
+      await this.#command('member', 'remove', id);
+      return true;
+    });
+    await process.stop();
+    await rm(dataDir, { recursive: true });
   }
 
   /** Makes a learner a voter, as soon as it has caught up. */

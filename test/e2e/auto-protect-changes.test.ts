@@ -1,0 +1,272 @@
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+import { AutoProtected } from '../harness/auto-protected.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
+import type { KubeClient } from '../harness/kube-client.ts';
+import { freePort } from '../harness/loopback.ts';
+
+const PROTECT = 'etcd-guard.io/protect';
+const POLL = { timeout: 30_000, interval: 200 };
+const LABELS = { app: 'etcd' };
+const LEADER_DENIED = /denied the request: .*\blead/;
+const eventList = z.object({ items: z.array(z.object({ reason: z.string(), message: z.string() })) });
+
+let cluster: AutoProtected;
+let admin: KubeClient;
+/** For the tests that leave their etcd as it is. */
+let sharedEtcd: EtcdCluster;
+
+async function startEtcd(): Promise<EtcdCluster> {
+  const hosts = ['127.0.0.231', '127.0.0.232', '127.0.0.233'];
+  const etcd = await startEtcdCluster({ members: 3, hosts, clientPort: await freePort(hosts[0]) });
+  await etcd.moveLeader('etcd-0');
+  return etcd;
+}
+
+async function startOwnEtcd(): Promise<EtcdCluster> {
+  const etcd = await startEtcd();
+  onTestFinished(() => etcd.stop());
+  return etcd;
+}
+
+beforeAll(async () => {
+  cluster = await AutoProtected.start(inject('program'));
+  ({ admin } = cluster.api);
+  sharedEtcd = await startEtcd();
+}, 180_000);
+
+afterAll(async () => {
+  await cluster?.stop();
+  await sharedEtcd?.stop();
+});
+
+const getPort = (etcd: EtcdCluster) => etcd.member('etcd-0').port;
+
+function buildStatefulSet(etcd: EtcdCluster) {
+  const container = {
+    name: 'etcd',
+    image: 'etcd:test',
+    command: ['etcd', `--listen-client-urls=http://0.0.0.0:${getPort(etcd)}`, '--data-dir=/data'],
+    volumeMounts: [{ name: 'data', mountPath: '/data' }],
+  };
+  const template = { metadata: { labels: LABELS }, spec: { containers: [container] } };
+  const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: CLAIM_SPEC }];
+  return {
+    metadata: { name: 'etcd' },
+    spec: {
+      replicas: 3,
+      serviceName: 'etcd',
+      selector: { matchLabels: LABELS },
+      template,
+      volumeClaimTemplates,
+    },
+  };
+}
+
+const CLAIM_SPEC = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+
+/** A namespace with a StatefulSet `etcd`. */
+class Installation {
+  readonly core: string;
+  readonly guards: string;
+  readonly set: string;
+  readonly #namespace: string;
+
+  constructor(namespace: string) {
+    this.#namespace = namespace;
+    this.core = `/api/v1/namespaces/${namespace}`;
+    this.guards = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards`;
+    this.set = `/apis/apps/v1/namespaces/${namespace}/statefulsets/etcd`;
+  }
+
+  /** Installs the etcd in a new namespace, and waits until its guard is in force. */
+  static async create(namespace: string, etcd: EtcdCluster): Promise<Installation> {
+    const installation = await Installation.prepare(namespace, etcd);
+    await installation.install(etcd);
+    await installation.waitForEvent('AutoProtected');
+    return installation;
+  }
+
+  /** Creates the namespace, and a bound claim for each member. */
+  static async prepare(namespace: string, etcd: EtcdCluster): Promise<Installation> {
+    const installation = new Installation(namespace);
+    await admin.create('/api/v1/namespaces', { metadata: { name: namespace } });
+    for (const { name } of etcd.members) {
+      const claims = `${installation.core}/persistentvolumeclaims`;
+      const spec = { ...CLAIM_SPEC, volumeName: `${namespace}-${name}` };
+      await admin.create(claims, { metadata: { name: `data-${name}` }, spec });
+      await admin.patch(`${claims}/data-${name}/status`, { status: { phase: 'Bound' } });
+    }
+    return installation;
+  }
+
+  async install(etcd: EtcdCluster): Promise<void> {
+    await cluster.run(this.#namespace, buildStatefulSet(etcd), etcd);
+    await this.waitForGuard({ status: { health: '3/3' } });
+  }
+
+  /** Deletes the StatefulSet, and plays the kubelet for the pods that the garbage collector deletes. */
+  async uninstall(): Promise<void> {
+    await admin.delete(this.set);
+    const listPods = () => admin.list(`${this.core}/pods`);
+    const listRunning = async () =>
+      (await listPods()).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+    await expect.poll(listRunning, POLL).toEqual([]);
+    for (const { metadata } of await listPods()) await this.deletePod(metadata.name);
+    await expect.poll(() => this.listGuardNames(), POLL).toEqual([]);
+  }
+
+  async waitForGuard(expected: object, name = 'etcd'): Promise<void> {
+    await expect.poll(() => admin.get(`${this.guards}/${name}`), POLL).toMatchObject(expected);
+  }
+
+  async waitForEvent(reason: string): Promise<void> {
+    await expect.poll(() => this.readEvents(), POLL).toContain(`${reason}: `);
+  }
+
+  /**
+   * Waits until auto-protect has acted on everything so far: it restores the guard's owner in the same patch in which it
+   * would change the spec.
+   */
+  async waitForReconcile(): Promise<void> {
+    await admin.patch(`${this.guards}/etcd`, { metadata: { ownerReferences: null } });
+    await this.waitForGuard({ metadata: { ownerReferences: [{ name: 'etcd' }] } });
+  }
+
+  /** Returns a line `reason: message` for each of etcd-guard's Events. */
+  async readEvents(): Promise<string> {
+    const text = await admin.text('GET', `${this.core}/events?fieldSelector=source=etcd-guard`);
+    const { items } = eventList.parse(JSON.parse(text));
+    return items.map(({ reason, message }) => `${reason}: ${message}`).join('\n');
+  }
+
+  async listGuardNames(): Promise<readonly string[]> {
+    return (await admin.list(this.guards)).map(({ metadata }) => metadata.name);
+  }
+
+  async createUserGuard(spec: object): Promise<void> {
+    const type = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard' };
+    await admin.create(this.guards, { ...type, metadata: { name: 'mine' }, spec });
+  }
+
+  async scale(replicas: number): Promise<void> {
+    await admin.patch(`${this.set}/scale`, { spec: { replicas } });
+  }
+
+  deletePod(name: string): Promise<void> {
+    return admin.delete(`${this.core}/pods/${name}`, { gracePeriodSeconds: 0 });
+  }
+
+  /** Returns `allowed` or the denial, for a dry run of deleting e.g. `pods/etcd-0`. */
+  tryDelete(path: string): Promise<string> {
+    return admin.delete(`${this.core}/${path}`, { dryRun: ['All'] }).then(() => 'allowed', String);
+  }
+}
+
+const ENFORCE = { spec: { policy: { quorum: 'Enforce' } } };
+
+describe('the quorum policy of an auto-made guard', { timeout: 180_000 }, () => {
+  it('is Enforce after a scale-down without member remove, and Warn after an orderly shrink', async () => {
+    const etcd = await startOwnEtcd();
+    const site = await Installation.create('shrinking', etcd);
+    await site.scale(2);
+    await site.deletePod('etcd-2');
+    await etcd.stopMember('etcd-2');
+    await site.waitForGuard({ status: { health: '2/3' } });
+    await site.waitForReconcile();
+    expect(await site.tryDelete('pods/etcd-1')).toMatch('would keep 1 healthy voter and needs 2');
+
+    await etcd.removeMember('etcd-2');
+    await site.waitForEvent('QuorumNotEnforced');
+    await etcd.removeMember('etcd-1');
+    await site.scale(1);
+    await site.deletePod('etcd-1');
+    await site.waitForGuard({ spec: { policy: { quorum: 'Warn' } }, status: { health: '1/1' } });
+    expect(await site.tryDelete('pods/etcd-0')).toBe('allowed');
+  });
+
+  it('is Enforce throughout the replacement of a member', async () => {
+    const etcd = await startOwnEtcd();
+    const site = await Installation.create('replacing', etcd);
+    await etcd.removeMember('etcd-2');
+    await site.deletePod('etcd-2');
+    await site.waitForGuard({ status: { health: '2/2' } });
+    await site.waitForReconcile();
+    expect(await site.tryDelete('pods/etcd-1')).toMatch('needs 2 for 3 expected voters');
+
+    const { host } = await etcd.addLearner('etcd-2');
+    await etcd.promote('etcd-2');
+    await cluster.runPod(await admin.get(site.set), 2, host);
+    await site.waitForGuard({ ...ENFORCE, metadata: { generation: 1 }, status: { health: '3/3' } });
+    expect(await site.tryDelete('pods/etcd-1')).toBe('allowed');
+  });
+});
+
+describe('an auto-made guard', { timeout: 180_000 }, () => {
+  it('stays when its StatefulSet is labelled protect=true', async () => {
+    const site = await Installation.create('labelled', sharedEtcd);
+    await admin.patch(site.set, { metadata: { labels: { [PROTECT]: 'true' } } });
+    await site.waitForReconcile();
+    expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
+  });
+
+  it('protects pods, claims and the StatefulSet until a user guard with a wrong port is corrected', async () => {
+    const site = await Installation.create('wrong-port', sharedEtcd);
+    const members = { port: await freePort('127.0.0.231') };
+    await site.createUserGuard({
+      selector: { matchLabels: LABELS },
+      members,
+      policy: { unknown: 'AllowUntilSeen' },
+    });
+    expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
+    await site.waitForEvent('NotReplaced');
+    expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
+    expect(await site.tryDelete('pods/etcd-1')).toBe('allowed');
+    expect(await site.tryDelete('persistentvolumeclaims/data-etcd-1')).toMatch(
+      /denied .*wrong-port\/etcd\b/s,
+    );
+    await expect(site.scale(1)).rejects.toThrow('would stop etcd cluster wrong-port/etcd');
+
+    await admin.patch(`${site.guards}/mine`, { spec: { members: { port: getPort(sharedEtcd) } } });
+    await site.waitForEvent('GuardRemoved');
+    expect(await site.listGuardNames()).toEqual(['mine']);
+    expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
+  });
+
+  it.each([[['etcd-1']], [['etcd-1', 'etcd-2']]])(
+    'protects the pods that a user guard of %j leaves out',
+    async (values) => {
+      const site = await Installation.create(`only-${values.length}`, sharedEtcd);
+      const key = 'statefulset.kubernetes.io/pod-name';
+      const selector = { matchExpressions: [{ key, operator: 'In', values }] };
+      await site.createUserGuard({ selector, members: { port: getPort(sharedEtcd) } });
+      await site.waitForGuard({ status: { observedGeneration: 1 } }, 'mine');
+      await site.waitForEvent('NotReplaced');
+      await site.waitForReconcile();
+      expect(await site.readEvents()).toContain('EtcdGuard mine leaves out etcd-0');
+      expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
+    },
+  );
+
+  it('is made again for a reinstallation under the same name, with no warning', async () => {
+    const site = await Installation.create('reinstalled', sharedEtcd);
+    await site.uninstall();
+    await site.install(await startOwnEtcd());
+    expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
+    expect(await site.readEvents()).not.toContain('not protected');
+  });
+
+  it('does not block the uninstall of an etcd that never came up', async () => {
+    const etcd = await startOwnEtcd();
+    const site = await Installation.prepare('never-up', etcd);
+    const manifest = buildStatefulSet(etcd);
+    for (const { name } of etcd.members) await etcd.killMember(name);
+    const claims = `${site.core}/persistentvolumeclaims`;
+    // Pods without a readiness probe are Ready, so a guard is made.
+    await cluster.run('never-up', manifest, etcd);
+    await site.waitForEvent('NotReached');
+    await site.uninstall();
+    for (const { name } of etcd.members) await admin.delete(`${claims}/data-${name}`);
+    expect(await admin.list(`${site.core}/pods`)).toEqual([]);
+  });
+});
