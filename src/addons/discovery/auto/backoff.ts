@@ -1,20 +1,20 @@
 const FIRST_MS = 10_000;
 const LONGEST_MS = 3_600_000;
 
-/** The growing pauses before a guard that somebody has deleted is made again, by the uid of its StatefulSet. */
+/** The exponential backoff before a guard that a user has deleted is created again. Keys are StatefulSet uids. */
 export class Backoff {
-  /** `untilMs` is null while the guard is there. */
+  /** `nextMs` is the delay after the next deletion. `untilMs` ends the current delay, and is null while the guard exists. */
   readonly #pauses = new Map<
     string,
     { readonly nextMs: number; readonly untilMs: number | null }
   >();
 
-  /** Notes that it has its guard. */
+  /** Records that the StatefulSet has its guard. */
   present(uid: string): void {
     this.#pauses.set(uid, { nextMs: this.#pauses.get(uid)?.nextMs ?? FIRST_MS, untilMs: null });
   }
 
-  /** Notes that it has none; true: it had one, and has to wait. */
+  /** Records that the StatefulSet has no guard. Returns true if it had one and the delay is not over yet. */
   missing(uid: string): boolean {
     const pause = this.#pauses.get(uid);
     if (pause?.untilMs === null) {
@@ -24,6 +24,7 @@ export class Backoff {
     return this.leftMs(uid) > 0;
   }
 
+  /** Returns the time until the guard may be created again. */
   leftMs(uid: string): number {
     return Math.max(0, (this.#pauses.get(uid)?.untilMs ?? 0) - performance.now());
   }

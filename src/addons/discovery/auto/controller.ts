@@ -9,9 +9,10 @@ import { watchTriggers } from './triggers.ts';
 type ControllerContext = Omit<ReconcileContext, 'backoff'>;
 
 const TIMING = { settleMs: 500, spacingMs: 2_000, concurrency: 4 };
-/** Secrets, ConfigMaps, quotas and member lists are not watched: what waits for them is tried again, ever more seldom. */
+/** Secrets, ConfigMaps, quotas and member lists are not watched, so an etcd that waits for them is retried with backoff. */
 const FIRST_RETRY_MS = 5_000;
 const RESYNC_MS = 600_000;
+/** States that change only with a watched object, and need no retry. */
 const SETTLED: ReadonlySet<Finding['reason']> = new Set([
   'AutoProtected',
   'NotReplaced',
@@ -20,7 +21,7 @@ const SETTLED: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
 ]);
 
-/** Protects every etcd, four namespaces at a time, for as long as one replica holds the Lease. Begins at once. */
+/** Reconciles every namespace that has an etcd, four at a time. Runs from construction until `stop`, on the Lease holder. */
 export class AutoProtectController {
   readonly #context: ReconcileContext;
   readonly #warnings: Warnings;
@@ -42,7 +43,7 @@ export class AutoProtectController {
     );
   }
 
-  /** How each etcd stood when it was last looked at. */
+  /** The state of each etcd after its last reconcile. */
   get findings(): readonly Finding[] {
     return [...this.#findings.values()].flat();
   }
@@ -52,6 +53,7 @@ export class AutoProtectController {
     this.#queue.clear();
   }
 
+  /** Reconciles a namespace, and returns the delay until its next reconcile. */
   async #work(namespace: string): Promise<number> {
     const retryMs = this.#retryMs.get(namespace) ?? FIRST_RETRY_MS;
     this.#retryMs.set(namespace, Math.min(2 * retryMs, RESYNC_MS));
@@ -59,7 +61,7 @@ export class AutoProtectController {
       const findings = await reconcile(namespace, this.#context);
       this.#record(namespace, findings);
       for (const { error } of findings) if (error !== undefined) this.#failed(error);
-      // Its pause is gone if something has changed meanwhile.
+      // A change during the reconcile has deleted the retry delay, and then the namespace must stay in the queue.
       if (findings.length === 0 && this.#retryMs.delete(namespace)) this.#queue.forget(namespace);
       return Math.min(RESYNC_MS, ...findings.map((one) => this.#dueInMs(one, retryMs)));
     } catch (error) {
@@ -73,7 +75,7 @@ export class AutoProtectController {
     return SETTLED.has(reason) && error === undefined && !hasNoLeader ? RESYNC_MS : retryMs;
   }
 
-  /** One Event for each new reason. */
+  /** Stores the findings of a namespace, and records an Event for each etcd whose reason has changed. */
   #record(namespace: string, findings: readonly Finding[]): void {
     const before = new Map(this.#findings.get(namespace)?.map((old) => [old.about.uid, old]));
     for (const finding of findings) {
@@ -91,7 +93,7 @@ export class AutoProtectController {
 
   #failed(cause: unknown): void {
     const error = reportable(cause, 'a namespace could not be looked at');
-    // Somebody else has written first; the next run reads that.
+    // Another writer was first. The next reconcile reads its change.
     if (error.code === 'conflict' || error.code === 'exists') return;
     this.#warnings.warn('auto-protect', 'auto-protect is held up, and tries again', error);
   }

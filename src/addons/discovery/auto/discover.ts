@@ -15,10 +15,11 @@ import type { ReconcileResult } from './findings.ts';
 import { revisionOf, type Discovered } from './made-guard.ts';
 import { shownPorts, type StatefulEtcd } from './stateful-etcd.ts';
 
-/** What discovery reads and asks, in one namespace. */
+/** The sources that discovery uses in one namespace. */
 export interface DiscoveryInput {
   readonly reads: Reads;
   readonly trial: Try;
+  /** Reads the Secrets of the namespace. Returns null without the right to list them. */
   readonly secrets: () => Promise<Material['secrets']>;
   /** All StatefulSets of the namespace that may run etcd. */
   readonly neighbours: readonly StatefulEtcd[];
@@ -26,7 +27,7 @@ export interface DiscoveryInput {
 
 interface FoundConnection {
   readonly fields: Discovered;
-  /** By the members' own word; null: they did not answer. */
+  /** The number of voters that etcd reported, or null if it did not answer. */
   readonly voters: number | null;
 }
 
@@ -34,7 +35,7 @@ const UNSHOWN =
   "its pods don't show how to reach it. Write its EtcdGuard by hand (docs/etcdguard.md).";
 const LOCAL = 'it listens on loopback or a Unix socket alone. Have it listen on the IP of its pod.';
 
-/** Finds out how these pods of a StatefulSet are reached, as `init` does, or why that is of no use. */
+/** Finds out how to connect to these pods of a StatefulSet, as `init` does. Otherwise returns why no guard would work. */
 export async function discover(
   etcd: StatefulEtcd,
   { pods, selector }: { readonly pods: readonly Json[]; readonly selector: LabelSelector },
@@ -56,6 +57,7 @@ export async function discover(
   return { reason: 'UnknownConnection', why: publicWords(reached.doubt, told, members) };
 }
 
+/** True if `--initial-cluster` names another StatefulSet of the namespace, or one of its pods. */
 function hasPeersAmong(
   neighbours: readonly StatefulEtcd[],
   etcd: StatefulEtcd,
@@ -67,7 +69,7 @@ function hasPeersAmong(
     .some(({ object, pods }) => [object, ...pods].some(({ metadata }) => peers.has(metadata.name)));
 }
 
-/** People may have granted the Secrets of this one etcd: then it has answered. */
+/** True if the connection needs a Secret that can't be read. If etcd has answered, a user has granted its Secrets. */
 async function lacksSecrets(
   { connection, tried, doubt }: Reached,
   told: readonly Member[],
@@ -78,7 +80,10 @@ async function lacksSecrets(
   return (namesOne || (doubt !== null && told.some(needsSecrets))) && (await secrets()) === null;
 }
 
-/** Doubts quote settings. Those that pods and ConfigMaps don't show are from a Secret, and not for Events. */
+/**
+ * Returns the problem as text for an Event. A problem may quote settings, so it is replaced by a general sentence if
+ * any setting came from a Secret.
+ */
 function publicWords(doubt: string, told: readonly Member[], members: readonly Member[]): string {
   const isShown =
     told.every(({ settings }) => settings.text('listen-client-urls') !== null) &&
@@ -86,6 +91,7 @@ function publicWords(doubt: string, told: readonly Member[], members: readonly M
   return isShown ? `${doubt.replace(', and run init again', '')}.` : UNSHOWN;
 }
 
+/** Returns the settings that a problem may quote. */
 function quotedOf({ settings }: Member) {
   return [settings.hidden, settings.text('client-cert-allowed-hostname')];
 }
@@ -96,10 +102,10 @@ function connectionOf(
 ): FoundConnection | ReconcileResult {
   const voters = tried.kind === 'reached' ? tried.voters : null;
   if (voters !== null && voters > etcd.replicas) return { reason: 'SeveralStatefulSets' };
-  // Its members join one by one.
+  // The members of a new cluster join one by one.
   if (voters !== null && voters < quorumOf(etcd.replicas)) return { reason: 'NotReady' };
   const { port, tls, auth } = connection.spec;
-  // Left to each pod, a port can change in a rollout.
+  // A guard without a port takes it from each pod, so the port can change during a rollout.
   const isShown = shownPorts(etcd).some((one) => one === port);
   const revision = revisionOf(etcd.object);
   return { fields: { port: isShown ? undefined : port, tls, auth, revision }, voters };

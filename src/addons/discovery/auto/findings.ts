@@ -4,7 +4,7 @@ import { guardCommand } from '../../../decision/words/guard-command.ts';
 import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 
-/** The label by which namespaces are protected, and by which they and StatefulSets say no. */
+/** The label that turns protection on for a namespace. With `disabled`, a namespace or StatefulSet opts out. */
 export const PROTECT = 'etcd-guard.io/protect';
 
 const init = ({ namespace, name }: GuardName): string =>
@@ -12,7 +12,7 @@ const init = ({ namespace, name }: GuardName): string =>
 const optOut = ({ namespace, name }: GuardName): string =>
   `kubectl label statefulset ${name} -n ${namespace} ${PROTECT}=disabled`;
 
-/** Why an etcd is not protected, and the next step; null: that is no news, and gets no Event. */
+/** For each reason why an etcd is unprotected, builds the Event's text with the next step. Reasons with null get no Event. */
 export const UNPROTECTED = {
   OptedOut: null,
   NotReady: null,
@@ -55,13 +55,14 @@ export interface ReconcileResult {
   readonly why?: string;
   /** A write that failed. It is logged and retried. */
   readonly error?: ApiError;
-  /** True if the guard finds no leader, which a new connection may mend. */
+  /** True if the guard finds no leader, which a new connection may fix. */
   readonly hasNoLeader?: boolean;
 }
 
 export interface Finding extends ReconcileResult {
-  /** Its StatefulSet, or one of its pods. */
+  /** The etcd's StatefulSet, or one of its pods if it has none. */
   readonly about: ObjectReference;
+  /** The number of the etcd's pods. */
   readonly pods: number;
 }
 
@@ -71,8 +72,9 @@ export function isUnprotected(
   return reason in UNPROTECTED;
 }
 
-/** null: there is nothing to tell. */
+/** Builds the Event for a finding. Returns null if the finding gets none. */
 export function eventFor({ about, reason, why = '', error }: Finding): NewEvent | null {
+  // A transient failure of the API server is only logged.
   if (reason === 'GuardRefused' && error !== undefined) return null;
   const event = { about: [about], reason, action: 'Discovered' } as const;
   if (reason === 'AutoProtected') {

@@ -71,11 +71,11 @@ async function namesMissingObject(
 }
 
 /**
- * Whether a trial would only repeat what the guard does at each look. In an outage of many etcds, new connections to all of
- * them would take the time that reviews need.
+ * True if a trial would use the connection on which the guard already gets no answer. Such trials are skipped: in an
+ * outage of many etcds, new connections to all of them would slow down reviews.
  */
 function isKnownSilent(other: Members, { spec, status }: EtcdGuard, etcd: StatefulEtcd): boolean {
-  // These members answer, and their refusal leads to other ways.
+  // These members answer with an error, which makes discovery try other connections.
   if (/^NotInForce(TLS|Login|NoQuorum)/.test(status.reason ?? '')) return false;
   const portsOf = ({ port }: Members) => (port === undefined ? shownPorts(etcd) : [port]);
   const { members } = spec;
@@ -85,7 +85,7 @@ function isKnownSilent(other: Members, { spec, status }: EtcdGuard, etcd: Statef
   );
 }
 
-/** Whether it has looked with the spec that it has now, and found no leader. */
+/** True if the guard's status is for its current spec, and names no leader. */
 export function isCutOff({ generation, status }: EtcdGuard): boolean {
   return status.observedGeneration === generation && status.leader === undefined;
 }

@@ -7,26 +7,29 @@ import { annotatedJson, lastApplied } from '../applied.ts';
 import { operatedBy } from '../operators.ts';
 import { isOwnedBy } from './stateful-etcd.ts';
 
-/** The fields of a spec that follow the etcd. */
+/** The fields of a guard's spec that auto-protect keeps up to date. */
 export interface Discovered {
   readonly selector?: LabelSelector;
   readonly port?: unknown;
   readonly tls?: unknown;
   readonly auth?: unknown;
   readonly quorum?: 'Enforce' | 'Warn';
-  /** Of the StatefulSet, when its connection was discovered. */
+  /** The uid and generation of the StatefulSet when the connection was discovered. */
   readonly revision?: string;
 }
 
-/** What was written last: a field that differs from it was edited by people. It outlives a backup, as managedFields don't. */
+/**
+ * The annotation with the values that auto-protect wrote last. A field that differs from it was edited by a user. Unlike
+ * managedFields, an annotation survives backup and restore.
+ */
 const DISCOVERED = 'etcd-guard.io/discovered';
 
-/** The EtcdGuard of a StatefulSet. It has none of that one's labels: Argo CD and applysets prune what carries theirs. */
+/** Builds the EtcdGuard for a StatefulSet. Labels are not copied, since Argo CD and applysets prune objects with theirs. */
 export function madeGuard(set: KubernetesObject, found: Discovered): Json {
   const { name, namespace } = set.metadata;
   const { policy, ...spec } = specOf(found);
   const annotations = { [DISCOVERED]: JSON.stringify(found) };
-  // The operator's account is not known, and it has to be able to replace the leader.
+  // An operator must be able to replace the leader, and can't be exempted since its account is unknown.
   const leader = operatedBy({}, set) === null ? 'Deny' : 'HandOff';
   return {
     apiVersion: 'etcd-guard.io/v1alpha1',
@@ -36,7 +39,7 @@ export function madeGuard(set: KubernetesObject, found: Discovered): Json {
   };
 }
 
-/** Without blockOwnerDeletion, which OpenShift refuses to whom may not change the owner. */
+/** Omits blockOwnerDeletion, which OpenShift rejects unless the caller may update the owner. */
 function ownerOf({ metadata: { name, uid } }: KubernetesObject): Json {
   return { apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid };
 }
@@ -49,12 +52,15 @@ export function revisionOf({ metadata }: KubernetesObject): string {
   return `${metadata.uid}/${metadata.generation}`;
 }
 
-/** Whether the StatefulSet has changed since the guard's connection was written. */
+/** True if the StatefulSet has changed since the guard's connection was written. */
 export function isOutdated(guard: KubernetesObject, set: KubernetesObject): boolean {
   return annotatedJson(guard, DISCOVERED)['revision'] !== revisionOf(set);
 }
 
-/** A merge patch of what is found to have changed and people have not edited, and of the owner; null: nothing. */
+/**
+ * Builds a merge patch that sets the owner and the changed fields, except those that a user has edited. Returns null if
+ * there is nothing to change.
+ */
 export function updateOf(
   guard: KubernetesObject,
   set: KubernetesObject,
@@ -81,7 +87,7 @@ export function updateOf(
   };
 }
 
-/** RFC 7386: what is to go is null. */
+/** Returns the JSON merge patch (RFC 7386) from `before` to `after`. Removed keys become null. */
 function mergePatch(before: unknown, after: unknown): unknown {
   const [old, next] = [asRecord(before), asRecord(after)];
   if (old === null || next === null) return after ?? null;
@@ -90,14 +96,14 @@ function mergePatch(before: unknown, after: unknown): unknown {
 }
 
 /**
- * A merge patch that leaves the guard to people who have applied one of the same name, as `init` prints it: of the
- * policy only theirs stays. null: nobody has.
+ * Builds a merge patch that turns the guard into a user guard, if a user has applied one of the same name, such as the
+ * output of `init`. Only the policy fields that the user applied are kept. Returns null if no user has applied one.
  */
 export function releaseOf(guard: KubernetesObject): Json | null {
   const applied = [lastApplied(guard), ...serverSideApplied(guard)].find(
     ({ metadata, spec }) =>
       fieldOf(spec, 'selector') !== undefined &&
-      // An edited copy of ours is an edit.
+      // Applying an exported copy of the auto-made guard only counts as an edit.
       fieldOf(fieldOf(metadata, 'annotations'), DISCOVERED) === undefined,
   );
   if (applied === undefined) return null;
@@ -114,7 +120,7 @@ export function releaseOf(guard: KubernetesObject): Json | null {
   };
 }
 
-/** The fields of each manager that applies, in the shape of the object. */
+/** Returns the fields that each server-side apply manager owns, in the shape of the object. */
 function serverSideApplied({ metadata }: KubernetesObject): readonly Json[] {
   return listOf(fieldOf(metadata, 'managedFields'))
     .map(recordOf)

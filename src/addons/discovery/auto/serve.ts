@@ -5,8 +5,9 @@ import { AutoProtectController } from './controller.ts';
 import { isUnprotected, type Finding } from './findings.ts';
 import { metricDescriptions } from './metrics.ts';
 
-/** Gives a member half a second: a NetworkPolicy may drop everything until the namespace has its label. */
+/** Gives each member about half a second. It is short because a NetworkPolicy may drop all packets until the namespace is labelled. */
 const ASK_MS = 1_700;
+/** States in which a guard is not expected to reach its etcd, so that alerts skip it. */
 const IDLE: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
   'NotReached',
@@ -14,7 +15,7 @@ const IDLE: ReadonlySet<Finding['reason']> = new Set([
   'LabelRemoved',
 ]);
 
-/** With `--auto-protect`, makes an EtcdGuard for each etcd that has none. */
+/** With `--auto-protect`, creates an EtcdGuard for each etcd that has none. */
 export function serveCluster(context: AddOnContext): RunningAddOn {
   const { config, metrics, reader } = context;
   const { autoProtect, readsAllSecrets } = config;
@@ -33,7 +34,7 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
       .filter(({ reason }) => isUnprotected(reason))
       .map(({ about, pods, reason }) => [about.namespace, pods, reason] as const),
   );
-  // With the label, since such a guard asks no pod on the host network.
+  // Trials carry the auto-made label, which keeps them from connecting to pods on the host network.
   const trial = trialBy(reader, ASK_MS, AUTO_MADE);
   return {
     onStartedLeading() {

@@ -12,13 +12,16 @@ export interface StatefulEtcd {
   readonly replicas: number;
   readonly selector: LabelSelector;
   readonly template: Json;
-  /** The last one first: a rollout begins there. */
+  /** In reverse order, since a rollout begins with the last pod. */
   readonly pods: readonly KubernetesObject[];
-  /** Of all other pods of the namespace, and of those that other StatefulSets will make. */
+  /** The labels of all other pods of the namespace, and of the templates of other StatefulSets. */
   readonly otherLabels: readonly Readonly<Record<string, string>>[];
 }
 
-/** Those of a namespace, each with its pods. Anybody can name one as owner; the name has to fit, too. */
+/**
+ * Returns the StatefulSets of a namespace that may run etcd, each with its pods. An owner reference can be forged, so a
+ * pod's name has to match too.
+ */
 export function statefulEtcds(sets: readonly KubernetesObject[], all: readonly KubernetesObject[]) {
   return sets.filter(mayBeEtcd).map((object): StatefulEtcd => {
     const { name, uid } = object.metadata;
@@ -41,7 +44,7 @@ export function mayBeEtcd(set: KubernetesObject): boolean {
   return mayRunEtcd(templateOf(set));
 }
 
-/** The template of a StatefulSet, as a pod of its name. */
+/** Returns the StatefulSet's template as a pod with the StatefulSet's name. */
 function templateOf({ metadata: { name, namespace }, spec }: KubernetesObject): Json {
   const template = recordOf(fieldOf(spec, 'template'));
   return { ...template, metadata: { ...recordOf(template['metadata']), name, namespace } };
@@ -51,30 +54,33 @@ export function isOwnedBy({ metadata }: KubernetesObject, uid: string): boolean 
   return listOf(fieldOf(metadata, 'ownerReferences')).some((one) => fieldOf(one, 'uid') === uid);
 }
 
-/** Whether all replicas are there, and Ready. */
+/** True if all replicas exist and are Ready. */
 export function isComplete({ pods, replicas }: StatefulEtcd): boolean {
   const ready = pods.filter((pod) => conditionOf(pod, 'Ready')?.status === 'True');
   return pods.length === replicas && ready.length === replicas;
 }
 
-/** The ports at which a guard that names none asks its pods. */
+/** Returns the port of each pod that a guard without `members.port` connects to. */
 export function shownPorts({ pods }: StatefulEtcd): readonly number[] {
   return pods.flatMap((pod) => livePod(pod) ?? []).map((pod) => memberPort({ members: {} }, pod));
 }
 
-/** Its pods as they will be once they are replaced. */
+/** Returns the pods as they will be after a rollout of the current template. */
 export function podsToCome({ pods, template }: StatefulEtcd): readonly Json[] {
   const spec = recordOf(template['spec']);
   return pods.map((pod) => ({ ...pod, spec: { ...recordOf(pod['spec']), ...spec } }));
 }
 
-/** Whether it selects the pods of this StatefulSet, today's and tomorrow's, and no others. */
+/** True if the selector matches the StatefulSet's pods and template, and no other pods. */
 export function fits(selector: LabelSelector, etcd: StatefulEtcd): boolean {
   const selects = (labels: Readonly<Record<string, string>>) => matchesLabels(selector, labels);
   return ownLabels(etcd).every(selects) && !etcd.otherLabels.some(selects);
 }
 
-/** That of the StatefulSet, which never changes, and more only where it takes in other pods; null: none fits. */
+/**
+ * Builds the guard's selector from the StatefulSet's, which is immutable. Narrows it only if it also matches other pods.
+ * Returns null if no selector tells them apart.
+ */
 export function selectorFor(etcd: StatefulEtcd): LabelSelector | null {
   const { matchLabels, matchExpressions = [] } = etcd.selector;
   const alike = etcd.otherLabels.filter((labels) => matchesLabels(etcd.selector, labels));

@@ -11,13 +11,16 @@ import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
 import { fieldOf, recordOf } from '../../../text/json.ts';
 import { mayBeEtcd } from './stateful-etcd.ts';
 
-/** Tells of each namespace with an etcd or a guard in which something that matters has changed. Nothing is decided by it. */
+/**
+ * Calls `onChanged` for each relevant change in a namespace that has an etcd or a guard. The watches only trigger
+ * reconciles, which read everything again.
+ */
 export function watchTriggers(
   api: Pick<KubernetesApi, 'watch'>,
   onChanged: (namespace: string) => void,
   onFailed: (error: ApiError) => void,
 ): { stop(): void } {
-  /** `more` is what matters of an object besides its spec, labels and owners; null: nothing of it does. */
+  /** `more` returns what is relevant besides the object's spec, labels and owners, or null to ignore the object. */
   const watch = (
     resource: Resource,
     options: ListOptions,
@@ -44,7 +47,7 @@ export function watchTriggers(
         recordOf(status);
       return [observedGeneration, health, expectedVoters, leader === undefined, quorumSeenTime];
     }),
-    // For etcds without a StatefulSet; a watch of all pods would cost more than all the rest.
+    // Finds etcds without a StatefulSet by their labels, since watching all pods would be too expensive.
     ...['app=etcd', 'app.kubernetes.io/name=etcd'].map((label) => {
       const labelSelector = `${label},!statefulset.kubernetes.io/pod-name`;
       return watch(podsIn(null), { labelSelector }, ({ status }) => fieldOf(status, 'phase'));
@@ -58,6 +61,7 @@ export function watchTriggers(
   return { stop: () => all.forEach((informer) => informer.stop()) };
 }
 
+/** Returns the object's namespace, and a digest that changes whenever a reconcile is needed. */
 function triggerOf({ metadata }: KubernetesObject, more: unknown) {
   if (more === null) return null;
   const { name, namespace = name, uid, generation, labels, deletionTimestamp } = metadata;
@@ -67,7 +71,7 @@ function triggerOf({ metadata }: KubernetesObject, more: unknown) {
   return { namespace, digest: JSON.stringify(matters) };
 }
 
-/** What a list keeps until all of its pages have come. */
+/** Strips a StatefulSet that runs no etcd down to its identity, to save memory while a list is paged. */
 function narrowed(set: KubernetesObject): KubernetesObject {
   const { name, namespace = '', uid, resourceVersion } = set.metadata;
   return mayBeEtcd(set) ? set : { metadata: { name, namespace, uid, resourceVersion } };
