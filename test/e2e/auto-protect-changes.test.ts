@@ -9,7 +9,9 @@ const PROTECT = 'etcd-guard.io/protect';
 const POLL = { timeout: 30_000, interval: 200 };
 const LABELS = { app: 'etcd' };
 const LEADER_DENIED = /denied the request: .*\blead/;
-const eventList = z.object({ items: z.array(z.object({ reason: z.string(), message: z.string() })) });
+const eventList = z.object({
+  items: z.array(z.object({ reason: z.string(), message: z.string() })),
+});
 
 let cluster: AutoProtected;
 let admin: KubeClient;

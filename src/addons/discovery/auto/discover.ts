@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { LabelSelector } from '../../../cluster/guards/label-selector.ts';
 import type { Member } from '../../../cluster/members/member.ts';
 import { quorumOf } from '../../../decision/cluster-view.ts';
-import type { Json } from '../../../text/json.ts';
+import type { Pod } from '../../../objects/pod.ts';
 import { isLocal } from '../client-url.ts';
 import { membersIn } from '../clusters.ts';
 import { filesOf, readConfigMaps, type Material } from '../material.ts';
@@ -38,7 +38,7 @@ const LOCAL = 'it listens on loopback or a Unix socket alone. Have it listen on 
 /** Finds out how to connect to these pods of a StatefulSet, as `init` does. Otherwise returns why no guard would work. */
 export async function discover(
   etcd: StatefulEtcd,
-  { pods, selector }: { readonly pods: readonly Json[]; readonly selector: LabelSelector },
+  { pods, selector }: { readonly pods: readonly Pod[]; readonly selector: LabelSelector },
   sources: DiscoveryInput,
 ): Promise<FoundConnection | ReconcileResult> {
   const { name, namespace = '' } = etcd.object.metadata;

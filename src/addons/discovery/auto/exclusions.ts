@@ -1,5 +1,5 @@
-import { labelsOf } from '../../../cluster/members/member.ts';
-import { fieldOf, type Json } from '../../../text/json.ts';
+import type { AnyObject } from '../../../objects/metadata.ts';
+import type { Pod } from '../../../objects/pod.ts';
 import { PROTECT, type ReconcileResult } from './findings.ts';
 import type { NamespaceState } from './namespace-state.ts';
 
@@ -16,17 +16,17 @@ export const EXCLUSIONS = {
 /** Returns why the etcd of this pod or pod template must have no auto-made guard, or null if it may have one. */
 export function findExclusion(
   { name, namespace }: NamespaceState,
-  pod: Json,
-  statefulSet: Json = {},
+  pod: Pod,
+  statefulSet: AnyObject = {},
 ): keyof typeof EXCLUSIONS | null {
   if ([namespace, statefulSet, pod].some(isOptedOut)) return 'OptedOut';
   if (SYSTEM_NAMESPACES.has(name)) return 'SystemNamespace';
-  return fieldOf(pod['spec'], 'hostNetwork') === true ? 'HostNetwork' : null;
+  return pod.spec?.hostNetwork === true ? 'HostNetwork' : null;
 }
 
 /** True only for the value `disabled`: whoever writes `true` or `yes` does not want less protection. */
-export function isOptedOut(object: Json): boolean {
-  return labelsOf(object)[PROTECT] === 'disabled';
+export function isOptedOut({ metadata }: AnyObject): boolean {
+  return metadata?.labels?.[PROTECT] === 'disabled';
 }
 
 /**
@@ -37,7 +37,7 @@ export function findLabelProblem({
   namespace,
   autoGuards,
 }: NamespaceState): ReconcileResult | null {
-  const value = labelsOf(namespace)[PROTECT];
+  const value = namespace.metadata.labels?.[PROTECT];
   // The label is written before the first guard, so a guard shows that the namespace once had it.
   if (value === undefined) return autoGuards.length > 0 ? { reason: 'LabelRemoved' } : null;
   return ['auto', 'enabled'].includes(value)

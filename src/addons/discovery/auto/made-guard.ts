@@ -1,8 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { KubernetesObject } from '../../../cluster/api/api.ts';
+import { z } from 'zod';
+import type { KubernetesObject, Stored } from '../../../cluster/api/api.ts';
 import { AUTO_MADE } from '../../../cluster/guards/auto-made.ts';
 import type { LabelSelector } from '../../../cluster/guards/label-selector.ts';
-import { asRecord, fieldOf, listOf, recordOf, type Json } from '../../../text/json.ts';
+import type { StatefulSet } from '../../../objects/kinds.ts';
+import { asRecord, type Json } from '../../../text/json.ts';
 import { annotatedJson, lastApplied } from '../applied.ts';
 import { operatedBy } from '../operators.ts';
 import { isOwnedBy } from './stateful-etcd.ts';
@@ -24,8 +26,18 @@ export interface Discovered {
  */
 const DISCOVERED = 'etcd-guard.io/discovered';
 
+const fields = z.record(z.string(), z.unknown()).catch({});
+
+/** An EtcdGuard as it was stored or applied. Unlike `decodeGuard`, this fills in no defaults. */
+const literalGuard = z.object({
+  metadata: z.object({ annotations: fields }).catch({ annotations: {} }),
+  spec: z
+    .object({ selector: z.unknown().optional(), members: fields, policy: fields })
+    .catch({ members: {}, policy: {} }),
+});
+
 /** Builds the EtcdGuard for a StatefulSet. Labels are not copied, since Argo CD and applysets prune objects with theirs. */
-export function madeGuard(set: KubernetesObject, found: Discovered): Json {
+export function madeGuard(set: Stored<StatefulSet>, found: Discovered): Json {
   const { name, namespace } = set.metadata;
   const { policy, ...spec } = specOf(found);
   const annotations = { [DISCOVERED]: JSON.stringify(found) };
@@ -67,8 +79,8 @@ export function updateOf(
   { revision, ...found }: Discovered,
 ) {
   const written = annotatedJson(guard, DISCOVERED);
-  const { selector, members, policy } = recordOf(guard['spec']);
-  const live: Json = { selector, ...recordOf(members), ...recordOf(policy) };
+  const { selector, members, policy } = literalGuard.parse(guard).spec;
+  const live: Json = { selector, ...members, ...policy };
   const changes = Object.entries(found).filter(
     ([key, value]) =>
       isDeepStrictEqual(live[key], written[key]) && !isDeepStrictEqual(live[key], value),
@@ -100,14 +112,16 @@ function mergePatch(before: unknown, after: unknown): unknown {
  * output of `init`. Only the policy fields that the user applied are kept. Returns null if no user has applied one.
  */
 export function releaseOf(guard: KubernetesObject): Json | null {
-  const applied = [lastApplied(guard), ...serverSideApplied(guard)].find(
-    ({ metadata, spec }) =>
-      fieldOf(spec, 'selector') !== undefined &&
-      // Applying an exported copy of the auto-made guard only counts as an edit.
-      fieldOf(fieldOf(metadata, 'annotations'), DISCOVERED) === undefined,
-  );
+  const applied = [lastApplied(guard), ...serverSideApplied(guard)]
+    .map((object) => literalGuard.parse(object))
+    .find(
+      ({ metadata, spec }) =>
+        spec.selector !== undefined &&
+        // Applying an exported copy of the auto-made guard only counts as an edit.
+        metadata.annotations[DISCOVERED] === undefined,
+    );
   if (applied === undefined) return null;
-  const policy = recordOf(fieldOf(applied['spec'], 'policy'));
+  const { policy } = applied.spec;
   const ours = ['leader', 'quorum', 'unknown', 'shutdown'].filter((key) => !(key in policy));
   return {
     metadata: {
@@ -122,11 +136,10 @@ export function releaseOf(guard: KubernetesObject): Json | null {
 
 /** Returns the fields that each server-side apply manager owns, in the shape of the object. */
 function serverSideApplied({ metadata }: KubernetesObject): readonly Json[] {
-  return listOf(fieldOf(metadata, 'managedFields'))
-    .map(recordOf)
+  return (metadata.managedFields ?? [])
     .filter(({ operation }) => operation === 'Apply')
     .map(({ fieldsV1 = {} }) =>
-      recordOf(JSON.parse(JSON.stringify(fieldsV1).replaceAll('"f:', '"'))),
+      fields.parse(JSON.parse(JSON.stringify(fieldsV1).replaceAll('"f:', '"'))),
     );
 }
 

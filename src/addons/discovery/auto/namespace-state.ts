@@ -1,4 +1,4 @@
-import type { ApiReader, KubernetesObject } from '../../../cluster/api/api.ts';
+import type { ApiReader, KubernetesObject, Stored } from '../../../cluster/api/api.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../cluster/api/resources.ts';
 import { isAutoMade } from '../../../cluster/guards/auto-made.ts';
 import {
@@ -8,7 +8,8 @@ import {
 } from '../../../cluster/guards/guard-resource.ts';
 import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
 import { labelsOf, narrowed } from '../../../cluster/members/member.ts';
-import type { Json } from '../../../text/json.ts';
+import type { Namespace, StatefulSet } from '../../../objects/kinds.ts';
+import type { Pod } from '../../../objects/pod.ts';
 import { statefulEtcds, type StatefulEtcd } from './stateful-etcd.ts';
 
 /** The timeout of each request that auto-protect sends to the API server. */
@@ -19,11 +20,11 @@ export type StoredGuard = DecodedGuard & { readonly object: KubernetesObject };
 /** The objects of one namespace that a reconcile works with. */
 export interface NamespaceState {
   readonly name: string;
-  readonly namespace: KubernetesObject;
-  readonly statefulSets: readonly KubernetesObject[];
+  readonly namespace: Stored<Namespace>;
+  readonly statefulSets: readonly Stored<StatefulSet>[];
   /** The StatefulSets that may run etcd. */
   readonly etcds: readonly StatefulEtcd[];
-  readonly pods: readonly KubernetesObject[];
+  readonly pods: readonly Stored<Pod>[];
   readonly autoGuards: readonly StoredGuard[];
   readonly userGuards: readonly StoredGuard[];
 }
@@ -55,12 +56,12 @@ export async function readNamespaceState(
 }
 
 /** True if the guard selects the pod or pod template. A terminating guard selects nothing. */
-export function selectsPod({ selector, object }: StoredGuard, pod: Json): boolean {
+export function selectsPod({ selector, object }: StoredGuard, pod: Pod): boolean {
   return selector !== null && !isTerminating(object) && matchesLabels(selector, labelsOf(pod));
 }
 
 /** True if any of the guards selects the pod or pod template. */
-export function isSelected(pod: Json, guards: readonly StoredGuard[]): boolean {
+export function isSelected(pod: Pod, guards: readonly StoredGuard[]): boolean {
   return guards.some((guard) => selectsPod(guard, pod));
 }
 

@@ -1,19 +1,20 @@
-import type { KubernetesObject } from '../../../cluster/api/api.ts';
+import type { KubernetesObject, Stored } from '../../../cluster/api/api.ts';
 import { matchesLabels, type LabelSelector } from '../../../cluster/guards/label-selector.ts';
 import { labelSelector } from '../../../cluster/guards/schema.ts';
 import { conditionOf, livePod, memberPort } from '../../../cluster/members/live-pod.ts';
-import { fieldOf, listOf, recordOf, type Json } from '../../../text/json.ts';
+import type { StatefulSet } from '../../../objects/kinds.ts';
+import type { Pod } from '../../../objects/pod.ts';
 import { NO_JOB, selectorOf } from '../clusters.ts';
 import { labelsOf, mayRunEtcd } from '../../../cluster/members/member.ts';
 
 /** A StatefulSet that may run an etcd. */
 export interface StatefulEtcd {
-  readonly object: KubernetesObject;
+  readonly object: Stored<StatefulSet>;
   readonly replicas: number;
   readonly selector: LabelSelector;
-  readonly template: Json;
+  readonly template: Pod;
   /** In reverse order, since a rollout begins with the last pod. */
-  readonly pods: readonly KubernetesObject[];
+  readonly pods: readonly Stored<Pod>[];
   /** The labels of all other pods of the namespace, and of the templates of other StatefulSets. */
   readonly otherLabels: readonly Readonly<Record<string, string>>[];
 }
@@ -22,17 +23,16 @@ export interface StatefulEtcd {
  * Returns the StatefulSets of a namespace that may run etcd, each with its pods. An owner reference can be forged, so a
  * pod's name has to match too.
  */
-export function statefulEtcds(sets: readonly KubernetesObject[], all: readonly KubernetesObject[]) {
+export function statefulEtcds(sets: readonly Stored<StatefulSet>[], all: readonly Stored<Pod>[]) {
   return sets.filter(mayBeEtcd).map((object): StatefulEtcd => {
     const { name, uid } = object.metadata;
-    const spec = recordOf(object['spec']);
-    const isOwn = (pod: KubernetesObject) =>
+    const isOwn = (pod: Stored<Pod>) =>
       pod.metadata.name.replace(/-\d+$/, '') === name && isOwnedBy(pod, uid);
     const otherTemplates = sets.filter((set) => set !== object).map(templateOf);
     return {
       object,
-      replicas: Number(spec['replicas'] ?? 1),
-      selector: labelSelector.safeParse(spec['selector']).data ?? {},
+      replicas: object.spec?.replicas ?? 1,
+      selector: labelSelector.safeParse(object.spec?.selector).data ?? {},
       template: templateOf(object),
       pods: all.filter(isOwn).toReversed(),
       otherLabels: [...all.filter((pod) => !isOwn(pod)), ...otherTemplates].map(labelsOf),
@@ -40,18 +40,17 @@ export function statefulEtcds(sets: readonly KubernetesObject[], all: readonly K
   });
 }
 
-export function mayBeEtcd(set: KubernetesObject): boolean {
+export function mayBeEtcd(set: Stored<StatefulSet>): boolean {
   return mayRunEtcd(templateOf(set));
 }
 
 /** Returns the StatefulSet's template as a pod with the StatefulSet's name. */
-function templateOf({ metadata: { name, namespace }, spec }: KubernetesObject): Json {
-  const template = recordOf(fieldOf(spec, 'template'));
-  return { ...template, metadata: { ...recordOf(template['metadata']), name, namespace } };
+function templateOf({ metadata: { name, namespace = '' }, spec }: Stored<StatefulSet>): Pod {
+  return { ...spec?.template, metadata: { ...spec?.template?.metadata, name, namespace } };
 }
 
 export function isOwnedBy({ metadata }: KubernetesObject, uid: string): boolean {
-  return listOf(fieldOf(metadata, 'ownerReferences')).some((one) => fieldOf(one, 'uid') === uid);
+  return (metadata.ownerReferences ?? []).some((owner) => owner.uid === uid);
 }
 
 /** True if all replicas exist and are Ready. */
@@ -66,9 +65,8 @@ export function shownPorts({ pods }: StatefulEtcd): readonly number[] {
 }
 
 /** Returns the pods as they will be after a rollout of the current template. */
-export function podsToCome({ pods, template }: StatefulEtcd): readonly Json[] {
-  const spec = recordOf(template['spec']);
-  return pods.map((pod) => ({ ...pod, spec: { ...recordOf(pod['spec']), ...spec } }));
+export function podsToCome({ pods, template }: StatefulEtcd): readonly Pod[] {
+  return pods.map((pod) => ({ ...pod, spec: { ...pod.spec, ...template.spec } }));
 }
 
 /** True if the selector matches the StatefulSet's pods and template, and no other pods. */

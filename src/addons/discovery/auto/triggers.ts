@@ -4,11 +4,12 @@ import type {
   KubernetesObject,
   ListOptions,
   Resource,
+  Stored,
 } from '../../../cluster/api/api.ts';
 import { Informer } from '../../../cluster/api/informer.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../cluster/api/resources.ts';
-import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
-import { fieldOf, recordOf } from '../../../text/json.ts';
+import { guardsIn, shownIn } from '../../../cluster/guards/guard-resource.ts';
+import type { StatefulSet } from '../../../objects/kinds.ts';
 import { mayBeEtcd } from './stateful-etcd.ts';
 
 /**
@@ -21,13 +22,13 @@ export function watchTriggers(
   onFailed: (error: ApiError) => void,
 ): { stop(): void } {
   /** `more` returns what is relevant besides the object's spec, labels and owners, or null to ignore the object. */
-  const watch = (
-    resource: Resource,
-    options: ListOptions,
-    more: (object: KubernetesObject) => unknown,
+  const watch = <Kind extends KubernetesObject>(
+    resource: Resource<Kind>,
+    options: ListOptions<Kind>,
+    more: (object: Kind) => unknown,
     tell = onChanged,
   ) => {
-    const read = (object: KubernetesObject) => triggerOf(object, more(object));
+    const read = (object: Kind) => triggerOf(object, more(object));
     return new Informer(
       api,
       { resource, options, read },
@@ -41,16 +42,15 @@ export function watchTriggers(
     );
   };
   const contents = [
-    watch(statefulSetsIn(null), { narrowed }, (set) => (mayBeEtcd(set) ? [set['status']] : null)),
-    watch(guardsIn(null), {}, ({ status }) => {
-      const { observedGeneration, health, expectedVoters, leader, quorumSeenTime } =
-        recordOf(status);
+    watch(statefulSetsIn(null), { narrowed }, (set) => (mayBeEtcd(set) ? [set.status] : null)),
+    watch(guardsIn(null), {}, (guard) => {
+      const { observedGeneration, health, expectedVoters, leader, quorumSeenTime } = shownIn(guard);
       return [observedGeneration, health, expectedVoters, leader === undefined, quorumSeenTime];
     }),
     // Finds etcds without a StatefulSet by their labels, since watching all pods would be too expensive.
     ...['app=etcd', 'app.kubernetes.io/name=etcd'].map((label) => {
       const labelSelector = `${label},!statefulset.kubernetes.io/pod-name`;
-      return watch(podsIn(null), { labelSelector }, ({ status }) => fieldOf(status, 'phase'));
+      return watch(podsIn(null), { labelSelector }, ({ status }) => status?.phase);
     }),
   ];
   const ifUsed = (name: string): void => {
@@ -65,14 +65,14 @@ export function watchTriggers(
 function triggerOf({ metadata }: KubernetesObject, more: unknown) {
   if (more === null) return null;
   const { name, namespace = name, uid, generation, labels, deletionTimestamp } = metadata;
-  const owners = fieldOf(metadata, 'ownerReferences');
+  const owners = metadata.ownerReferences;
   const annotated = Object.keys(metadata.annotations ?? {});
   const matters = [uid, generation, labels, annotated, owners, deletionTimestamp, more];
   return { namespace, digest: JSON.stringify(matters) };
 }
 
 /** Strips a StatefulSet that runs no etcd down to its identity, to save memory while a list is paged. */
-function narrowed(set: KubernetesObject): KubernetesObject {
+function narrowed(set: Stored<StatefulSet>): Stored<StatefulSet> {
   const { name, namespace = '', uid, resourceVersion } = set.metadata;
   return mayBeEtcd(set) ? set : { metadata: { name, namespace, uid, resourceVersion } };
 }
