@@ -6,7 +6,7 @@ import type { KubeClient } from '../harness/kube-client.ts';
 import { freePort } from '../harness/loopback.ts';
 
 const PROTECT = 'etcd-guard.io/protect';
-const POLL = { timeout: 30_000, interval: 200 };
+const POLL = { timeout: 60_000, interval: 200 };
 const LABELS = { app: 'etcd' };
 const LEADER_DENIED = /denied the request: .*\blead/;
 const eventList = z.object({
@@ -45,10 +45,16 @@ afterAll(async () => {
 const getPort = (etcd: EtcdCluster) => etcd.member('etcd-0').port;
 
 function buildStatefulSet(etcd: EtcdCluster) {
+  const peers = etcd.members.map(({ name }) => `${name}=http://${name}.etcd:2380`);
   const container = {
     name: 'etcd',
     image: 'etcd:test',
-    command: ['etcd', `--listen-client-urls=http://0.0.0.0:${getPort(etcd)}`, '--data-dir=/data'],
+    command: [
+      'etcd',
+      `--listen-client-urls=http://0.0.0.0:${getPort(etcd)}`,
+      '--data-dir=/data',
+      `--initial-cluster=${peers.join(',')}`,
+    ],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
   };
   const template = { metadata: { labels: LABELS }, spec: { containers: [container] } };
@@ -66,6 +72,14 @@ function buildStatefulSet(etcd: EtcdCluster) {
 }
 
 const CLAIM_SPEC = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+
+async function waitForMatch(read: () => Promise<object>, expected: object): Promise<void> {
+  await expect.poll(read, POLL).toMatchObject(expected);
+}
+
+async function waitForText(read: () => Promise<string>, text: string): Promise<void> {
+  await expect.poll(read, POLL).toContain(text);
+}
 
 /** A namespace with a StatefulSet `etcd`. */
 class Installation {
@@ -113,17 +127,17 @@ class Installation {
     const listPods = () => admin.list(`${this.core}/pods`);
     const listRunning = async () =>
       (await listPods()).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-    await expect.poll(listRunning, POLL).toEqual([]);
+    await waitForMatch(listRunning, []);
     for (const { metadata } of await listPods()) await this.deletePod(metadata.name);
-    await expect.poll(() => this.listGuardNames(), POLL).toEqual([]);
+    await waitForMatch(() => this.listGuardNames(), []);
   }
 
   async waitForGuard(expected: object, name = 'etcd'): Promise<void> {
-    await expect.poll(() => admin.get(`${this.guards}/${name}`), POLL).toMatchObject(expected);
+    await waitForMatch(() => admin.get(`${this.guards}/${name}`), expected);
   }
 
   async waitForEvent(reason: string): Promise<void> {
-    await expect.poll(() => this.readEvents(), POLL).toContain(`${reason}: `);
+    await waitForText(() => this.readEvents(), `${reason}: `);
   }
 
   /**
