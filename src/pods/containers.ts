@@ -1,18 +1,32 @@
-import { listOf, recordOf, type Json } from '../text/json.ts';
+import type { Container, ContainerStatus, PodSpec, PodStatus } from '../objects/pod.ts';
 
 /** The containers of a pod's spec, and its native sidecars: init containers that are restarted. */
-export function lastingContainers(spec: Json | null): readonly Json[] {
-  const sidecars = listOf(spec?.['initContainers'])
-    .map(recordOf)
-    .filter(({ restartPolicy }) => restartPolicy === 'Always');
-  return [...listOf(spec?.['containers']).map(recordOf), ...sidecars];
+export function lastingContainers({
+  containers = [],
+  initContainers = [],
+}: PodSpec = {}): readonly Container[] {
+  const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always');
+  return [...containers, ...sidecars];
+}
+
+/** Returns the statuses of all containers. Those of native sidecars are among the init containers'. */
+export function listContainerStatuses({
+  containerStatuses = [],
+  initContainerStatuses = [],
+}: PodStatus = {}): readonly ContainerStatus[] {
+  return [...containerStatuses, ...initContainerStatuses];
+}
+
+/** Returns a container's command followed by its arguments. */
+export function getCommandLine({ command = [], args = [] }: Container): readonly string[] {
+  return [...command, ...args];
 }
 
 /** `etcd` as a word or the last part of a path or image, or a flag that only members have. */
 const MEMBER = /(^|[\s/])etcd(?=$|[\s:@])|--?(listen-client-urls|initial-advertise-peer-urls)\b/;
 
 /** Whether a container is a member of an etcd, and no sidecar that looks after one. */
-export function runsEtcd({ name, image, command, args }: Json): boolean {
-  const words = [name, image, ...listOf(command), ...listOf(args)];
-  return words.some((word) => typeof word === 'string' && MEMBER.test(word));
+export function runsEtcd(container: Container): boolean {
+  const words = [container.name, container.image ?? '', ...getCommandLine(container)];
+  return words.some((word) => MEMBER.test(word));
 }

@@ -1,4 +1,6 @@
-import { listOf, nonEmpty, fieldOf, recordOf, stringOf, type Json } from '../text/json.ts';
+import type { Container, EnvVar, Pod } from '../objects/pod.ts';
+import { getOwn, nonEmpty } from '../text/json.ts';
+import { getCommandLine } from './containers.ts';
 
 /** What a container tells its etcd. */
 export interface ToldOptions {
@@ -15,13 +17,15 @@ type Program = 'ETCD' | 'ETCDCTL';
  * Finds options such as `data-dir` as etcd does: on the command line, then in the environment. `pod` is
  * the whole object.
  */
-export function etcdOptionsOf(container: Json, pod: Json, program: Program = 'ETCD'): ToldOptions {
+export function etcdOptionsOf(
+  container: Container,
+  pod: Pod,
+  program: Program = 'ETCD',
+): ToldOptions {
   const environment = environmentOf(container, pod);
   const variableOf = (name: string): string =>
     `${program}_${name.toUpperCase().replaceAll('-', '_')}`;
-  const words = [...listOf(container['command']), ...listOf(container['args'])]
-    .filter((word) => typeof word === 'string')
-    .map((word) => environment.expand(word));
+  const words = getCommandLine(container).map((word) => environment.expand(word));
   return {
     text: (name) =>
       flagIn(words, name) ??
@@ -108,10 +112,10 @@ function sparingly(): (value: string) => string {
   };
 }
 
-function environmentOf(container: Json, pod: Json): ContainerVariables {
+function environmentOf(container: Container, pod: Pod): ContainerVariables {
   const values = new Map<string, string>();
   // Whatever comes from there may define any variable.
-  const elsewhere = listOf(container['envFrom']).length > 0 ? UNKNOWN_VALUE : undefined;
+  const elsewhere = (container.envFrom ?? []).length > 0 ? UNKNOWN_VALUE : undefined;
   const inserted = sparingly();
   const expand = (text: string): string =>
     text.includes('$')
@@ -119,10 +123,8 @@ function environmentOf(container: Json, pod: Json): ContainerVariables {
           name === undefined ? '$' : inserted(values.get(name) ?? elsewhere ?? whole),
         )
       : text;
-  for (const entry of listOf(container['env'])) {
-    const { name, value, valueFrom } = recordOf(entry);
-    const given = valueFrom === undefined ? expand(stringOf(value)) : fromPod(valueFrom, pod);
-    values.set(stringOf(name), given);
+  for (const { name, value = '', valueFrom } of container.env ?? []) {
+    values.set(name, valueFrom === undefined ? expand(value) : fromPod(valueFrom, pod));
   }
   const inShell = (name: string): string =>
     values.get(name) ?? (name === 'HOSTNAME' ? hostnameOf(pod) : UNKNOWN_VALUE);
@@ -141,12 +143,20 @@ function environmentOf(container: Json, pod: Json): ContainerVariables {
   };
 }
 
-function fromPod(source: unknown, pod: Json): string {
-  const path = fieldOf(fieldOf(source, 'fieldRef'), 'fieldPath');
-  const [, part = '', field = ''] = /^(metadata|spec)\.(\w+)$/.exec(String(path)) ?? [];
-  return nonEmpty(fieldOf(pod[part], field)) ?? UNKNOWN_VALUE;
+function fromPod(
+  { fieldRef }: NonNullable<EnvVar['valueFrom']>,
+  { metadata = {}, spec = {} }: Pod,
+): string {
+  const fields = {
+    'metadata.name': metadata.name,
+    'metadata.namespace': metadata.namespace,
+    'metadata.uid': metadata.uid,
+    'spec.nodeName': spec.nodeName,
+    'spec.serviceAccountName': spec.serviceAccountName,
+  };
+  return nonEmpty(getOwn(fields, fieldRef?.fieldPath ?? '')) ?? UNKNOWN_VALUE;
 }
 
-function hostnameOf(pod: Json): string {
-  return nonEmpty(fieldOf(pod['spec'], 'hostname')) ?? stringOf(fieldOf(pod['metadata'], 'name'));
+function hostnameOf({ metadata, spec }: Pod): string {
+  return nonEmpty(spec?.hostname) ?? metadata?.name ?? '';
 }

@@ -1,4 +1,4 @@
-import { listOf, stringOf, type Json } from '../text/json.ts';
+import type { Container } from '../objects/pod.ts';
 
 /** What an image of etcd brings along where its pod says nothing else; null: not known. */
 export interface ImageDefaults {
@@ -15,14 +15,19 @@ const BITNAMI: ImageDefaults = { workingDir: '/opt/bitnami/etcd', dataDir: '/bit
 const OFFICIAL = /(^|\/)([\w-]*(coreos|etcd-development)-)?etcd$/;
 
 /** Tells the defaults by the image's name and tag, which mirrors keep. */
-export function imageDefaultsOf({ image, command, args }: Json): ImageDefaults {
-  const [named = ''] = stringOf(image).split('@');
-  const [, repository = '', tag = ''] = /^(.*?)(?::([\w.-]+))?$/.exec(named) ?? [];
-  const words = [...listOf(command), ...listOf(args)];
+export function imageDefaultsOf({ image = '', command = [], args = [] }: Container): ImageDefaults {
+  const { repository, tag } = parseImage(image);
+  const words = [...command, ...args];
   // A script may leave the image's directory.
-  if (words.some((word) => /(^|[\s;&])cd\s/.test(stringOf(word)))) return UNKNOWN;
-  if (isBitnami(repository, tag)) return listOf(command).length === 0 ? BITNAMI : UNKNOWN;
+  if (words.some((word) => /(^|[\s;&])cd\s/.test(word))) return UNKNOWN;
+  if (isBitnami(repository, tag)) return command.length === 0 ? BITNAMI : UNKNOWN;
   return OFFICIAL.test(repository) ? { workingDir: workingDirFor(tag), dataDir: null } : UNKNOWN;
+}
+
+function parseImage(image: string): { repository: string; tag: string } {
+  const [withoutDigest = ''] = image.split('@');
+  const [, repository = '', tag = ''] = /^(.*?)(?::([\w.-]+))?$/.exec(withoutDigest) ?? [];
+  return { repository, tag };
 }
 
 function isBitnami(repository: string, tag: string): boolean {

@@ -1,4 +1,4 @@
-import { listOf, recordOf, stringOf, type Json } from '../text/json.ts';
+import type { Volume } from '../objects/pod.ts';
 import { mountAbove, type Mount } from './volumes.ts';
 
 /** A key of a Secret or a ConfigMap. */
@@ -29,27 +29,29 @@ export function sourcesOfFile(path: string, mounts: readonly Mount[]): readonly 
 interface Filling {
   readonly kind: KeySource['kind'];
   readonly name: string;
-  readonly items: readonly Json[];
+  readonly items: readonly { readonly key: string; readonly path: string }[];
 }
 
 /** What the files of a volume come from. */
-export function filledFrom(volume: Json): readonly Filling[] {
-  const sources = [volume, ...listOf(recordOf(volume['projected'])['sources']).map(recordOf)];
-  return sources.flatMap(({ secret, configMap }) => [
-    ...fillingOf('Secret', secret),
-    ...fillingOf('ConfigMap', configMap),
+export function filledFrom({ secret, configMap, projected }: Volume): readonly Filling[] {
+  // A volume calls it `secretName`, a projected source `name`.
+  const own = { configMap, secret: secret && { name: secret.secretName, items: secret.items } };
+  return [own, ...(projected?.sources ?? [])].flatMap((source) => [
+    ...fillingOf('Secret', source.secret?.name, source.secret?.items),
+    ...fillingOf('ConfigMap', source.configMap?.name, source.configMap?.items),
   ]);
 }
 
-/** A volume calls it `secretName`, a projected one `name`. */
-function fillingOf(kind: KeySource['kind'], source: unknown): readonly Filling[] {
-  const { secretName, name, items } = recordOf(source);
-  const called = stringOf(secretName) || stringOf(name);
-  return called === '' ? [] : [{ kind, name: called, items: listOf(items).map(recordOf) }];
+function fillingOf(
+  kind: KeySource['kind'],
+  name = '',
+  items: Filling['items'] = [],
+): readonly Filling[] {
+  return name === '' ? [] : [{ kind, name, items }];
 }
 
 function sourceIn({ kind, name, items }: Filling, file: string): readonly KeySource[] {
   if (items.length === 0) return [{ kind, name, key: file }];
   const item = items.find(({ path }) => path === file);
-  return item === undefined ? [] : [{ kind, name, key: stringOf(item['key']) }];
+  return item === undefined ? [] : [{ kind, name, key: item.key }];
 }

@@ -1,13 +1,7 @@
-import {
-  asRecord,
-  listOf,
-  nonEmpty,
-  recordOf,
-  stringOf,
-  stringsOf,
-  type Json,
-} from '../text/json.ts';
-import { lastingContainers } from './containers.ts';
+import type { Metadata } from '../objects/metadata.ts';
+import { parsePod, type Container, type ContainerStatus, type Pod } from '../objects/pod.ts';
+import { nonEmpty, stringsOf } from '../text/json.ts';
+import { lastingContainers, listContainerStatuses } from './containers.ts';
 import { etcdOptionsOf } from './etcd-options.ts';
 import { imageDefaultsOf } from './image-defaults.ts';
 import { hasSignOfEtcd } from './signs.ts';
@@ -65,64 +59,61 @@ export interface PodSnapshot {
 /** The kubelet's mark on the pod object of a static pod. */
 export const MIRROR_ANNOTATION = 'kubernetes.io/config.mirror';
 
-/** Reads a pod in its JSON form; null when it has no name or no namespace to be found under. */
+/** Parses a pod and returns its snapshot. Returns null if it has no name or no namespace. */
 export function decodePod(value: unknown, defaultNamespace = ''): PodSnapshot | null {
-  const pod = recordOf(value);
-  const metadata = recordOf(pod['metadata']);
-  const name = stringOf(metadata['name']);
-  const namespace = stringOf(metadata['namespace']) || defaultNamespace;
-  if (name === '' || namespace === '') return null;
-  const spec = asRecord(pod['spec']);
-  const status = recordOf(pod['status']);
-  const annotations = stringsOf(metadata['annotations']);
+  return toPodSnapshot(parsePod(value), defaultNamespace);
+}
+
+/** Returns the parts of a pod that a decision needs, or null if it has no name or no namespace. */
+export function toPodSnapshot(pod: Pod, defaultNamespace = ''): PodSnapshot | null {
+  const { metadata = {}, spec } = pod;
+  const { name } = metadata;
+  const namespace = metadata.namespace || defaultNamespace;
+  if (!name || !namespace) return null;
+  const annotations = stringsOf(metadata.annotations);
+  const nodeName = nonEmpty(spec?.nodeName);
   return {
     namespace,
     name,
-    uid: nonEmpty(metadata['uid']),
-    labels: stringsOf(metadata['labels']),
+    uid: nonEmpty(metadata.uid),
+    labels: stringsOf(metadata.labels),
     annotations,
     owner: ownerIn(metadata),
-    terminating: nonEmpty(metadata['deletionTimestamp']) !== null,
+    terminating: nonEmpty(metadata.deletionTimestamp) !== null,
     mirror: annotations[MIRROR_ANNOTATION] !== undefined,
-    nodeName: nonEmpty(spec?.['nodeName']),
-    neverScheduled: spec !== null && (spec['nodeName'] ?? '') === '',
-    phase: nonEmpty(status['phase']),
-    containers: lastingContainers(spec).map((one) => containerOf(one, pod)),
-    containerStatuses: [
-      ...listOf(status['containerStatuses']),
-      ...listOf(status['initContainerStatuses']),
-    ].map(containerStatusOf),
+    nodeName,
+    neverScheduled: spec !== undefined && nodeName === null,
+    phase: nonEmpty(pod.status?.phase),
+    containers: lastingContainers(spec).map((container) => containerOf(container, pod)),
+    containerStatuses: listContainerStatuses(pod.status).map(containerStatusOf),
   };
 }
 
 /** Whether a pod of this phase is over for good. */
-export function isFinished({ phase }: { readonly phase: unknown }): boolean {
+export function isFinished({ phase }: { readonly phase?: string | null | undefined }): boolean {
   return phase === 'Succeeded' || phase === 'Failed';
 }
 
-function ownerIn(metadata: Json): PodSnapshot['owner'] {
-  const owner = listOf(metadata['ownerReferences'])
-    .map(recordOf)
-    .find(({ controller }) => controller === true);
+function ownerIn({ ownerReferences = [] }: Metadata): PodSnapshot['owner'] {
+  const owner = ownerReferences.find(({ controller }) => controller);
   if (owner === undefined) return null;
-  const { apiVersion = '', kind = '', name = '', uid = '' } = stringsOf(owner);
+  const { apiVersion, kind, name, uid } = owner;
   return { apiVersion, kind, name, uid };
 }
 
-function containerOf(container: Json, pod: Json): ContainerSnapshot {
-  const ports = listOf(container['ports']).map(recordOf);
+function containerOf(container: Container, pod: Pod): ContainerSnapshot {
   const { text } = etcdOptionsOf(container, pod);
   const image = imageDefaultsOf(container);
   return {
-    name: stringOf(container['name']),
-    ports: ports.map((port) => port['containerPort']).filter((port) => typeof port === 'number'),
+    name: container.name,
+    ports: (container.ports ?? []).flatMap(({ containerPort }) => containerPort ?? []),
     looksLikeEtcd: hasSignOfEtcd(container),
     etcd: {
       listenClientUrls: text('listen-client-urls'),
       dataDir: text('data-dir') ?? image.dataDir,
       walDir: text('wal-dir'),
       configFile: text('config-file'),
-      workingDir: nonEmpty(container['workingDir']) ?? image.workingDir,
+      workingDir: nonEmpty(container.workingDir) ?? image.workingDir,
     },
     mounts: mountsIn(container, pod),
   };
@@ -131,9 +122,6 @@ function containerOf(container: Json, pod: Json): ContainerSnapshot {
 /** Running first: a status that claims two states at once must not make a member look dead. */
 const STATES = ['running', 'waiting', 'terminated'] as const;
 
-function containerStatusOf(value: unknown): ContainerStatusSnapshot {
-  const status = recordOf(value);
-  const state = recordOf(status['state']);
-  const claimed = STATES.find((one) => asRecord(state[one]) !== null);
-  return { name: stringOf(status['name']), state: claimed ?? 'unknown' };
+function containerStatusOf({ name, state }: ContainerStatus): ContainerStatusSnapshot {
+  return { name, state: STATES.find((key) => state?.[key] !== undefined) ?? 'unknown' };
 }

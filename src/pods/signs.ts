@@ -1,4 +1,5 @@
-import { listOf, recordOf, stringOf, type Json } from '../text/json.ts';
+import type { Container } from '../objects/pod.ts';
+import { getCommandLine } from './containers.ts';
 
 /*
  * The signs by which a pod may run a member of an etcd; rather too many than too few, so some of its clients
@@ -7,7 +8,7 @@ import { listOf, recordOf, stringOf, type Json } from '../text/json.ts';
  */
 
 /** etcd's own ports: for clients, and for the other members. */
-const PORTS: ReadonlySet<unknown> = new Set([2379, 2380]);
+const PORTS: ReadonlySet<number | undefined> = new Set([2379, 2380]);
 
 /**
  * The program, its variables and the flags that members have, in a word of a command or in a script. Not just its
@@ -36,12 +37,13 @@ export function isLabelledAsEtcd(labels: PodSigns['labels']): boolean {
 }
 
 /** Whether a container may be a member, by its name, image, command, variables or ports. */
-export function hasSignOfEtcd({ name, image, command, args, env, ports }: Json): boolean {
+export function hasSignOfEtcd(container: Container): boolean {
+  const { name, image = '', env = [], ports = [] } = container;
   return (
-    [name, image].some((text) => stringOf(text).includes('etcd')) ||
-    [...listOf(command), ...listOf(args)].map(stringOf).some(isOfMember) ||
-    listOf(env).some((one) => stringOf(recordOf(one)['name']).startsWith('ETCD_')) ||
-    listOf(ports).some((port) => PORTS.has(recordOf(port)['containerPort']))
+    [name, image].some((text) => text.includes('etcd')) ||
+    getCommandLine(container).some(isOfMember) ||
+    env.some((variable) => variable.name.startsWith('ETCD_')) ||
+    ports.some(({ containerPort }) => PORTS.has(containerPort))
   );
 }
 

@@ -1,14 +1,15 @@
-import { listOf, recordOf, stringOf, type Json } from '../text/json.ts';
+import type { Container, Pod, Volume } from '../objects/pod.ts';
+import { getOwn } from '../text/json.ts';
 
 /** A volume of a pod, as far as its data is concerned. */
-interface Volume {
+interface VolumeSnapshot {
   readonly name: string;
   /** Whether what is written to it is there for the next pod; null: its type is not known. */
   readonly outlivesPod: boolean | null;
   /** Its type, in words: `an emptyDir`. */
   readonly type: string;
   /** As the pod has it. */
-  readonly definition: Json;
+  readonly definition: Volume;
 }
 
 /** Where a container sees a volume. */
@@ -16,7 +17,7 @@ export interface Mount {
   /** Absolute, without a slash at its end; empty: the root. */
   readonly path: string;
   readonly subPath: string;
-  readonly volume: Volume;
+  readonly volume: VolumeSnapshot;
 }
 
 /** Most are kinds that current servers replace by claims, or have given up. */
@@ -40,19 +41,12 @@ const PASSING: Readonly<Record<string, string>> = {
 };
 
 /** What a container of that pod sees. */
-export function mountsIn(container: Json, pod: Json): readonly Mount[] {
-  const volumes = listOf(recordOf(pod['spec'])['volumes']).map((entry) =>
-    volumeOf(recordOf(entry)),
-  );
-  return listOf(container['volumeMounts']).map((entry) => {
-    const mount = recordOf(entry);
-    const name = stringOf(mount['name']);
-    return {
-      path: stringOf(mount['mountPath']).replace(/\/+$/, ''),
-      subPath: stringOf(mount['subPath']),
-      volume: volumes.findLast((volume) => volume.name === name) ?? volumeOf({ name }),
-    };
-  });
+export function mountsIn({ volumeMounts = [] }: Container, { spec }: Pod): readonly Mount[] {
+  return volumeMounts.map(({ name, mountPath, subPath = '' }) => ({
+    path: mountPath.replace(/\/+$/, ''),
+    subPath,
+    volume: volumeOf(spec?.volumes?.findLast((volume) => volume.name === name) ?? { name }),
+  }));
 }
 
 /** The deepest of those that the path is in. */
@@ -62,11 +56,11 @@ export function mountAbove(path: string, mounts: readonly Mount[]): Mount | unde
     .toSorted((a, b) => b.path.length - a.path.length)[0];
 }
 
-function volumeOf(definition: Json): Volume {
+function volumeOf(definition: Volume): VolumeSnapshot {
   const type = Object.keys(definition).find((key) => key !== 'name') ?? 'unknown';
-  const name = stringOf(definition['name']);
+  const { name } = definition;
   if (LASTING.has(type)) return { name, outlivesPod: true, type, definition };
-  const words = Object.hasOwn(PASSING, type) ? PASSING[type] : undefined;
+  const words = getOwn(PASSING, type);
   if (words !== undefined) return { name, outlivesPod: false, type: words, definition };
   return { name, outlivesPod: null, type: `a volume of type ${type}`, definition };
 }

@@ -49,6 +49,14 @@ export function stringsOf(value: unknown): Readonly<Record<string, string>> {
   return strings;
 }
 
+/** Returns the value of a key, or undefined if the map only inherits it, as it does `constructor`. */
+export function getOwn<T>(
+  map: Readonly<Record<string, T>> | undefined,
+  key: string,
+): T | undefined {
+  return map !== undefined && Object.hasOwn(map, key) ? map[key] : undefined;
+}
+
 function isRecord(value: unknown): value is Json {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

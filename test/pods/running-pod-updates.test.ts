@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { parsePod } from '../../src/objects/pod.ts';
 import { newEndOf, restartsEtcd } from '../../src/pods/running-pod-updates.ts';
 
 const ETCD = {
@@ -27,7 +28,7 @@ it.each<[string, object, boolean]>([
   ['memory', podOf(resized({ requests: { cpu: '1', memory: '2Gi' } }), METRICS), true],
   ['a limit of memory', podOf(resized({ limits: { cpu: '2', memory: '4Gi' } }), METRICS), true],
 ])('an update that changes %s restarts etcd: %s, %s', (_, after, expected) => {
-  expect(restartsEtcd(podOf(ETCD, METRICS), after)).toBe(expected);
+  expect(restartsEtcd(parsePod(podOf(ETCD, METRICS)), parsePod(after))).toBe(expected);
 });
 
 /** From Kubernetes 1.36 on. */
@@ -39,7 +40,9 @@ it.each<[string, object, object, boolean]>([
   const limited = (to: object) => ({
     spec: { resources: { limits: to }, containers: [container] },
   });
-  expect(restartsEtcd(limited(limits), limited({ memory: '2Gi' }))).toBe(expected);
+  expect(restartsEtcd(parsePod(limited(limits)), parsePod(limited({ memory: '2Gi' })))).toBe(
+    expected,
+  );
 });
 
 const started = { startTime: '2026-01-15T12:00:00Z' };
@@ -54,25 +57,25 @@ it.each<[string, object, object, string | null]>([
   ['that stays', until(600), until(600), null],
   ['of which there is none', until(), until(), null],
 ])('a deadline %s ends the pod at that time after its start', (_, before, after, expected) => {
-  const endMs = newEndOf(before, after);
+  const endMs = newEndOf(parsePod(before), parsePod(after));
   expect(endMs === null ? null : new Date(endMs).toISOString()).toBe(expected);
 });
 
 it('a deadline of a pod that has not started ends it later than anybody knows', () => {
-  expect(newEndOf({ spec: {} }, until(1))).toBe(Infinity);
+  expect(newEndOf(parsePod({ spec: {} }), parsePod(until(1)))).toBe(Infinity);
 });
 
 it('where no container is known to run etcd each may be the one', () => {
   const before = podOf({ name: 'db', image: 'registry.example/db:1' }, METRICS);
   const after = podOf({ name: 'db', image: 'registry.example/db:1' }, { ...METRICS, image: 'x' });
-  expect(restartsEtcd(before, after)).toBe(true);
+  expect(restartsEtcd(parsePod(before), parsePod(after))).toBe(true);
 });
 
 it.each([[undefined], [null], [[]], [{ spec: 7 }], [{ spec: { containers: ['etcd', null] } }]])(
   'of what is no pod nothing restarts: %j',
   (value) => {
-    expect(restartsEtcd(value, value)).toBe(false);
-    expect(newEndOf(value, value)).toBeNull();
-    expect(restartsEtcd(podOf(ETCD), value)).toBe(false);
+    expect(restartsEtcd(parsePod(value), parsePod(value))).toBe(false);
+    expect(newEndOf(parsePod(value), parsePod(value))).toBeNull();
+    expect(restartsEtcd(parsePod(podOf(ETCD)), parsePod(value))).toBe(false);
   },
 );

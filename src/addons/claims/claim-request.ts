@@ -1,6 +1,7 @@
 import { isDryRun, userIn } from '../../webhook/admission/request.ts';
 import type { Caller } from '../../decision/situation.ts';
 import { breakGlassIn } from '../../cluster/members/pod-facts.ts';
+import { parseClaim, parseDeleteOptions, type PersistentVolumeClaim } from '../../objects/kinds.ts';
 import { nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
 import type { ClaimFacts } from './table.ts';
 
@@ -18,23 +19,23 @@ export interface ClaimRequest extends Omit<ClaimFacts, 'pods' | 'lost' | 'noSign
 /** null: it deletes no claim. A string says why it can't be judged. Never throws. */
 export function claimIn(uid: string, request: Json): ClaimRequest | string | null {
   if (!deletesClaim(request)) return null;
-  const claim = recordOf(request['oldObject']);
-  const metadata = recordOf(claim['metadata']);
+  const claim = parseClaim(request['oldObject']);
+  const { metadata = {} } = claim;
   // request.name is empty for each object of a delete-collection.
-  const name = stringOf(metadata['name']);
-  const namespace = stringOf(metadata['namespace']) || stringOf(request['namespace']);
+  const { name = '' } = metadata;
+  const namespace = metadata.namespace || stringOf(request['namespace']);
   if (name === '' || namespace === '') return 'the DELETE carries no usable claim';
   return {
     uid,
     namespace,
     name,
-    claimUid: nonEmpty(metadata['uid']),
-    labels: stringsOf(metadata['labels']),
-    terminating: nonEmpty(metadata['deletionTimestamp']) !== null,
+    claimUid: nonEmpty(metadata.uid),
+    labels: stringsOf(metadata.labels),
+    terminating: nonEmpty(metadata.deletionTimestamp) !== null,
     empty: isEmpty(claim),
-    breakGlass: breakGlassIn(stringsOf(metadata['annotations'])),
+    breakGlass: breakGlassIn(stringsOf(metadata.annotations)),
     user: userIn(request),
-    dryRun: isDryRun(request, recordOf(request['options'])),
+    dryRun: isDryRun(request, parseDeleteOptions(request['options'])),
   };
 }
 
@@ -44,8 +45,8 @@ function deletesClaim({ operation, subResource, resource: asked }: Json): boolea
   return isClaim && operation === 'DELETE' && stringOf(subResource) === '';
 }
 
-function isEmpty({ spec, status }: Json): boolean {
-  const { phase } = recordOf(status);
+function isEmpty({ spec, status }: PersistentVolumeClaim): boolean {
+  const phase = status?.phase;
   if (phase === 'Lost') return true;
-  return phase === 'Pending' && nonEmpty(recordOf(spec)['volumeName']) === null;
+  return phase === 'Pending' && nonEmpty(spec?.volumeName) === null;
 }

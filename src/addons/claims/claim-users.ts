@@ -1,9 +1,9 @@
-import type { KubernetesObject, ApiGetter } from '../../cluster/api/api.ts';
+import type { ApiGetter, Stored } from '../../cluster/api/api.ts';
 import { claimNamesOf, readFates } from '../../cluster/members/claims.ts';
 import { dataPlaceNow } from '../../cluster/members/data-fate.ts';
 import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
 import { livePod, memberPort, type LivePod } from '../../cluster/members/live-pod.ts';
-import { listOf, recordOf, stringOf } from '../../text/json.ts';
+import type { StatefulSet } from '../../objects/kinds.ts';
 import { statefulSetsIn } from '../../cluster/api/resources.ts';
 
 /** A pod of a guard, and what reads the objects that it names. */
@@ -74,30 +74,27 @@ function readingsOf(claim: string): readonly (ClaimSlot & { readonly set: string
 }
 
 function podOf(
-  { metadata, spec: given }: KubernetesObject,
-  { template, ordinal, claim }: ClaimSlot & { readonly claim: string },
+  set: Stored<StatefulSet>,
+  slot: ClaimSlot & { readonly claim: string },
 ): LivePod | null {
-  const spec = recordOf(given);
-  const { replicas = 1 } = spec;
-  const { start = 0 } = recordOf(spec['ordinals']);
-  const at = ordinal - Number(start);
-  const templates = listOf(spec['volumeClaimTemplates']).map((one) =>
-    stringOf(recordOf(recordOf(one)['metadata'])['name']),
-  );
-  const isWanted = metadata.deletionTimestamp === undefined && at >= 0 && at < Number(replicas);
-  if (!isWanted || !templates.includes(template)) return null;
-  const pod = recordOf(spec['template']);
-  const { namespace = '', name, uid } = metadata;
-  const podSpec = recordOf(pod['spec']);
+  if (!hasSlot(set, slot)) return null;
+  const { template, ordinal, claim } = slot;
+  const { namespace = '', name, uid } = set.metadata;
+  const { metadata, spec } = set.spec?.template ?? {};
   const volume = { name: template, persistentVolumeClaim: { claimName: claim } };
   return livePod({
-    metadata: {
-      ...recordOf(pod['metadata']),
-      namespace,
-      name: `${name}-${ordinal}`,
-      uid: `${uid}-${ordinal}`,
-      resourceVersion: '',
-    },
-    spec: { ...podSpec, volumes: [...listOf(podSpec['volumes']), volume] },
+    metadata: { ...metadata, namespace, name: `${name}-${ordinal}`, uid: `${uid}-${ordinal}` },
+    spec: { ...spec, volumes: [...(spec?.volumes ?? []), volume] },
   });
+}
+
+/** True if the StatefulSet wants a pod of that ordinal and has a claim template of that name. */
+function hasSlot(
+  { metadata, spec = {} }: Stored<StatefulSet>,
+  { template, ordinal }: ClaimSlot,
+): boolean {
+  const { replicas = 1, ordinals, volumeClaimTemplates = [] } = spec;
+  const index = ordinal - (ordinals?.start ?? 0);
+  const isWanted = metadata.deletionTimestamp === undefined && index >= 0 && index < replicas;
+  return isWanted && volumeClaimTemplates.some((claim) => claim.metadata?.name === template);
 }

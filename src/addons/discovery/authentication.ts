@@ -5,6 +5,7 @@ import { listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json
 import type { Material } from './material.ts';
 import type { Member } from '../../cluster/members/member.ts';
 import { keyOf, missing, told, type Part } from './part.ts';
+import type { Container } from '../../objects/pod.ts';
 
 /** etcd's superuser, and the guard's default user. */
 const ROOT = 'root';
@@ -56,7 +57,7 @@ interface Variable {
   readonly secret: KeySource | null;
 }
 
-function variablesOf(container: Json, pod: Json, { secrets }: Material): readonly Variable[] {
+function variablesOf(container: Container, pod: Json, { secrets }: Material): readonly Variable[] {
   const single = listOf(container['env']).map((entry): Variable => {
     const { name, value, valueFrom } = recordOf(entry);
     const reference = recordOf(recordOf(valueFrom)['secretKeyRef']);

@@ -1,8 +1,9 @@
 import { isDryRun, userIn } from '../../webhook/admission/request.ts';
 import type { Shrinking } from './shrinking.ts';
-import { decodePod } from '../../pods/pod.ts';
+import { toPodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
-import { listOf, nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
+import { parseDeleteOptions, parseStatefulSet, type StatefulSet } from '../../objects/kinds.ts';
+import { nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
 
 /** What is read of a StatefulSet to tell its pods. */
 export interface StatefulSetFacts {
@@ -30,39 +31,54 @@ export interface ShrinkRequest extends Omit<Shrinking, 'guards' | 'takesClaims'>
 export function shrinkIn(uid: string, request: Json): ShrinkRequest | null {
   const { group, resource } = recordOf(request['resource']);
   if (group !== 'apps' || resource !== 'statefulsets') return null;
-  const before = recordOf(request['oldObject']);
+  // A Scale is parsed as a StatefulSet: both have metadata and spec.replicas.
+  const before = parseStatefulSet(request['oldObject']);
   const change = changeIn(request, before);
   if (change === null) return null;
-  const metadata = recordOf(before['metadata']);
   const isScale = request['subResource'] === 'scale';
   return {
     uid,
     ...change,
-    namespace: stringOf(request['namespace']) || stringOf(metadata['namespace']),
-    // Empty for each object of a delete-collection.
-    name: stringOf(request['name']) || stringOf(metadata['name']),
-    objectUid: nonEmpty(metadata['uid']),
-    facts: isScale ? null : factsOf(before, request['object'] ?? before),
+    ...getIdentity(request, before),
+    facts: isScale ? null : factsOf(before, parseStatefulSet(request['object'] ?? before)),
     user: userIn(request),
-    dryRun: isDryRun(request, recordOf(request['options'])),
+    dryRun: isDryRun(request, parseDeleteOptions(request['options'])),
+  };
+}
+
+function getIdentity(request: Json, { metadata = {} }: StatefulSet) {
+  const { namespace = '', name = '', uid } = metadata;
+  return {
+    namespace: stringOf(request['namespace']) || namespace,
+    // request.name is empty for each object of a delete-collection.
+    name: stringOf(request['name']) || name,
+    objectUid: nonEmpty(uid),
   };
 }
 
 type ReplicaChange = Pick<ShrinkRequest, 'operation' | 'from' | 'to' | 'firstOrdinals'>;
 
-function changeIn(request: Json, before: Json): ReplicaChange | null {
+function changeIn(request: Json, before: StatefulSet): ReplicaChange | null {
   const subresource = stringOf(request['subResource']);
   if (request['operation'] === 'DELETE') {
-    const isTerminating = nonEmpty(recordOf(before['metadata'])['deletionTimestamp']) !== null;
+    const isTerminating = nonEmpty(before.metadata?.deletionTimestamp) !== null;
     const takesPods = subresource === '' && !isTerminating && !leavesPods(request);
     return takesPods ? { operation: 'delete', from: replicasOf(before, 1), to: 0 } : null;
   }
   if (request['operation'] !== 'UPDATE' || !['', 'scale'].includes(subresource)) return null;
   // A Scale leaves a zero out.
-  return scalingBetween(before, recordOf(request['object']), subresource === 'scale' ? 0 : 1);
+  return scalingBetween(
+    before,
+    parseStatefulSet(request['object']),
+    subresource === 'scale' ? 0 : 1,
+  );
 }
 
-function scalingBetween(before: Json, after: Json, absent: number): ReplicaChange | null {
+function scalingBetween(
+  before: StatefulSet,
+  after: StatefulSet,
+  absent: number,
+): ReplicaChange | null {
   const [from, to] = [replicasOf(before, absent), replicasOf(after, absent)];
   const [first, next] = [firstOrdinalOf(before), firstOrdinalOf(after)];
   if (next <= first && next + to >= first + from) return null;
@@ -70,24 +86,23 @@ function scalingBetween(before: Json, after: Json, absent: number): ReplicaChang
   return first === next ? scaling : { ...scaling, firstOrdinals: [first, next] };
 }
 
-function replicasOf(object: Json, absent: number): number {
-  const { replicas } = specOf(object);
-  return typeof replicas === 'number' ? replicas : absent;
+function replicasOf({ spec }: StatefulSet, absent: number): number {
+  return spec?.replicas ?? absent;
 }
 
 /** `kubectl delete --cascade=orphan`, by the field of today and by the one before it. */
 function leavesPods(request: Json): boolean {
-  const { propagationPolicy, orphanDependents } = recordOf(request['options']);
+  const { propagationPolicy, orphanDependents } = parseDeleteOptions(request['options']);
   return propagationPolicy === 'Orphan' || orphanDependents === true;
 }
 
 /** Reads a StatefulSet. Its pods were made by what it is; its controller acts on what the request makes of it. */
-export function factsOf(before: unknown, after = before): StatefulSetFacts {
-  const template = recordOf(specOf(before)['template']);
-  const { labels } = recordOf(template['metadata']);
-  const pod = decodePod({ ...template, metadata: { name: 'pod', labels } }, 'default');
+export function factsOf(before: StatefulSet, after = before): StatefulSetFacts {
+  const template = before.spec?.template;
+  const labels = stringsOf(template?.metadata?.labels);
+  const pod = toPodSnapshot({ ...template, metadata: { name: 'pod', labels } }, 'default');
   return {
-    labels: stringsOf(labels),
+    labels,
     firstOrdinal: firstOrdinalOf(after),
     noSignOfEtcd: pod !== null && pod.containers.length > 0 && !looksLikeMember(pod),
     takesClaims: {
@@ -97,19 +112,13 @@ export function factsOf(before: unknown, after = before): StatefulSetFacts {
   };
 }
 
-function deletesClaims(statefulSet: unknown, when: 'whenScaled' | 'whenDeleted'): boolean {
-  const { volumeClaimTemplates, persistentVolumeClaimRetentionPolicy: policy } =
-    specOf(statefulSet);
-  return listOf(volumeClaimTemplates).length > 0 && recordOf(policy)[when] === 'Delete';
+function deletesClaims({ spec = {} }: StatefulSet, when: 'whenScaled' | 'whenDeleted'): boolean {
+  const { volumeClaimTemplates = [], persistentVolumeClaimRetentionPolicy: policy } = spec;
+  return volumeClaimTemplates.length > 0 && policy?.[when] === 'Delete';
 }
 
-function firstOrdinalOf(statefulSet: unknown): number {
-  const { start } = recordOf(specOf(statefulSet)['ordinals']);
-  return typeof start === 'number' ? start : 0;
-}
-
-function specOf(statefulSet: unknown): Json {
-  return recordOf(recordOf(statefulSet)['spec']);
+function firstOrdinalOf({ spec }: StatefulSet): number {
+  return spec?.ordinals?.start ?? 0;
 }
 
 /** Whether a pod of that name is one that would go: its ordinal is none of those that stay. */

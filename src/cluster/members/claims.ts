@@ -1,11 +1,13 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Mount } from '../../pods/volumes.ts';
-import { fieldOf, nonEmpty, stringOf } from '../../text/json.ts';
+import type { PersistentVolumeClaim } from '../../objects/kinds.ts';
+import { nonEmpty } from '../../text/json.ts';
 import { etcdContainers } from './data-place.ts';
 import {
   ApiError,
   type KubernetesObject,
   type Resource,
+  type Stored,
   type ApiReader,
   type ApiGetter,
 } from '../api/api.ts';
@@ -25,7 +27,7 @@ export function claimNamesOf(pod: PodSnapshot, memberPort: number): readonly str
 }
 
 function claimOf({ volume }: Mount): string | null {
-  return nonEmpty(fieldOf(volume.definition['persistentVolumeClaim'], 'claimName'));
+  return nonEmpty(volume.definition.persistentVolumeClaim?.claimName);
 }
 
 /** What is read to know the claims of one cluster's pods: nothing twice, and most of it beside the pods. */
@@ -112,26 +114,26 @@ export async function readFates(
 
 /** Why a claim does not outlive its pod; null: it does. */
 async function whyItGoes(
-  claim: KubernetesObject | null,
+  claim: Stored<PersistentVolumeClaim> | null,
   reads: ApiGetter,
   left: TimeLeft,
 ): Promise<string | null> {
   if (claim === null) return 'which is gone';
-  const { namespace = '', deletionTimestamp } = claim.metadata;
+  const { namespace = '', deletionTimestamp, ownerReferences: owners = [] } = claim.metadata;
   if (deletionTimestamp !== undefined) return 'which is being deleted';
-  if (fieldOf(claim['status'], 'phase') === 'Lost') return 'whose volume is lost';
+  if (claim.status?.phase === 'Lost') return 'whose volume is lost';
   // By persistentVolumeClaimRetentionPolicy the end of an owner is that of the claim.
-  const owners = claim.metadata.ownerReferences ?? [];
-  if (owners.some((owner) => fieldOf(owner, 'kind') === 'Pod')) return 'which goes with the pod';
-  for (const owner of owners.filter(isStatefulSet)) {
-    const name = stringOf(fieldOf(owner, 'name'));
+  if (owners.some(({ kind }) => kind === 'Pod')) return 'which goes with the pod';
+  for (const { name, uid } of owners.filter(isStatefulSet)) {
     const set = await reads.get(statefulSetsIn(namespace), name, left());
-    const isThere = set !== null && set.metadata.uid === fieldOf(owner, 'uid');
-    if (!isThere || set.metadata.deletionTimestamp !== undefined) {
-      return 'which goes with its StatefulSet';
-    }
+    if (!isAlive(set, uid)) return 'which goes with its StatefulSet';
   }
   return null;
+}
+
+/** True if the object exists, has this uid, and is not terminating. */
+function isAlive(object: KubernetesObject | null, uid: string): boolean {
+  return object?.metadata.uid === uid && object.metadata.deletionTimestamp === undefined;
 }
 
 /** Whether all claims stay as the pod has them. */

@@ -1,17 +1,18 @@
 import { parse } from 'yaml';
-import { nonEmpty, recordOf } from '../../text/json.ts';
+import type { ConfigMap } from '../../objects/kinds.ts';
+import { getOwn, nonEmpty, recordOf } from '../../text/json.ts';
 import { withCause } from '../../text/pasted.ts';
 import { sourcesOfFile } from '../../pods/mounted-file.ts';
 import type { ContainerSnapshot, EtcdOptions, PodSnapshot } from '../../pods/pod.ts';
 import type { DataPlace } from '../../decision/situation.ts';
 import { dataPlaceOf, etcdContainers } from './data-place.ts';
-import { ApiError, orApiError, type KubernetesObject } from '../api/api.ts';
+import { ApiError, orApiError } from '../api/api.ts';
 
 /** Reviews wait while YAML is parsed, for minutes if it has 1 MiB. etcd's sample, with all comments, has 4 KiB. */
 export const LONGEST_CONFIG_FILE = 16_384;
 
 /** Reads a ConfigMap of the pod's namespace. */
-type ReadConfigMap = (name: string) => Promise<KubernetesObject | null>;
+type ReadConfigMap = (name: string) => Promise<ConfigMap | null>;
 
 /**
  * Where the pod keeps its data, also if that stands in a config file of etcd: a key of a ConfigMap, which
@@ -47,8 +48,7 @@ async function contentOf(
   const object = await orApiError(configMap(name));
   if (object instanceof ApiError) return object;
   if (object === null) return new Error(`there is no ConfigMap ${name}`);
-  const content = recordOf(object['data'])[key];
-  return typeof content === 'string' ? content : new Error(`ConfigMap ${name} does not have it`);
+  return getOwn(object.data, key) ?? new Error(`ConfigMap ${name} does not have it`);
 }
 
 /** Reads the paths from a config file, with which etcd heeds neither flags nor variables. */

@@ -1,6 +1,8 @@
 import { parse } from 'yaml';
 import { etcdOptionsOf, UNKNOWN_VALUE, type ToldOptions } from '../../pods/etcd-options.ts';
-import { asRecord, listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
+import type { Container, EnvFromSource, EnvVar, Pod } from '../../objects/pod.ts';
+import { getCommandLine } from '../../pods/containers.ts';
+import { asRecord, getOwn, listOf, nonEmpty, recordOf, type Json } from '../../text/json.ts';
 import { filledFrom, sourceOfFile } from '../../pods/mounted-file.ts';
 import { mountsIn } from '../../pods/volumes.ts';
 import { LONGEST_CONFIG_FILE } from './config-file.ts';
@@ -20,9 +22,9 @@ export interface EtcdSettings extends ToldOptions {
 }
 
 /** Reads what an etcd is told; `container` runs it, `pod` is the whole object. */
-export function settingsOf(container: Json, pod: Json, configMaps: ConfigMaps): EtcdSettings {
+export function settingsOf(container: Container, pod: Pod, configMaps: ConfigMaps): EtcdSettings {
   const whole = withConfigMaps(container, pod, configMaps);
-  const isPartial = listOf(whole['envFrom']).length > 0;
+  const isPartial = (whole.envFrom ?? []).length > 0;
   const told = { ...etcdOptionsOf(whole, pod), hidden: null, isPartial };
   const path = told.text('config-file');
   const isTold = ['listen-client-urls', 'initial-cluster'].some((name) => told.text(name) !== null);
@@ -56,18 +58,14 @@ function shown(path: string): string {
 }
 
 /** The names of all ConfigMaps that a pod's files or variables come from. */
-export function configMapsOf(pod: Json): readonly string[] {
-  const spec = recordOf(pod['spec']);
-  const volumes = listOf(spec['volumes'])
-    .flatMap((volume) => filledFrom(recordOf(volume)))
+export function configMapsOf({ spec }: Pod): readonly string[] {
+  const volumes = (spec?.volumes ?? [])
+    .flatMap(filledFrom)
     .flatMap(({ kind, name }) => (kind === 'ConfigMap' ? [name] : []));
-  const variables = listOf(spec['containers']).flatMap((entry) => {
-    const { env, envFrom } = recordOf(entry);
-    return [
-      ...listOf(envFrom).map((one) => recordOf(one)['configMapRef']),
-      ...listOf(env).map((one) => recordOf(recordOf(one)['valueFrom'])['configMapKeyRef']),
-    ].map((reference) => stringOf(recordOf(reference)['name']));
-  });
+  const variables = (spec?.containers ?? []).flatMap(({ env = [], envFrom = [] }) => [
+    ...envFrom.map(({ configMapRef }) => configMapRef?.name ?? ''),
+    ...env.map(({ valueFrom }) => valueFrom?.configMapKeyRef?.name ?? ''),
+  ]);
   return [...new Set([...volumes, ...variables])].filter((name) => name !== '');
 }
 
@@ -107,48 +105,48 @@ function recordIn(text: string): Json | null {
 }
 
 /** The container with what comes from ConfigMaps written out: its variables, and scripts that it runs. */
-function withConfigMaps(container: Json, pod: Json, configMaps: ConfigMaps): Json {
-  const envFrom = listOf(container['envFrom']).map(recordOf);
-  const isRead = (source: Json): boolean => configMaps.has(nameIn(source['configMapRef']));
+function withConfigMaps(container: Container, pod: Pod, configMaps: ConfigMaps): Container {
+  const { env = [], envFrom = [], args = [] } = container;
+  const isRead = ({ configMapRef }: EnvFromSource): boolean =>
+    configMaps.has(configMapRef?.name ?? '');
   return {
     ...container,
     envFrom: envFrom.filter((source) => !isRead(source)),
     env: [
-      ...envFrom.filter(isRead).flatMap((source) => variablesIn(source, configMaps)),
-      ...listOf(container['env']).map((entry) => writtenOut(recordOf(entry), configMaps)),
+      ...envFrom.flatMap((source) => variablesIn(source, configMaps)),
+      ...env.map((variable) => writtenOut(variable, configMaps)),
     ],
-    // Scripts are read as if they stood there.
-    args: [
-      ...listOf(container['args']),
-      ...filesNamedBy({ container, pod, configMaps }).map(literal),
-    ],
+    // A script is searched for flags as if it were an argument.
+    args: [...args, ...filesNamedBy({ container, pod, configMaps }).map(literal)],
   };
 }
 
-function variablesIn(source: Json, configMaps: ConfigMaps): readonly Json[] {
-  const data = configMaps.get(nameIn(source['configMapRef'])) ?? {};
-  const prefix = stringOf(source['prefix']);
+function variablesIn(
+  { configMapRef, prefix = '' }: EnvFromSource,
+  configMaps: ConfigMaps,
+): readonly EnvVar[] {
+  const data = configMaps.get(configMapRef?.name ?? '') ?? {};
   return Object.entries(data).map(([name, text]) => ({
     name: `${prefix}${name}`,
     value: literal(text),
   }));
 }
 
-function writtenOut(entry: Json, configMaps: ConfigMaps): Json {
-  const reference = recordOf(recordOf(entry['valueFrom'])['configMapKeyRef']);
-  const text = configMaps.get(nameIn(reference))?.[stringOf(reference['key'])];
-  return text === undefined ? entry : { name: entry['name'], value: literal(text) };
+function writtenOut(variable: EnvVar, configMaps: ConfigMaps): EnvVar {
+  const { name = '', key = '' } = variable.valueFrom?.configMapKeyRef ?? {};
+  const text = getOwn(configMaps.get(name), key);
+  return text === undefined ? variable : { name: variable.name, value: literal(text) };
 }
 
 interface Files {
-  readonly container: Json;
-  readonly pod: Json;
+  readonly container: Container;
+  readonly pod: Pod;
   readonly configMaps: ConfigMaps;
 }
 
 /** Files that the command names, as far as they were read. */
 function filesNamedBy({ container, pod, configMaps }: Files): readonly string[] {
-  const words = [...listOf(container['command']), ...listOf(container['args'])].map(stringOf);
+  const words = getCommandLine(container);
   const paths = words.flatMap((word) => word.match(/(?<![^\s;&|"'])\/[^\s;&|"']+/g) ?? []);
   return filesAt([...new Set(paths)], { container, pod, configMaps });
 }
@@ -162,15 +160,11 @@ function filesAt(
     const source = sourceOfFile(path, mountsIn(container, pod));
     if (source === null) return [];
     const name = source.kind === 'ConfigMap' ? source.name : `Secret/${source.name}`;
-    return configMaps.get(name)?.[source.key] ?? [];
+    return getOwn(configMaps.get(name), source.key) ?? [];
   });
 }
 
 /** Kubernetes replaces no variables in what comes from a ConfigMap. */
 function literal(text: string): string {
   return text.replaceAll('$', '$$$$');
-}
-
-function nameIn(reference: unknown): string {
-  return stringOf(recordOf(reference)['name']);
 }

@@ -1,6 +1,6 @@
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
-import { fieldOf } from '../../text/json.ts';
-import { type ApiGetter, readable, type KubernetesObject } from '../api/api.ts';
+import type { StatefulSet } from '../../objects/kinds.ts';
+import { type ApiGetter, readable } from '../api/api.ts';
 import type { EtcdGuard } from '../guards/guard-resource.ts';
 import type { LivePod } from './live-pod.ts';
 import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
@@ -26,12 +26,12 @@ export function formerVotersOf(
 /** Sums the replicas of the pods' StatefulSets; 0: there is none, or one is gone or not ours to read. */
 async function replicasOwning(
   pods: readonly LivePod[],
-  read: (name: string) => Promise<KubernetesObject | null>,
+  read: (name: string) => Promise<StatefulSet | null>,
 ): Promise<number> {
   const names = new Set(
     pods.flatMap(({ owner }) => (owner && isStatefulSet(owner) ? owner.name : [])),
   );
   const sets = await Promise.all([...names].map((name) => readable(read(name))));
-  const counts = sets.map((set) => fieldOf(fieldOf(set, 'spec'), 'replicas'));
-  return counts.every((one) => typeof one === 'number') ? counts.reduce((a, b) => a + b, 0) : 0;
+  const counts = sets.map((set) => set?.spec?.replicas);
+  return counts.every((count) => count !== undefined) ? counts.reduce((a, b) => a + b, 0) : 0;
 }

@@ -1,9 +1,10 @@
-import { fieldOf, listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
+import type { Node } from '../../objects/kinds.ts';
+import type { Pod, PodSpec, PodStatus } from '../../objects/pod.ts';
+import { getOwn, nonEmpty } from '../../text/json.ts';
 import { lastingContainers } from '../../pods/containers.ts';
-import { decodePod, type PodSnapshot, isFinished } from '../../pods/pod.ts';
+import { toPodSnapshot, type PodSnapshot, isFinished } from '../../pods/pod.ts';
 import type { PodFacts } from '../../decision/situation.ts';
 import { hostOf, withPort } from '../connections/address.ts';
-import type { KubernetesObject } from '../api/api.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { formatAddress } from '../../webhook/server/listen.ts';
 import { explanationOf, type Explained } from './stopped-member.ts';
@@ -23,7 +24,7 @@ export interface LivePod extends PodSnapshot {
   /** The number of a container port that is named `client`. */
   readonly namedPort: number | null;
   /** As the API server has it; undefined: nothing is known. */
-  readonly status: unknown;
+  readonly status: PodStatus | undefined;
   /** The types of conditions that its readiness waits for besides. */
   readonly readinessGates?: readonly string[];
   /** Its IPs are those of its node. */
@@ -31,28 +32,30 @@ export interface LivePod extends PodSnapshot {
 }
 
 /** Decodes a pod; null for an object without a name, which the API server does not send. */
-export function livePod(object: KubernetesObject): LivePod | null {
-  const pod = decodePod(object);
+export function livePod(object: Pod): LivePod | null {
+  const pod = toPodSnapshot(object);
   if (pod === null) return null;
-  const spec = recordOf(object['spec']);
-  const { status } = object;
-  const others = listOf(fieldOf(status, 'podIPs')).map((entry) => fieldOf(entry, 'ip'));
-  const podIps = [fieldOf(status, 'podIP'), ...others].flatMap((ip) => nonEmpty(ip) ?? []);
-  const gates = listOf(spec['readinessGates']).map((gate) => fieldOf(gate, 'conditionType'));
+  const { spec = {}, status } = object;
   return {
     ...pod,
-    podIps: [...new Set(podIps)],
+    podIps: listPodIps(status),
     namedPort: namedPortOf(spec),
     dnsNames: dnsNamesOf(spec, pod.namespace),
     status,
-    readinessGates: gates.map(stringOf),
-    ...(spec['hostNetwork'] === true && { hostNetwork: true }),
+    readinessGates: (spec.readinessGates ?? []).map(({ conditionType }) => conditionType),
+    ...(spec.hostNetwork && { hostNetwork: true }),
   };
 }
 
-function dnsNamesOf(spec: Json, namespace: string): readonly string[] {
-  const hostname = stringOf(spec['hostname']);
-  const subdomain = stringOf(spec['subdomain']);
+function listPodIps({ podIP, podIPs = [] }: PodStatus = {}): readonly string[] {
+  const ips = [podIP, ...podIPs.map(({ ip }) => ip)];
+  return [...new Set(ips.flatMap((ip) => nonEmpty(ip) ?? []))];
+}
+
+function dnsNamesOf(
+  { hostname = '', subdomain = '' }: PodSpec,
+  namespace: string,
+): readonly string[] {
   if (hostname === '' || subdomain === '') return [];
   const name = `${hostname}.${subdomain}`;
   const inNamespace = `${name}.${namespace}`;
@@ -61,14 +64,11 @@ function dnsNamesOf(spec: Json, namespace: string): readonly string[] {
 }
 
 /** Reads a condition of a pod or a node; null: its status has no such condition. */
-export function conditionOf({ status }: KubernetesObject | LivePod, type: string) {
-  const conditions = listOf(fieldOf(status, 'conditions'));
-  const found = conditions.find((condition) => fieldOf(condition, 'type') === type);
-  if (found === undefined) return null;
-  return {
-    status: stringOf(fieldOf(found, 'status')),
-    reason: stringOf(fieldOf(found, 'reason')),
-  };
+export function conditionOf({ status }: Pod | Node | LivePod, type: string) {
+  const condition = status?.conditions?.find((candidate) => candidate.type === type);
+  return condition === undefined
+    ? null
+    : { status: condition.status, reason: condition.reason ?? '' };
 }
 
 /** The port that the guard names; else what the pod says; else etcd's own. */
@@ -110,17 +110,13 @@ export function podFacts(pod: LivePod, spec: GuardSpec): PodFacts {
  */
 function givenAddress(pod: LivePod, { members }: GuardSpec): string | null {
   const { name, nodeName, phase, podIps } = pod;
-  const { addresses = {}, runOn } = members;
+  const { addresses, runOn } = members;
   // Without an IP another pod stands for the member on its node, or will.
   const isOnNode = runOn === 'Nodes' && podIps.length > 0;
-  const ofNode = isOnNode ? entryOf(addresses, nodeName ?? '') : null;
-  if (ofNode !== null) return ofNode;
+  const ofNode = isOnNode ? getOwn(addresses, nodeName ?? '') : undefined;
+  if (ofNode !== undefined) return ofNode;
   if (hasEnded(pod) || (phase === 'Pending' && podIps.length === 0)) return null;
-  return entryOf(addresses, name);
-}
-
-function entryOf(entries: Readonly<Record<string, string>>, key: string): string | null {
-  return Object.hasOwn(entries, key) ? (entries[key] ?? null) : null;
+  return getOwn(addresses, name) ?? null;
 }
 
 /**
@@ -185,20 +181,18 @@ export function explanationsOf(
 }
 
 /** `status.conditions` of a Node says Ready. */
-export function isReady(node: KubernetesObject): boolean {
+export function isReady(node: Node): boolean {
   return conditionOf(node, 'Ready')?.status === 'True';
 }
 
 /** Whether the node has the taint by which an operator states that it is shut down, and nothing runs there. */
-export function isOutOfService(node: KubernetesObject): boolean {
-  return listOf(fieldOf(fieldOf(node, 'spec'), 'taints')).some(
-    (taint) => fieldOf(taint, 'key') === 'node.kubernetes.io/out-of-service',
-  );
+export function isOutOfService(node: Node): boolean {
+  return (node.spec?.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/out-of-service');
 }
 
 /** `kubectl cordon` and drains set it. */
-export function isCordoned(node: KubernetesObject): boolean {
-  return fieldOf(fieldOf(node, 'spec'), 'unschedulable') === true;
+export function isCordoned(node: Node): boolean {
+  return node.spec?.unschedulable === true;
 }
 
 /** Gives the ports of these URLs, first those that are not on loopback, where only the pod itself reaches it. */
@@ -210,10 +204,10 @@ function portsIn(urls: string | null): readonly number[] {
     .filter((port) => port >= 1 && port <= 65_535);
 }
 
-function namedPortOf(spec: Json): number | null {
+function namedPortOf(spec: PodSpec): number | null {
   const numbers = lastingContainers(spec)
-    .flatMap(({ ports }) => listOf(ports).map(recordOf))
+    .flatMap(({ ports = [] }) => ports)
     .filter(({ name }) => name === 'client')
-    .map(({ containerPort }) => containerPort);
-  return numbers.find((port) => typeof port === 'number') ?? null;
+    .flatMap(({ containerPort }) => containerPort ?? []);
+  return numbers[0] ?? null;
 }

@@ -1,16 +1,18 @@
-import { listOf, nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
-import { lastingContainers } from '../../pods/containers.ts';
-import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
+import type { AnyObject } from '../../objects/metadata.ts';
+import type { Container, Pod } from '../../objects/pod.ts';
+import { stringsOf } from '../../text/json.ts';
+import { getCommandLine, lastingContainers } from '../../pods/containers.ts';
+import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
-import type { KubernetesObject } from '../api/api.ts';
+import type { Stored } from '../api/api.ts';
 import { isOfJob } from './pod-facts.ts';
 import { settingsOf, type ConfigMaps, type EtcdSettings } from './etcd-settings.ts';
 
 export interface Member {
   readonly pod: PodSnapshot;
-  readonly object: Json;
+  readonly object: Pod;
   /** That of etcd. */
-  readonly container: Json;
+  readonly container: Container;
   readonly settings: EtcdSettings;
   /** `StatefulSet/etcd`; null: it was made by hand. */
   readonly owner: string | null;
@@ -19,23 +21,23 @@ export interface Member {
 }
 
 /** Whether more than a pod's labels is worth keeping; rather too often than not. */
-export function mayRunEtcd(object: Json): boolean {
-  const pod = decodePod(object);
+export function mayRunEtcd(object: Pod): boolean {
+  const pod = toPodSnapshot(object);
   return pod !== null && looksLikeMember(pod);
 }
 
 /** Keeps only the labels of pods that run no etcd: they tell the members from them. */
-export function narrowed(pod: KubernetesObject): KubernetesObject {
+export function narrowed(pod: Stored<Pod>): Stored<Pod> {
   return mayRunEtcd(pod) ? pod : { metadata: pod.metadata };
 }
 
 /** Finds the member in a pod; null: it runs none, whatever its labels say. */
-export function memberIn(object: Json, configMaps: ConfigMaps): Member | null {
-  const pod = decodePod(object);
+export function memberIn(object: Pod, configMaps: ConfigMaps): Member | null {
+  const pod = toPodSnapshot(object);
   // Pods of Jobs take snapshots or defragment, and end.
   if (pod === null || isOfJob(pod)) return null;
   const owner = ownerOf(object);
-  const candidates = lastingContainers(recordOf(object['spec']))
+  const candidates = lastingContainers(object.spec)
     .filter((container) => !isProxy(container))
     .map((container) => {
       const settings = settingsOf(container, object, configMaps);
@@ -47,20 +49,20 @@ export function memberIn(object: Json, configMaps: ConfigMaps): Member | null {
 }
 
 /** Reads the labels of any object. */
-export function labelsOf(object: Json): Readonly<Record<string, string>> {
-  return stringsOf(recordOf(object['metadata'])['labels']);
+export function labelsOf({ metadata }: AnyObject): Readonly<Record<string, string>> {
+  return stringsOf(metadata?.labels);
 }
 
 /** The controller of a pod, or else whatever is named as its owner. */
-function ownerOf(object: Json): string | null {
-  const owners = listOf(recordOf(object['metadata'])['ownerReferences']).map(recordOf);
-  const owner = owners.find(({ controller }) => controller === true) ?? owners[0];
-  return owner === undefined ? null : `${stringOf(owner['kind'])}/${stringOf(owner['name'])}`;
+function ownerOf(object: Pod): string | null {
+  const owners = object.metadata?.ownerReferences ?? [];
+  const owner = owners.find(({ controller }) => controller) ?? owners[0];
+  return owner === undefined ? null : `${owner.kind}/${owner.name}`;
 }
 
 /** Whether its containers are restarted. Most other pods take a snapshot and end, though some operators run members so. */
-function isRestarted(object: Json): boolean {
-  return (nonEmpty(recordOf(object['spec'])['restartPolicy']) ?? 'Always') === 'Always';
+function isRestarted(object: Pod): boolean {
+  return (object.spec?.restartPolicy || 'Always') === 'Always';
 }
 
 const OF_SERVERS = [
@@ -70,33 +72,33 @@ const OF_SERVERS = [
   'initial-cluster',
 ];
 
-function isServer(container: Json, { text, hidden }: EtcdSettings): boolean {
+function isServer(container: Container, { text, hidden }: EtcdSettings): boolean {
   return (
     OF_SERVERS.some((name) => text(name) !== null) || (hidden !== null && startsEtcd(container))
   );
 }
 
 /** `etcd gateway` and `etcd grpc-proxy` pass requests on, and keep nothing. */
-function isProxy(container: Json): boolean {
+function isProxy(container: Container): boolean {
   return /(^|[\s/])etcd\s+(gateway|grpc-proxy)\b/.test(commandOf(container));
 }
 
 /** Two signs are needed: images, ports and labels of etcd are on its clients and backups too. */
-function seemsMember(container: Json, { labels }: PodSnapshot): boolean {
-  const ports = new Set(listOf(container['ports']).map((port) => recordOf(port)['containerPort']));
+function seemsMember(container: Container, { labels }: PodSnapshot): boolean {
+  const ports = new Set(container.ports?.map(({ containerPort }) => containerPort));
   const signs = [startsEtcd(container), ports.has(2379), ports.has(2380), isLabelledAsEtcd(labels)];
   return signs.filter(Boolean).length >= 2;
 }
 
 /** Whether it runs etcd itself, and no program that starts one in its own way. */
-export function startsEtcd(container: Json): boolean {
+export function startsEtcd(container: Container): boolean {
   const command = commandOf(container);
   // An image that is told another command runs that.
   return command === ''
-    ? /(^|\/)etcd(?![-\w])/.test(stringOf(container['image']))
+    ? /(^|\/)etcd(?![-\w])/.test(container.image ?? '')
     : /(^|[\s/])etcd(\s|$)/.test(command);
 }
 
-function commandOf(container: Json): string {
-  return [...listOf(container['command']), ...listOf(container['args'])].map(stringOf).join(' ');
+function commandOf(container: Container): string {
+  return getCommandLine(container).join(' ');
 }

@@ -1,5 +1,4 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
-import { fieldOf, listOf } from '../../text/json.ts';
 import type { ApiGetter } from '../api/api.ts';
 import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 
@@ -13,8 +12,8 @@ export async function isShutDown(
   try {
     const set = await reads.get(statefulSetsIn(namespace), owner.name, withinMs);
     if (set?.metadata.uid !== owner.uid) return true;
-    if (set.metadata.deletionTimestamp === undefined) return fieldOf(set['spec'], 'replicas') === 0;
-    return !listOf(fieldOf(set.metadata, 'finalizers')).includes('orphan');
+    if (set.metadata.deletionTimestamp === undefined) return set.spec?.replicas === 0;
+    return !set.metadata.finalizers?.includes('orphan');
   } catch {
     return false;
   }

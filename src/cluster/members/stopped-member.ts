@@ -1,4 +1,5 @@
-import { fieldOf, listOf, stringOf } from '../../text/json.ts';
+import type { ContainerStatus, PodStatus } from '../../objects/pod.ts';
+import { listContainerStatuses } from '../../pods/containers.ts';
 import { NODE_CORDONED, type SilentAnswer } from '../../decision/situation.ts';
 import type { EtcdCluster } from '../../etcd/port.ts';
 
@@ -11,64 +12,64 @@ export type Explained = Pick<SilentAnswer, 'cause' | 'ended'>;
 
 /** Tells why a member is silent; null: its pod has a node, and these containers run, as far as is known. */
 export function explanationOf(
-  status: unknown,
+  status: PodStatus | undefined,
   names: ReadonlySet<string>,
   nowMs: number,
 ): Explained | null {
-  const conditions = listOf(fieldOf(status, 'conditions'));
-  const falseOne = (type: string): unknown =>
-    conditions.find((one) => fieldOf(one, 'type') === type && fieldOf(one, 'status') === 'False');
-  const scheduled = falseOne('PodScheduled');
-  // As the scheduler says it: `0/1 nodes are available: 1 node(s) were unschedulable.`
-  if (/\bunschedulable\b/.test(stringOf(fieldOf(scheduled, 'message'))))
-    return { cause: NODE_CORDONED };
-  const unscheduled = wordIn(scheduled, 'reason');
-  if (unscheduled !== '') return { cause: `its pod has no node: ${unscheduled}` };
-  // A native sidecar stands among the init containers.
-  const stopped = ['containerStatuses', 'initContainerStatuses']
-    .flatMap((field) => listOf(fieldOf(status, field)))
-    .filter((one) => names.has(stringOf(fieldOf(one, 'name'))))
-    .find((one) => !runs(one));
-  // Of no time that can be read nothing is known: NaN.
-  const unreadySinceMs = Date.parse(stringOf(fieldOf(falseOne('Ready'), 'lastTransitionTime')));
+  const unscheduled = findFalseCondition(status, 'PodScheduled');
+  // The scheduler's message is `0/1 nodes are available: 1 node(s) were unschedulable.`
+  if (/\bunschedulable\b/.test(unscheduled?.message ?? '')) return { cause: NODE_CORDONED };
+  const reason = getReason(unscheduled);
+  if (reason !== '') return { cause: `its pod has no node: ${reason}` };
+  const stopped = listContainerStatuses(status).find(
+    (container) => names.has(container.name) && isStopped(container),
+  );
+  // NaN if the time is missing or malformed; NaN never counts as long.
+  const unreadySinceMs = Date.parse(findFalseCondition(status, 'Ready')?.lastTransitionTime ?? '');
   return stopped === undefined ? null : explanationOfOne(stopped, nowMs - unreadySinceMs);
 }
 
-function runs(container: unknown): boolean {
-  const state = fieldOf(container, 'state');
-  return ['terminated', 'waiting'].every((one) => fieldOf(state, one) === undefined);
+function findFalseCondition(status: PodStatus | undefined, type: string) {
+  return status?.conditions?.find(
+    (condition) => condition.type === type && condition.status === 'False',
+  );
 }
 
-function explanationOfOne(container: unknown, unreadyMs: number): Explained {
-  const state = fieldOf(container, 'state');
-  const before = fieldOf(container, 'lastState');
-  const last = fieldOf(state, 'terminated') ?? fieldOf(before, 'terminated');
-  if (last === undefined) {
-    const reason = wordIn(fieldOf(state, 'waiting'), 'reason');
+function isStopped({ state }: ContainerStatus): boolean {
+  return state?.terminated !== undefined || state?.waiting !== undefined;
+}
+
+function explanationOfOne(container: ContainerStatus, unreadyMs: number): Explained {
+  const { name, state = {}, lastState, restartCount: restarts = 0 } = container;
+  const terminated = state.terminated ?? lastState?.terminated;
+  if (terminated === undefined) {
+    const reason = getReason(state.waiting);
     return { cause: `its container has not started${reason === '' ? '' : `: ${reason}`}` };
   }
-  const count = fieldOf(container, 'restartCount');
-  const restarts = typeof count === 'number' ? count : 0;
-  const again = restarts === 0 ? '' : `, after ${restarts} restart${restarts === 1 ? '' : 's'}`;
   const isLasting = unreadyMs >= LASTING_MS || restarts >= LASTING_RESTARTS;
   return {
-    cause: `its container has ended with ${endOf(last)}${again}`,
-    ended: { container: stringOf(fieldOf(container, 'name')), isLasting },
+    cause: `its container has ended with ${describeExit(terminated)}${describeRestarts(restarts)}`,
+    ended: { container: name, isLasting },
   };
 }
 
-/** `exit code 137, OOMKilled`; the usual reasons say no more than the code. */
-function endOf(terminated: unknown): string {
-  const code = fieldOf(terminated, 'exitCode');
-  const reason = wordIn(terminated, 'reason');
-  const told = ['', 'Error', 'Completed'].includes(reason) ? [] : [reason];
-  return [`exit code ${typeof code === 'number' ? code : '?'}`, ...told].join(', ');
+function describeRestarts(count: number): string {
+  return count === 0 ? '' : `, after ${count} restart${count === 1 ? '' : 's'}`;
 }
 
-/** Reasons are CamelCase; anything else is no reason. */
-function wordIn(value: unknown, name: string): string {
-  const text = stringOf(fieldOf(value, name));
-  return /^[A-Za-z]{1,64}$/.test(text) ? text : '';
+/** Returns a text such as `exit code 137, OOMKilled`. Leaves out reasons that say no more than the code. */
+function describeExit(terminated: {
+  readonly exitCode?: number;
+  readonly reason?: string;
+}): string {
+  const reason = getReason(terminated);
+  const reasons = ['', 'Error', 'Completed'].includes(reason) ? [] : [reason];
+  return [`exit code ${terminated.exitCode ?? '?'}`, ...reasons].join(', ');
+}
+
+/** Returns the reason if it is one CamelCase word, as reasons are, and otherwise an empty string. */
+function getReason({ reason = '' }: { readonly reason?: string } = {}): string {
+  return /^[A-Za-z]{1,64}$/.test(reason) ? reason : '';
 }
 
 /** Gives the same cluster, but where a member is silent and its pod's status says why, that is its cause. */

@@ -1,4 +1,6 @@
 import type { Caller, RequestFacts } from '../../decision/situation.ts';
+import { parseDeleteOptions, parseEviction, type DeleteOptions } from '../../objects/kinds.ts';
+import { parsePod } from '../../objects/pod.ts';
 import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
 import { newEndOf, restartsEtcd } from '../../pods/running-pod-updates.ts';
 import { asRecord, listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
@@ -41,8 +43,8 @@ export function userIn(request: Json): Caller {
 }
 
 /** Whether nothing is to come of it. `kubectl drain --dry-run=server` says so in the Eviction's own options only. */
-export function isDryRun(request: Json, deleteOptions: Json): boolean {
-  return request['dryRun'] === true || listOf(deleteOptions['dryRun']).includes('All');
+export function isDryRun(request: Json, deleteOptions: DeleteOptions = {}): boolean {
+  return request['dryRun'] === true || (deleteOptions.dryRun ?? []).includes('All');
 }
 
 /** Whether it is about pods, or a subresource of theirs. */
@@ -81,7 +83,7 @@ export function decodeRequest(uid: string, request: Json): GuardedRequest | stri
 
 /** Decodes an update that ends or restarts etcd as an eviction; null for any other. */
 function decodeUpdate(uid: string, request: Json): GuardedRequest | string | null {
-  const { oldObject, object } = request;
+  const [oldObject, object] = [parsePod(request['oldObject']), parsePod(request['object'])];
   const endsAtMs = newEndOf(oldObject, object);
   const restarts = restartsEtcd(oldObject, object);
   if (endsAtMs === null && !restarts) return null;
@@ -97,29 +99,28 @@ function decodeDelete(uid: string, request: Json): GuardedRequest | string {
     return 'the DELETE carries no usable pod: request.oldObject needs metadata with a name and a namespace';
   }
   const { namespace, name } = pod;
-  const common = commonOf(request, recordOf(request['options']));
+  const common = commonOf(request, parseDeleteOptions(request['options']));
   return { uid, operation: 'delete', namespace, name, pod, ...common };
 }
 
 function decodeEviction(uid: string, request: Json): GuardedRequest | string {
-  const eviction = recordOf(request['object']);
-  const metadata = recordOf(eviction['metadata']);
-  const namespace = stringOf(request['namespace']) || stringOf(metadata['namespace']);
-  const name = stringOf(request['name']) || stringOf(metadata['name']);
-  if (name === '' || namespace === '') {
+  const { metadata = {}, deleteOptions } = parseEviction(request['object']);
+  const namespace = stringOf(request['namespace']) || metadata.namespace;
+  const name = stringOf(request['name']) || metadata.name;
+  if (!name || !namespace) {
     return 'the eviction names no pod: the request needs a name and a namespace';
   }
-  const common = commonOf(request, recordOf(eviction['deleteOptions']));
+  const common = commonOf(request, deleteOptions);
   return { uid, operation: 'eviction', namespace, name, pod: null, ...common };
 }
 
 /** What is read of all requests alike. */
-function commonOf(request: Json, deleteOptions: Json) {
-  const { gracePeriodSeconds, preconditions } = deleteOptions;
+function commonOf(request: Json, deleteOptions: DeleteOptions = {}) {
+  const { gracePeriodSeconds = null, preconditions } = deleteOptions;
   return {
     dryRun: isDryRun(request, deleteOptions),
     user: userIn(request),
-    preconditionUid: nonEmpty(recordOf(preconditions)['uid']),
-    gracePeriodSeconds: typeof gracePeriodSeconds === 'number' ? gracePeriodSeconds : null,
+    preconditionUid: nonEmpty(preconditions?.uid),
+    gracePeriodSeconds,
   };
 }

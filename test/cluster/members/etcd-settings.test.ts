@@ -8,7 +8,11 @@ it('variables that double each other end as unknown', () => {
     value: `$(V${at})$(V${at})`,
   }));
   const env = [{ name: 'V0', value: 'x' }, ...doubling];
-  const { text } = settingsOf({ env, args: ['--data-dir=$(V20)', '--name=a'] }, {}, new Map());
+  const { text } = settingsOf(
+    { name: 'etcd', env, args: ['--data-dir=$(V20)', '--name=a'] },
+    {},
+    new Map(),
+  );
   expect([text('data-dir') === UNKNOWN_VALUE, text('name')]).toEqual([true, 'a']);
 });
 
@@ -20,7 +24,7 @@ it('a config file that is too long to be one is not read', () => {
   const pod = { spec: { volumes: [{ name: 'config', configMap: { name: 'kv' } }] } };
   const hiddenWith = (comments: number) => {
     const file = `${'#\n'.repeat(comments)}listen-client-urls: http://0.0.0.0:2379`;
-    return settingsOf(container, pod, new Map([['kv', { file }]])).hidden;
+    return settingsOf({ name: 'etcd', ...container }, pod, new Map([['kv', { file }]])).hidden;
   };
   expect([hiddenWith(4_000), hiddenWith(9_000)]).toEqual([null, '/config/file']);
 });

@@ -19,9 +19,10 @@ import {
   podObject,
   type PodOptions,
 } from '../../fakes/kubernetes-objects.ts';
+import { parsePod } from '../../../src/objects/pod.ts';
 
 function pod(options: PodOptions = {}, name = 'etcd-1'): LivePod {
-  const found = livePod(new FakeKubernetes(podObject(name, options)).at('Pod', name));
+  const found = livePod(parsePod(new FakeKubernetes(podObject(name, options)).at('Pod', name)));
   if (found === null) throw new Error('a pod has a name');
   return found;
 }

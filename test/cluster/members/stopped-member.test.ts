@@ -6,6 +6,7 @@ import { explainingSilence } from '../../../src/cluster/members/stopped-member.t
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
+import { parsePod } from '../../../src/objects/pod.ts';
 
 const NOW_MS = Date.parse('2026-03-04T05:10:00Z');
 
@@ -19,7 +20,7 @@ function explained(
   spec: Readonly<Record<string, unknown>> = {},
 ) {
   const api = new FakeKubernetes(podObject('etcd-1', { status, spec }), guardObject());
-  const pod = livePod(api.at('Pod', 'etcd-1'));
+  const pod = livePod(parsePod(api.at('Pod', 'etcd-1')));
   const { guard } = decodeGuard(api.at('EtcdGuard', 'etcd'));
   if (pod === null || guard === undefined) throw new Error('both are there');
   return explanationsOf([pod], guard.spec, NOW_MS).get('etcd-1');
