@@ -1,6 +1,6 @@
 import type { Container, ContainerStatus, PodSpec, PodStatus } from '../objects/pod.ts';
 
-/** The containers of a pod's spec, and its native sidecars: init containers that are restarted. */
+/** Returns the containers that run as long as the pod does, including native sidecars (restarted init containers). */
 export function lastingContainers({
   containers = [],
   initContainers = [],
@@ -22,10 +22,10 @@ export function getCommandLine({ command = [], args = [] }: Container): readonly
   return [...command, ...args];
 }
 
-/** `etcd` as a word or the last part of a path or image, or a flag that only members have. */
+/** Matches `etcd` as a word or at the end of a path or image name, and flags that only members have. */
 const MEMBER = /(^|[\s/])etcd(?=$|[\s:@])|--?(listen-client-urls|initial-advertise-peer-urls)\b/;
 
-/** Whether a container is a member of an etcd, and no sidecar that looks after one. */
+/** True if the container appears to run an etcd member rather than a sidecar of one. */
 export function runsEtcd(container: Container): boolean {
   const words = [container.name, container.image ?? '', ...getCommandLine(container)];
   return words.some((word) => MEMBER.test(word));

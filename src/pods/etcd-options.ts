@@ -2,21 +2,18 @@ import type { Container, EnvVar, Pod } from '../objects/pod.ts';
 import { getOwn, nonEmpty } from '../text/json.ts';
 import { getCommandLine } from './containers.ts';
 
-/** What a container tells its etcd. */
+/** The etcd options that a container sets. */
 export interface ToldOptions {
-  /** With UNKNOWN_VALUE in place of what the pod does not show; null: nothing. */
+  /** Returns an option's value, or null if it is not set. UNKNOWN_VALUE replaces parts that the pod does not show. */
   readonly text: (name: string) => string | null;
-  /** Of options that are on or off, such as `client-cert-auth`. */
+  /** True if a boolean option such as `client-cert-auth` is enabled. */
   readonly isOn: (name: string) => boolean;
 }
 
-/** Whose options: variables of etcdctl begin with another word. */
+/** The prefix of the program's environment variables. */
 type Program = 'ETCD' | 'ETCDCTL';
 
-/**
- * Finds options such as `data-dir` as etcd does: on the command line, then in the environment. `pod` is
- * the whole object.
- */
+/** Looks up options such as `data-dir` as etcd does: first on the command line, then in the environment. */
 export function etcdOptionsOf(
   container: Container,
   pod: Pod,
@@ -36,13 +33,13 @@ export function etcdOptionsOf(
   };
 }
 
-/** An option by its flag's name, and by its variable's. */
+/** The flag name and the environment variable of one option. */
 interface EtcdOption {
   readonly name: string;
   readonly variable: string;
 }
 
-/** Reads a switch; as a flag it needs no value, and never takes the next word for it. */
+/** True if a boolean option is enabled. Its flag needs no value and never consumes the next argument. */
 function isSwitchedOn(
   words: string,
   { name, variable }: EtcdOption,
@@ -60,11 +57,11 @@ function isTrue(value: string): boolean {
   return /^(1|t|T|true|True|TRUE)$/.test(value);
 }
 
-/** `--name=value` or `--name value`, with one dash or two; the last counts. */
+/** Returns the value of the last `--name=value` or `--name value`, with one dash or two. */
 function flagIn(words: readonly string[], name: string): string | null {
   let found: string | null = null;
   for (const [at, word] of words.entries()) {
-    // Each pod of each review passes here.
+    // Skip the regular expression where possible: this runs for every pod of every review.
     if (!word.includes(name)) continue;
     const flag = /^--?(?<flag>[\w-]+)(?:=(?<value>.*))?$/s.exec(word)?.groups;
     if (flag?.['flag'] === name) found = flag['value'] ?? words[at + 1] ?? null;
@@ -72,7 +69,7 @@ function flagIn(words: readonly string[], name: string): string | null {
   return nonEmpty(found);
 }
 
-/** A shell's script is one word, with the flag or the variable somewhere in it. */
+/** Finds the option, as a flag or a variable, inside a shell script that is passed as a single argument. */
 function inScript(
   words: readonly string[],
   { name, variable }: EtcdOption,
@@ -88,10 +85,10 @@ function inScript(
   return nonEmpty(single ?? environment.inShell(double ?? bare ?? ''));
 }
 
-/** Stands in a text for what the pod's object does not tell, such as the value of a Secret's key. */
+/** A placeholder for text that the pod object does not show, such as the value of a Secret key. */
 export const UNKNOWN_VALUE = '\0';
 
-/** The variables of a container. */
+/** The environment variables of a container. */
 interface ContainerVariables {
   value(name: string): string | undefined;
   /** Replaces `$(NAME)`, as the kubelet does in commands and variables. */
@@ -100,10 +97,13 @@ interface ContainerVariables {
   inShell(text: string): string;
 }
 
-/** Variables that each name the one before twice come to gigabytes within thirty lines. */
+/** Limits expansion: thirty variables that each repeat the previous one twice would expand to gigabytes. */
 const MOST_INSERTED = 65_536;
 
-/** Passes values on until they are too much together; the rest is unknown. */
+/**
+ * Returns a function that returns its argument until the total length exceeds the limit, and UNKNOWN_VALUE after
+ * that.
+ */
 function sparingly(): (value: string) => string {
   let left = MOST_INSERTED;
   return (value) => {
@@ -114,7 +114,7 @@ function sparingly(): (value: string) => string {
 
 function environmentOf(container: Container, pod: Pod): ContainerVariables {
   const values = new Map<string, string>();
-  // Whatever comes from there may define any variable.
+  // An envFrom source may define any variable.
   const elsewhere = (container.envFrom ?? []).length > 0 ? UNKNOWN_VALUE : undefined;
   const inserted = sparingly();
   const expand = (text: string): string =>
@@ -131,7 +131,7 @@ function environmentOf(container: Container, pod: Pod): ContainerVariables {
   return {
     value: (name) => values.get(name),
     expand,
-    // What a command prints, and what a variable's default is, can't be told here.
+    // The result of a command substitution or of `${NAME:-default}` is unknown.
     inShell: (text) => {
       const insertedHere = sparingly();
       return text

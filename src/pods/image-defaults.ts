@@ -1,6 +1,6 @@
 import type { Container } from '../objects/pod.ts';
 
-/** What an image of etcd brings along where its pod says nothing else; null: not known. */
+/** The defaults of an etcd image, which apply unless the pod overrides them. Null means unknown. */
 export interface ImageDefaults {
   readonly workingDir: string | null;
   readonly dataDir: string | null;
@@ -8,17 +8,17 @@ export interface ImageDefaults {
 
 const UNKNOWN: ImageDefaults = { workingDir: null, dataDir: null };
 
-/** Its entrypoint exports the directory. */
+/** The entrypoint of Bitnami's image exports the data directory. */
 const BITNAMI: ImageDefaults = { workingDir: '/opt/bitnami/etcd', dataDir: '/bitnami/etcd/data' };
 
-/** The name of etcd's own image, also where a mirror has put its path into one word. */
+/** Matches the official etcd image, also when a mirror has flattened its path into one name. */
 const OFFICIAL = /(^|\/)([\w-]*(coreos|etcd-development)-)?etcd$/;
 
-/** Tells the defaults by the image's name and tag, which mirrors keep. */
+/** Returns the image's defaults, judging by its name and tag, which mirrors preserve. */
 export function imageDefaultsOf({ image = '', command = [], args = [] }: Container): ImageDefaults {
   const { repository, tag } = parseImage(image);
   const words = [...command, ...args];
-  // A script may leave the image's directory.
+  // A script that calls `cd` may leave the image's working directory.
   if (words.some((word) => /(^|[\s;&])cd\s/.test(word))) return UNKNOWN;
   if (isBitnami(repository, tag)) return command.length === 0 ? BITNAMI : UNKNOWN;
   return OFFICIAL.test(repository) ? { workingDir: workingDirFor(tag), dataDir: null } : UNKNOWN;
@@ -35,7 +35,10 @@ function isBitnami(repository: string, tag: string): boolean {
   return isMirrored || /\bbitnami\w*[/-]etcd$/.test(repository);
 }
 
-/** etcd's releases have one since 3.4.24 and 3.5.7; Kubernetes' builds of it, such as 3.5.6-0, have the root. */
+/**
+ * Returns the image's working directory. etcd sets one since 3.4.24 and 3.5.7; Kubernetes' builds, such as
+ * 3.5.6-0, use `/`.
+ */
 function workingDirFor(tag: string): string | null {
   if (/^3\.\d+\.\d+-\d+$/.test(tag)) return '/';
   const [, minor, patch] = /^v3\.(\d+)\.(\d+)(-(amd64|arm64|ppc64le|s390x))?$/.exec(tag) ?? [];

@@ -8,7 +8,7 @@ export interface KeySource {
   readonly key: string;
 }
 
-/** What the file at that path of a container is made of; null: of no Secret or ConfigMap. */
+/** Returns the Secret or ConfigMap key that a container sees at this path, or null if there is none. */
 export function sourceOfFile(
   path: string,
   mounts: readonly Mount[],
@@ -18,7 +18,7 @@ export function sourceOfFile(
   return found.find(hasKey) ?? found[0] ?? null;
 }
 
-/** Gives all that a file may come from; of a projected volume any source that picks no items may hold the file. */
+/** Returns every key that a file may come from. In a projected volume, any source without `items` may provide it. */
 export function sourcesOfFile(path: string, mounts: readonly Mount[]): readonly KeySource[] {
   const mount = mountAbove(path, mounts);
   if (mount === undefined) return [];
@@ -32,7 +32,7 @@ interface Filling {
   readonly items: readonly { readonly key: string; readonly path: string }[];
 }
 
-/** What the files of a volume come from. */
+/** Returns the Secrets and ConfigMaps that provide the files of a volume. */
 export function filledFrom({ secret, configMap, projected }: Volume): readonly Filling[] {
   // A volume calls it `secretName`, a projected source `name`.
   const own = { configMap, secret: secret && { name: secret.secretName, items: secret.items } };

@@ -7,35 +7,35 @@ import { imageDefaultsOf } from './image-defaults.ts';
 import { hasSignOfEtcd } from './signs.ts';
 import { mountsIn, type Mount } from './volumes.ts';
 
-/** A container as far as a guard reads it; ports without a usable number are left out. */
+/** The parts of a container that a guard needs. Ports without a number are left out. */
 export interface ContainerSnapshot {
   readonly name: string;
   readonly ports: readonly number[];
   readonly etcd: EtcdOptions;
-  /** It may be a member of an etcd. */
+  /** True if the container may run an etcd member. */
   readonly looksLikeEtcd: boolean;
   readonly mounts: readonly Mount[];
 }
 
-/** What a container tells its etcd, as it is written there; null: nothing. */
+/** The etcd options of a container, as written in the pod. Null means not set. */
 export interface EtcdOptions {
   readonly listenClientUrls: string | null;
   readonly dataDir: string | null;
   readonly walDir: string | null;
   readonly configFile: string | null;
-  /** What paths are relative to; null: only the image knows. */
+  /** The base of relative paths, or null if the image's default is unknown. */
   readonly workingDir: string | null;
 }
 
-/** What the kubelet last said about one container; `unknown` when it said nothing readable. */
+/** The state that the kubelet last reported for a container, or `unknown` if it reported none. */
 export interface ContainerStatusSnapshot {
   readonly name: string;
   readonly state: 'running' | 'waiting' | 'terminated' | 'unknown';
 }
 
 /**
- * The parts of a pod that a decision reads, each of the expected type whatever the source held.
- * `labels` and `annotations` inherit nothing, so no key finds a value that is not theirs.
+ * The parts of a pod that a decision needs. `labels` and `annotations` inherit no keys, so any key is safe to look
+ * up.
  */
 export interface PodSnapshot {
   readonly namespace: string;
@@ -43,20 +43,20 @@ export interface PodSnapshot {
   readonly uid: string | null;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
-  /** The controller that made it; null: none. */
+  /** The pod's controller, or null if it has none. */
   readonly owner: Readonly<Record<'apiVersion' | 'kind' | 'name' | 'uid', string>> | null;
   readonly terminating: boolean;
   readonly mirror: boolean;
   readonly nodeName: string | null;
-  /** True only when a spec is there and names no node: a pod given without a spec says nothing. */
+  /** True if the pod has a spec that names no node. False for a pod without a spec. */
   readonly neverScheduled: boolean;
   readonly phase: string | null;
-  /** Those that run as long as the pod does: native sidecars, too. */
+  /** The regular containers and the native sidecars. */
   readonly containers: readonly ContainerSnapshot[];
   readonly containerStatuses: readonly ContainerStatusSnapshot[];
 }
 
-/** The kubelet's mark on the pod object of a static pod. */
+/** The annotation that the kubelet puts on the mirror pod of a static pod. */
 export const MIRROR_ANNOTATION = 'kubernetes.io/config.mirror';
 
 /** Parses a pod and returns its snapshot. Returns null if it has no name or no namespace. */
@@ -89,7 +89,7 @@ export function toPodSnapshot(pod: Pod, defaultNamespace = ''): PodSnapshot | nu
   };
 }
 
-/** Whether a pod of this phase is over for good. */
+/** True if the phase is terminal. */
 export function isFinished({ phase }: { readonly phase?: string | null | undefined }): boolean {
   return phase === 'Succeeded' || phase === 'Failed';
 }
@@ -119,7 +119,7 @@ function containerOf(container: Container, pod: Pod): ContainerSnapshot {
   };
 }
 
-/** Running first: a status that claims two states at once must not make a member look dead. */
+/** `running` comes first, so that a status with two states does not make a member look dead. */
 const STATES = ['running', 'waiting', 'terminated'] as const;
 
 function containerStatusOf({ name, state }: ContainerStatus): ContainerStatusSnapshot {

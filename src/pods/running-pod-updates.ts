@@ -3,13 +3,13 @@ import { getOwn } from '../text/json.ts';
 import { lastingContainers, runsEtcd } from './containers.ts';
 
 /*
- * What an update of a running pod may do to its etcd. The API server takes few: other images, resources,
- * `activeDeadlineSeconds`, and more tolerations, which end nothing by themselves.
+ * The effects of a pod update on a running etcd. The API server allows few updates: images, resources,
+ * `activeDeadlineSeconds`, and added tolerations, which stop nothing by themselves.
  */
 
 /**
- * Whether the kubelet restarts a pod's etcd because of this update: its image is another, or a resource whose
- * resize policy is to restart the container. Where no container is known to run etcd, each may.
+ * True if the update makes the kubelet restart etcd: it changes the image, or a resource whose resize policy is
+ * RestartContainer. If no container is known to run etcd, all containers count.
  */
 export function restartsEtcd(before: Pod, after: Pod): boolean {
   const updated = new Map(
@@ -43,8 +43,8 @@ function amounts(name: string, { resources }: Container, spec: PodSpec | undefin
 }
 
 /**
- * When the kubelet ends a running pod because of this update, in milliseconds since the epoch; null: that does not
- * change. Its time counts from its start, which may be still to come.
+ * Returns when the kubelet will stop the pod because of a new `activeDeadlineSeconds`, in milliseconds since the
+ * epoch. Returns null if the update sets none, and Infinity if the pod has not started yet.
  */
 export function newEndOf(before: Pod, after: Pod): number | null {
   const seconds = after.spec?.activeDeadlineSeconds;

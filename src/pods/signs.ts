@@ -2,18 +2,18 @@ import type { Container } from '../objects/pod.ts';
 import { getCommandLine } from './containers.ts';
 
 /*
- * The signs by which a pod may run a member of an etcd; rather too many than too few, so some of its clients
- * have one, too. From Kubernetes 1.30 on the API server itself looks for them before it asks the guard: the
- * component etcd-only has the same in CEL, and a test holds one against the other.
+ * The signs that a pod may run an etcd member. They err towards false positives, so some etcd clients match too.
+ * From Kubernetes 1.30 on, the API server checks them before it calls the webhook: the etcd-only component has the
+ * same rules in CEL, and a test compares the two.
  */
 
-/** etcd's own ports: for clients, and for the other members. */
+/** etcd's default client and peer ports. */
 const PORTS: ReadonlySet<number | undefined> = new Set([2379, 2380]);
 
 /**
- * The program, its variables and the flags that members have, in a word of a command or in a script. Not just its
- * name, which API servers have in theirs, too: `--etcd-servers`. No regular expression, since for these the API
- * server has a limit that a long script exceeds.
+ * Substrings of a command or script that indicate a member: the program, its variables and its flags. Plain `etcd`
+ * would also match the API server's `--etcd-servers`. A regular expression would exceed the API server's CEL cost
+ * limit on a long script.
  */
 const IN_COMMANDS: readonly string[] = ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'];
 
@@ -23,7 +23,7 @@ interface PodSigns {
   readonly containers: readonly { readonly looksLikeEtcd: boolean }[];
 }
 
-/** Whether it may run a member, by its labels, or by what it runs. */
+/** True if the pod's labels or containers suggest that it runs an etcd member. */
 export function looksLikeMember({ labels, containers }: PodSigns): boolean {
   return (
     Object.values(labels).some((value) => value.includes('etcd')) ||
@@ -31,12 +31,12 @@ export function looksLikeMember({ labels, containers }: PodSigns): boolean {
   );
 }
 
-/** Whether it is labelled as charts and operators do it, with `app`, `app.kubernetes.io/name`, `component` or another key. */
+/** True if any label has the value `etcd`, as charts and operators set it in `app`, `component` and similar keys. */
 export function isLabelledAsEtcd(labels: PodSigns['labels']): boolean {
   return Object.values(labels).includes('etcd');
 }
 
-/** Whether a container may be a member, by its name, image, command, variables or ports. */
+/** True if the container's name, image, command, variables or ports suggest an etcd member. */
 export function hasSignOfEtcd(container: Container): boolean {
   const { name, image = '', env = [], ports = [] } = container;
   return (

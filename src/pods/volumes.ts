@@ -1,33 +1,33 @@
 import type { Container, Pod, Volume } from '../objects/pod.ts';
 import { getOwn } from '../text/json.ts';
 
-/** A volume of a pod, as far as its data is concerned. */
+/** A pod's volume, and what happens to the data on it. */
 interface VolumeSnapshot {
   readonly name: string;
-  /** Whether what is written to it is there for the next pod; null: its type is not known. */
+  /** True if the data survives the deletion of the pod. Null if the volume type is unknown. */
   readonly outlivesPod: boolean | null;
-  /** Its type, in words: `an emptyDir`. */
+  /** The volume type as it appears in messages, such as `an emptyDir`. */
   readonly type: string;
-  /** As the pod has it. */
+  /** The entry in the pod's `spec.volumes`. */
   readonly definition: Volume;
 }
 
-/** Where a container sees a volume. */
+/** A volume mount of a container. */
 export interface Mount {
-  /** Absolute, without a slash at its end; empty: the root. */
+  /** An absolute path without a trailing slash; the root is the empty string. */
   readonly path: string;
   readonly subPath: string;
   readonly volume: VolumeSnapshot;
 }
 
-/** Most are kinds that current servers replace by claims, or have given up. */
+/** Volume types that outlive the pod. Most are in-tree types that Kubernetes has migrated or removed. */
 const LASTING: ReadonlySet<string> = new Set(
   `persistentVolumeClaim hostPath nfs iscsi awsElasticBlockStore azureDisk azureFile cephfs cinder fc
   flexVolume flocker gcePersistentDisk glusterfs photonPersistentDisk portworxVolume quobyte rbd scaleIO
   storageos vsphereVolume`.split(/\s+/),
 );
 
-/** Those of the pod alone; the last five are read-only. */
+/** Volume types that are deleted with the pod, with their names for messages. The last five are read-only. */
 const PASSING: Readonly<Record<string, string>> = {
   emptyDir: 'an emptyDir',
   ephemeral: 'an ephemeral volume',
@@ -40,7 +40,7 @@ const PASSING: Readonly<Record<string, string>> = {
   image: 'an image volume',
 };
 
-/** What a container of that pod sees. */
+/** Returns the volume mounts of a container. */
 export function mountsIn({ volumeMounts = [] }: Container, { spec }: Pod): readonly Mount[] {
   return volumeMounts.map(({ name, mountPath, subPath = '' }) => ({
     path: mountPath.replace(/\/+$/, ''),
@@ -49,7 +49,7 @@ export function mountsIn({ volumeMounts = [] }: Container, { spec }: Pod): reado
   }));
 }
 
-/** The deepest of those that the path is in. */
+/** Returns the deepest mount that contains the path. */
 export function mountAbove(path: string, mounts: readonly Mount[]): Mount | undefined {
   return mounts
     .filter((mount) => `${path}/`.startsWith(`${mount.path}/`))

@@ -1,44 +1,44 @@
-/** An object as it came over the wire: any key may hold anything. */
+/** A parsed JSON object whose fields have not been checked. */
 export type Json = Readonly<Record<string, unknown>>;
 
-/** An object without keys. */
+/** An empty object. */
 export const NOTHING: Json = Object.freeze({});
 
-/** The object that it is, or null. */
+/** Returns the value if it is a JSON object, and otherwise null. */
 export function asRecord(value: unknown): Json | null {
   return isRecord(value) ? value : null;
 }
 
-/** The object that it is, or an empty one. */
+/** Returns the value if it is a JSON object, and otherwise an empty object. */
 export function recordOf(value: unknown): Json {
   return isRecord(value) ? value : NOTHING;
 }
 
-/** A field of its own, of whatever it is. */
+/** Returns an own property of the value, or undefined if the value is not an object. */
 export function fieldOf(value: unknown, name: string): unknown {
   if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return undefined;
   return Reflect.get(value, name);
 }
 
-/** The array that it is, or an empty one. */
+/** Returns the value if it is an array, and otherwise an empty array. */
 export function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
-/** The string that it is, or an empty one. */
+/** Returns the value if it is a string, and otherwise an empty string. */
 export function stringOf(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** Kubernetes leaves a field out or empty alike to say that there is none. */
+/** Returns the value if it is a non-empty string, and otherwise null. Kubernetes treats empty and absent alike. */
 export function nonEmpty(value: unknown): string | null {
   return typeof value === 'string' && value !== '' ? value : null;
 }
 
-/** What has it as its prototype inherits no key; V8 keeps what has none at all as a hash table of 1 KB. */
+/** An empty prototype. V8 stores an object without any prototype as a hash table of 1 KB. */
 const NO_KEYS: object = Object.freeze(Object.create(null));
 
-/** The strings among an object's values; no key is inherited, so that `__proto__` is just a label. */
+/** Copies the string values of an object. The copy inherits no keys, so `__proto__` is an ordinary label. */
 export function stringsOf(value: unknown): Readonly<Record<string, string>> {
   const source = recordOf(value);
   const strings: Record<string, string> = Object.create(NO_KEYS);
@@ -61,7 +61,7 @@ function isRecord(value: unknown): value is Json {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Parses JSON; gives undefined, which JSON can't say, where it is none. */
+/** Parses JSON. Returns undefined if the text is not valid JSON. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

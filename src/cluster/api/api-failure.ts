@@ -4,7 +4,7 @@ import { shortLine } from '../../text/plain.ts';
 import { parseJson } from '../../text/json.ts';
 import { ApiError, type Resource } from './api.ts';
 
-/** What is asked of the API server, in the words of its RBAC. */
+/** A request to the API server in RBAC terms. */
 export interface ApiAction {
   readonly verb: 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'delete';
   readonly resource: Resource;
@@ -32,12 +32,12 @@ const statusSchema = z.object({
     .catch(undefined),
 });
 
-/** A metav1.Status, which is what the API server answers when it refuses; empty: this is none. */
+/** Parses a metav1.Status, the body of an error response. Returns an empty object if the value is not one. */
 export function statusOf(value: unknown): Partial<z.infer<typeof statusSchema>> {
   return statusSchema.safeParse(value).data ?? {};
 }
 
-/** `get pods/etcd-0 in namespace default` */
+/** Returns a text such as `get pods etcd-0 in namespace default`. */
 export function describeAction({ verb, resource, name, subresource }: ApiAction): string {
   const what = `${resource.plural}${groupOf(resource, '.')}`;
   const which = name === undefined ? '' : ` ${name}`;
@@ -54,13 +54,13 @@ function groupOf({ prefix }: Resource, before: string): string {
   return root === 'apis' && group !== undefined ? `${before}${group}` : '';
 }
 
-/** Whether a 404 speaks of this very object, and not of a missing kind or namespace. */
+/** True for a 404 that is about this object, not about a missing kind or namespace. */
 export function saysNoSuchObject(answer: ApiReply, name: string): boolean {
   if (answer.status !== 404) return false;
   return statusOf(parseJson(answer.text)).details?.name === name;
 }
 
-/** The error for an answer of 300 or above. */
+/** Builds the error for a response with a status of 300 or above. */
 export function refusal(action: ApiAction, answer: ApiReply): ApiError {
   const { reason, message, details } = statusOf(parseJson(answer.text));
   const said = withoutSecrets(message ?? answer.text) || `HTTP ${answer.status}`;
@@ -68,7 +68,7 @@ export function refusal(action: ApiAction, answer: ApiReply): ApiError {
   switch (answer.status) {
     case 401: {
       const why = `the API server does not accept our credentials (${asked}: ${said})`;
-      // Also the answer of an API server that can't check the token at the moment.
+      // An API server that temporarily can't verify tokens also answers 401.
       return new ApiError('unauthorized', why);
     }
     case 403:
@@ -87,7 +87,7 @@ export function refusal(action: ApiAction, answer: ApiReply): ApiError {
   }
 }
 
-/** RBAC's refusals name the permission to grant; an admission webhook or a quota says 403 too. */
+/** Describes a 403. Names the missing permission if RBAC sent it; admission webhooks and quotas also answer 403. */
 function forbidden(action: ApiAction, said: string): string {
   if (!/ cannot \w+ /.test(said)) return `may not ${describeAction(action)}: ${said}`;
   const { verb, resource, subresource } = action;
@@ -108,7 +108,7 @@ export function unreachable(action: ApiAction, server: string, error: unknown): 
   return new ApiError('unreachable', `can't reach ${where}: ${reasonOf(error)}`, error);
 }
 
-/** The system's own words: an AggregateError of several addresses has only a code. */
+/** Returns the message and code of a network error. An AggregateError for several addresses has only a code. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown error';
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
@@ -132,7 +132,7 @@ const LONGEST = 400;
 /** Bad Request, Method Not Allowed, Content Too Large, Unsupported Media Type, Unprocessable Content. */
 const INVALID_REQUEST: ReadonlySet<number> = new Set([400, 405, 413, 415, 422]);
 
-/** A foreign text made fit for a message: one line, bounded, no tokens in it. */
+/** Makes external text safe for a message: one line of limited length, without tokens or keys. */
 export function withoutSecrets(text: string): string {
   const harmless = text
     .slice(0, 4 * LONGEST)

@@ -25,40 +25,40 @@ export interface Resource<T extends KubernetesObject = KubernetesObject> {
   readonly parse: (object: KubernetesObject) => T;
 }
 
-/** Narrows a list; selectors in the API's text form. */
+/** Options for a list or a watch. Selectors are in the API's string form. */
 export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
-  /** Of the objects nothing but their metadata is asked for. */
+  /** Requests only the metadata of the objects. */
   readonly metadataOnly?: boolean;
-  /** From the API server's cache: answered at once, and usually milliseconds old, but there is no bound to that. */
+  /** Reads from the API server's cache. That is fast and usually milliseconds old, but the staleness has no bound. */
   readonly cached?: boolean;
-  /** What is kept of each object of a list, page by page: of thousands of pods all would be much. */
+  /** Reduces each listed object as its page arrives, to save memory on lists of thousands of pods. */
   readonly narrowed?: (object: T) => T;
 }
 
-/** What of an object is written, all of it if that is not said. */
+/** Options for a write. Without `subresource` the whole object is written. */
 export interface WriteOptions extends WriteAs {
   readonly subresource?: 'status';
   readonly withinMs: number;
 }
 
-/** How a write is to be taken. */
+/** The query parameters of a write. */
 export interface WriteAs {
-  /** Whose fields they become in `metadata.managedFields`; else etcd-guard's. */
+  /** The manager that is recorded in `metadata.managedFields`. Defaults to etcd-guard. */
   readonly fieldManager?: string;
-  /** Everything is checked, and nothing stored. */
+  /** Validates the write without storing it. */
   readonly dryRun?: boolean;
 }
 
 /**
- * The port to the API server: live reads (unless a list asks for `cached`), writes
- * that name the resourceVersion they rest on, and watches. Every method rejects with an ApiError and
- * keeps to its time. Reviews read, and write reservations; `create`, `patch`, `delete` and `watch` are for
- * what a replica does beside them: Events, its Lease, and keeping status fresh.
+ * The port to the API server: live reads (unless a list is `cached`), writes that are conditional on a
+ * resourceVersion, and watches. Every request keeps to its timeout and rejects with an ApiError. Reviews only read
+ * and write reservations; `create`, `patch`, `delete` and `watch` serve background work such as Events, the Lease
+ * and status.
  */
 export interface KubernetesApi {
-  /** Reads one object; null: there is no such object. */
+  /** Reads one object. Returns null if it does not exist. */
   get<T extends KubernetesObject>(
     resource: Resource<T>,
     name: string,
@@ -75,26 +75,29 @@ export interface KubernetesApi {
     withinMs: number,
     as?: WriteAs,
   ): Promise<T>;
-  /** PUT, of the whole object or of its status; conflicts and missing objects are ApiErrors. */
+  /** Replaces the object or its status (PUT). Rejects on a conflict or if the object does not exist. */
   replace<T extends KubernetesObject>(
     resource: Resource<T>,
     object: T,
     options: WriteOptions,
   ): Promise<T>;
-  /** A JSON merge patch; of the status a strategic one, for kinds that are built in: lists are merged by their keys. */
+  /**
+   * Applies a JSON merge patch. The status of a built-in kind gets a strategic merge patch, which merges lists by
+   * key.
+   */
   patch<T extends KubernetesObject>(
     resource: Resource<T>,
     name: string,
     patch: unknown,
     options: WriteOptions,
   ): Promise<T>;
-  /** Deletes that very version of the object; one that is gone already is none too many. */
+  /** Deletes the object if its uid and resourceVersion still match. Succeeds if the object is already gone. */
   delete(
     resource: Resource,
     object: Pick<KubernetesObject, 'metadata'>,
     withinMs: number,
   ): Promise<void>;
-  /** Lists, then follows; reconnects by itself, relists after 410 Gone and from time to time. */
+  /** Lists, then watches. Reconnects by itself, and lists again periodically and after 410 Gone. */
   watch<T extends KubernetesObject>(
     resource: Resource<T>,
     options: ListOptions<T>,
@@ -103,19 +106,19 @@ export interface KubernetesApi {
   close(): void;
 }
 
-/** The longest that one request to the API server may take, milliseconds. */
+/** The timeout of one request to the API server, in milliseconds. */
 export const API_MS = 3_000;
 
-/** The part of it that reads one object, and the part that reads any. */
+/** The read-only subsets of the API. */
 export type ApiGetter = Pick<KubernetesApi, 'get'>;
 export type ApiReader = Pick<KubernetesApi, 'get' | 'list'>;
 
-/** What a watch tells. After `onListed` all objects that are not in it are gone. */
+/** The callbacks of a watch. An object that is missing from the list given to `onListed` no longer exists. */
 export interface WatchEvents<T extends KubernetesObject = KubernetesObject> {
   readonly onListed: (objects: readonly T[]) => void;
   readonly onChanged: (object: T) => void;
   readonly onGone: (object: T) => void;
-  /** The connection broke or could not be made; it will be tried again. */
+  /** Called when the connection fails. The watch retries by itself. */
   readonly onFailed: (error: ApiError) => void;
 }
 
@@ -136,7 +139,7 @@ export function isTransient({ code }: ApiError): boolean {
   return !PERMANENT_CODES.has(code);
 }
 
-/** A request to the API server that failed, in words fit for an operator. */
+/** A failed request to the API server. The message is fit to show to an operator. */
 export class ApiError extends Error {
   override readonly name = 'ApiError';
   /** `unauthorized` is HTTP 401, `invalid` a request that can never succeed, `refused` any other answer (429, 5xx). */
@@ -157,12 +160,15 @@ export class ApiError extends Error {
   }
 }
 
-/** Makes any failure one that can be reported: what runs in the background must not end the process. */
+/** Returns the error as an ApiError, so that background work can report it instead of crashing the process. */
 export function reportable(error: unknown, message: string): ApiError {
   return error instanceof ApiError ? error : new ApiError('refused', message, error);
 }
 
-/** Makes a handler of rejections that gives `value` for an ApiError of these codes, or of any; the rest is thrown on. */
+/**
+ * Returns a rejection handler that returns `value` for an ApiError with one of these codes (any code if none is
+ * given), and rethrows other errors.
+ */
 export function onApiError<const T>(value: T, ...codes: readonly ApiError['code'][]) {
   return (error: unknown): T => {
     if (error instanceof ApiError && (codes.length === 0 || codes.includes(error.code)))
@@ -171,7 +177,7 @@ export function onApiError<const T>(value: T, ...codes: readonly ApiError['code'
   };
 }
 
-/** Gives the result, or the ApiError in its place; the rest is thrown on. */
+/** Returns the result, or the ApiError that the request rejected with. Rethrows other errors. */
 export function orApiError<T>(request: Promise<T>): Promise<T | ApiError> {
   return request.catch((error: unknown) => {
     if (error instanceof ApiError) return error;
@@ -179,7 +185,7 @@ export function orApiError<T>(request: Promise<T>): Promise<T | ApiError> {
   });
 }
 
-/** Gives what is read; null: there is none, or no right to read it. */
+/** Returns the result of a read, or null if it fails as forbidden or not found. */
 export function readable<T>(reading: Promise<T>): Promise<T | null> {
   return reading.catch(onApiError(null, 'forbidden', 'not-found'));
 }

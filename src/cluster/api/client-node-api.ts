@@ -11,24 +11,24 @@ import { readAnswer, Transport, type Call } from './transport.ts';
 import { Watch, WATCH_TIMING } from './watch.ts';
 
 export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery {
-  /** Where the configuration says we are; null where it doesn't. */
+  /** The namespace of the context or service account, or null if there is none. */
   readonly namespace: string | null;
   /**
-   * What a deletion or eviction would be answered now, by all of admission; nothing is deleted. Without the
-   * second try, which a refusal that says when to come back would get.
+   * Sends a deletion or eviction as a dry run and returns the result of the whole admission chain. Does not retry,
+   * even after Retry-After.
    */
   dryRun(request: DryRunRequest, withinMs: number): Promise<DryRunAnswer>;
   /**
-   * From now on it rejects at once where the API server says when to come back, as one that starts
-   * does: for callers that ask again anyway, and tell people meanwhile.
+   * Stops waiting for a long Retry-After, such as a starting API server sends. For callers that retry anyway and
+   * report progress meanwhile.
    */
   failFast(): void;
 }
 
 /**
- * Reads the configuration, and connects on first use. Rejects with an ApiError if the configuration
- * can't be used. Loading this file loads client-node: import it only where a cluster is used. Its typed
- * clients are not: they turn timestamps into Dates and drop unknown fields.
+ * Reads the configuration and returns a client that connects on first use. Rejects with an ApiError if the
+ * configuration is unusable. This module loads client-node, so import it only where Kubernetes is used. ADR 0017
+ * says why client-node's own clients are not used.
  */
 export async function connectKubernetes(
   access: ClusterAccess,

@@ -8,37 +8,37 @@ import { withoutSecrets } from './api-failure.ts';
 import { ApiError } from './api.ts';
 import { readClusterAccess, type ClusterAccess, type ResolvedConfig } from './kube-config.ts';
 
-/** What a request needs to be let in; the same object until something of it changes. */
+/** The credentials for a request. The same object is reused until the credentials change. */
 export interface ApiCredentials {
   /** Holds the open connections. */
   readonly agent: Agent;
   readonly headers: OutgoingHttpHeaders;
-  /** Name and password. */
+  /** Basic authentication. */
   readonly auth: RequestOptions['auth'];
 }
 
 interface Loaded {
   readonly resolved: ResolvedConfig;
-  /** Runs credential plugins, and remembers what they gave until it expires. */
+  /** Runs credential plugins and caches their results until they expire. */
   readonly config: KubeConfig;
 }
 
 interface Derived extends ApiCredentials {
-  /** What it was derived from, as texts to compare: all of it, and what only connections depend on. */
+  /** Fingerprints to detect changes: of all inputs, and of the inputs of the agent. */
   readonly from: string;
   readonly agentFrom: string;
 }
 
-/** How long files of certificates and tokens go unread. */
+/** How long certificate and token files are cached. */
 const FRESH_MS = 1_000;
-/** A credential plugin that takes longer is asked anew by the next request. */
+/** If a credential plugin takes longer than this, the next request runs it again. */
 const PLUGIN_MS = 30_000;
-/** Between two reloads, with a new run of the plugin, because the API server accepts us no more. */
+/** The minimum interval between reloads after a 401. A reload runs the credential plugin again. */
 const RELOAD_MS = 10_000;
 
 /**
- * Credentials by client-node's rules: certificates, tokens, credential plugins. Its own clients make a TLS
- * agent for each request; here one is kept as long as certificates and keys stay the same.
+ * Provides credentials through client-node: certificates, tokens and credential plugins. client-node creates a TLS
+ * agent for each request; this class keeps one until the certificates or keys change.
  */
 export class CredentialSource {
   readonly #access: ClusterAccess;
@@ -54,7 +54,7 @@ export class CredentialSource {
     this.#loaded = loaded;
   }
 
-  /** Reads the configuration; connects to nothing and runs no plugin yet. */
+  /** Reads the configuration. Does not connect or run a plugin yet. */
   static async open(access: ClusterAccess): Promise<CredentialSource> {
     return new CredentialSource(access, await load(access));
   }
@@ -63,7 +63,10 @@ export class CredentialSource {
     return this.#loaded.resolved;
   }
 
-  /** Gives the credentials to use now. It may run a credential plugin, so it may take long; rejects with an ApiError. */
+  /**
+   * Returns the current credentials. May be slow, because it may run a credential plugin. Rejects with an
+   * ApiError.
+   */
   async current(): Promise<ApiCredentials> {
     const now = performance.now();
     if (this.#derived !== null && now - this.#derivedAt < FRESH_MS) return this.#derived;
@@ -79,7 +82,7 @@ export class CredentialSource {
     return this.#deriving.promise;
   }
 
-  /** Gives other credentials than those that got a 401, if there are any. */
+  /** Refreshes the credentials after a 401. Returns null if they have not changed. */
   async insteadOf(refused: ApiCredentials): Promise<ApiCredentials | null> {
     if (this.#derived === refused) {
       const now = performance.now();
@@ -93,7 +96,7 @@ export class CredentialSource {
     return next === refused ? null : next;
   }
 
-  /** Closes the idle connections: when one of them was found dead, the others may be too. */
+  /** Closes the idle connections. If one connection was dead, the others may be too. */
   dropIdle(): void {
     if (this.#derived !== null) closeIdle(this.#derived.agent);
   }
@@ -113,7 +116,7 @@ export class CredentialSource {
       this.#derivedAt = performance.now();
       return next;
     } catch (error) {
-      // A file may be missing while it is replaced: what was good a second ago still is.
+      // A file may be missing while it is being replaced, so keep the previous credentials.
       if (this.#derived !== null && !reload) return this.#derived;
       throw asApiError(error);
     }
@@ -136,7 +139,7 @@ async function derive({ resolved, config }: Loaded, before: Derived | null): Pro
   await config.applyToHTTPSOptions(options);
   const { headers, auth } = options;
   if (resolved.tokenFile !== null) {
-    // client-node knows no tokenFile of a kubeconfig, and keeps line breaks and old tokens for 60 s.
+    // client-node ignores a kubeconfig's tokenFile, does not trim tokens, and caches them for 60 s.
     const token = await readText(resolved.tokenFile);
     headers['Authorization'] = `Bearer ${token.trim()}`;
   }
@@ -148,13 +151,13 @@ async function derive({ resolved, config }: Loaded, before: Derived | null): Pro
   return { agent, headers, auth, from, agentFrom };
 }
 
-/** Picks the options by which the API server and we know each other; files may be in any encoding. */
+/** Picks the TLS options, and decodes the PEM files, which may be in any encoding. */
 function tlsOptions({ ca, cert, key, rejectUnauthorized, servername }: RequestOptions) {
   return {
     ca: text(ca),
     cert: text(cert),
     key: text(key),
-    // Even undefined it would be heeded in place of the default.
+    // An explicit undefined would override the default.
     ...(rejectUnauthorized !== undefined && { rejectUnauthorized }),
     servername,
   };
@@ -171,7 +174,7 @@ function closeIdle(agent: Agent): void {
   }
 }
 
-/** Requests under way, and watches, end on their connections, which then close. */
+/** Closes an agent's connections as soon as their requests and watches have finished. */
 function retire(agent: Agent): void {
   Object.assign(agent, { keepAlive: false });
   closeIdle(agent);
@@ -186,29 +189,29 @@ function asApiError(error: unknown): ApiError {
 /** Below the 90 s after which the API server closes idle connections, and the 60 s of load balancers. */
 const IDLE_MS = 50_000;
 
-/** Makes and keeps the connections that have these certificates. */
+/** Creates the agent, which pools the connections that use these TLS options. */
 async function agentFor(
   { server, proxy }: Pick<ResolvedConfig, 'server' | 'proxy'>,
   { servername, ...tls }: AgentOptions,
 ): Promise<Agent> {
   const options: AgentOptions = {
     ...tls,
-    // It may be an IP to kubectl, which can't be sent as one, only checked.
+    // kubectl accepts an IP as tls-server-name. SNI can't carry an IP, so it is only verified.
     ...(servername !== undefined && { servername: isIP(servername) === 0 ? servername : '' }),
     checkServerIdentity: (host, certificate) => checkIdentity(servername ?? host, certificate),
     keepAlive: true,
-    // Closes connections that are idle, no others.
+    // This timeout only closes idle connections.
     timeout: IDLE_MS,
   };
   if (proxy?.toLowerCase().startsWith('socks')) {
     const { SocksProxyAgent } = await import('socks-proxy-agent');
-    // As in Go it is the proxy that resolves the server's name.
+    // As in Go, the proxy resolves the server's name.
     return new SocksProxyAgent(proxy.replace(/^socks5:/i, 'socks5h:'), options);
   }
   if (proxy !== null && !process.allowedNodeEnvironmentFlags.has('--use-env-proxy')) {
     throw new Error(`Node ${process.version} can't go through a proxy, 22.21 and newer can`);
   }
-  // Who is reached without a proxy has been decided before.
+  // NO_PROXY has already been applied.
   const proxyEnv = proxy === null ? {} : { HTTP_PROXY: proxy, HTTPS_PROXY: proxy };
   const made = { ...options, proxyEnv };
   return server.startsWith('http:') ? new Agent(made) : new TlsAgent(made);

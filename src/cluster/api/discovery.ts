@@ -1,8 +1,11 @@
 import { z } from 'zod';
 
-/** What an API server serves, which any authenticated client may ask. */
+/** API discovery, which any authenticated client may use. */
 export interface ResourceDiscovery {
-  /** Gives the namespaced resources of a group ('' is the core's) by plural name; null: there is no such group. */
+  /**
+   * Returns the namespaced resources of a group ('' for the core group) by plural name, or null if the group does
+   * not exist.
+   */
   served(group: string, withinMs: number): Promise<ReadonlyMap<string, ServedResource> | null>;
 }
 
@@ -18,7 +21,7 @@ const resourcesSchema = z.object({
   resources: z.array(z.object({ name: z.string(), kind: z.string(), namespaced: z.boolean() })),
 });
 
-/** `ask` gives the JSON at a path, whatever it says; it rejects with an ApiError. */
+/** Implements `ResourceDiscovery`. The callback returns the unchecked JSON at a path, or rejects with an ApiError. */
 export async function discover(
   group: string,
   ask: (path: string) => Promise<unknown>,
@@ -27,7 +30,7 @@ export async function discover(
   const versions = group === '' ? ['v1'] : versionsIn(await ask(root));
   if (versions === null) return null;
   const found = new Map<string, ServedResource>();
-  // The preferred one last: it replaces what others say.
+  // The preferred version comes last, so that it overwrites the others.
   for (const one of versions.toReversed()) {
     const { data } = resourcesSchema.safeParse(await ask(`${root}/${one}`));
     for (const { name, kind, namespaced } of data?.resources ?? []) {
@@ -37,7 +40,7 @@ export async function discover(
   return found;
 }
 
-/** The preferred one first; null: there is no such group. */
+/** Returns the versions of an APIGroup, the preferred one first, or null if the content is not an APIGroup. */
 function versionsIn(content: unknown): readonly string[] | null {
   const group = groupSchema.safeParse(content).data;
   if (group === undefined) return null;

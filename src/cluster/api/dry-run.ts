@@ -16,34 +16,34 @@ import { podsIn } from './resources.ts';
 export interface DryRunRequest {
   readonly namespace: string;
   readonly name: string;
-  /** The pod that is meant, and none that has come after it; null: whichever pod has the name. */
+  /** The uid precondition, which excludes a replacement pod of the same name. Null matches any pod of that name. */
   readonly uid: string | null;
   readonly operation: Operation;
 }
 
-/** What all of admission said, the guard's webhook among others. */
+/** The result of the whole admission chain, including the guard's webhook. */
 export type DryRunAnswer =
   | {
       readonly kind: 'allowed';
       readonly warnings: readonly string[];
-      /** The guard's; null: no guard was asked, or none selects the pod. */
+      /** The guard's reason, or null if the guard was not called or no guard selects the pod. */
       readonly reason: Reason | null;
     }
   | {
       readonly kind: 'refused';
-      /** null: it was not the guard who refused. */
+      /** The guard's reason, or null if something else denied the request. */
       readonly reason: Reason | null;
       readonly message: string;
       readonly warnings: readonly string[];
     }
-  /** It would be refused, because a webhook gave no answer. */
+  /** The request would be denied because a webhook did not answer. */
   | { readonly kind: 'unanswered'; readonly message: string }
-  /** There is no such pod any more. */
+  /** The pod no longer exists. */
   | { readonly kind: 'gone' };
 
 type Send = (call: Call) => Promise<ApiReply>;
 
-/** What is asked, in the words of RBAC. */
+/** Returns the request in RBAC terms. */
 export function dryRunAction({ namespace, name, operation }: DryRunRequest): ApiAction {
   const resource = podsIn(namespace);
   return operation === 'delete'
@@ -51,11 +51,11 @@ export function dryRunAction({ namespace, name, operation }: DryRunRequest): Api
     : { verb: 'create', resource, name, subresource: 'eviction' };
 }
 
-/** Sends the request as a dry run. Rejects with an ApiError where the caller may not ask, or there is no answer. */
+/** Sends the request as a dry run. Rejects with an ApiError if the caller lacks permission or gets no response. */
 export async function dryRun(request: DryRunRequest, send: Send): Promise<DryRunAnswer> {
   const action = dryRunAction(request);
   const { namespace, name, uid, operation } = request;
-  // Said twice, since whichever of the two a proxy loses, the pod must stay.
+  // Set dryRun in both the query and the body, so that the pod survives if a proxy drops one of them.
   const query = { dryRun: 'All' };
   const options = { dryRun: ['All'], preconditions: { uid } };
   const body =
@@ -86,9 +86,9 @@ async function evictionVersion(action: ApiAction, send: Send): Promise<string> {
 
 const BY_WEBHOOK = /^admission webhook ".*?" denied the request: /s;
 const NO_WEBHOOK = /failed (calling|to call) webhook/;
-/** Another pod has taken the name. */
+/** Matches the conflict that means another pod now has the name. */
 const ANOTHER_POD = /UID in (the )?precondition/i;
-/** RBAC's way to say it; admission says 403 too. */
+/** Matches RBAC's message, to tell it from a 403 of admission. */
 const NO_RIGHT = / cannot \w+ resource /;
 
 function read(answer: ApiReply, { name }: DryRunRequest, action: ApiAction): DryRunAnswer {
@@ -111,7 +111,7 @@ function read(answer: ApiReply, { name }: DryRunRequest, action: ApiAction): Dry
   return refused;
 }
 
-/** Reads a refusal; null: it was not admission who refused. */
+/** Parses a denial. Returns null if the error did not come from admission. */
 function refusedBy(
   answer: ApiReply,
   said: string,
@@ -124,17 +124,17 @@ function refusedBy(
   }
   if (!byWebhook && !causes.has('DisruptionBudget') && !isPolicy(answer, said)) return null;
   const reason = REASONS.find((one) => byWebhook && causes.has(one)) ?? null;
-  // Only the guard's lines are known to be its own.
+  // Keep line breaks only in the guard's own messages.
   const shown = reason === null ? oneLine(message) : message;
   return { kind: 'refused', reason, message: shown, warnings: warningsIn(answer) };
 }
 
-/** Whether admission that is built into the API server refused: a quota, a ValidatingAdmissionPolicy. */
+/** True if built-in admission denied the request, such as a quota or a ValidatingAdmissionPolicy. */
 function isPolicy({ status }: ApiReply, said: string): boolean {
   return status === 422 || (status === 403 && !NO_RIGHT.test(said));
 }
 
-/** `299 - "text"`, as often as there are warnings; Node joins headers of one name by commas. */
+/** Parses the Warning headers, each of the form `299 - "text"`. Node joins repeated headers with commas. */
 function warningsIn({ headers }: ApiReply): readonly string[] {
   const { warning: header = '' } = headers;
   const found = header.matchAll(/\d{3} \S+ "((?:[^"\\]|\\.)*)"/g);

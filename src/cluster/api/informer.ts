@@ -9,17 +9,17 @@ import type {
 
 type ObjectName = Pick<ObjectMeta, 'namespace' | 'name'>;
 
-/** What happens to objects, each change told of once, whether an event or a list shows it. */
+/** The callbacks of an informer. Each change is reported once, whether a watch event or a list revealed it. */
 export interface InformerEvents<T> {
-  /** `before` is null for a new one; one that is made anew under its old name has changed. */
+  /** `before` is null for a new object. An object that is recreated under the same name counts as changed. */
   readonly onChanged: (now: T, before: T | null) => void;
   readonly onGone: (last: T) => void;
-  /** All are known now, and have been told of. */
+  /** Called after all objects of a list have been reported. */
   readonly onListed?: () => void;
   readonly onFailed: (error: ApiError) => void;
 }
 
-/** Which objects are followed, and what is kept of each; null: it is as if it were not there. */
+/** Which objects to watch, and what to keep of each. If `read` returns null, the object counts as absent. */
 interface InformerSource<T, Kind extends KubernetesObject> {
   readonly resource: Resource<Kind>;
   readonly options?: ListOptions<Kind>;
@@ -32,7 +32,10 @@ interface Cached<T> {
   readonly value: T;
 }
 
-/** Objects as a watch shows them, of which no more is kept than is needed: there may be thousands, of 10 KB each. */
+/**
+ * A cache that a watch keeps current. It stores only what is needed of each object, since there may be thousands
+ * of 10 KB each.
+ */
 export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   readonly #api: Pick<KubernetesApi, 'watch'>;
   readonly #source: InformerSource<T, Kind>;
@@ -67,7 +70,7 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
     this.#watch?.stop();
   }
 
-  /** Whether all have been listed since the start; until then others may be there too. */
+  /** True once the first list has arrived. Until then the cache may be missing objects. */
   get complete(): boolean {
     return this.#complete;
   }

@@ -12,14 +12,14 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Where the address of the API server and the credentials for it come from. */
 export type ClusterAccess = {
-  /** It has the proxy for servers whose kubeconfig names none. */
+  /** Provides the proxy variables, which apply if the kubeconfig has no proxy-url. */
   readonly environment?: Environment;
 } & (
   | {
       readonly kind: 'kubeconfig';
-      /** Merged as kubectl does: of two entries of one name the first counts. */
+      /** Merged as kubectl does: the first entry of each name wins. */
       readonly files: readonly string[];
-      /** Instead of the current one. */
+      /** Overrides current-context. */
       readonly context?: string;
     }
   | {
@@ -33,8 +33,8 @@ export type ClusterAccess = {
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 /**
- * The first of: the file given, KUBECONFIG, the pod's own service account, ~/.kube/config. Reads no
- * file. null: there is none of them.
+ * Returns the first that is set of: the given file, KUBECONFIG, the pod's service account, ~/.kube/config. Returns
+ * null if none is. Reads no file.
  */
 export function findClusterAccess(
   kubeconfig: string | null,
@@ -57,25 +57,25 @@ export function findClusterAccess(
   return { kind: 'kubeconfig', files: [join(home, '.kube', 'config')], environment };
 }
 
-/** What applies of a configuration: one cluster, one user, all paths absolute. */
+/** A configuration reduced to one cluster and one user, with absolute paths. */
 export interface ResolvedConfig {
   readonly server: string;
-  /** That of the context or the service account; null where it names none. */
+  /** The namespace of the context or the service account, or null if there is none. */
   readonly namespace: string | null;
   /** A kubeconfig of one cluster, one user and one context, without the token file and the proxy. */
   readonly kubeconfig: Readonly<Record<string, unknown>>;
-  /** Holds a bearer token that changes; null: the kubeconfig says it all. */
+  /** The path of a bearer token that may rotate, or null if there is none. */
   readonly tokenFile: string | null;
-  /** URL of the proxy to go through; null: none. */
+  /** The URL of the proxy, or null for a direct connection. */
   readonly proxy: string | null;
 }
 
-/** Reads it; rejects with an ApiError that says what is wrong, without any of the content. */
+/** Reads the configuration. Rejects with an ApiError that explains the problem without quoting file contents. */
 export async function readClusterAccess(access: ClusterAccess): Promise<ResolvedConfig> {
   return access.kind === 'kubeconfig' ? readKubeconfig(access) : readServiceAccount(access);
 }
 
-/** What is read of a kubeconfig. Its paths become absolute: they are meant from its directory. */
+/** Returns the schema of a kubeconfig. It resolves relative paths against the file's directory. */
 function fileSchema(directory: string) {
   const text = z.string().nullish();
   const path = text.transform((given) => (given ? resolve(directory, given) : null));
@@ -86,7 +86,7 @@ function fileSchema(directory: string) {
   });
   const exec = z.looseObject({
     apiVersion: text,
-    // Without a slash it is looked for in the PATH.
+    // A command without a slash is looked up in PATH.
     command: z.string().transform((one) => (one.includes('/') ? resolve(directory, one) : one)),
     env: z.array(z.object({ name: z.string(), value: z.string() })).nullish(),
   });
@@ -107,7 +107,7 @@ function fileSchema(directory: string) {
   });
 }
 
-/** What a credential plugin is told, which client-node leaves out. */
+/** Builds the KUBERNETES_EXEC_INFO variable for a credential plugin, which client-node does not set. */
 function askedOf(apiVersion: string | null | undefined) {
   const info = {
     apiVersion: apiVersion ?? 'client.authentication.k8s.io/v1',
@@ -139,7 +139,7 @@ async function readKubeconfig({
   return resolved({ cluster, user: user ?? {}, namespace: context.namespace ?? null, environment });
 }
 
-/** Finds an entry; of two entries of one name the first counts, within a file and of several. */
+/** Returns the first entry with this name across all files. Throws an ApiError if there is none. */
 function namedBy<E extends { readonly name: string }>(
   kind: string,
   name: string,
@@ -212,7 +212,7 @@ function resolved(parts: {
     server: server.replace(/\/+$/, ''),
     namespace: parts.namespace || null,
     tokenFile: tokenFile || null,
-    // That of the kubeconfig is for this server, whatever the environment says.
+    // The kubeconfig's proxy-url takes precedence over the environment.
     proxy: proxy || proxyFor(new URL(server), parts.environment),
     kubeconfig: {
       clusters: [{ name: 'cluster', cluster: { ...cluster, ...plain } }],
@@ -225,7 +225,7 @@ function resolved(parts: {
 
 const ANOTHER = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
 
-/** Reads one kubeconfig; null: there is no such file, and there may be others. */
+/** Reads one kubeconfig. Returns null if the file does not exist and `mayBeMissing` is set. */
 async function readFile(file: string, mayBeMissing: boolean): Promise<Kubeconfig | null> {
   const text = await readText(file).catch((error: unknown) => {
     const code = errorCode(error);
@@ -245,7 +245,7 @@ function parseYaml(file: string, text: string): unknown {
   try {
     return parse(text, { prettyErrors: false, logLevel: 'error' });
   } catch (error) {
-    // The parser's own message may quote the line, and with it a key.
+    // The parser's message may quote the line, which may contain a private key.
     const at = error instanceof YAMLParseError ? error.pos[0] : 0;
     const why = `it is not YAML from line ${text.slice(0, at).split('\n').length} on`;
     throw unusable(file, withCause(why, text, error));

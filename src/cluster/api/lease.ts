@@ -10,25 +10,28 @@ import {
 import { leasesIn } from './resources.ts';
 
 // client-go's leader election times, which Kubernetes' own components use.
-/** How long a lease that is not renewed keeps others out. */
+/** How long a Lease stays valid for other replicas after its last renewal. */
 const DURATION_MS = 15_000;
-/** How long its holder goes on without having renewed it; shorter, so that two never hold it. */
+/**
+ * How long the holder keeps leading without a renewal. Shorter than the duration, so that there are never two
+ * leaders.
+ */
 const RENEW_DEADLINE_MS = 10_000;
-/** Between two attempts to get or renew it. */
+/** The interval between attempts to acquire or renew the Lease. */
 const RETRY_MS = 2_000;
 
 export interface LeaseClaim {
   readonly namespace: string;
   readonly name: string;
-  /** Another for every process, or two would take the Lease for their own. */
+  /** Must be unique to the process, or two processes would both consider the Lease theirs. */
   readonly identity: string;
 }
 
-/** What becomes of a claim; starting and stopping take turns. */
+/** The callbacks of leader election. `onStartedLeading` and `onStoppedLeading` alternate. */
 interface LeaseEvents {
   readonly onStartedLeading: () => void;
   readonly onStoppedLeading: () => void;
-  /** An attempt failed; it is made again. */
+  /** Called when an attempt fails. It will be retried. */
   readonly onFailed: (error: ApiError) => void;
 }
 
@@ -36,8 +39,8 @@ type StoredLease = Stored<LeaseObject>;
 type LeaseSpec = NonNullable<LeaseObject['spec']>;
 
 /**
- * Leader election on a Lease of coordination.k8s.io as client-go does it: who holds it has renewed
- * it lately by this process' own monotonic clock, since clocks of replicas differ.
+ * Leader election on a coordination.k8s.io Lease, as in client-go. Expiry is measured on this process's monotonic
+ * clock, because the clocks of replicas differ.
  */
 export class Lease {
   readonly #api: KubernetesApi;
@@ -46,16 +49,16 @@ export class Lease {
   readonly #place: Resource<StoredLease>;
   readonly #queue = new WorkQueue(() => (this.#attempt = this.#try()));
   #expiry: NodeJS.Timeout | undefined;
-  /** The attempt under way; it never rejects. */
+  /** The attempt in progress. It never rejects. */
   #attempt = Promise.resolve(0);
   #stopped = false;
-  /** `onStartedLeading` was called, and `onStoppedLeading` has not been since. */
+  /** True between `onStartedLeading` and `onStoppedLeading`. */
   #isLeading = false;
-  /** Before the request that last renewed it; null: it is another's. */
+  /** When the last successful renewal started, or null if this process does not hold the Lease. */
   #renewedAt: number | null = null;
-  /** As it was written last by this process. */
+  /** The Lease as this process last wrote it. */
   #written: StoredLease | null = null;
-  /** The version of the Lease that was last seen, and when it was first seen. */
+  /** The latest resourceVersion of the Lease, and when this process first saw it. */
   #seen: { readonly version: string; readonly at: number } | null = null;
 
   constructor(api: KubernetesApi, claim: LeaseClaim, events: LeaseEvents) {
@@ -66,8 +69,8 @@ export class Lease {
   }
 
   /**
-   * Whether this replica holds it, by the clock and not by a timer: a process that was suspended must not write
-   * before it looks.
+   * True if this replica holds the Lease. Checks the clock instead of relying on a timer, so that a process that
+   * was suspended does not write after the Lease has expired.
    */
   get held(): boolean {
     return this.#renewedAt !== null && performance.now() - this.#renewedAt < RENEW_DEADLINE_MS;
@@ -77,7 +80,7 @@ export class Lease {
     this.#queue.changed(this.#claim.name);
   }
 
-  /** Gives the Lease back, so that another replica need not wait until it runs out; never rejects. */
+  /** Releases the Lease, so that another replica need not wait for it to expire. Never rejects. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#queue.clear();
@@ -87,10 +90,10 @@ export class Lease {
     if (held) await this.#release();
   }
 
-  /** Gives the milliseconds until the next attempt. */
+  /** Makes one attempt, and returns the delay before the next in milliseconds. */
   async #try(): Promise<number> {
     await this.#getOrRenew().catch((error: unknown) => this.#failed(error));
-    // Who waits is jittered as client-go does it, so that replicas don't ask in step.
+    // Candidates add jitter, as in client-go, so that replicas don't retry in step.
     return this.#renewedAt === null ? RETRY_MS * (1 + 0.2 * Math.random()) : RETRY_MS;
   }
 
@@ -127,7 +130,7 @@ export class Lease {
     this.#renewed(startedAt);
   }
 
-  /** Tells whether it has no holder, or one that has not renewed it in time. */
+  /** True if the Lease has no holder or has expired. */
   #isFree({ metadata }: StoredLease, spec: LeaseSpec): boolean {
     if (!spec.holderIdentity) return true;
     const now = performance.now();
@@ -139,7 +142,7 @@ export class Lease {
     return now - this.#seen.at >= durationMs;
   }
 
-  /** An attempt must not outlast what is left of the Lease. */
+  /** Returns a request timeout that does not extend past the renew deadline. */
   #withinMs(): number {
     if (this.#renewedAt === null) return RENEW_DEADLINE_MS / 2;
     const left = this.#renewedAt + RENEW_DEADLINE_MS - performance.now();
@@ -169,12 +172,12 @@ export class Lease {
     if (this.#written === null) return;
     const nobody = { holderIdentity: '', leaseDurationSeconds: 1, renewTime: microTime() };
     const released = withSpec(this.#written, nobody);
-    // If it can't be given back it runs out by itself.
+    // If the release fails, the Lease expires by itself.
     await this.#api.replace(this.#place, released, { withinMs: RETRY_MS }).catch(() => undefined);
   }
 }
 
-/** Gives the spec as this holder has it from now on. */
+/** Returns the spec after this identity has acquired or renewed the Lease. */
 function renewed({ holderIdentity, acquireTime, leaseTransitions }: LeaseSpec, identity: string) {
   const now = microTime();
   const isOwn = holderIdentity === identity;
@@ -191,7 +194,7 @@ function withSpec(object: StoredLease, spec: LeaseSpec): StoredLease {
   return { ...object, spec: { ...object.spec, ...spec } };
 }
 
-/** metav1.MicroTime wants six digits. */
+/** Returns the current time as a metav1.MicroTime, which requires six fractional digits. */
 function microTime(): string {
   return new Date().toISOString().replace('Z', '000Z');
 }

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { labelKey, labelSelector, labelValue, requirement } from '../guards/schema.ts';
 
 /*
- * What CRDs take over from metav1. `meta` gives the JSON Schema of what a refinement checks, so that
- * a CRD can be compared whole with what this program checks.
+ * Schemas of the metav1 types that our CRDs use. `meta` adds the JSON Schema equivalent of a refinement, so that a
+ * CRD can be compared in full with what this program checks.
  */
 
 export const dateTime = z.iso.datetime({
@@ -11,7 +11,7 @@ export const dateTime = z.iso.datetime({
   error: 'must be a date and time (RFC 3339)',
 });
 
-/** How many, and which generation. */
+/** A count or a generation. */
 export const count = z.int().min(0);
 
 export const conditionReason = z
@@ -33,7 +33,7 @@ function isNotEmpty(value: object): boolean {
   return Object.keys(value).length > 0;
 }
 
-/** metav1.LabelSelector, not empty in any of its parts: an empty one would select everything. */
+/** A metav1.LabelSelector with no empty part, since an empty selector would match everything. */
 export const selectorOfSome = labelSelector
   .extend({
     matchLabels: z
@@ -46,7 +46,7 @@ export const selectorOfSome = labelSelector
   .refine(isNotEmpty, 'must not be empty')
   .meta({ minProperties: 1 });
 
-/** What a condition says, without its name and its time. */
+/** A condition without its type and time. */
 export interface ConditionState {
   readonly status: 'True' | 'False' | 'Unknown';
   readonly reason: string;

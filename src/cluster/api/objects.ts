@@ -57,13 +57,13 @@ function contentOf(call: Call, answer: ApiReply): unknown {
   return content;
 }
 
-/** Objects, and the version of all that they were at. */
+/** The objects of a list, and the list's resourceVersion. */
 export interface Listed<T> {
   readonly objects: readonly T[];
   readonly resourceVersion: string;
 }
 
-/** All pages of a list; `call` says of what. */
+/** Reads all pages of a list. */
 export async function listAll<T extends KubernetesObject>(
   transport: Transport,
   call: TypedCall<T>,
@@ -81,7 +81,7 @@ export async function listAll<T extends KubernetesObject>(
   for (;;) {
     const answer = await transport.exchange({ ...call, query, accept }, deadline);
     if (answer.status === 410 && query['continue'] !== undefined) {
-      // The snapshot of the first page is gone. In one piece a list can't expire again.
+      // The continue token has expired. Start again without paging, which can't expire.
       objects.length = 0;
       query = selected;
       continue;
@@ -93,7 +93,7 @@ export async function listAll<T extends KubernetesObject>(
   }
 }
 
-/** `next` is empty on the last page. */
+/** Parses one page of a list. `next` is the continue token, which is empty on the last page. */
 function pageIn<T extends KubernetesObject>(
   call: TypedCall<T>,
   answer: ApiReply,
@@ -101,7 +101,7 @@ function pageIn<T extends KubernetesObject>(
   const list = listSchema.safeParse(contentOf(call, answer)).data;
   if (list === undefined) throw nonsense(call, 'no list');
   const { apiVersion, kind, items, metadata } = list;
-  // Items leave out what they are; said here, an object is the same from a list and from a get.
+  // List items have no apiVersion and kind. Add them, so that an object is the same from a list and from a get.
   const type = {
     ...(apiVersion !== undefined && { apiVersion }),
     ...(kind.endsWith('List') && { kind: kind.slice(0, -'List'.length) }),

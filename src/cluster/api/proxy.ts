@@ -2,8 +2,8 @@ import { BlockList, isIP, isIPv6 } from 'node:net';
 import { domainToASCII } from 'node:url';
 
 /**
- * The URL of the proxy through which kubectl would reach this server; null: none. The rules are those of Go's
- * httpproxy. Node's own know no ranges in NO_PROXY, which clusters' addresses are given as.
+ * Returns the URL of the proxy that kubectl would use for this server, or null. Follows Go's httpproxy, because
+ * Node does not support CIDR ranges in NO_PROXY, and cluster addresses are usually given that way.
  */
 export function proxyFor(
   server: URL,
@@ -18,7 +18,7 @@ export function proxyFor(
 
 const SCHEMES = /^(?:https?|socks5h?):\/\//i;
 
-/** Whether requests can be sent through what it names. */
+/** True if the URL is valid and has a supported proxy scheme. */
 export function isProxyUrl(url: string): boolean {
   return SCHEMES.test(url) && URL.canParse(url);
 }
@@ -28,7 +28,7 @@ interface Target {
   readonly port: string;
 }
 
-/** `none` has addresses, ranges and domains, separated by commas. */
+/** True if the server is on loopback or matches NO_PROXY, a comma-separated list of addresses, ranges and domains. */
 function isExempt(server: URL, none: string): boolean {
   const target = {
     // An IPv6 address without its brackets.
@@ -48,7 +48,7 @@ function matches({ host, port }: Target, entry: string): boolean {
   return wanted === port && (isInRange(host, name) || isInDomain(host, name));
 }
 
-/** `example.com` is that and all below it, `.example.com` and `*.example.com` only what is below. */
+/** `example.com` matches that domain and its subdomains; `.example.com` and `*.example.com` match only subdomains. */
 function isInDomain(host: string, name: string): boolean {
   const domain = name.replace(/^\*(?=\.)/, '');
   const ascii = domainToASCII(domain.replace(/^\./, ''));
@@ -56,7 +56,7 @@ function isInDomain(host: string, name: string): boolean {
   return host.endsWith(`.${ascii}`) || (host === ascii && !domain.startsWith('.'));
 }
 
-/** Whether `10.0.0.0/8`, or a single address, has this one; false for whatever is neither. */
+/** True if the host is in the range, which is a CIDR or a single address. False if either is malformed. */
 function isInRange(host: string, range: string): boolean {
   const [net = '', bits, ...rest] = range.split('/');
   if (isIP(net) === 0 || isIP(host) === 0 || rest.length > 0) return false;

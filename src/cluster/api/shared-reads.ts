@@ -4,8 +4,8 @@ import type { KubernetesApi, KubernetesObject } from './api.ts';
 type GuardsApi = Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
 
 /**
- * Gives the same API, of which nothing is read twice within so many milliseconds: for who looks at many
- * pods of one cluster at one moment, and decides nothing by it.
+ * Wraps an API so that identical reads are cached for `forMs`. For callers that inspect many pods of one etcd
+ * cluster at once and base no verdict on the result.
  */
 export function withSharedReads(api: GuardsApi, forMs: number): GuardsApi {
   const gets = new ExpiringCache<Promise<KubernetesObject | null>>(forMs);

@@ -8,18 +8,18 @@ import { noAnswer, unreachable, type ApiReply, type ApiAction } from './api-fail
 import { ApiError } from './api.ts';
 import type { ApiCredentials, CredentialSource } from './credentials.ts';
 
-/** The parameters of a URL; those that are undefined are left out. */
+/** Query parameters. Undefined values are left out. */
 export type Query = Readonly<Record<string, string | undefined>>;
 
-/** One request: its action has its method and its path. */
+/** One HTTP request. The action determines its method and path. */
 export interface Call extends ApiAction {
-  /** To GET this, for the action's sake. */
+  /** If set, this path is fetched with GET instead, and the action only appears in error messages. */
   readonly path?: string;
   readonly query?: Query;
   readonly body?: unknown;
-  /** Of the body; else JSON, and for a PATCH a JSON merge patch. */
+  /** Defaults to JSON, or to a JSON merge patch for PATCH. */
   readonly contentType?: string | undefined;
-  /** Instead of plain JSON. */
+  /** Defaults to plain JSON. */
   readonly accept?: string | undefined;
 }
 
@@ -33,26 +33,32 @@ const METHODS = {
   delete: 'DELETE',
 } as const satisfies Record<ApiAction['verb'], string>;
 
-/** The time that a method was given, over all that it does. */
+/** The deadline of an API call, covering all its requests and retries. */
 export interface CallDeadline {
   /** Aborts with an ApiError. */
   readonly signal: AbortSignal;
-  /** By `performance.now()`. */
+  /** On the clock of `performance.now()`. */
   readonly atMs: number;
 }
 
-/** How a connection ends that was good before. */
+/** The error codes of an established connection that was closed. */
 const BROKEN = new Set(['ECONNRESET', 'EPIPE']);
 const RETRY_MS = 100;
 const FAIL_FAST_WAIT_MS = 1_000;
 
-/** Connections at most: in a storm a TLS handshake for each request would cost more than waiting for one. */
+/**
+ * The limit on concurrent requests. In a burst, a TLS handshake for each request would cost more than waiting for
+ * a free connection.
+ */
 const MOST_AT_ONCE = 32;
 
-/** Requests over kept connections. It rejects with ApiErrors; refusals are answers to it. */
+/**
+ * Sends requests over pooled connections. Rejects only with ApiErrors; an HTTP error status is returned as a
+ * response.
+ */
 export class Transport {
   readonly #credentials: CredentialSource;
-  /** Without what it may hold of credentials, and without a slash at the end. */
+  /** The server's URL without credentials or a trailing slash. */
   readonly #server: string;
   readonly #closed = new AbortController();
   readonly #slots = new Semaphore(MOST_AT_ONCE);
@@ -64,7 +70,7 @@ export class Transport {
     this.#server = `${origin}${pathname}`.replace(/\/+$/, '');
   }
 
-  /** From now on a server that wants more than a moment's time gets no second try: its answer stands. */
+  /** Stops retrying when Retry-After is a second or more, and returns that response instead. */
   failFast(): void {
     this.#longestWaitMs = FAIL_FAST_WAIT_MS;
   }
@@ -74,7 +80,7 @@ export class Transport {
     return this.#closed.signal;
   }
 
-  /** Ends the work with an ApiError when time runs out, on `close`, and when `stop` aborts. */
+  /** Runs `work` with a deadline. Its signal aborts on timeout, on `close`, and when `stop` aborts. */
   async within<T>(
     action: ApiAction,
     withinMs: number,
@@ -85,7 +91,7 @@ export class Transport {
     const controller = new AbortController();
     const forget = onAbort([this.closing, stop], (reason) => controller.abort(reason));
     const timer = setTimeout(() => controller.abort(noAnswer(action, ms)), ms);
-    // A server nearby can answer before a timer of no time at all.
+    // A nearby server could answer before a timer of 0 ms fires.
     if (ms === 0) controller.abort(noAnswer(action, ms));
     try {
       return await work({ signal: controller.signal, atMs: performance.now() + ms });
@@ -96,8 +102,8 @@ export class Transport {
   }
 
   /**
-   * The answer, read to its end. Tried once more where that is harmless and may help: a busy server
-   * says when to come back, a GET met a passing fault, or the credentials were out of date.
+   * Sends a request and reads the whole response. Retries once if that is safe and may help: after Retry-After,
+   * after a transient failure of a GET, or with refreshed credentials.
    */
   async exchange(call: Call, deadline: CallDeadline): Promise<ApiReply> {
     const first = await this.#attempt(call, deadline).catch((error: unknown) => {
@@ -115,7 +121,7 @@ export class Transport {
     return this.#attempt(call, deadline);
   }
 
-  /** Tries once, and has the answer read; whatever goes wrong on the way is an ApiError. */
+  /** Sends a request once and passes the response to `read`. Any failure becomes an ApiError. */
   async open<T>(
     call: Call,
     signal: AbortSignal,
@@ -129,7 +135,10 @@ export class Transport {
     }
   }
 
-  /** What has gone wrong on the way; names the server, and the proxy in between: either may be what is not reached. */
+  /**
+   * Converts a network error to an ApiError. It names both the server and the proxy, since either may be
+   * unreachable.
+   */
   failure(action: ApiAction, error: unknown): ApiError {
     if (error instanceof ApiError) return error;
     const { proxy } = this.#credentials.config;
@@ -180,13 +189,13 @@ export class Transport {
       agent,
       auth,
       method,
-      // Said by itself: in a URL the name `..` would lead elsewhere.
+      // Pass the path separately: a URL would normalise an object named `..` away.
       path: `${server.pathname.replace(/\/$/, '')}${pathOf(call)}`,
       headers: {
         ...headers,
         accept,
         'user-agent': 'etcd-guard',
-        // Of a DELETE Node would send no length, and the server would take its body for a request.
+        // Node sends no length for a DELETE, and the server would then parse the body as the next request.
         ...(body !== undefined && {
           'content-type': call.contentType ?? usual,
           'content-length': Buffer.byteLength(body),
@@ -194,7 +203,7 @@ export class Transport {
       },
     });
     return new Promise((resolve, reject) => {
-      // Not the request's own `signal`: it says nothing while a proxy's agent still connects.
+      // The request's own `signal` option has no effect while a proxy agent is still connecting.
       const forget = onAbort([signal], (reason) => {
         reject(reason);
         request.destroy();
@@ -202,7 +211,7 @@ export class Transport {
       request.on('error', reject);
       request.on('close', forget);
       request.on('response', (response) => {
-        // Without a listener an error would end the process before a reader is there.
+        // Without a listener, an error before the response is read would crash the process.
         response.on('error', () => undefined);
         resolve(response);
       });
@@ -215,7 +224,7 @@ export function methodOf({ verb, path }: Call): string {
   return path === undefined ? METHODS[verb] : 'GET';
 }
 
-/** The path of a request with its query, below the server's own. */
+/** Returns the path and query of a request, relative to the server's URL. */
 export function pathOf(call: Call): string {
   const { path = pathTo(call), query = {} } = call;
   const given = Object.entries(query).filter(
@@ -231,7 +240,7 @@ function pathTo({ resource, name, subresource }: ApiAction): string {
   return [prefix, ...place, plural, ...which, ...(subresource ? [subresource] : [])].join('/');
 }
 
-/** A server may close a kept connection just when a request goes out on it. */
+/** True if a GET failed because the server closed a pooled connection just as the request was sent. */
 function brokeHarmlessly(call: Call, error: unknown): boolean {
   return (
     methodOf(call) === 'GET' && error instanceof ApiError && BROKEN.has(errorCode(error.cause))
@@ -244,10 +253,10 @@ export async function readAnswer(response: IncomingMessage): Promise<ApiReply> {
   return { status: response.statusCode ?? 0, headers: response.headers, text };
 }
 
-/** Gives the wait before a second try; null: the answer stands. */
+/** Returns the delay before a retry, or null if the request should not be retried. */
 function retryAfterMs(call: Call, { status, headers }: ApiReply): number | null {
   const seconds = Number(headers['retry-after'] ?? Number.NaN);
-  // A 429 comes before anything was done, whatever the method.
+  // A 429 means that nothing was done, so any method is safe to retry.
   if (status === 429) return seconds >= 0 ? seconds * 1_000 : null;
   if (status < 500 || methodOf(call) !== 'GET') return null;
   return seconds >= 0 ? seconds * 1_000 : RETRY_MS * (1 + Math.random());

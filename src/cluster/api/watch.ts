@@ -15,14 +15,14 @@ import {
 import { listAll, parseStored } from './objects.ts';
 import { readAnswer, type Call, type Transport } from './transport.ts';
 
-/** Each pair is a range to choose from at random, so that replicas don't act in step. */
+/** The timing of a watch. Delays are randomised within ranges, so that replicas don't act in step. */
 export interface WatchTiming {
-  /** Between attempts: the first, and the most after doubling; jittered below that. */
+  /** The initial and the maximum delay of the exponential backoff. Jitter shortens each delay. */
   readonly backoffMs: readonly [number, number];
   readonly relistMs: readonly [number, number];
-  /** After which the server is to end a watch. */
+  /** The range of the timeout after which the server ends a watch. */
   readonly watchSeconds: readonly [number, number];
-  /** How much later a watch that still stands is taken for dead. */
+  /** How long after that timeout an open watch is considered dead. */
   readonly overdueMs: number;
 }
 
@@ -33,9 +33,9 @@ export const WATCH_TIMING: WatchTiming = {
   overdueMs: 15_000,
 };
 
-/** The timeout of the list that a watch begins with, all its pages together. */
+/** The timeout of the initial list, including all its pages. */
 const LIST_MS = 60_000;
-/** Until a watch's first byte: the API server sends the head at once. */
+/** The timeout for the response headers of a watch, which the API server sends immediately. */
 const OPEN_MS = 30_000;
 
 const eventSchema = z.object({ type: z.string(), object: z.unknown() });
@@ -48,9 +48,8 @@ interface Watched<T extends KubernetesObject> {
 }
 
 /**
- * Lists and follows until stopped. A loop of our own: client-node's informer ends at the first
- * error, never lists again, drops a watch after 30 s of quiet, opens a TLS connection for each and
- * turns timestamps into Dates.
+ * Lists and watches until stopped. client-node's informer is not used: it ends at the first error, never lists
+ * again, drops a watch after 30 s of quiet, opens a TLS connection for each and turns timestamps into Dates.
  */
 export class Watch<T extends KubernetesObject> {
   readonly #transport: Transport;
@@ -58,10 +57,10 @@ export class Watch<T extends KubernetesObject> {
   readonly #events: WatchEvents<T>;
   readonly #stopping = new AbortController();
   readonly #stopped: AbortSignal;
-  /** Where to go on; null: list first. */
+  /** The resourceVersion to resume from, or null if a list is needed first. */
   #from: string | null = null;
   #relistAt = 0;
-  /** Attempts since something last went well. */
+  /** The number of attempts since a watch last stayed open for a while. */
   #attempts = 0;
 
   constructor(transport: Transport, watched: Watched<T>, events: WatchEvents<T>) {
@@ -75,7 +74,7 @@ export class Watch<T extends KubernetesObject> {
     this.#stopping.abort();
   }
 
-  /** Lists and follows until it is stopped; never rejects. */
+  /** Lists and watches until stopped. Never rejects. */
   async run(): Promise<void> {
     while (!this.#stopped.aborted) {
       this.#attempts += 1;
@@ -89,7 +88,7 @@ export class Watch<T extends KubernetesObject> {
   }
 
   async #round(): Promise<void> {
-    // The former watch has ended before the list begins, so the list is never older than an event.
+    // The previous watch has ended before the list starts, so the list is never older than an event.
     if (this.#from === null || performance.now() >= this.#relistAt) await this.#list();
     const began = performance.now();
     try {
@@ -114,7 +113,7 @@ export class Watch<T extends KubernetesObject> {
       this.#relistAt = performance.now() + randomIn(timing.relistMs);
       this.#tell(() => this.#events.onListed(objects));
     } catch (error) {
-      // If it can't be listed it may still be followed; the list is tried again a little later.
+      // The watch may still work from the last resourceVersion. Retry the list a little later.
       this.#relistAt = performance.now() + 3 * timing.backoffMs[1];
       throw error;
     }
@@ -156,7 +155,7 @@ export class Watch<T extends KubernetesObject> {
     }
   }
 
-  /** Opens the stream of events; null: that version is too old. */
+  /** Opens the event stream. Returns null if the resourceVersion is too old. */
   async #open(call: Call): Promise<IncomingMessage | null> {
     const head = await this.#transport.within(
       call,
@@ -173,7 +172,7 @@ export class Watch<T extends KubernetesObject> {
     return null;
   }
 
-  /** Events of one watch come in their order, and after a break from the last one on: none is older than another. */
+  /** Handles one event. Events arrive in order, also across reconnects, so none is stale. */
   #take(call: Call, line: string): void {
     const event = eventSchema.safeParse(parseJson(line)).data;
     if (event === undefined) return this.#listAnew(nonsense(call, 'no event'));
@@ -202,12 +201,15 @@ export class Watch<T extends KubernetesObject> {
     }
   }
 
-  /** Moves on to a version, never back: a bookmark may come from a cache that lags. */
+  /** Advances the resourceVersion. Never moves back, because a bookmark may come from a lagging cache. */
   #reached(version: string): void {
     if (this.#from === null || !isOlder(version, this.#from)) this.#from = version;
   }
 
-  /** Ends the watch, so that the next begins with a list; null: only time has passed. */
+  /**
+   * Ends the watch so that the next attempt starts with a list. `failure` is null if the resourceVersion merely
+   * expired.
+   */
   #listAnew(failure: ApiError | null): void {
     this.#from = null;
     if (failure !== null) this.#failed(failure);
@@ -236,7 +238,7 @@ export class Watch<T extends KubernetesObject> {
   }
 }
 
-/** The API server ends a watch that it can't go on with by an event that holds a Status; null: time has passed. */
+/** Converts the Status of an ERROR event to an ApiError. Returns null if the resourceVersion merely expired. */
 function failureIn(call: Call, object: unknown): ApiError | null {
   const { code, reason = '', message = 'no reason given' } = statusOf(object);
   if (code === 410 || reason === 'Expired' || reason === 'Gone') return null;
@@ -244,7 +246,7 @@ function failureIn(call: Call, object: unknown): ApiError | null {
   return new ApiError('refused', why);
 }
 
-/** Yields whole lines; what is cut off at the end was no event. */
+/** Yields complete lines, and drops a truncated last line. */
 async function* linesOf(response: IncomingMessage): AsyncGenerator<string> {
   let rest = '';
   for await (const chunk of response.setEncoding('utf8')) {
@@ -258,7 +260,7 @@ function randomIn([least, most]: readonly [number, number]): number {
   return least + Math.random() * (most - least);
 }
 
-/** Compares decimal numbers of any length; what is none is never older. */
+/** Compares resourceVersions as decimal numbers of any length. False if either is not a number. */
 function isOlder(version: string, than: string): boolean {
   if (!/^\d+$/.test(version) || !/^\d+$/.test(than)) return false;
   return BigInt(version) < BigInt(than);

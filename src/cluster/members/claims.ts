@@ -14,13 +14,13 @@ import {
 import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 import type { TimeLeft } from '../../webhook/admission/deadline.ts';
 
-/** What is to be known of a claim's volume instead of what its pod says; null: the pod is right. */
+/** Overrides what the pod spec implies about a claim's volume. Null if the claim outlives the pod as usual. */
 type Fate = Pick<Mount['volume'], 'outlivesPod' | 'type'> | null;
 
-/** The fates of a pod's claims, by their names. */
+/** The states of a pod's claims, by claim name. */
 export type Fates = ReadonlyMap<string, Fate>;
 
-/** The claims that etcd sees in that pod, by name: most have one. */
+/** Returns the names of the claims that are mounted in the pod's etcd containers. Usually there is one. */
 export function claimNamesOf(pod: PodSnapshot, memberPort: number): readonly string[] {
   const mounts = etcdContainers(pod, memberPort).flatMap((one) => one.mounts);
   return [...new Set(mounts.flatMap((mount) => claimOf(mount) ?? []))];
@@ -30,7 +30,10 @@ function claimOf({ volume }: Mount): string | null {
   return nonEmpty(volume.definition.persistentVolumeClaim?.claimName);
 }
 
-/** What is read to know the claims of one cluster's pods: nothing twice, and most of it beside the pods. */
+/**
+ * Reads and caches the claims of one etcd cluster, and related objects. Most claims are prefetched in parallel
+ * with the pods.
+ */
 export class ClaimReads {
   readonly #api: ApiReader;
   readonly #claims: Resource;
@@ -53,15 +56,15 @@ export class ClaimReads {
     return object && resource.parse(object);
   }
 
-  /** Reads the claims of these names by one LIST, if more than one of them is new. Never rejects. */
+  /** Prefetches claims with one LIST if more than one of them is not cached yet. Never rejects. */
   async fetch(names: readonly string[], withinMs: number): Promise<void> {
     const missing = names.filter((name) => !this.#found.has(`${this.#claims.plural}/${name}`));
     if (missing.length > 1) await this.#fetchAll(withinMs);
   }
 
   /**
-   * Reads the claims of these pods before the pods are known, by guessing that they are called like the target's, as a
-   * StatefulSet does it: `data-etcd-0` beside `data-etcd-1`. Without names it lists all. Never rejects.
+   * Prefetches the claims of the named pods, guessing their names from the target's by the StatefulSet convention
+   * (`data-etcd-0`, `data-etcd-1`). Lists all claims if `pods` is null. Never rejects.
    */
   async fetchLike(
     target: PodSnapshot,
@@ -79,7 +82,7 @@ export class ClaimReads {
     await Promise.allSettled(names.map((name) => this.get(this.#claims, name, withinMs)));
   }
 
-  /** What does not come so is read by itself. */
+  /** Ignores errors: `get` reads a claim individually if it is not cached. */
   async #fetchAll(withinMs: number): Promise<void> {
     const objects = await this.#api.list(this.#claims, {}, withinMs).catch(() => []);
     for (const object of objects) {
@@ -88,7 +91,7 @@ export class ClaimReads {
   }
 }
 
-/** Reads the claims of one pod side by side. Never rejects because of the API server. */
+/** Reads the states of a pod's claims in parallel. Never rejects because of an ApiError. */
 export async function readFates(
   reads: ApiGetter,
   pod: PodSnapshot,
@@ -103,7 +106,7 @@ export async function readFates(
         return [name, why === null ? null : { outlivesPod: false, type: `claim ${name}, ${why}` }];
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
-        // With a role from before claims were read, a volume is taken for what its pod says.
+        // The RBAC role of an older release can't read claims. Assume that the claim outlives the pod.
         if (error.code === 'forbidden') return [name, null];
         return [name, { outlivesPod: null, type: `claim ${name}, which can't be read` }];
       }
@@ -112,7 +115,7 @@ export async function readFates(
   return new Map(await Promise.all(found));
 }
 
-/** Why a claim does not outlive its pod; null: it does. */
+/** Returns why a claim will not outlive its pod, or null if it will. */
 async function whyItGoes(
   claim: Stored<PersistentVolumeClaim> | null,
   reads: ApiGetter,
@@ -122,7 +125,7 @@ async function whyItGoes(
   const { namespace = '', deletionTimestamp, ownerReferences: owners = [] } = claim.metadata;
   if (deletionTimestamp !== undefined) return 'which is being deleted';
   if (claim.status?.phase === 'Lost') return 'whose volume is lost';
-  // By persistentVolumeClaimRetentionPolicy the end of an owner is that of the claim.
+  // persistentVolumeClaimRetentionPolicy sets an owner, and the claim is deleted with that owner.
   if (owners.some(({ kind }) => kind === 'Pod')) return 'which goes with the pod';
   for (const { name, uid } of owners.filter(isStatefulSet)) {
     const set = await reads.get(statefulSetsIn(namespace), name, left());
@@ -136,12 +139,12 @@ function isAlive(object: KubernetesObject | null, uid: string): boolean {
   return object?.metadata.uid === uid && object.metadata.deletionTimestamp === undefined;
 }
 
-/** Whether all claims stay as the pod has them. */
+/** True if all claims are expected to outlive the pod. */
 export function areLasting(fates: Fates): boolean {
   return [...fates.values()].every((fate) => fate === null);
 }
 
-/** The pod as it is seen by who knows its claims. */
+/** Returns the pod with the states of its claims applied to its volumes. */
 export function withFates<Pod extends PodSnapshot>(pod: Pod, fates: Fates): Pod {
   if (areLasting(fates)) return pod;
   const known = (mount: Mount): Mount => {

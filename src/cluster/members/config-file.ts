@@ -8,16 +8,16 @@ import type { DataPlace } from '../../decision/situation.ts';
 import { dataPlaceOf, etcdContainers } from './data-place.ts';
 import { ApiError, orApiError } from '../api/api.ts';
 
-/** Reviews wait while YAML is parsed, for minutes if it has 1 MiB. etcd's sample, with all comments, has 4 KiB. */
+/**
+ * Parsing YAML blocks all reviews, for minutes if it has 1 MiB. etcd's sample config has 4 KiB with all its
+ * comments.
+ */
 export const LONGEST_CONFIG_FILE = 16_384;
 
 /** Reads a ConfigMap of the pod's namespace. */
 type ReadConfigMap = (name: string) => Promise<ConfigMap | null>;
 
-/**
- * Where the pod keeps its data, also if that stands in a config file of etcd: a key of a ConfigMap, which
- * is read then.
- */
+/** Returns where the pod keeps its data. If etcd has a config file, reads that file from its ConfigMap. */
 export async function dataPlaceByConfig(
   pod: PodSnapshot,
   memberPort: number,
@@ -41,7 +41,7 @@ async function contentOf(
   configMap: ReadConfigMap,
 ): Promise<string | Error> {
   const [source, ...others] = sourcesOfFile(etcd.configFile ?? '', mounts);
-  // Of several that have it the kubelet takes the last: another file may name another directory.
+  // If several sources have the file, the kubelet uses the last, and each may name a different directory.
   if (others.length > 0) return new Error('several objects on its volume may have it');
   if (source?.kind !== 'ConfigMap') return new Error('it is on no ConfigMap');
   const { name, key } = source;
@@ -51,7 +51,7 @@ async function contentOf(
   return getOwn(object.data, key) ?? new Error(`ConfigMap ${name} does not have it`);
 }
 
-/** Reads the paths from a config file, with which etcd heeds neither flags nor variables. */
+/** Parses the paths in a config file. With a config file, etcd ignores flags and environment variables. */
 function pathsIn(text: string): Pick<EtcdOptions, 'dataDir' | 'walDir' | 'configFile'> | Error {
   if (text.length > LONGEST_CONFIG_FILE) return new Error('it has more than 16 KiB');
   try {

@@ -8,20 +8,23 @@ import { mountsIn } from '../../pods/volumes.ts';
 import { LONGEST_CONFIG_FILE } from './config-file.ts';
 
 /**
- * What ConfigMaps of one namespace hold, by name; those that are missing were not read. Secrets may stand beside
- * them, as `Secret/NAME`: some have a config file.
+ * The data of a namespace's ConfigMaps, by name. A missing entry was not read. Secrets are included as
+ * `Secret/NAME`, because some hold a config file.
  */
 export type ConfigMaps = ReadonlyMap<string, Readonly<Record<string, string>>>;
 
-/** What an etcd is told by flags, variables, a script or a config file, as far as that can be read. */
+/** The settings of an etcd from its flags, variables, scripts or config file, as far as they can be read. */
 export interface EtcdSettings extends ToldOptions {
-  /** The config file that can't be read here, in words; etcd reads nothing else. */
+  /**
+   * Describes the config file if it can't be read, and is otherwise null. With a config file, etcd ignores all
+   * other settings.
+   */
   readonly hidden: string | null;
-  /** More may come from ConfigMaps or Secrets that were not read. */
+  /** True if ConfigMaps or Secrets that were not read may add settings. */
   readonly isPartial: boolean;
 }
 
-/** Reads what an etcd is told; `container` runs it, `pod` is the whole object. */
+/** Returns the settings of the etcd that runs in this container. */
 export function settingsOf(container: Container, pod: Pod, configMaps: ConfigMaps): EtcdSettings {
   const whole = withConfigMaps(container, pod, configMaps);
   const isPartial = (whole.envFrom ?? []).length > 0;
@@ -34,12 +37,12 @@ export function settingsOf(container: Container, pod: Pod, configMaps: ConfigMap
   return path === null ? told : { ...inFile({}), hidden: shown(path) };
 }
 
-/** Of the files that may be its config file. */
+/** The most files that are parsed in search of the config file. */
 const MOST_PARSED = 4;
 
 /**
- * The file at that path; else, as a script may copy it or a wrapper fetch it from a sidecar, another one of the
- * pod's: rather one that the command names.
+ * Returns the config file at this path. If there is none, a script may copy it or a wrapper fetch it from a
+ * sidecar, so the pod's other files are tried, starting with those that the command names.
  */
 function configFileOf(path: string | null, { container, pod, configMaps }: Files): Json | null {
   const [own] = path === null ? [] : filesAt([path], { container, pod, configMaps });
@@ -51,13 +54,13 @@ function configFileOf(path: string | null, { container, pod, configMaps }: Files
   return likely.map(configFileIn).find((file) => file !== null) ?? null;
 }
 
-/** A path whose beginning or end the pod does not show. */
+/** Formats a path for a message, with an ellipsis for unknown parts. */
 function shown(path: string): string {
   const text = path.replaceAll(UNKNOWN_VALUE, '…');
   return text === '…' ? 'its config file' : text;
 }
 
-/** The names of all ConfigMaps that a pod's files or variables come from. */
+/** Returns the names of all ConfigMaps that provide files or variables to a pod. */
 export function configMapsOf({ spec }: Pod): readonly string[] {
   const volumes = (spec?.volumes ?? [])
     .flatMap(filledFrom)
@@ -69,7 +72,7 @@ export function configMapsOf({ spec }: Pod): readonly string[] {
   return [...new Set([...volumes, ...variables])].filter((name) => name !== '');
 }
 
-/** Those of clients stand in a section of their own. */
+/** The section of a config file that holds the client TLS options. */
 const SECTION = 'client-transport-security';
 
 function inFile(file: Json): EtcdSettings {
@@ -82,19 +85,19 @@ function inFile(file: Json): EtcdSettings {
   };
 }
 
-/** A text, a list of them, or one for each member. */
+/** Flattens a config value, which is a string, a list, or a map with an entry for each member. */
 function textsIn(value: unknown): readonly string[] {
   if (typeof value === 'string') return [value];
   return Object.values(asRecord(value) ?? listOf(value)).flatMap(textsIn);
 }
 
-/** Parses a config file; null: it is none of etcd's. */
+/** Parses an etcd config file. Returns null if the text is something else. */
 function configFileIn(text: string): Json | null {
   const file = recordIn(text);
   return file !== null && ('listen-client-urls' in file || 'initial-cluster' in file) ? file : null;
 }
 
-/** Parses a mapping; null: it is no YAML, only a text, or too long. */
+/** Parses a YAML mapping. Returns null if the text is not one, or is too long. */
 function recordIn(text: string): Json | null {
   if (text.length > LONGEST_CONFIG_FILE) return null;
   try {
@@ -104,7 +107,7 @@ function recordIn(text: string): Json | null {
   }
 }
 
-/** The container with what comes from ConfigMaps written out: its variables, and scripts that it runs. */
+/** Returns the container with the variables and scripts from ConfigMaps inlined. */
 function withConfigMaps(container: Container, pod: Pod, configMaps: ConfigMaps): Container {
   const { env = [], envFrom = [], args = [] } = container;
   const isRead = ({ configMapRef }: EnvFromSource): boolean =>
@@ -144,14 +147,14 @@ interface Files {
   readonly configMaps: ConfigMaps;
 }
 
-/** Files that the command names, as far as they were read. */
+/** Returns the contents of the files that the command names, as far as they were read. */
 function filesNamedBy({ container, pod, configMaps }: Files): readonly string[] {
   const words = getCommandLine(container);
   const paths = words.flatMap((word) => word.match(/(?<![^\s;&|"'])\/[^\s;&|"']+/g) ?? []);
   return filesAt([...new Set(paths)], { container, pod, configMaps });
 }
 
-/** What is at these paths, as far as it was read. */
+/** Returns the contents of the files at these paths, as far as they were read. */
 function filesAt(
   paths: readonly string[],
   { container, pod, configMaps }: Files,
@@ -164,7 +167,7 @@ function filesAt(
   });
 }
 
-/** Kubernetes replaces no variables in what comes from a ConfigMap. */
+/** Escapes `$`, because Kubernetes expands no variables in text from a ConfigMap. */
 function literal(text: string): string {
   return text.replaceAll('$', '$$$$');
 }

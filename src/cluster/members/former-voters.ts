@@ -5,10 +5,10 @@ import type { EtcdGuard } from '../guards/guard-resource.ts';
 import type { LivePod } from './live-pod.ts';
 import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 
-/** The longest that one StatefulSet may take: without it the member list alone counts. */
+/** The timeout for reading a StatefulSet. If it expires, only the member list counts. */
 const STATEFUL_SET_MS = 1_000;
 
-/** How many voters the cluster has had, by its status. Nothing where the guard names a number itself. */
+/** Returns the voter count that the guard's status recorded. Returns nothing if the spec sets `members.voters`. */
 export function formerVotersOf(
   { namespace, spec, status }: EtcdGuard,
   pods: readonly LivePod[],
@@ -23,7 +23,7 @@ export function formerVotersOf(
   return { formerVoters: { count, replicas } };
 }
 
-/** Sums the replicas of the pods' StatefulSets; 0: there is none, or one is gone or not ours to read. */
+/** Sums the replicas of the pods' StatefulSets. Returns 0 if there is none, or if one is missing or forbidden. */
 async function replicasOwning(
   pods: readonly LivePod[],
   read: (name: string) => Promise<StatefulSet | null>,

@@ -9,29 +9,29 @@ import type { GuardSpec } from '../guards/guard-resource.ts';
 import { formatAddress } from '../../webhook/server/listen.ts';
 import { explanationOf, type Explained } from './stopped-member.ts';
 
-/** The port of etcd if neither the guard nor the pod says. */
+/** The client port if neither the guard nor the pod names one. */
 const CLIENT_PORT = 2379;
 
-/** The default of kubelets and DNS; where it is another, certificates mostly have the name without it as well. */
+/** The default cluster domain. Where the domain differs, certificates usually also list the name without it. */
 const CLUSTER_DOMAIN = 'cluster.local';
 
-/** A pod with what it takes to reach its member, and to tell why that is silent. */
+/** A pod snapshot, plus what is needed to reach its member and to explain why the member does not answer. */
 export interface LivePod extends PodSnapshot {
-  /** The one at which it is asked first; IPv4 and IPv6 where it has both. */
+  /** The pod's IPs, primary first. A dual-stack pod has two. */
   readonly podIps: readonly string[];
-  /** What a headless Service gives it, shortest last; none: its spec has no hostname and subdomain. */
+  /** The pod's names under a headless Service, longest first. Empty without `hostname` and `subdomain`. */
   readonly dnsNames: readonly string[];
-  /** The number of a container port that is named `client`. */
+  /** The container port named `client`, or null. */
   readonly namedPort: number | null;
-  /** As the API server has it; undefined: nothing is known. */
+  /** The pod's status as the API server returned it. */
   readonly status: PodStatus | undefined;
-  /** The types of conditions that its readiness waits for besides. */
+  /** The condition types of the pod's readiness gates. */
   readonly readinessGates?: readonly string[];
-  /** Its IPs are those of its node. */
+  /** Set if the pod shares the IPs of its node. */
   readonly hostNetwork?: true;
 }
 
-/** Decodes a pod; null for an object without a name, which the API server does not send. */
+/** Builds a LivePod. Returns null if the pod has no name or namespace, which a stored pod always has. */
 export function livePod(object: Pod): LivePod | null {
   const pod = toPodSnapshot(object);
   if (pod === null) return null;
@@ -63,7 +63,7 @@ function dnsNamesOf(
   return [`${service}.${CLUSTER_DOMAIN}`, service, inNamespace, name];
 }
 
-/** Reads a condition of a pod or a node; null: its status has no such condition. */
+/** Returns a condition of a pod or a node, or null if it has none of this type. */
 export function conditionOf({ status }: Pod | Node | LivePod, type: string) {
   const condition = status?.conditions?.find((candidate) => candidate.type === type);
   return condition === undefined
@@ -71,7 +71,7 @@ export function conditionOf({ status }: Pod | Node | LivePod, type: string) {
     : { status: condition.status, reason: condition.reason ?? '' };
 }
 
-/** The port that the guard names; else what the pod says; else etcd's own. */
+/** Returns the member's client port: the guard's if it names one, then the pod's, then etcd's default. */
 export function memberPort(
   { members }: Pick<GuardSpec, 'members'>,
   { containers, namedPort }: LivePod,
@@ -80,13 +80,13 @@ export function memberPort(
   return members.port ?? listensAt ?? namedPort ?? CLIENT_PORT;
 }
 
-/** Tells whether its condition Ready is not True, as of all pods on a node that is lost. */
+/** True if the pod has a Ready condition that is not True, as all pods on a lost node do. */
 export function isUnready(pod: LivePod): boolean {
   const ready = conditionOf(pod, 'Ready');
   return ready !== null && ready.status !== 'True';
 }
 
-/** What a decision needs of any guarded pod; of its node nothing is known. */
+/** Returns what a decision needs to know about a guarded pod. The node is not consulted, so `cordoned` is false. */
 export function podFacts(pod: LivePod, spec: GuardSpec): PodFacts {
   const { name, terminating } = pod;
   const port = memberPort(spec, pod);
@@ -105,13 +105,13 @@ export function podFacts(pod: LivePod, spec: GuardSpec): PodFacts {
 }
 
 /**
- * Looks in `spec.members.addresses`, by the node of a stand-in or by the pod. There is none for a pod that does not run any more,
- * or that has not begun to: then its predecessor answers there, deleted by force and about to end.
+ * Looks up the address in `spec.members.addresses`, by node name for a stand-in and otherwise by pod name. Returns
+ * null for a pod that has stopped or not yet started: a force-deleted predecessor might still answer there.
  */
 function givenAddress(pod: LivePod, { members }: GuardSpec): string | null {
   const { name, nodeName, phase, podIps } = pod;
   const { addresses, runOn } = members;
-  // Without an IP another pod stands for the member on its node, or will.
+  // A stand-in without an IP does not represent the member on its node; another pod does, or will.
   const isOnNode = runOn === 'Nodes' && podIps.length > 0;
   const ofNode = isOnNode ? getOwn(addresses, nodeName ?? '') : undefined;
   if (ofNode !== undefined) return ofNode;
@@ -120,8 +120,8 @@ function givenAddress(pod: LivePod, { members }: GuardSpec): string | null {
 }
 
 /**
- * The pods as they can be asked: the IP of one that is finished may be another's by now, inside this cluster
- * or not, who would answer for both. That of a stand-in is its node's, which stays.
+ * Removes the IPs of finished pods that may have been reassigned, inside this etcd cluster or outside it, so that
+ * no process answers for two pods. A stand-in has its node's IP, which is not reassigned.
  */
 export function withoutReusedIps(
   pods: readonly LivePod[],
@@ -137,14 +137,17 @@ export function withoutReusedIps(
   });
 }
 
-/** Pods of a node that is gone are marked Failed while their containers may still run: those are asked. */
+/**
+ * True if the pod is finished and no container runs. Pods of a deleted node are marked Failed while they may still
+ * run.
+ */
 function hasEnded(pod: LivePod): boolean {
   return isFinished(pod) && !pod.containerStatuses.some(({ state }) => state === 'running');
 }
 
 /**
- * The container that declares the member's port, else every container, is waiting or terminated.
- * A container without a status has not been reported on, and may run.
+ * True if the containers that declare the member's port (or all, if none does) are waiting or terminated. A
+ * container without a status may be running.
  */
 export function containersAreDown(pod: LivePod, port: number): boolean {
   const matter = containersAt(pod, port);
@@ -162,7 +165,7 @@ function containersAt({ containers }: PodSnapshot, port: number): PodSnapshot['c
   return declaring.length > 0 ? declaring : containers;
 }
 
-/** Why the member of each pod is silent if it is, by the pod's name, as far as the pods' status says it. */
+/** Returns, by pod name, the reasons in the pods' status why their members may not answer. */
 export function explanationsOf(
   pods: readonly LivePod[],
   spec: GuardSpec,
@@ -171,7 +174,7 @@ export function explanationsOf(
   const found = new Map<string, Explained>();
   for (const pod of pods) {
     const port = memberPort(spec, pod);
-    // The containers of a stand-in are not its member's.
+    // A stand-in's containers do not run the member.
     const hasStopped = spec.members.runOn !== 'Nodes' && containersAreDown(pod, port);
     const stopped = hasStopped ? containersAt(pod, port).map(({ name }) => name) : [];
     const explained = explanationOf(pod.status, new Set(stopped), nowMs);
@@ -180,22 +183,25 @@ export function explanationsOf(
   return found;
 }
 
-/** `status.conditions` of a Node says Ready. */
+/** True if the node's Ready condition is True. */
 export function isReady(node: Node): boolean {
   return conditionOf(node, 'Ready')?.status === 'True';
 }
 
-/** Whether the node has the taint by which an operator states that it is shut down, and nothing runs there. */
+/** True if the node has the out-of-service taint, by which an administrator declares it shut down. */
 export function isOutOfService(node: Node): boolean {
   return (node.spec?.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/out-of-service');
 }
 
-/** `kubectl cordon` and drains set it. */
+/** True if the node is unschedulable, as after `kubectl cordon` or a drain. */
 export function isCordoned(node: Node): boolean {
   return node.spec?.unschedulable === true;
 }
 
-/** Gives the ports of these URLs, first those that are not on loopback, where only the pod itself reaches it. */
+/**
+ * Returns the ports of a comma-separated URL list. Non-loopback ports come first, since only they are reachable
+ * from outside the pod.
+ */
 function portsIn(urls: string | null): readonly number[] {
   const all = urls?.split(',') ?? [];
   const outside = all.filter((url) => !/\/\/(127\.|localhost\b|\[::1\])/.test(url));

@@ -11,30 +11,36 @@ import { settingsOf, type ConfigMaps, type EtcdSettings } from './etcd-settings.
 export interface Member {
   readonly pod: PodSnapshot;
   readonly object: Pod;
-  /** That of etcd. */
+  /** The container that runs etcd. */
   readonly container: Container;
   readonly settings: EtcdSettings;
-  /** `StatefulSet/etcd`; null: it was made by hand. */
+  /** The pod's owner, such as `StatefulSet/etcd`, or null if it has none. */
   readonly owner: string | null;
-  /** It has settings that only members have; else it is taken for one by its command, image, ports and labels. */
+  /**
+   * True if it has settings that only members have. False if it was guessed from its command, image, ports and
+   * labels.
+   */
   readonly certain: boolean;
 }
 
-/** Whether more than a pod's labels is worth keeping; rather too often than not. */
+/** True if the pod shows any sign of etcd. Errs towards true. */
 export function mayRunEtcd(object: Pod): boolean {
   const pod = toPodSnapshot(object);
   return pod !== null && looksLikeMember(pod);
 }
 
-/** Keeps only the labels of pods that run no etcd: they tell the members from them. */
+/**
+ * Reduces a pod that runs no etcd to its metadata. Its labels are still needed to build a selector that excludes
+ * it.
+ */
 export function narrowed(pod: Stored<Pod>): Stored<Pod> {
   return mayRunEtcd(pod) ? pod : { metadata: pod.metadata };
 }
 
-/** Finds the member in a pod; null: it runs none, whatever its labels say. */
+/** Returns the etcd member that a pod runs, or null if it runs none, whatever its labels say. */
 export function memberIn(object: Pod, configMaps: ConfigMaps): Member | null {
   const pod = toPodSnapshot(object);
-  // Pods of Jobs take snapshots or defragment, and end.
+  // Pods of Jobs take snapshots or defragment; they are not members.
   if (pod === null || isOfJob(pod)) return null;
   const owner = ownerOf(object);
   const candidates = lastingContainers(object.spec)
@@ -48,19 +54,22 @@ export function memberIn(object: Pod, configMaps: ConfigMaps): Member | null {
   return candidates.find(({ container }) => seemsMember(container, pod)) ?? null;
 }
 
-/** Reads the labels of any object. */
+/** Returns the labels of an object as a map that inherits no keys. */
 export function labelsOf({ metadata }: AnyObject): Readonly<Record<string, string>> {
   return stringsOf(metadata?.labels);
 }
 
-/** The controller of a pod, or else whatever is named as its owner. */
+/** Returns the pod's controller, or else its first owner, as `Kind/name`. */
 function ownerOf(object: Pod): string | null {
   const owners = object.metadata?.ownerReferences ?? [];
   const owner = owners.find(({ controller }) => controller) ?? owners[0];
   return owner === undefined ? null : `${owner.kind}/${owner.name}`;
 }
 
-/** Whether its containers are restarted. Most other pods take a snapshot and end, though some operators run members so. */
+/**
+ * True if the restart policy is Always. Other pods are mostly one-off tasks such as snapshots, though some
+ * operators run members that way.
+ */
 function isRestarted(object: Pod): boolean {
   return (object.spec?.restartPolicy || 'Always') === 'Always';
 }
@@ -78,22 +87,22 @@ function isServer(container: Container, { text, hidden }: EtcdSettings): boolean
   );
 }
 
-/** `etcd gateway` and `etcd grpc-proxy` pass requests on, and keep nothing. */
+/** True for `etcd gateway` and `etcd grpc-proxy`, which forward requests and store nothing. */
 function isProxy(container: Container): boolean {
   return /(^|[\s/])etcd\s+(gateway|grpc-proxy)\b/.test(commandOf(container));
 }
 
-/** Two signs are needed: images, ports and labels of etcd are on its clients and backups too. */
+/** True if there are at least two signs of a member. Clients and backups also use etcd's image, ports or labels. */
 function seemsMember(container: Container, { labels }: PodSnapshot): boolean {
   const ports = new Set(container.ports?.map(({ containerPort }) => containerPort));
   const signs = [startsEtcd(container), ports.has(2379), ports.has(2380), isLabelledAsEtcd(labels)];
   return signs.filter(Boolean).length >= 2;
 }
 
-/** Whether it runs etcd itself, and no program that starts one in its own way. */
+/** True if the container runs the etcd binary directly, not a wrapper that starts etcd in its own way. */
 export function startsEtcd(container: Container): boolean {
   const command = commandOf(container);
-  // An image that is told another command runs that.
+  // An explicit command overrides the image's entrypoint.
   return command === ''
     ? /(^|\/)etcd(?![-\w])/.test(container.image ?? '')
     : /(^|[\s/])etcd(\s|$)/.test(command);

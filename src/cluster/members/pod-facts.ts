@@ -7,7 +7,7 @@ import type { BreakGlass, TargetFacts } from '../../decision/situation.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import { dataPlaceOf, NOT_SHOWN } from './data-place.ts';
 
-/** The facts of a pod that is given by name alone: what only its object could tell is taken as absent. */
+/** Returns the facts for a pod of which only the name is known. Everything else counts as absent. */
 export function factsOfName(namespace: string, name: string): TargetFacts {
   return {
     namespace,
@@ -25,8 +25,8 @@ export function factsOfName(namespace: string, name: string): TargetFacts {
 }
 
 /**
- * What the pod's object tells. `memberPort` is the guard's port, which finds the container that runs
- * etcd. Whether its Node is Ready only the Kubernetes API knows, so nothing is known to be down here.
+ * Returns the facts that the pod object shows. `memberPort` identifies the etcd container. `down` is always null,
+ * because it depends on the state of the Node.
  */
 export function factsOfPod(pod: PodSnapshot, memberPort: number | null): TargetFacts {
   const { labels } = pod;
@@ -41,19 +41,19 @@ export function factsOfPod(pod: PodSnapshot, memberPort: number | null): TargetF
     breakGlass: breakGlassIn(pod.annotations),
     data: dataPlaceOf(pod, memberPort),
     looksLikeEtcd: isLabelledAsEtcd(labels) && !isOfJob(pod),
-    // A pod that is given without a spec says nothing.
+    // A pod without a spec proves nothing.
     ...(pod.containers.length > 0 && !looksLikeMember(pod) && { noSignOfEtcd: true as const }),
   };
 }
 
-/** Reads the break-glass annotations of a pod or a claim. */
+/** Returns the break-glass annotations of a pod or a claim, or null if there are none. */
 export function breakGlassIn(annotations: PodSnapshot['annotations']): BreakGlass | null {
   const reason = annotations[BREAK_GLASS_ANNOTATION] ?? null;
   const until = annotations[BREAK_GLASS_UNTIL_ANNOTATION] ?? null;
   return reason === null && until === null ? null : { reason, until };
 }
 
-/** Backups and defragmentations carry the labels of the etcd that they look after, and are no members. */
+/** True if a Job owns the pod. Backup and defragmentation Jobs carry etcd's labels but are not members. */
 export function isOfJob({ owner }: PodSnapshot): boolean {
   return owner?.kind === 'Job';
 }

@@ -2,7 +2,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ApiGetter } from '../api/api.ts';
 import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 
-/** Whether the pod's StatefulSet is scaled to 0, or deleted with its pods. One that can't be read stays. */
+/** True if the pod's StatefulSet is scaled to 0, or is deleted together with its pods. False if it can't be read. */
 export async function isShutDown(
   { namespace, owner }: Pick<PodSnapshot, 'namespace' | 'owner'>,
   reads: ApiGetter,

@@ -3,14 +3,17 @@ import { listContainerStatuses } from '../../pods/containers.ts';
 import { NODE_CORDONED, type SilentAnswer } from '../../decision/situation.ts';
 import type { EtcdCluster } from '../../etcd/port.ts';
 
-/** So long, or after so many restarts, waiting alone does not bring a member back. */
+/** After this long, or this many restarts, a member is unlikely to recover by itself. */
 const LASTING_MS = 180_000;
 const LASTING_RESTARTS = 5;
 
-/** Why a pod's member is silent, as the pod's own status says it. */
+/** Why a member does not answer, according to its pod's status. */
 export type Explained = Pick<SilentAnswer, 'cause' | 'ended'>;
 
-/** Tells why a member is silent; null: its pod has a node, and these containers run, as far as is known. */
+/**
+ * Explains why a member does not answer. Returns null if the pod is scheduled and none of the named containers is
+ * known to be stopped.
+ */
 export function explanationOf(
   status: PodStatus | undefined,
   names: ReadonlySet<string>,
@@ -72,7 +75,10 @@ function getReason({ reason = '' }: { readonly reason?: string } = {}): string {
   return /^[A-Za-z]{1,64}$/.test(reason) ? reason : '';
 }
 
-/** Gives the same cluster, but where a member is silent and its pod's status says why, that is its cause. */
+/**
+ * Wraps an etcd cluster so that a member that does not answer gets the explanation from its pod's status as the
+ * cause.
+ */
 export function explainingSilence(
   etcd: EtcdCluster,
   explanations: ReadonlyMap<string, Explained>,
