@@ -40,7 +40,6 @@ export class ApiProxy {
       cert: atob(certData),
       key: atob(keyData),
       keepAlive: true,
-      noDelay: true,
     });
     const authority = await CertificateAuthority.create('proxy authority');
     const certificate = await authority.issue({ commonName: 'proxy', names: ['127.0.0.1'] });

@@ -76,13 +76,23 @@ async function failApi({ proxy, admin, members }: World, dice: Dice): Promise<Ou
   return { detail: `${failures} errors for ${resource || 'all resources'}` };
 }
 
-/** New replicas have no connections and no caches, and can't read the Secrets at first. */
+/**
+ * New replicas have no connections and no caches, and may be unable to read etcd's Secrets. Before they are up a claim
+ * may be deleted without a review.
+ */
 async function restartGuard({ proxy, installation, admin }: World, dice: Dice): Promise<Outcome> {
-  const code = dice.pick([429, 500, 503]);
+  const code = dice.pick([null, 429, 500, 503]);
+  const hasGap = dice.chance(0.5);
+  if (hasGap) {
+    await installation.stop();
+    await new Requests(admin).deleteClaim(dice.pick(PODS));
+  }
   proxy.fail((url) => (url.includes('/default/secrets') ? code : null));
   await installation.rollOut();
   await act(admin, dice);
-  return { detail: `new replicas, ${code} for Secrets` };
+  return {
+    detail: `new replicas${hasGap ? ' after a gap' : ''}, ${code ?? 'no errors'} for Secrets`,
+  };
 }
 
 /** One or two members crash or freeze. The one that falls behind first may be all that runs in the end. */

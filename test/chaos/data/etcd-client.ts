@@ -36,7 +36,6 @@ export class EtcdClient {
       ca: layout.ca,
       ...layout.certificate,
       keepAlive: true,
-      noDelay: true,
     });
   }
 

@@ -10,6 +10,7 @@ import { startWorld, type World } from './world.ts';
 const FULL_RUN_SECONDS = 300;
 /** Before each fault, so that there are writes which are newer than anything the guard has seen. */
 const WRITING_MS = 2_000;
+const AUDIT_DELAY_MS = 3_000;
 
 export interface DataRunOptions {
   readonly seed: number;
@@ -91,6 +92,10 @@ async function runEpisode(world: World, fault: Fault, dice: Dice): Promise<boole
 
 async function hasLostData({ volumes, audit, history }: World): Promise<boolean> {
   volumes.takeCensus();
+  await audit.copyTo(history);
+  if (!findLosses(history.events).some(breaksRun)) return false;
+  // The API server logs a request after it has answered, so the entry that explains the loss may be missing yet.
+  await sleep(AUDIT_DELAY_MS);
   await audit.copyTo(history);
   return findLosses(history.events).some(breaksRun);
 }
