@@ -471,7 +471,7 @@ const labelLastPod = () =>
 
 describe('a guard that is in force', () => {
   const TWO_OF_THREE = { voters: 2, expectedVoters: 3, healthyVoters: 2, health: '2/2' };
-  const serverError = new ApiError('unreachable', 'the API server answers 500');
+  const serverError = new ApiError('refused', 'the API server answers 500');
 
   beforeEach(async () => {
     install();
@@ -583,7 +583,7 @@ describe('a guard that is in force', () => {
     for (const name of ['etcd-0', 'etcd-1', 'etcd-2']) {
       api.change('Pod', name, (pod) => ({
         ...pod,
-        metadata: { ...pod.metadata, labels: { app: 'etcd', revision: 'old' } },
+        metadata: { ...pod.metadata, labels: { app: 'etcd', role: 'voter' } },
       }));
     }
     await pass(60);
@@ -679,7 +679,7 @@ describe('the connection of a guard', () => {
 });
 
 it('counts an etcd as unguarded while the API server fails, with an Event only once it refuses', async () => {
-  api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('unreachable', 'answers 500') : null);
+  api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('refused', 'answers 500') : null);
   install();
   await pass(60);
   expect([reasons(), events]).toEqual([['GuardRefused'], []]);
