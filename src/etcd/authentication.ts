@@ -68,10 +68,9 @@ export class Authentication {
     window: RequestWindow,
     onRefusal: (failure: Failure) => void,
   ): Promise<Outcome<T>> {
-    // A simple token holds a raft index, and etcd does not answer until it has got that far: a
-    // reinstalled cluster may never. A request without the token tells that from a hung member.
-    const isProbe = this.#timedOut.has(connection);
-    let token = isProbe ? null : this.#getToken(connection);
+    // A simple token contains a raft index, and etcd does not answer before it has reached that index, which a
+    // reinstalled cluster may never do. So after a timeout, ask without the token to see whether the member is alive.
+    let token = this.#timedOut.has(connection) ? null : this.#getToken(connection);
     for (let attempt = 1; ; attempt += 1) {
       const outcome = await connection.request(request, window, token);
       this.#recordTimeout(connection, token, outcome);
@@ -86,8 +85,6 @@ export class Authentication {
         };
       }
       onRefusal(failure);
-      // Not awaited: without a quorum a login hangs, while the old token may still be good.
-      if (isProbe && token === null) void this.#logIn(connection, credentials);
       const renewed = await this.#renew(connection, token, credentials, attempt);
       if (!renewed.ok) return renewed;
       token = renewed.value;
@@ -132,6 +129,8 @@ export class Authentication {
     credentials: Credentials,
     attempt: number,
   ): Promise<Outcome<Interceptor>> {
+    // Replaces a token that timed out. Not awaited: without a quorum a login hangs, while that token may be good.
+    if (this.#timedOut.has(connection)) void this.#logIn(connection, credentials);
     if (this.#issuedBy.get(connection) === rejected) this.#issuedBy.delete(connection);
     // The last attempt needs the member's own token: it may be the only one with a new JWT key.
     const token =

@@ -33,6 +33,8 @@ const POOL: IdlePool = { idle: new Set(), most: 256 };
 const ROUND_SLOTS = new Semaphore(32);
 // The leader enforces the request's deadline too, and may report the timeout before we notice it.
 const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
+/** The leader's deadline may differ from ours by this much, because both are rounded. */
+const ROUNDING_MS = 10;
 
 /** Creates a client for one etcd cluster. Each connection is opened by the first request to its member. */
 export function connectEtcd(
@@ -109,7 +111,11 @@ export function connectEtcd(
       const outcome = await Promise.race([moving, timeout]).finally(cancel);
       if (outcome.ok) return;
       const { failure } = outcome;
-      const { kind, message } = failure.message === TRANSFER_TIMED_OUT ? TIMED_OUT : failure;
+      // etcd 3.7 cancels the call at the deadline instead of answering it.
+      const isCancelled =
+        failure.connection === 'lost' && clock.now() >= window.untilMs - ROUNDING_MS;
+      const isTimeout = isCancelled || failure.message === TRANSFER_TIMED_OUT;
+      const { kind, message } = isTimeout ? TIMED_OUT : failure;
       const cause = kind === 'timeout' ? noAnswerWithin(withinMs) : message;
       throw new EtcdRequestError(kind, `MoveLeader at ${leader.pod}: ${cause}`);
     },

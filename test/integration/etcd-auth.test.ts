@@ -12,6 +12,7 @@ import { LINEARIZABLE_READ } from '../../src/etcd/questions.ts';
 import { endpointsOf, kindsOf, Observations } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
+import { askGateway } from '../harness/etcd-gateway.ts';
 
 const ROOT = { username: 'root', password: 'root-secret' };
 const NOBODY = { username: 'nobody', password: 'nobody-secret' };
@@ -84,7 +85,22 @@ describe('authentication', () => {
 });
 
 describe('a cluster with authentication', () => {
-  it.each([ROOT, NOBODY, null])('answers and proves to %j', async (auth) => {
+  it('proves without a user, and answers Status if this etcd tells it to anybody', async () => {
+    const isOpen = (await askGateway(cluster.endpoints, 'maintenance/status', {})).length > 0;
+    const kind = isOpen
+      ? 'status'
+      : 'refused: this etcd wants a user for Status, and none is configured (user name is empty)';
+    const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
+    const endpoints = endpointsOf(cluster.members);
+    expect(Object.values(kindsOf(await etcd.ask(endpoints, 5000)))).toEqual([kind, kind, kind]);
+    const after = isOpen ? { leader: (await cluster.leader()).id } : null;
+    for (const answer of (await etcd.prove(endpoints, 5000)).values()) {
+      expect(answer).toMatchObject({ served: true, after });
+    }
+    etcd.close();
+  });
+
+  it.each([ROOT, NOBODY])('answers and proves to %j', async (auth) => {
     const etcd = connectEtcd({ tls: null, auth }, new Observations());
     const endpoints = endpointsOf(cluster.members);
     expect(kindsOf(await etcd.ask(endpoints, 5000))).toEqual({

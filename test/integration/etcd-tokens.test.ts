@@ -121,6 +121,8 @@ describe('a rejected token leads to a new login', { timeout: 120_000 }, () => {
     const ask = async ({ members }: typeof old) =>
       (await etcd.ask(endpointsOf(members), 1000)).get('etcd-0')?.kind;
     await until('the old cluster answers', async () => (await ask(old)) === 'status');
+    // The first round waits in vain.
+    expect(await ask(reinstalled)).not.toBe('status');
     await until('the new cluster answers', async () => (await ask(reinstalled)) === 'status');
   });
 });
