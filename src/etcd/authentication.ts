@@ -133,20 +133,24 @@ export class Authentication {
     if (this.#timedOut.has(connection)) void this.#logIn(connection, credentials);
     if (this.#issuedBy.get(connection) === rejected) this.#issuedBy.delete(connection);
     // The last attempt needs the member's own token: it may be the only one with a new JWT key.
-    const token =
-      attempt === 1 ? this.#getToken(connection) : (this.#issuedBy.get(connection) ?? null);
-    if (token !== null && token !== rejected) return { ok: true, value: token };
+    const token = attempt === 1 ? this.#getToken(connection) : this.#issuedBy.get(connection);
+    if (token && token !== rejected) return { ok: true, value: token };
     const issued = await this.#logIn(connection, credentials);
     if (issued.ok || !issued.failure.message.endsWith(NO_LOGIN_HERE)) return issued;
     const latest = this.#latestToken;
     if (latest !== null && latest !== rejected) return { ok: true, value: latest };
-    const others = new Set(this.#asked.filter((other) => other !== connection));
+    return this.#logInElsewhere(connection, credentials).catch(() => issued);
+  }
+
+  /** Logs in at the other members that have a request in flight. Rejects if all these logins fail. */
+  #logInElsewhere(learner: Requester, credentials: Credentials): Promise<Outcome<Interceptor>> {
+    const others = new Set(this.#asked.filter((other) => other !== learner));
     const logIns = [...others].map(async (other) => {
       const outcome = await this.#logIn(other, credentials);
       if (!outcome.ok) throw new Error(outcome.failure.message);
       return outcome;
     });
-    return Promise.any(logIns).catch(() => issued);
+    return Promise.any(logIns);
   }
 
   /** Logs in, or joins the login in flight at this member. A hung login does not delay those at other members. */
