@@ -43,6 +43,10 @@ export interface AnyObject {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: Metadata;
+  /** Declared so that an unchecked object is not assignable to a typed kind; the index signature alone would be. */
+  readonly spec?: unknown;
+  readonly status?: unknown;
+  readonly data?: unknown;
   readonly [field: string]: unknown;
 }
 

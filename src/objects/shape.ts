@@ -79,6 +79,7 @@ type Check = (value: unknown) => unknown;
  * A field that is null or of the wrong type is left out; a `string!` field or a list item becomes empty instead.
  * The API server sends no such fields, so as a rule the input is returned without copying.
  */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- T is the Checked type of the shape
 export function buildParser<T>(shape: ObjectShape): (value: unknown) => T {
   const check = buildCheck(shape);
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- this is the check that makes it a T

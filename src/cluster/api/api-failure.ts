@@ -82,7 +82,7 @@ export function refusal(action: ApiAction, answer: ApiReply): ApiError {
     }
     default: {
       const why = `the API server refused to ${asked} with HTTP ${answer.status}: ${said}`;
-      return new ApiError(INVALID_REQUEST.has(answer.status) ? 'invalid' : 'refused', why);
+      return new ApiError(classifyStatus(answer.status), why);
     }
   }
 }
@@ -131,6 +131,10 @@ const LONGEST = 400;
 
 /** Bad Request, Method Not Allowed, Content Too Large, Unsupported Media Type, Unprocessable Content. */
 const INVALID_REQUEST: ReadonlySet<number> = new Set([400, 405, 413, 415, 422]);
+
+function classifyStatus(status: number): ApiError['code'] {
+  return INVALID_REQUEST.has(status) ? 'invalid' : 'refused';
+}
 
 /** Makes external text safe for a message: one line of limited length, without tokens or keys. */
 export function withoutSecrets(text: string): string {

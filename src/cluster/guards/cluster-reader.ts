@@ -43,6 +43,7 @@ import type { ReadNodeFiles } from '../connections/connection-sources.ts';
 import { explainingSilence } from '../members/stopped-member.ts';
 import { podsIn, NODES } from '../api/resources.ts';
 import type { TimeLeft } from '../../webhook/admission/deadline.ts';
+import type { Node } from '../../objects/kinds.ts';
 
 export interface ClusterReaderContext {
   readonly api: Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
@@ -155,7 +156,7 @@ export class ClusterReader {
   }
 
   /** Reads a Node; null: there is none, it is not ours to see, or it did not come in time. */
-  async node(name: string, withinMs: number): Promise<KubernetesObject | null> {
+  async node(name: string, withinMs: number): Promise<Node | null> {
     return this.reads.get(NODES, name, Math.min(NODE_MS, withinMs)).catch(() => null);
   }
 

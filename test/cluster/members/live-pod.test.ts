@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import type { PodFacts } from '../../../src/decision/situation.ts';
-import type { KubernetesObject } from '../../../src/cluster/api/api.ts';
 import { decodeGuard, type GuardSpec } from '../../../src/cluster/guards/guard-resource.ts';
 import {
   containersAreDown,
@@ -20,6 +19,7 @@ import {
   type PodOptions,
 } from '../../fakes/kubernetes-objects.ts';
 import { parsePod } from '../../../src/objects/pod.ts';
+import { parseNode } from '../../../src/objects/kinds.ts';
 
 function pod(options: PodOptions = {}, name = 'etcd-1'): LivePod {
   const found = livePod(parsePod(new FakeKubernetes(podObject(name, options)).at('Pod', name)));
@@ -210,8 +210,8 @@ describe('containers are down', () => {
   });
 });
 
-function node(options: Parameters<typeof nodeObject>[1]): KubernetesObject {
-  return new FakeKubernetes(nodeObject('n', options)).at('Node', 'n');
+function node(options: Parameters<typeof nodeObject>[1]) {
+  return parseNode(nodeObject('n', options));
 }
 
 test('nodes', () => {
