@@ -649,6 +649,40 @@ spec:
                           uid then.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                volumes:
+                  type: object
+                  description: >-
+                    What each volume held when its pod last answered, by the uid of its claim, or of the pod
+                    if it has none. Its data is not deleted while the other voters have another cluster id
+                    or a lower raft index. Renewed with the rest of the status.
+                  additionalProperties:
+                    type: object
+                    properties:
+                      pod:
+                        type: string
+                        description: The pod that last used it.
+                      claim:
+                        type: string
+                        description: The name of the PersistentVolumeClaim.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      member:
+                        type: string
+                        description: The member that the pod answered as, hexadecimal.
+                        pattern: ^[1-9a-f][0-9a-f]{0,15}$
+                      clusterId:
+                        type: string
+                        description: The cluster id that it answered with, hexadecimal.
+                        maxLength: 16
+                      raftIndex:
+                        type: string
+                        description: The raft index that it had reached, decimal.
+                        pattern: ^[0-9]{1,20}$
+                    required:
+                      - clusterId
+                      - member
+                      - pod
+                      - raftIndex
                 lastCheckTime:
                   type: string
                   format: date-time

@@ -4,6 +4,7 @@ import {
   ledger,
   shownStatus,
   STATUS_COLUMNS,
+  volumes,
 } from '../../src/cluster/guards/guard-resource-schema.ts';
 import { ADD_ONS } from '../../src/addons/registry.ts';
 import { loadHooks } from '../../src/cli/hooks.ts';
@@ -15,7 +16,11 @@ const ofAddOns = await loadHooks(ADD_ONS, 'crd');
 export const CRDS: Readonly<Record<string, Checked>> = {
   '10-crd.yaml': {
     spec: guardSpec,
-    status: z.object({ ...shownStatus.shape, disruptedPods: ledger.optional() }),
+    status: z.object({
+      ...shownStatus.shape,
+      disruptedPods: ledger.optional(),
+      volumes: volumes.optional(),
+    }),
     columns: STATUS_COLUMNS,
   },
   ...Object.fromEntries(ofAddOns.map(({ file, ...checked }) => [file, checked])),

@@ -5,6 +5,7 @@ import {
   type ClusterView,
   type MemberView,
 } from './cluster-view.ts';
+import { findNewerData, UNNAMED_CORRUPTION, type LastCopyRisk } from './last-copy.ts';
 import type { MemberId } from './member-id.ts';
 import type { Answer, Guard, Reservation, Situation } from './situation.ts';
 
@@ -88,4 +89,16 @@ export function acceptsDowntime(c: Pick<Case, 'guard' | 'situation'>): boolean {
 /** Its member is the confirmed leader of a cluster that has no other voter. */
 export function isOnlyVoter(c: Case): boolean {
   return isConfirmedLeader(c) && c.view?.voters === 1;
+}
+
+/** Returns why the data that would be lost with the pod may be the last good copy; null if it is not. */
+export function findLastCopyRisk({ situation, view, member }: Case): LastCopyRisk | null {
+  const { target, pods, answers } = situation;
+  if (target.data.kind === 'stays' || view?.leader.kind !== 'confirmed' || answers === null) {
+    return null;
+  }
+  const recorded = pods.find(({ name }) => name === target.name)?.recorded;
+  const newerData = findNewerData({ pods: [target.name], recorded }, view, answers);
+  if (newerData !== null) return newerData;
+  return view.corruptUnnamed === true && member?.learner === false ? UNNAMED_CORRUPTION : null;
 }

@@ -72,6 +72,8 @@ export interface ClusterView {
   readonly healthyVoters: number;
   /** Members with a NOSPACE alarm: writes are refused, the quorum stands. */
   readonly noSpace: readonly MemberId[];
+  /** Set if a CORRUPT alarm names no member: any member's data may be the damaged copy. */
+  readonly corruptUnnamed?: true;
   /** Which members a pod may be; empty without an agreed list. */
   readingsOf(pod: string): readonly (MemberId | null)[];
 }
@@ -228,6 +230,7 @@ function viewOfList(
     quorum: quorumOf(voterIds.size),
     healthyVoters: members.filter((m) => !m.learner && m.health === 'Healthy').length,
     noSpace: [...new Set(fromVoters.flatMap(({ noSpace }) => noSpace))],
+    ...(here.some(({ corruptUnnamed }) => corruptUnnamed) && { corruptUnnamed: true }),
     readingsOf: (pod) => identities.readingsOf(pod),
   };
 }

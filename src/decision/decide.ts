@@ -1,7 +1,7 @@
 import type { Case } from './case.ts';
 import { viewOf, type ClusterView } from './cluster-view.ts';
 import { comesToHandOff } from './rules/leader-protected.ts';
-import type { Guard, Situation } from './situation.ts';
+import type { Evidence, Guard, Situation } from './situation.ts';
 import { RULES } from './table.ts';
 import type { Decision } from './verdict.ts';
 import { worded } from './worded.ts';
@@ -34,7 +34,7 @@ const lastViews = new WeakMap<
  * The view that a situation's answers show; null while etcd has not been asked. Each step of a
  * review and all that share a round look at the same things: then it is made once.
  */
-export function viewIn(situation: Situation): ClusterView | null {
+export function viewIn(situation: Evidence): ClusterView | null {
   const { guards, pods, reservations, answers, proof } = situation;
   const [guard] = guards;
   if (answers === null || guard === undefined) return null;

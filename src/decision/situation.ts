@@ -88,8 +88,13 @@ export interface TargetFacts {
 export type DataPlace =
   /** It is on a volume that outlives the pod. */
   | { readonly kind: 'stays' }
-  /** `where` is `on an emptyDir`, say. */
-  | { readonly kind: 'goes'; readonly where: string; readonly byClaim?: true }
+  /** `where` is, for example, `on an emptyDir`. Data `inContainer` is on no volume, so a restart loses it too. */
+  | {
+      readonly kind: 'goes';
+      readonly where: string;
+      readonly byClaim?: true;
+      readonly inContainer?: true;
+    }
   | { readonly kind: 'unknown'; readonly why: string; readonly byClaim?: true };
 
 /** The two break-glass annotations, unread; null for one that is not there. */
@@ -115,6 +120,17 @@ export interface PodFacts {
    * not lost, or that was not looked at.
    */
   readonly losing?: string;
+  /** Set if the pod's Ready condition is True. */
+  readonly ready?: true;
+  /** The last recorded state of the pod's data; absent if its volume has no record. */
+  readonly recorded?: DataRecord;
+}
+
+/** Which member's data a volume holds and how far it had got, according to the last answer of its pod. */
+export interface DataRecord {
+  readonly member: MemberId;
+  readonly clusterId: string;
+  readonly raftIndex: bigint;
 }
 
 /** A member as etcd's member list has it. */
@@ -144,6 +160,8 @@ export interface StatusAnswer {
   readonly appliedIndex: bigint;
   /** Members with a CORRUPT alarm. */
   readonly corrupt: readonly MemberId[];
+  /** Set if there is a CORRUPT alarm that names no member. */
+  readonly corruptUnnamed?: true;
   /** Members with a NOSPACE alarm. */
   readonly noSpace: readonly MemberId[];
 }
@@ -229,6 +247,12 @@ export interface Situation {
   readonly handOff: HandOffState;
   readonly obstacle: Obstacle | null;
 }
+
+/** What a review has read and asked about an etcd, whichever kind of object is under review. */
+export type Evidence = Pick<
+  Situation,
+  'guards' | 'pods' | 'reservations' | 'answers' | 'proof' | 'obstacle'
+>;
 
 /** Every reason of the decision table. */
 export const REASONS = [

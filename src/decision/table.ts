@@ -36,6 +36,7 @@ const ROWS: readonly (readonly Rule[])[] = [
   [notAMember.noSign],
   [
     unverifiable.notAsked,
+    unverifiable.lastCopy,
     unverifiable.noList,
     unverifiable.foreignCluster,
     unverifiable.leaderUnclear,

@@ -14,6 +14,9 @@ export const WITHOUT_ID: Failure = {
 const MAX_MEMBERS = 100;
 const MAX_ID = 2n ** 64n - 1n;
 
+/** etcd raises the alarm for member 0 if it can't tell which member is damaged, and omits an id of 0. */
+const UNNAMED_CORRUPT_ALARM = /^(?:memberID:0)?\s*alarm:CORRUPT\b/;
+
 /** Parses a Status response, leaving `list` null. Returns null if the member id or cluster id is missing. */
 export function statusIn(status: IStatusResponse): StatusAnswer | null {
   const identity = identityIn(status);
@@ -27,6 +30,9 @@ export function statusIn(status: IStatusResponse): StatusAnswer | null {
     raftIndex,
     appliedIndex: reportsAppliedIndex(status.version) ? BigInt(status.raftAppliedIndex) : raftIndex,
     corrupt: alarmed(status.errors, 'CORRUPT'),
+    ...(status.errors.some((error) => UNNAMED_CORRUPT_ALARM.test(error)) && {
+      corruptUnnamed: true,
+    }),
     noSpace: alarmed(status.errors, 'NOSPACE'),
   };
 }

@@ -42,6 +42,8 @@ export interface AddOnContext extends Observers {
   readonly webhookConfiguration: string;
   /** True if this replica holds the Lease right now. Call it immediately before each write. */
   readonly mayWrite: () => boolean;
+  /** True if the watch of EtcdGuards shows a volume of this uid in `status.volumes`. Works while the API server is down. */
+  readonly isRecordedVolume: (namespace: string, uid: string) => boolean;
 }
 
 /** A started add-on. All members are optional, since a disabled add-on does nothing. */

@@ -13,7 +13,7 @@ import type { Surroundings } from '../cli/surroundings.ts';
 import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
 interface ControllersContext
-  extends Omit<AddOnContext, 'mayWrite'>, Pick<Surroundings, 'environment'> {
+  extends Omit<AddOnContext, 'mayWrite' | 'isRecordedVolume'>, Pick<Surroundings, 'environment'> {
   /** The namespace of this pod and of the Lease, or null outside a pod. */
   readonly namespace: string | null;
   readonly running: readonly RunningAddOn[];
@@ -94,6 +94,8 @@ export function createControllers(context: ControllersContext) {
     /** Passes the cluster view from a review to the reconciler. */
     reviewed: (guard: Guard, view: ClusterView) => reconciler.reviewed(guard, view),
     mayWrite,
+    isRecordedVolume: (namespace: string, uid: string) =>
+      guards.in(namespace).some(({ volumeUids }) => volumeUids.includes(uid)),
     /** Returns all guards, whether or not this replica holds the Lease. */
     known: () => guards.all,
     /** Stops the controllers and releases the Lease, within a few seconds. */

@@ -59,7 +59,17 @@ export async function openCluster(
   const events = eventsOf(api, context.log);
   const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);
   const mayWrite = (): boolean => controllers.mayWrite();
-  const given = { ...context, api, reader, recordEvent, webhookConfiguration, mayWrite };
+  const isRecordedVolume = (namespace: string, uid: string): boolean =>
+    controllers.isRecordedVolume(namespace, uid);
+  const given = {
+    ...context,
+    api,
+    reader,
+    recordEvent,
+    webhookConfiguration,
+    mayWrite,
+    isRecordedVolume,
+  };
   const running = (await loadHooks(context.addOns, 'serveCluster')).map((serve) => serve(given));
   const inPod = access?.kind === 'service-account' ? api.namespace : null;
   const namespace = environment['POD_NAMESPACE'] || inPod;

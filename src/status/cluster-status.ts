@@ -278,9 +278,15 @@ const WRONG = {
   unclear: { reason: 'LeaderUnclear', message: 'no quorum of voters agrees on a leader' },
 };
 
+const UNNAMED_CORRUPT_ALARM = {
+  reason: 'CorruptAlarm',
+  message:
+    "etcd has a CORRUPT alarm that names no member: writes are refused, no voter's data may be deleted, and leadership is not handed off",
+};
+
 function healthy(view: ClusterView): ConditionState {
   if (view.list !== 'agreed') return NOT_KNOWN;
-  const wrong = WRONG[view.leader.kind];
+  const wrong = WRONG[view.leader.kind] ?? (view.corruptUnnamed ? UNNAMED_CORRUPT_ALARM : null);
   const sick = view.members.filter(({ learner, health }) => !learner && health !== 'Healthy');
   const full = outOfSpace(view);
   if (wrong === null && sick.length === 0) {
@@ -294,7 +300,9 @@ function healthy(view: ClusterView): ConditionState {
 
 /** Names members with a NOSPACE alarm, which stops writes, not the quorum: shown, never counted. */
 function outOfSpace({ members, noSpace }: ClusterView): readonly string[] {
-  return members
-    .filter(({ id }) => noSpace.includes(id))
-    .map((member) => `${memberName(member)} has a NOSPACE alarm, so that writes are refused`);
+  return noSpace.map((id) => {
+    const member = members.find((candidate) => candidate.id === id);
+    const name = member === undefined ? `member ${id}, which was removed,` : memberName(member);
+    return `${name} has a NOSPACE alarm, so that writes are refused`;
+  });
 }

@@ -10,6 +10,7 @@ import {
   type MemberStatus,
 } from '../cluster/guards/guard-resource.ts';
 import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
+import type { VolumeRecords } from '../cluster/guards/volume-records.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import { oneLine, shortLine } from '../text/plain.ts';
 import { isOld } from './intervals.ts';
@@ -18,6 +19,8 @@ interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
   /** What tells which reservations have ended; null: not known, and all stay. */
   readonly reading: Pick<LedgerReading, 'guard' | 'pods' | 'readAtMs'> | null;
   readonly status: ClusterStatus;
+  /** Written along with the status. They never cause a write, since the raft index changes all the time. */
+  readonly volumes: VolumeRecords;
   /** Other words alone, for what is the same otherwise, are no reason to write now. */
   readonly holdWords: boolean;
   /** How old the time of the last look may get while nothing else changes. */
@@ -49,7 +52,8 @@ export function withStatus(seen: StatusUpdate): StatusWrite | null {
   const nowMs = Date.parse(seen.status.lastCheckTime);
   if (unchanged && !isOld(before.lastCheckTime, nowMs, seen.renewAfterMs)) return null;
   const ledger = Object.keys(kept).length === 0 ? {} : { disruptedPods: kept };
-  const status = { ...unknownIn(object), ...shown, ...ledger };
+  const volumes = Object.keys(seen.volumes).length === 0 ? {} : { volumes: seen.volumes };
+  const status = { ...unknownIn(object), ...shown, ...ledger, ...volumes };
   return { object: { ...object, status }, news: !unchanged };
 }
 

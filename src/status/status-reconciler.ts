@@ -7,6 +7,7 @@ import { matchesLabels, mayOverlap } from '../cluster/guards/label-selector.ts';
 import { reportable, type KubernetesObject, API_MS } from '../cluster/api/api.ts';
 import type { ClusterReader, ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../cluster/guards/guard-resource.ts';
+import { parseVolumeRecords, updateVolumeRecords } from '../cluster/guards/volume-records.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
 import { guardStatus } from './cluster-snapshot.ts';
 import type { ClusterStatus } from './cluster-status.ts';
@@ -258,7 +259,7 @@ export class StatusReconciler {
     state.lastGist = gist(answered.view);
     state.unasked = guard.suspended === true ? 0 : (unprotected?.pods?.length ?? 0);
     onLooked(guard, clusterFigures(read, answered.view, status));
-    await this.#writeStatus(read, status, state);
+    await this.#writeStatus(read, status, answered, state);
     await this.#writeToPods(read, answered, state);
   }
 
@@ -268,12 +269,23 @@ export class StatusReconciler {
   }
 
   /** Writes the status, unless it says nothing new. */
-  async #writeStatus(read: ResolvedGuard, status: ClusterStatus, state: GuardState): Promise<void> {
+  async #writeStatus(
+    read: ResolvedGuard,
+    status: ClusterStatus,
+    { answers }: Answered,
+    state: GuardState,
+  ): Promise<void> {
     const { api, mayWrite } = this.#context;
+    const records = parseVolumeRecords(read.object);
+    const volumes =
+      read.reading === null
+        ? records
+        : await updateVolumeRecords(records, read.reading, answers, () => API_MS);
     const sinceWrittenMs = performance.now() - state.writtenAt;
     const next = withStatus({
       ...read,
       status,
+      volumes,
       holdWords: sinceWrittenMs < WORDS_MS,
       renewAfterMs: renewAfterMs(this.#states.size, sinceWrittenMs),
     });

@@ -2,6 +2,7 @@ import type { Standing } from './weaknesses.ts';
 import type { GuardName } from '../cluster/guards/guard-name.ts';
 import { isAutoMade, isEstablished } from '../cluster/guards/auto-made.ts';
 import { type LabelSelector, matchesLabels } from '../cluster/guards/label-selector.ts';
+import { parseVolumeRecords } from '../cluster/guards/volume-records.ts';
 import type { KubernetesApi, KubernetesObject } from '../cluster/api/api.ts';
 import { Informer, type InformerEvents } from '../cluster/api/informer.ts';
 import {
@@ -21,10 +22,9 @@ export interface KnownGuard extends GuardName {
   readonly autoMade: boolean;
   /** True if the guard has seen a quorum or is suspended. */
   readonly established: boolean;
-  /**
-   * The cluster's health according to the stored status. A guard that is not accepted counts as
-   * `trouble`.
-   */
+  /** The keys of `status.volumes`. */
+  readonly volumeUids: readonly string[];
+  /** The cluster's health according to the stored status. A guard that is not accepted counts as `trouble`. */
   readonly standing: Standing;
 }
 
@@ -50,7 +50,8 @@ export function knownGuard(object: KubernetesObject): KnownGuard {
   const autoMade = isAutoMade(object.metadata);
   const established = isEstablished({ object });
   const identity = { namespace, name, uid, resourceVersion, generation };
-  return { ...identity, selector, autoMade, established, standing };
+  const volumeUids = Object.keys(parseVolumeRecords(object));
+  return { ...identity, selector, autoMade, established, volumeUids, standing };
 }
 
 /** True if the guard selects a pod with these labels, or might because its selector is invalid. */

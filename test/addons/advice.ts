@@ -32,6 +32,7 @@ export async function adviceOn(
     metrics: new Metrics('test', () => 0),
     traces: await openTraces({}, { version: 'test', log }),
     recordEvent: () => undefined,
+    isRecordedVolume: () => false,
     webhookConfiguration: 'etcd-guard',
     mayWrite: () => false,
   });

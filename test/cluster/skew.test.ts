@@ -104,6 +104,7 @@ describe('beside replicas of another version', () => {
       reading: ledgerRead,
       holdWords: false,
       renewAfterMs: 60_000,
+      volumes: {},
     };
     expect(withStatus(seen)?.object).toMatchObject({
       status: { leader: 'etcd-1', promises: { x: 1 }, disruptedPods: { b: NEWER, c: OLDER } },

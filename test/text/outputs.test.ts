@@ -33,6 +33,7 @@ function guardStatus(fault: string): unknown {
     reading: null,
     holdWords: false,
     renewAfterMs: 60_000,
+    volumes: {},
   };
   return withStatus(seen)?.object['status'];
 }

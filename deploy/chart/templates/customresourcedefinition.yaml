@@ -642,6 +642,37 @@ spec:
                   minLength: 1
                   pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                   type: string
+                volumes:
+                  additionalProperties:
+                    properties:
+                      claim:
+                        description: The name of the PersistentVolumeClaim.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        type: string
+                      clusterId:
+                        description: The cluster id that it answered with, hexadecimal.
+                        maxLength: 16
+                        type: string
+                      member:
+                        description: The member that the pod answered as, hexadecimal.
+                        pattern: ^[1-9a-f][0-9a-f]{0,15}$
+                        type: string
+                      pod:
+                        description: The pod that last used it.
+                        type: string
+                      raftIndex:
+                        description: The raft index that it had reached, decimal.
+                        pattern: ^[0-9]{1,20}$
+                        type: string
+                    required:
+                      - clusterId
+                      - member
+                      - pod
+                      - raftIndex
+                    type: object
+                  description: What each volume held when its pod last answered, by the uid of its claim, or of the pod if it has none. Its data is not deleted while the other voters have another cluster id or a lower raft index. Renewed with the rest of the status.
+                  type: object
                 voters:
                   description: Voting members in etcd's member list. A deleted pod's member stays in it. While Reachable is not True it is the number that was last known.
                   format: int32

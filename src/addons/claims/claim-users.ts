@@ -1,10 +1,11 @@
-import type { ApiGetter, Stored } from '../../cluster/api/api.ts';
+import { ApiError, orApiError, type ApiGetter, type ApiReader, type Stored } from '../../cluster/api/api.ts';
 import { claimNamesOf, readFates } from '../../cluster/members/claims.ts';
 import { dataPlaceNow } from '../../cluster/members/data-fate.ts';
 import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
 import { livePod, memberPort, type LivePod } from '../../cluster/members/live-pod.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
-import { statefulSetsIn } from '../../cluster/api/resources.ts';
+import { selectorText, type LabelSelector } from '../../cluster/guards/label-selector.ts';
+import { podsIn, statefulSetsIn } from '../../cluster/api/resources.ts';
 
 /** A pod of a guard, and what reads the objects that it names. */
 interface GuardedPod {
@@ -12,6 +13,33 @@ interface GuardedPod {
   readonly spec: GuardSpec;
   readonly reads: ApiGetter;
   readonly left: () => number;
+}
+
+/**
+ * Lists the pods that mount the claim and match one of the selectors; a selector of null matches all pods. A failed
+ * list matters only if no other finds such a pod, so that one guard's trouble does not affect another's claims.
+ */
+export async function listMountingPods(
+  claim: { readonly namespace: string; readonly name: string },
+  selectors: readonly (LabelSelector | null)[],
+  reads: ApiReader,
+  timeLeft: () => number,
+): Promise<readonly LivePod[]> {
+  const labelSelectors = new Set(selectors.map((selector) => selectorText(selector ?? {})));
+  const lists = await Promise.all(
+    [...labelSelectors].map((labelSelector) =>
+      orApiError(reads.list(podsIn(claim.namespace), { labelSelector }, timeLeft())),
+    ),
+  );
+  const pods = lists
+    .flatMap((list) => (list instanceof ApiError ? [] : list))
+    .filter(({ spec }) =>
+      spec?.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === claim.name),
+    );
+  const failure = lists.find((list) => list instanceof ApiError);
+  if (pods.length === 0 && failure !== undefined) throw failure;
+  const distinct = new Map(pods.map((pod) => [pod.metadata.name, pod]));
+  return [...distinct.values()].flatMap((pod) => livePod(pod) ?? []);
 }
 
 /** Whether a pod keeps its etcd's data on that claim, or may. */
@@ -55,6 +83,22 @@ export async function podToCome(
     if (pod !== null) return pod;
   }
   return null;
+}
+
+/** True if the claim is named after a StatefulSet that has replicas and is not being deleted. */
+export async function hasReplicas(
+  namespace: string,
+  claim: string,
+  reads: ApiGetter,
+  timeLeft: () => number,
+): Promise<boolean> {
+  const sets = await Promise.all(
+    readingsOf(claim).map(({ set }) => reads.get(statefulSetsIn(namespace), set, timeLeft())),
+  );
+  return sets.some(
+    (set) =>
+      set !== null && set.metadata.deletionTimestamp === undefined && set.spec?.replicas !== 0,
+  );
 }
 
 interface ClaimSlot {

@@ -1,101 +1,182 @@
-import { timeLeft } from '../../webhook/admission/deadline.ts';
-import { GuardSourceError, type GuardedCluster } from '../../webhook/admission/guard-source.ts';
+import { API_MS, type KubernetesObject } from '../../cluster/api/api.ts';
+import { podsIn } from '../../cluster/api/resources.ts';
 import { prevailing } from '../../cluster/guards/auto-made.ts';
-import { unreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
-import { decodeGuard, guardsIn, type EtcdGuard } from '../../cluster/guards/guard-resource.ts';
-import { podFacts, type LivePod } from '../../cluster/members/live-pod.ts';
+import {
+  unreadCluster,
+  type ClusterReader,
+  type NamedGuard,
+} from '../../cluster/guards/cluster-reader.ts';
+import { decodeGuard, guardsIn } from '../../cluster/guards/guard-resource.ts';
+import { guardSpec } from '../../cluster/guards/guard-resource-schema.ts';
 import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
 import { isSuspended, selectingOf } from '../../cluster/guards/selecting-guards.ts';
-import { type KubernetesObject, API_MS } from '../../cluster/api/api.ts';
-import { keepsDataOn, losesDataAnyway, podToCome } from './claim-users.ts';
+import { parseVolumeRecords, toDataRecord } from '../../cluster/guards/volume-records.ts';
+import { livePod, podFacts, type LivePod } from '../../cluster/members/live-pod.ts';
+import { isOfJob } from '../../cluster/members/pod-facts.ts';
+import { looksLikeMember } from '../../pods/signs.ts';
+import { getOwn } from '../../text/json.ts';
+import { timeLeft, type TimeLeft } from '../../webhook/admission/deadline.ts';
+import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import type { ClaimRequest } from './claim-request.ts';
+import {
+  hasReplicas,
+  keepsDataOn,
+  listMountingPods,
+  losesDataAnyway,
+  podToCome,
+} from './claim-users.ts';
+import type { ClaimFacts } from './table.ts';
 
-/** A claim that holds an etcd's data, as it was just read: ledger first, then pods and claims. */
-export interface GuardedClaim {
-  /** One for each EtcdGuard that selects its pods; with them and its ledger if there is one alone. */
-  readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
-  /** Pods that keep data on it, there or to come. */
-  readonly pods: readonly LivePod[];
-  readonly lost: boolean;
+/** What was read about a claim: first the ledger, then pods and claims. */
+export interface ClaimReading {
+  /** One for each EtcdGuard of the claim. Pods and ledger are read only if there is exactly one. */
+  readonly clusters: readonly GuardedCluster[];
+  readonly facts: Pick<
+    ClaimFacts,
+    'pods' | 'lost' | 'noSignOfEtcd' | 'recorded' | 'unused' | 'shutDown'
+  >;
 }
 
-/** null: no pod that an EtcdGuard selects keeps data on it. Rejects with an ApiError or a GuardSourceError. */
+const NOT_GUARDED: ClaimReading = {
+  clusters: [],
+  facts: { pods: [], lost: false, noSignOfEtcd: false },
+};
+
+const DEFAULT_SPEC = guardSpec.parse({ selector: { matchLabels: { app: 'etcd' } } });
+
+interface ReadContext {
+  readonly request: ClaimRequest;
+  readonly reader: ClusterReader;
+  /** The EtcdGuards of the claim's namespace. */
+  readonly objects: readonly KubernetesObject[];
+  readonly timeLeft: TimeLeft;
+}
+
+/** Finds the guards of a claim by the pods that use it or are about to, else by its record. Rejects with an ApiError. */
 export async function readClaim(
   request: ClaimRequest,
   reader: ClusterReader,
-  withinMs: number,
-): Promise<GuardedClaim | null> {
-  const { namespace } = request;
-  const left = timeLeft(withinMs, API_MS);
-  const objects = await reader.reads.list(guardsIn(namespace), {}, left());
-  if (objects.length === 0 || (await isNamespaceTerminating(reader.reads, namespace, left())))
-    return null;
-  const found = await Promise.all(objects.map((object) => usersBy(object, request, reader, left)));
-  const [only, ...others] = prevailing(found.filter((one) => one !== null));
-  if (only === undefined) return readToCome(request, objects, reader, left);
-  const { pods, lost, cluster } = only;
-  if (others.length === 0) return { clusters: [cluster], pods, lost };
-  return { clusters: [unreadCluster(only), ...others.map(unreadCluster)], pods, lost: false };
-}
-
-/** A guard with those of its pods that keep data on the claim; null: none does. */
-async function usersBy(
-  object: KubernetesObject,
-  request: ClaimRequest,
-  reader: ClusterReader,
-  left: () => number,
-) {
-  if (object.metadata.deletionTimestamp !== undefined) return null;
-  const { guard, fault } = decodeGuard(object);
-  if (guard === undefined) {
-    throw new GuardSourceError(`EtcdGuard ${object.metadata.name} is not valid: ${fault}`);
-  }
-  // What stands for a member has none of its data.
-  if (guard.spec.members.runOn === 'Nodes') return null;
-  const resolved = await reader.resolve(object, left);
-  const { cluster, reading } = resolved;
-  if (reading === null) {
-    throw new GuardSourceError(`etcd-guard can't find out who uses it: ${cluster.fault ?? ''}`);
-  }
-  const all = reading.live.map((pod) => ({ pod, spec: guard.spec, reads: reading.reads, left }));
-  const keeping = await Promise.all(all.map((one) => keepsDataOn(request.name, one)));
-  const users = all.filter((_, at) => keeping[at]);
-  const pods = users.map(({ pod }) => pod);
-  const [first] = pods;
-  if (first === undefined) return null;
-  const lost = (await Promise.all(users.map(losesDataAnyway))).every(Boolean);
-  return { ...resolved, cluster: reader.cluster(reading, targetOf(request, first)), pods, lost };
-}
-
-function targetOf({ claimUid, name: claim }: ClaimRequest, { name }: LivePod) {
-  return { uid: claimUid ?? '', name, claim };
-}
-
-/** Between two pods of a StatefulSet its claim is as much in use as before. */
-async function readToCome(
-  request: ClaimRequest,
-  objects: readonly KubernetesObject[],
-  reader: ClusterReader,
-  left: () => number,
-): Promise<GuardedClaim | null> {
+  timeoutMs: number,
+): Promise<ClaimReading> {
   const { namespace, name } = request;
-  const pod = await podToCome(namespace, name, reader.reads, left);
-  if (pod === null) return null;
-  const [only, ...others] = selectingOf(objects, pod);
-  if (only === undefined || only.guard === null) return null;
-  if (!(await keepsDataOn(name, { pod, spec: only.guard.spec, reads: reader.reads, left })))
-    return null;
-  const users = { pods: [pod], lost: false };
-  if (others.length > 0 || isSuspended(only)) {
-    return { ...users, clusters: [unreadCluster(only), ...others.map(unreadCluster)] };
-  }
-  const { cluster, reading } = await reader.resolve(only.object, left);
-  const read = reading === null ? cluster : reader.cluster(reading, targetOf(request, pod));
-  return { ...users, clusters: [withPod(read, pod, only.guard)] };
+  const remainingMs = timeLeft(timeoutMs, API_MS);
+  const listed = await reader.reads.list(guardsIn(namespace), {}, remainingMs());
+  const objects = listed.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  if (objects.length === 0) return NOT_GUARDED;
+  if (await isNamespaceTerminating(reader.reads, namespace, remainingMs())) return NOT_GUARDED;
+  const context = { request, reader, objects, timeLeft: remainingMs };
+  const selectors = objects.map((object) => decodeGuard(object).selector);
+  const pods = await listMountingPods(request, selectors, reader.reads, remainingMs);
+  if (pods.length > 0) return readUsedClaim(pods, context);
+  // While a StatefulSet replaces a pod, its claim is as much in use as before.
+  const nextPod = await podToCome(namespace, name, reader.reads, remainingMs);
+  return nextPod === null ? readUnusedClaim(context) : readUsedClaim([nextPod], context);
 }
 
-/** Its member is told by its name alone, and is silent. */
-function withPod(cluster: GuardedCluster, pod: LivePod, { spec }: EtcdGuard): GuardedCluster {
-  if (cluster.pods.some(({ name }) => name === pod.name)) return cluster;
-  return { ...cluster, pods: [...cluster.pods, { ...podFacts(pod, spec), address: null }] };
+async function readUsedClaim(
+  mounting: readonly LivePod[],
+  context: ReadContext,
+): Promise<ClaimReading> {
+  const { request, reader } = context;
+  const uses = (await Promise.all(mounting.map((pod) => findDataUses(pod, context)))).flat();
+  const guards = [...new Map(uses.map(({ guard }) => [guard.object, guard])).values()];
+  const pods = [...new Set(uses.map(({ pod }) => pod))];
+  const [guard] = guards;
+  const [pod] = pods;
+  if (guard === undefined || pod === undefined) return NOT_GUARDED;
+  const facts = {
+    pods: pods.map(({ name }) => name),
+    lost: false,
+    noSignOfEtcd: !pods.some(looksLikeMember),
+  };
+  if (guards.length > 1 || isSuspended(guard))
+    return { clusters: guards.map(unreadCluster), facts };
+  const { cluster, reading } = await resolveGuard(guard, pod.name, context);
+  if (reading === null) return { clusters: [cluster], facts };
+  const { spec } = reading.guard;
+  // A pod that does not exist yet is silent, and is matched to its member by name.
+  const absent = pods.filter(({ name }) => !cluster.pods.some((other) => other.name === name));
+  const absentFacts = absent.map((next) => ({ ...podFacts(next, spec), address: null }));
+  const losses = await Promise.all(
+    pods.map((user) =>
+      losesDataAnyway({ pod: user, spec, reads: reader.reads, left: context.timeLeft }),
+    ),
+  );
+  const record = findRecord(guard.object, request);
+  return {
+    clusters: [{ ...cluster, pods: [...cluster.pods, ...absentFacts] }],
+    facts: {
+      ...facts,
+      lost: absent.length === 0 && losses.every(Boolean),
+      ...(record !== undefined && { recorded: toDataRecord(record) }),
+    },
+  };
+}
+
+/** Returns each guard of the pod under which it keeps etcd data on the claim. */
+async function findDataUses(
+  pod: LivePod,
+  { request, reader, objects, timeLeft: left }: ReadContext,
+) {
+  const guards = isOfJob(pod) ? [] : selectingOf(objects, pod);
+  const uses = guards.map(async (guard) => {
+    // An invalid guard has no port to find etcd's container by, so the defaults are used.
+    const spec = guard.guard?.spec ?? DEFAULT_SPEC;
+    return (await keepsDataOn(request.name, { pod, spec, reads: reader.reads, left }))
+      ? [{ guard, pod }]
+      : [];
+  });
+  return (await Promise.all(uses)).flat();
+}
+
+/** Reads a claim that no guarded pod uses. It still holds a member's data if a guard has a record of it. */
+async function readUnusedClaim(context: ReadContext): Promise<ClaimReading> {
+  const { request, reader, objects } = context;
+  const recording = objects.flatMap((object) => {
+    const { guard = null, fault = '' } = decodeGuard(object);
+    const record = findRecord(object, request);
+    return record === undefined ? [] : [{ object, guard, fault, record }];
+  });
+  const guards = prevailing(recording);
+  const [guard] = guards;
+  if (guard === undefined || (await hasLeftGuards(guard.record.pod, context))) return NOT_GUARDED;
+  const { record } = guard;
+  const facts = {
+    ...NOT_GUARDED.facts,
+    pods: [record.pod],
+    recorded: toDataRecord(record),
+    unused: true,
+  } as const;
+  if (guards.length > 1 || isSuspended(guard))
+    return { clusters: guards.map(unreadCluster), facts };
+  const { cluster, reading } = await resolveGuard(guard, record.pod, context);
+  const isShutDown =
+    reading?.live.every(({ terminating }) => terminating) === true &&
+    !(await hasReplicas(request.namespace, request.name, reader.reads, context.timeLeft));
+  return { clusters: [cluster], facts: { ...facts, ...(isShutDown && { shutDown: true }) } };
+}
+
+/** True if a pod of that name exists and no guard selects it any more, as after a change of a selector. */
+async function hasLeftGuards(
+  name: string,
+  { request, reader, objects, timeLeft: remainingMs }: ReadContext,
+) {
+  const object = await reader.reads.get(podsIn(request.namespace), name, remainingMs());
+  const pod = object === null ? null : livePod(object);
+  return pod !== null && selectingOf(objects, pod).length === 0;
+}
+
+/** Reads the guard's pods, and returns its cluster with the claim as the target of a reservation. */
+async function resolveGuard(
+  { object }: NamedGuard,
+  pod: string,
+  { request, reader, timeLeft: remainingMs }: ReadContext,
+) {
+  const { cluster, reading } = await reader.resolve(object, remainingMs);
+  const target = { uid: request.claimUid ?? '', name: pod, claim: request.name };
+  return { cluster: reading === null ? cluster : reader.cluster(reading, target), reading };
+}
+
+function findRecord(guard: KubernetesObject, { claimUid }: ClaimRequest) {
+  return getOwn(parseVolumeRecords(guard), claimUid ?? '');
 }

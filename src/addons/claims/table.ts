@@ -7,10 +7,11 @@ import {
   type MemberView,
   leads,
 } from '../../decision/cluster-view.ts';
+import { findNewerData, UNNAMED_CORRUPTION, type LastCopyRisk } from '../../decision/last-copy.ts';
 import type { MemberId } from '../../decision/member-id.ts';
 import { proofOf, proveAll } from '../../decision/proof.ts';
 import { isInForce } from '../../decision/rules/break-glass.ts';
-import type { BreakGlass, Reason, Situation } from '../../decision/situation.ts';
+import type { BreakGlass, DataRecord, Reason, Situation } from '../../decision/situation.ts';
 import type { Ask, Prove } from '../../decision/verdict.ts';
 import { factsOfName } from '../../cluster/members/pod-facts.ts';
 
@@ -32,6 +33,12 @@ export interface ClaimFacts {
   readonly lost: boolean;
   /** Nothing in them hints at etcd. */
   readonly noSignOfEtcd: boolean;
+  /** The claim's entry in `status.volumes`; absent if it has none. */
+  readonly recorded?: DataRecord;
+  /** Set if no pod uses it or is about to. It is known by its record alone, and `pods` names its last pod. */
+  readonly unused?: true;
+  /** Set if it is unused and its etcd is scaled to 0 or deleted. */
+  readonly shutDown?: true;
 }
 
 /** Everything that a decision about a claim rests on. */
@@ -51,6 +58,8 @@ export interface JudgedClaim {
   readonly remainingHealthyVoters: readonly MemberView[];
   /** Why those have not shown that they can go on; empty: they have, or need not. */
   readonly unproven: string;
+  /** Why it may hold the last good copy although a quorum answers; null if nothing says so. */
+  readonly lastCopyRisk: LastCopyRisk | null;
 }
 
 export interface ClaimDecision {
@@ -91,9 +100,9 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotRunningHere',
-    when: 'it has no volume, or has lost it',
+    when: 'it has no volume, or has lost it; or no pod uses it, and its etcd is scaled to 0 or deleted (with a warning)',
     kind: 'allow',
-    applies: ({ situation: { claim } }) => claim.empty,
+    applies: ({ situation: { claim } }) => claim.empty || claim.shutDown === true,
   },
   {
     reason: 'Suspended',
@@ -128,20 +137,20 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'Unverifiable',
-    when: 'its EtcdGuard has never seen a quorum of this etcd, nor does it now, and `unknown: AllowUntilSeen`',
+    when: 'its EtcdGuard has never seen a quorum of this etcd, sees neither a quorum nor voters without a leader now, and `unknown: AllowUntilSeen`',
     kind: 'allow',
     reserves: true,
     applies: (c) => c.situation.guards[0]?.policy.unknown === 'AllowUntilSeen' && isNeverSeen(c),
   },
   {
     reason: 'Unverifiable',
-    when: 'etcd can’t be judged: not asked in time, no agreed member list, or no leader named by a quorum',
+    when: 'etcd can’t be judged: not asked in time, no agreed member list, or no leader named by a quorum. Or it may be the [last good copy](#the-last-good-copy)',
     kind: 'deny',
-    applies: isUnclear,
+    applies: (c) => c.lastCopyRisk !== null || isUnclear(c),
   },
   {
     reason: 'NotAMember',
-    when: 'its member is not in the member list, as after `etcdctl member remove`',
+    when: 'its member is not in the member list, as after `etcdctl member remove`, or runs on another volume',
     kind: 'allow',
     applies: ({ view, members }) => view?.list === 'agreed' && members.length === 0,
   },
@@ -166,10 +175,10 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'DataInUse',
-    when: 'its member leads, or answers and follows: it has to leave the member list first',
+    when: 'its member leads, or answers and follows, or its pod is Ready: it has to leave the member list first',
     kind: 'deny',
-    applies: ({ view, members }) =>
-      members.some((member) => !member.learner && isInUse(member, view)),
+    applies: (c) =>
+      isPodReady(c) || c.members.some((member) => !member.learner && isInUse(member, c.view)),
   },
   {
     reason: 'Unverifiable',
@@ -205,17 +214,46 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | Ask | Pr
 function judgedBy(situation: ClaimSituation): JudgedClaim {
   const { guards, pods, reservations, answers, proof, claim } = situation;
   const [guard] = guards;
-  const nothing = { situation, view: null, members: [], remainingHealthyVoters: [], unproven: '' };
+  const nothing = {
+    situation,
+    view: null,
+    members: [],
+    remainingHealthyVoters: [],
+    unproven: '',
+    lastCopyRisk: null,
+  };
   if (guard === undefined || answers === null) return nothing;
   const view = viewOf({ guard, pods, reservations }, answers, proof);
-  // One claim may be several members' (ReadWriteMany), and a silent pod any of several members.
-  const ids = new Set(claim.pods.flatMap((pod) => view.readingsOf(pod)));
+  const ids = new Set(getMemberIds(claim, view));
   const members = view.members.filter(({ id }) => ids.has(id));
   const others = view.members.filter(
     ({ id, learner, losing }) => !learner && !ids.has(id) && losing === null,
   );
   const remainingHealthyVoters = others.filter(({ health }) => health === 'Healthy');
-  return { ...nothing, view, members, remainingHealthyVoters };
+  // The pod that an unused claim is named after may be running on another volume by now.
+  const volume = { pods: claim.unused ? [] : claim.pods, recorded: claim.recorded };
+  const mayBeUndamagedCopy =
+    view.corruptUnnamed === true && showsQuorum(view) && members.some(({ learner }) => !learner);
+  const lastCopyRisk =
+    findNewerData(volume, view, answers) ?? (mayBeUndamagedCopy ? UNNAMED_CORRUPTION : null);
+  return { ...nothing, view, members, remainingHealthyVoters, lastCopyRisk };
+}
+
+/** Returns the members whose data may be on the claim. */
+function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId | null)[] {
+  // One claim may be shared by several members (ReadWriteMany), and a silent pod may be any of several.
+  if (claim.unused !== true) return claim.pods.flatMap((pod) => view.readingsOf(pod));
+  // A member that answers while no pod uses the claim has its data elsewhere.
+  const member = view.members.find(({ id }) => id === claim.recorded?.member);
+  return member?.lag === null ? [member.id] : [];
+}
+
+/** A Ready pod serves its clients, even if the guard can't talk to it. */
+function isPodReady({ situation: { claim, pods } }: JudgedClaim): boolean {
+  return (
+    claim.unused !== true &&
+    pods.some(({ name, ready }) => ready === true && claim.pods.includes(name))
+  );
 }
 
 /** The swap in the ledger then makes sure that nobody else has seen one. */
@@ -225,7 +263,8 @@ function isNeverSeen({ situation, view }: JudgedClaim): boolean | Ask {
   // Else it may be seen the next time.
   if (obstacle !== null && obstacle.kind !== 'Misconfigured') return false;
   if (view === null) return obstacle === null ? ASK : true;
-  return !showsQuorum(view);
+  // Survivors without a leader are evidence of an etcd, and may hold its last copy.
+  return !showsQuorum(view) && view.leader.kind !== 'leaderless';
 }
 
 function isNobodyHeard({ situation: { answers } }: JudgedClaim): boolean {
@@ -236,10 +275,12 @@ function isUnclear({ situation, view }: JudgedClaim): boolean | Ask {
   const { answers, obstacle, claim } = situation;
   if (view === null || answers === null) return obstacle === null ? ASK : true;
   if (view.leader.kind === 'leaderless') return false;
-  const isForeign = claim.pods.some((pod) => {
-    const answer = answers.get(pod);
-    return answer?.kind === 'status' && answer.clusterId !== view.clusterId;
-  });
+  const isForeign =
+    claim.unused !== true &&
+    claim.pods.some((pod) => {
+      const answer = answers.get(pod);
+      return answer?.kind === 'status' && answer.clusterId !== view.clusterId;
+    });
   return view.list !== 'agreed' || view.leader.kind !== 'confirmed' || isForeign;
 }
 
@@ -274,7 +315,8 @@ function whyUnproven(c: JudgedClaim): string {
   const { obstacle, proof } = c.situation;
   if (obstacle !== null) return obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
   if (proof === null) return '';
-  const proofs = c.members.map(({ id }) => proofOf(caseOf(c, id)));
+  const voters = c.members.filter(({ learner }) => !learner);
+  const proofs = voters.map(({ id }) => proofOf(caseOf(c, id)));
   return proofs.find(({ stands }) => !stands)?.why ?? '';
 }
 

@@ -19,7 +19,8 @@ export function toldOf({ kind, reason, judged: c }: ClaimDecision) {
   const isNotInForce = kind === 'allow' && reason === 'Unverifiable';
   const said = isNotInForce ? unchecked(c, NOT_IN_FORCE) : MESSAGES[reason](c);
   const message = typeof said === 'string' ? oneLine(said) : refusalText(said);
-  const isLoss = kind === 'allow' && LOSSES.has(reason);
+  const isShutDown = reason === 'NotRunningHere' && !c.situation.claim.empty;
+  const isLoss = kind === 'allow' && (LOSSES.has(reason) || isShutDown);
   return { message, warnings: isLoss ? [message] : [] };
 }
 
@@ -36,9 +37,14 @@ const LOSSES: ReadonlySet<ClaimReason> = new Set([
 const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string | RefusalParts>> = {
   NotGuarded: (c) => `${claimOf(c)} holds no data of a guarded etcd.`,
   AlreadyGoing: (c) => `${holds(c)}, which goes already.`,
-  NotRunningHere: (c) => `${claimOf(c)} has no volume.`,
+  NotRunningHere: (c) =>
+    c.situation.claim.empty
+      ? `${claimOf(c)} has no volume.`
+      : unchecked(c, 'its etcd is scaled to 0 or deleted'),
   NotAMember: (c) =>
-    `${claimOf(c)} is of ${c.view?.list === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
+    c.situation.claim.unused
+      ? `${claimOf(c)} is used by no member that etcd lists.`
+      : `${claimOf(c)} is of ${c.view?.list === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
   Learner: (c) => `${claimOf(c)} is of a learner, which gets its data from the others.`,
   Suspended: (c) => unchecked(c, 'its EtcdGuard is suspended (spec.suspend)'),
   BreakGlass: (c) => unchecked(c, `${BREAK_GLASS_ANNOTATION} is set`),
@@ -50,10 +56,11 @@ const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string | Refusa
     const why = `${holds(c)}, and ${c.situation.guards.length} EtcdGuards select its pod (${all}).`;
     return { why: [why], next: [ONE_GUARD_ONLY] };
   },
-  Unverifiable: (c) => ({
-    why: [`${holds(c)}, and the others may not have all of it (${whyUnclear(c)}).`],
-    next: [['retry once etcd is healthy'], override(c)],
-  }),
+  Unverifiable: (c) =>
+    describeLastCopy(c) ?? {
+      why: [`${holds(c)}, and the others may not have all of it (${whyUnclear(c)}).`],
+      next: [['retry once etcd is healthy'], override(c)],
+    },
   QuorumLost: (c) => ({
     why: [`${holds(c)}, which has no leader: this may be the last copy.`],
     next: [["bring back the members that don't answer"], SAVE_FIRST, override(c)],
@@ -64,7 +71,7 @@ const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string | Refusa
     numbers: `${healthyVoters(c.remainingHealthyVoters.length)} would keep the data, quorum ${c.view?.quorum ?? '?'}`,
   }),
   DataInUse: (c) => ({
-    why: [`${holds(c)}: it would be lost as soon as the pod ends.`],
+    why: [`${holds(c)}: it would be lost as soon as the pod ends.`, describeUnreachable(c)],
     next: [replace(c), override(c)],
   }),
 };
@@ -83,6 +90,21 @@ function holds(c: JudgedClaim): string {
 
 function unchecked(c: JudgedClaim, why: string): string {
   return `etcd-guard lets ${claimOf(c)} go unchecked: ${why}. The data of ${names(c.situation.claim.pods)} goes with it.`;
+}
+
+function describeLastCopy(c: JudgedClaim): RefusalParts | null {
+  const [guard] = c.situation.guards;
+  if (c.lastCopyRisk === null || guard === undefined) return null;
+  return {
+    why: [`${holds(c)}, and may be the last good copy: ${c.lastCopyRisk.cause}.`],
+    next: [...c.lastCopyRisk.next(guard), override(c)],
+  };
+}
+
+/** Explains why a member that gives the guard no status counts as in use; empty for any other member. */
+function describeUnreachable({ members: [member], view }: JudgedClaim): string {
+  if (member?.lag !== null || leads(view, member.id)) return '';
+  return `etcd-guard can't talk to it (${member.why}), but its pod is Ready, so it may be serving clients.`;
 }
 
 function whyUnclear({ view, unproven }: JudgedClaim): string {

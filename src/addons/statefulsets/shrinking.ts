@@ -7,6 +7,7 @@ import {
   type ClusterView,
   type MemberView,
 } from '../../decision/cluster-view.ts';
+import type { LastCopyRisk } from '../../decision/last-copy.ts';
 import type { Caller, Guard, Reason } from '../../decision/situation.ts';
 import type { Verdict } from '../../decision/verdict.ts';
 import { names, ONE_GUARD_ONLY, suspendCommand, whyNoList } from '../../decision/words/wording.ts';
@@ -36,6 +37,10 @@ export interface SeenCluster {
   readonly view: ClusterView;
   /** Why it can't be asked; null: it was. */
   readonly fault: string | null;
+  /** Why the claims that the request deletes may hold the last good copy; absent if nothing says so. */
+  readonly lastCopyRisk?: LastCopyRisk | undefined;
+  /** Set if `fault` may go away by itself. */
+  readonly isTransient?: boolean;
 }
 
 /** The reasons of the decision table, for all of the pods together. */
@@ -63,16 +68,23 @@ export function judgeEarly(s: Shrinking): ShrinkingVerdict | null {
  * Refuses at once what the reviews of the single pods would stop halfway: docs/decision.md, "StatefulSets".
  * Those reviews follow and remain the protection, so no proof is asked for here and nothing is reserved.
  */
-export function judgeByCluster(
-  s: Shrinking,
-  { going, view, fault }: SeenCluster,
-): ShrinkingVerdict {
+export function judgeByCluster(s: Shrinking, seen: SeenCluster): ShrinkingVerdict {
+  const { going, view, fault, lastCopyRisk } = seen;
   const cluster = `etcd cluster ${guardKey(s.guards[0])}`;
-  if (fault === null && going.length === 0) {
+  // Claims hold data even while their pods don't run.
+  const mayTakeData = s.takesClaims === true && s.guards[0].neverSeen !== true;
+  if (fault === null && going.length === 0 && !mayTakeData) {
     return allowed('NotRunningHere', `${asked(s)} takes no pod.`);
   }
   const unknown = fault ?? whyNoList(view.list) ?? whyNoLeader(view);
-  if (unknown !== null) return unjudged(s, `${cluster} can't be judged (${unknown})`);
+  if (unknown !== null) return unjudged(s, seen, `${cluster} can't be judged (${unknown})`);
+  if (lastCopyRisk !== undefined) {
+    const why = `${asked(s)} may delete the last good copy of ${cluster}: ${lastCopyRisk.cause}.`;
+    return refused('Unverifiable', {
+      why: [why, claimsAtStake(s)],
+      next: lastCopyRisk.next(s.guards[0]),
+    });
+  }
   const taken = votersIn(going, view);
   if (taken.length === 0) {
     return allowed('NotAMember', `${asked(s)} takes no voter of ${cluster}.`);
@@ -101,16 +113,21 @@ export function judgeByCluster(
   };
 }
 
-function unjudged(s: Shrinking, why: string): ShrinkingVerdict {
-  if (mayGoUnjudged(s)) return warned(s, 'Unverifiable', `by policy, although ${why}`);
+function unjudged(s: Shrinking, seen: SeenCluster, why: string): ShrinkingVerdict {
+  if (mayGoUnjudged(s, seen)) return warned(s, 'Unverifiable', `by policy, although ${why}`);
   return refused('Unverifiable', {
     why: [`${asked(s)} is refused: ${why}.`, claimsAtStake(s)],
     next: [['retry once etcd can be judged'], ...advice(s)],
   });
 }
 
-function mayGoUnjudged({ guards: [{ policy, neverSeen }], takesClaims }: Shrinking): boolean {
+function mayGoUnjudged(
+  { guards: [{ policy, neverSeen }], takesClaims }: Shrinking,
+  { view, isTransient }: SeenCluster,
+): boolean {
   if (policy.unknown === 'Allow') return !takesClaims;
+  // Neither survivors without a leader nor a failure of the guard's own show that there is no data.
+  if (takesClaims && (isTransient === true || view.leader.kind === 'leaderless')) return false;
   return policy.unknown === 'AllowUntilSeen' && neverSeen === true;
 }
 

@@ -1,17 +1,19 @@
-import { deadlineFor, readMs, timeLeft, type Deadline } from '../../webhook/admission/deadline.ts';
-import { currentView } from '../../webhook/admission/expected-voters.ts';
+import { deadlineFor, readMs, timeLeft } from '../../webhook/admission/deadline.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { OUR_FAILURE, PATHS, reviewHandler } from '../../webhook/admission/review-handler.ts';
-import { ReviewRounds } from '../../webhook/admission/review-rounds.ts';
+import { ReviewLoop, type ReviewKind } from '../../webhook/admission/review-loop.ts';
 import { allowed } from '../../webhook/admission/response.ts';
 import {
   reportVerdict,
+  type ObjectVerdict,
   reportFailure,
   type ObjectRequest,
   type ObjectReporting,
 } from '../../webhook/admission/object-reviews.ts';
 import { judgeByCluster, judgeEarly, type ShrinkingVerdict } from './shrinking.ts';
-import type { Answer, PodFacts } from '../../decision/situation.ts';
+import { viewOf, type ClusterView } from '../../decision/cluster-view.ts';
+import { findNewerData, UNNAMED_CORRUPTION } from '../../decision/last-copy.ts';
+import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
 import { names } from '../../decision/words/wording.ts';
 import { unreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../../cluster/guards/guard-resource.ts';
@@ -51,11 +53,14 @@ export function serveCluster(
   const handle = reviewHandler<ShrinkRequest>({
     read: shrinkIn,
     async judge({ asked, request, at }) {
-      const found = await orRefuse(readStatefulSet(request, reader, timeLeft(readMs(at), API_MS)));
-      if (found === null || runsNoEtcd(found)) return allowed(asked);
       const deadline = deadlineFor(at.timeoutMs, at.arrivedAtMs, () => performance.now());
-      const verdict = withLosses(await judge(request, found, deadline), request, found);
-      return reportVerdict(asked, described(request), { ...verdict, ...found }, reporting);
+      const read = () => {
+        const timeoutMs = Math.min(readMs(at), deadline.remainingMs());
+        return orRefuse(readStatefulSet(request, reader, timeLeft(timeoutMs, API_MS)));
+      };
+      const verdict = await new ReviewLoop(buildShrinkReview(request, read), deadline).run();
+      if (verdict === null) return allowed(asked);
+      return reportVerdict(asked, described(request), verdict, reporting);
     },
     // As if no guard answered: whatever becomes of it, each pod is still judged.
     failed({ asked, request }, error, message) {
@@ -97,25 +102,65 @@ async function readStatefulSet(
   return { facts, clusters: [cluster] };
 }
 
-/** What is to become of the request; asks etcd only where it matters. */
-async function judge(
+type StatefulSetReading = GuardedStatefulSet | { readonly clusters: readonly [] };
+
+/** The review of one request. Its result is null if the StatefulSet runs no guarded etcd. */
+function buildShrinkReview(
   request: ShrinkRequest,
-  { facts, clusters }: GuardedStatefulSet,
-  deadline: Deadline,
-): Promise<ShrinkingVerdict> {
-  const [cluster, ...others] = clusters;
-  const guards = [cluster.guard, ...others.map(({ guard }) => guard)] as const;
-  const shrinking = { ...request, guards, takesClaims: facts.takesClaims[request.operation] };
+  read: () => Promise<GuardedStatefulSet | null>,
+): ReviewKind<StatefulSetReading, Evidence, ObjectVerdict | null> {
+  return {
+    dryRun: request.dryRun,
+    read: async () => (await read()) ?? { clusters: [] },
+    buildSituation: (_reading, evidence) => evidence,
+    decide(evidence, reading) {
+      if (!('facts' in reading) || runsNoEtcd(reading)) return { kind: 'conclude', result: null };
+      const verdict = decideShrink(request, reading, evidence);
+      if (verdict === null) return { kind: 'ask' };
+      const { clusters } = reading;
+      return { kind: 'conclude', result: { ...withLosses(verdict, request, reading), clusters } };
+    },
+  };
+}
+
+/** Returns the verdict, or null if etcd has to be asked first. */
+function decideShrink(
+  request: ShrinkRequest,
+  { facts, clusters: [cluster] }: GuardedStatefulSet,
+  evidence: Evidence,
+): ShrinkingVerdict | null {
+  const { obstacle } = evidence;
+  const [guard = cluster.guard, ...others] = evidence.guards;
+  const takesClaims = facts.takesClaims[request.operation];
+  const shrinking = { ...request, guards: [guard, ...others] as const, takesClaims };
   const early = judgeEarly(shrinking);
   if (early !== null) return early;
-  const heard = cluster.fault === undefined ? await new ReviewRounds(deadline).ask(cluster) : null;
-  const fault = heard === null ? (cluster.fault ?? 'time ran out') : null;
-  const answers = heard ?? new Map<string, Answer>();
-  const view = await currentView(cluster, answers, deadline.callMs());
+  if (evidence.answers === null && obstacle === null) return null;
+  const answers = evidence.answers ?? new Map<string, Answer>();
+  const view = viewOf({ ...evidence, guard }, answers);
   // An etcd that never came up has no member list, and its pods may go, each by its own review.
-  const pods = view.list === 'agreed' ? cluster.pods : running(cluster.pods, answers);
-  const going = pods.map((pod) => pod.name).filter((pod) => isTaken(pod, request, facts));
-  return judgeByCluster(shrinking, { going, view, fault });
+  const pods = view.list === 'agreed' ? evidence.pods : running(evidence.pods, answers);
+  const taken = pods.filter(({ name }) => isTaken(name, request, facts));
+  return judgeByCluster(shrinking, {
+    going: taken.map(({ name }) => name),
+    view,
+    fault: obstacle && (obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause),
+    isTransient: obstacle !== null && obstacle.kind !== 'Misconfigured',
+    lastCopyRisk: takesClaims ? findLastCopyRisk(taken, view, answers) : undefined,
+  });
+}
+
+function findLastCopyRisk(
+  pods: readonly PodFacts[],
+  view: ClusterView,
+  answers: ReadonlyMap<string, Answer>,
+) {
+  const [newerData] = pods.flatMap(
+    ({ name, recorded }) => findNewerData({ pods: [name], recorded }, view, answers) ?? [],
+  );
+  const ids = new Set(pods.flatMap(({ name }) => view.readingsOf(name)));
+  const takesVoter = view.members.some(({ id, learner }) => !learner && ids.has(id));
+  return newerData ?? (view.corruptUnnamed && takesVoter ? UNNAMED_CORRUPTION : undefined);
 }
 
 /** Who shuts an etcd down to keep its data is told if that goes as well. */

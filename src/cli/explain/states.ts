@@ -119,6 +119,12 @@ export const TROUBLES: Explanations = {
     'Check the members that the message names, with the cause for each.',
     `Replace one that can't rejoin (${STEPS_BELOW}).`,
   ],
+  CorruptAlarm: [
+    "no voter's data may go, and leadership is not handed off",
+    'etcd has found that the data of its members differs, and has raised a CORRUPT alarm that names none of them. It refuses writes.',
+    'Find the member whose hash differs from the others: `etcdctl endpoint hashkv --cluster`.',
+    `Replace it (${STEPS_BELOW}), then clear the alarm: \`etcdctl alarm disarm\`.`,
+  ],
   TooFewVoters: [
     'none may be deleted',
     'All voters are healthy, but there are only one or two: etcd stops as soon as one is lost. Perhaps the cluster has shrunk.',

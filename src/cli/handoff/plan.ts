@@ -6,6 +6,7 @@ import {
   type ClusterView,
   type MemberView,
 } from '../../decision/cluster-view.ts';
+import { UNNAMED_CORRUPTION } from '../../decision/last-copy.ts';
 import { handOffCandidate } from '../../decision/rules/leader-protected.ts';
 import type { Candidate } from '../../decision/verdict.ts';
 import type { Answer } from '../../decision/situation.ts';
@@ -54,7 +55,9 @@ export function planFor(
   if (typeof unknown === 'string') throw new CommandError([`${title} has no pod ${unknown}`], 4);
   if (pod !== null && !leader.pods.includes(pod)) return { kind: 'done', leader: leader.pod };
   if (to !== null && leader.pods.includes(to)) return { kind: 'done', leader: to };
-  const hindrance = whyNot(leader.pod, cluster, answers);
+  const hindrance = view.corruptUnnamed
+    ? UNNAMED_CORRUPTION.cause
+    : whyNot(leader.pod, cluster, answers);
   if (hindrance !== null) throw staying(cluster, hindrance);
   return { kind: 'move', from: leader, to: successorOf(leader, to, view, cluster) };
 }

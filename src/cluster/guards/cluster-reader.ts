@@ -28,6 +28,7 @@ import {
   type ReadGuard,
   type ReadTarget,
 } from './resource-ledger.ts';
+import { findPodRecord, parseVolumeRecords } from './volume-records.ts';
 import { formerVotersOf } from '../members/former-voters.ts';
 import { decodeGuard, type EtcdGuard, shownIn } from './guard-resource.ts';
 import {
@@ -165,9 +166,15 @@ export class ClusterReader {
     const { guard, live, connection, readAtMs } = reading;
     const decided = decisionGuard(guard);
     const askable = withoutReusedIps(askableBy(reading.object, live), decided.membersRunOnNodes);
+    const records = parseVolumeRecords(reading.object);
     const pods = askable.map((one) => {
       const losing = reading.losing.get(one.name);
-      return { ...podFacts(one, guard.spec), ...(losing !== undefined && { losing }) };
+      const recorded = findPodRecord(records, one, memberPort(guard.spec, one));
+      return {
+        ...podFacts(one, guard.spec),
+        ...(losing !== undefined && { losing }),
+        ...(recorded !== null && { recorded }),
+      };
     });
     return {
       guard: decided,

@@ -236,3 +236,16 @@ export const ledger = z.record(
       .regex(/^[A-Z][A-Za-z]*$/, 'must be a reason'),
   }),
 );
+
+/** `status.volumes`, by the uid of the claim, or of the pod if its data is on no claim. */
+export const volumes = z.record(
+  z.string(),
+  z.object({
+    pod: z.string(),
+    claim: objectName.optional(),
+    member: hexId,
+    clusterId: z.string().max(16),
+    // A uint64 does not fit into a JSON number.
+    raftIndex: z.string().regex(/^[0-9]{1,20}$/),
+  }),
+);

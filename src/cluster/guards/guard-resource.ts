@@ -153,7 +153,9 @@ function faultOf(content: unknown, [first]: readonly Fault[]): string {
 
 /** A field of `status` that this version writes. */
 export function isShown(field: string): boolean {
-  return field === 'disruptedPods' || Object.hasOwn(shownStatus.shape, field);
+  return (
+    field === 'disruptedPods' || field === 'volumes' || Object.hasOwn(shownStatus.shape, field)
+  );
 }
 
 /** `status` without `disruptedPods`. Another version may show other things, which are written anew. */

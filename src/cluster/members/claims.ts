@@ -2,7 +2,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Mount } from '../../pods/volumes.ts';
 import type { PersistentVolumeClaim } from '../../objects/kinds.ts';
 import { nonEmpty } from '../../text/json.ts';
-import { etcdContainers } from './data-place.ts';
+import { listDataMounts } from './data-place.ts';
 import {
   ApiError,
   type KubernetesObject,
@@ -20,9 +20,9 @@ type Fate = Pick<Mount['volume'], 'outlivesPod' | 'type'> | null;
 /** The states of a pod's claims, by claim name. */
 export type Fates = ReadonlyMap<string, Fate>;
 
-/** Returns the names of the claims that are mounted in the pod's etcd containers. Usually there is one. */
+/** Returns the names of the claims that may hold the pod's etcd data. Most pods have one. */
 export function claimNamesOf(pod: PodSnapshot, memberPort: number): readonly string[] {
-  const mounts = etcdContainers(pod, memberPort).flatMap((one) => one.mounts);
+  const mounts = listDataMounts(pod, memberPort);
   return [...new Set(mounts.flatMap((mount) => claimOf(mount) ?? []))];
 }
 

@@ -23,17 +23,28 @@ export async function dataPlaceByConfig(
   memberPort: number,
   configMap: ReadConfigMap,
 ): Promise<DataPlace> {
+  const configured = await applyConfigFile(pod, memberPort, configMap);
+  if (configured instanceof Error) return { kind: 'unknown', why: configured.message };
+  return dataPlaceOf(configured, memberPort);
+}
+
+/** Returns the pod with the paths from etcd's config file, if it has one; an Error if that can't be read. */
+export async function applyConfigFile(
+  pod: PodSnapshot,
+  memberPort: number,
+  configMap: ReadConfigMap,
+): Promise<PodSnapshot | Error> {
   const container = etcdContainers(pod, memberPort).find(({ etcd }) => etcd.configFile !== null);
-  if (container === undefined) return dataPlaceOf(pod, memberPort);
+  if (container === undefined) return pod;
   const text = await contentOf(container, configMap);
   const paths = text instanceof Error ? text : pathsIn(text);
   if (paths instanceof Error) {
     const file = container.etcd.configFile ?? '';
-    return { kind: 'unknown', why: `its config file ${file} can't be read: ${paths.message}` };
+    return new Error(`its config file ${file} can't be read: ${paths.message}`);
   }
-  const told = { ...container, etcd: { ...container.etcd, ...paths } };
-  const containers = pod.containers.map((one) => (one === container ? told : one));
-  return dataPlaceOf({ ...pod, containers }, memberPort);
+  const configured = { ...container, etcd: { ...container.etcd, ...paths } };
+  const containers = pod.containers.map((other) => (other === container ? configured : other));
+  return { ...pod, containers };
 }
 
 async function contentOf(

@@ -1,5 +1,6 @@
 import type { ApiGetter } from '../api/api.ts';
 import { dataPlaceOf } from './data-place.ts';
+import type { PodSnapshot } from '../../pods/pod.ts';
 import type { DataPlace, DownCause } from '../../decision/situation.ts';
 import {
   areLasting,
@@ -9,7 +10,7 @@ import {
   type ClaimReads,
   type Fates,
 } from './claims.ts';
-import { dataPlaceByConfig } from './config-file.ts';
+import { applyConfigFile, dataPlaceByConfig } from './config-file.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { memberPort, type LivePod } from './live-pod.ts';
 import { activeReservations, type ReadGuard } from '../guards/resource-ledger.ts';
@@ -32,27 +33,26 @@ export async function dataPlaceNow(
 ): Promise<DataPlace> {
   // What stands for a member has none of its data.
   if (members.runOn === 'Nodes') return { kind: 'stays' };
-  const byConfig = (one: LivePod): Promise<DataPlace> =>
-    dataPlaceByConfig(one, port, (config) =>
-      reads.get(configMapsIn(pod.namespace), config, left()),
-    );
-  if (!areLasting(fates)) return placeByClaims(pod, fates, byConfig);
-  // Else nothing depends on a config file but what is said of an only voter that goes by policy.
-  return down === null && policy.quorum !== 'Warn' ? dataPlaceOf(pod, port) : byConfig(pod);
+  const readConfigMap = (name: string) => reads.get(configMapsIn(pod.namespace), name, left());
+  if (!areLasting(fates)) {
+    const configured = await applyConfigFile(pod, port, readConfigMap);
+    return getDataPlaceByClaims(configured instanceof Error ? pod : configured, port, fates);
+  }
+  // For a running pod the config file matters only to the warning about an only voter, so it is rarely read.
+  if (down === null && policy.quorum !== 'Warn') return dataPlaceOf(pod, port);
+  return dataPlaceByConfig(pod, port, readConfigMap);
 }
 
-async function placeByClaims(
-  pod: LivePod,
-  fates: Fates,
-  placeOf: (pod: LivePod) => Promise<DataPlace>,
-): Promise<DataPlace> {
-  const told = await placeOf(pod);
-  if (told.kind === 'goes') return told;
-  const now = await placeOf(withFates(pod, fates));
-  if (now.kind === 'stays') return now;
-  if (told.kind === 'stays') return { ...now, byClaim: true };
-  const claim = [...fates.values()].find((fate) => fate !== null);
-  return { kind: 'unknown', why: `it may be on ${claim?.type ?? 'a claim'}`, byClaim: true };
+/** Returns what happens to the data of a pod with a claim that does not outlive it, or may not. */
+function getDataPlaceByClaims(pod: PodSnapshot, port: number, fates: Fates): DataPlace {
+  const declared = dataPlaceOf(pod, port);
+  if (declared.kind === 'stays') {
+    const actual = dataPlaceOf(withFates(pod, fates), port);
+    return actual.kind === 'stays' ? actual : { ...actual, byClaim: true };
+  }
+  const [claim] = claimNamesOf(pod, port).flatMap((name) => fates.get(name) ?? []);
+  if (claim === undefined) return declared;
+  return { kind: 'unknown', why: `it may be on ${claim.type}`, byClaim: true };
 }
 
 /**

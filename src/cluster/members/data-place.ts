@@ -7,7 +7,11 @@ import type { DataPlace } from '../../decision/situation.ts';
 /** The place of data for a pod of which only the name is known. */
 export const NOT_SHOWN: DataPlace = { kind: 'unknown', why: 'its pod does not show it' };
 
-const ON_NO_VOLUME: DataPlace = { kind: 'goes', where: 'in its container, on no volume' };
+const ON_NO_VOLUME: DataPlace = {
+  kind: 'goes',
+  where: 'in its container, on no volume',
+  inContainer: true,
+};
 
 /** What becomes of a member's data when its pod goes. `memberPort` finds the container that runs it. */
 export function dataPlaceOf(pod: PodSnapshot, memberPort: number | null): DataPlace {
@@ -15,7 +19,10 @@ export function dataPlaceOf(pod: PodSnapshot, memberPort: number | null): DataPl
   return worst(places);
 }
 
-/** Gives the containers that declare the port; else those that are told of etcd's files; else all. */
+/**
+ * Returns the containers that may run etcd: those that declare the port, else those that are told where etcd's files
+ * are, else all. A sidecar may declare the port in etcd's place, so a container that is told where to listen wins.
+ */
 export function etcdContainers(
   { containers }: PodSnapshot,
   memberPort: number | null,
@@ -23,9 +30,55 @@ export function etcdContainers(
   const declaring = containers.filter(
     ({ ports }) => memberPort !== null && ports.includes(memberPort),
   );
-  if (declaring.length > 0) return declaring;
+  const listening = containers.filter(({ etcd }) => etcd.listenClientUrls !== null);
+  const isDeclaredBySidecar = listening.length > 0 && !declaring.some(hasEtcdOptions);
+  if (declaring.length > 0) return isDeclaredBySidecar ? listening : declaring;
   const told = containers.filter(({ etcd }) => etcd.dataDir !== null || etcd.configFile !== null);
   return told.length > 0 ? told : containers;
+}
+
+function hasEtcdOptions({ etcd }: ContainerSnapshot): boolean {
+  return etcd.listenClientUrls !== null || etcd.dataDir !== null || etcd.configFile !== null;
+}
+
+/** Returns the mounts that may hold etcd's data or WAL. If the pod does not show where these are, any mount may. */
+export function listDataMounts(pod: PodSnapshot, memberPort: number): readonly Mount[] {
+  return etcdContainers(pod, memberPort).flatMap((container) => {
+    const { mounts } = container;
+    const dataMounts = findDataMounts(container, pod.containers);
+    if (dataMounts !== null) return dataMounts;
+    // With neither options nor a persistent volume, this container may be a sidecar of the real etcd.
+    const mayBeSidecar = !hasEtcdOptions(container) && !mounts.some(isPersistent);
+    return mayBeSidecar ? pod.containers.flatMap((other) => other.mounts) : mounts;
+  });
+}
+
+/** Returns null if the place is unknown or on no volume: `envFrom` or a start script may name another directory. */
+function findDataMounts(
+  container: ContainerSnapshot,
+  containers: readonly ContainerSnapshot[],
+): readonly Mount[] | null {
+  const { etcd, mounts } = container;
+  if (etcd.configFile !== null) return null;
+  const paths = getDataPaths(container);
+  const candidates = paths?.flatMap((path) => listMountsAt(path, mounts)) ?? [
+    sharedWithBackup(mounts, containers),
+  ];
+  if (!candidates.every((mount) => mount !== undefined)) return null;
+  const isGuessed = paths !== null && etcd.dataDir === null;
+  return isGuessed && !candidates.every(isPersistent) ? null : candidates;
+}
+
+function isPersistent({ volume }: Mount): boolean {
+  return volume.outlivesPod !== false;
+}
+
+/** Returns the directories of etcd's snapshots and of its WAL; null if only the image knows them. */
+function getDataPaths({ etcd }: ContainerSnapshot): readonly string[] | null {
+  const directory = absolute(etcd.dataDir, etcd.workingDir);
+  if (directory === null) return null;
+  const walDir = etcd.walDir === null ? null : absolute(etcd.walDir, etcd.workingDir);
+  return [`${directory}/member/snap`, walDir ?? `${directory}/member/wal`];
 }
 
 function placeIn(container: ContainerSnapshot, all: readonly ContainerSnapshot[]): DataPlace {
@@ -33,11 +86,9 @@ function placeIn(container: ContainerSnapshot, all: readonly ContainerSnapshot[]
   // etcd then reads nothing else.
   if (etcd.configFile !== null)
     return unknown(`its config file ${shown(etcd.configFile)} is not read`);
-  const directory = absolute(etcd.dataDir, etcd.workingDir);
-  if (directory === null) return withoutDirectory(container, all);
-  const apart = etcd.walDir === null ? null : absolute(etcd.walDir, etcd.workingDir);
-  const wal = apart ?? `${directory}/member/wal`;
-  return worst([`${directory}/member/snap`, wal].map((path) => placeAt(path, mounts)));
+  const paths = getDataPaths(container);
+  if (paths === null) return withoutDirectory(container, all);
+  return worst(paths.map((path) => placeAt(path, mounts)));
 }
 
 /** Resolves a path; null: none is given, or one relative to a directory that only the image knows. */
@@ -76,14 +127,19 @@ function sharedWithBackup(
 }
 
 function placeAt(path: string, mounts: readonly Mount[]): DataPlace {
-  const known = path.split(UNKNOWN_VALUE, 1).join('');
-  if (known === path) return placeOn(mountAbove(path, mounts));
-  const folder = known.slice(0, known.lastIndexOf('/') + 1);
-  const place = placeOn(mountAbove(posix.resolve('/', folder), mounts));
-  const below = mounts.filter((mount) => `${mount.path}/`.startsWith(folder)).map(placeOn);
-  return below.every(({ kind }) => kind === place.kind)
+  const [place = ON_NO_VOLUME, ...others] = listMountsAt(path, mounts).map(placeOn);
+  return others.every(({ kind }) => kind === place.kind)
     ? place
     : unknown('its data directory depends on what its pod does not show');
+}
+
+/** Returns the mounts that a path may be on, several if part of it is unknown. `undefined` stands for no volume. */
+function listMountsAt(path: string, mounts: readonly Mount[]): readonly (Mount | undefined)[] {
+  const known = path.split(UNKNOWN_VALUE, 1).join('');
+  if (known === path) return [mountAbove(path, mounts)];
+  const folder = known.slice(0, known.lastIndexOf('/') + 1);
+  const below = mounts.filter((mount) => `${mount.path}/`.startsWith(folder));
+  return [mountAbove(posix.resolve('/', folder), mounts), ...below];
 }
 
 function placeOn(mount: Mount | undefined): DataPlace {
@@ -96,6 +152,7 @@ function placeOn(mount: Mount | undefined): DataPlace {
 /** What goes counts for all, and so does what may. */
 function worst(places: readonly DataPlace[]): DataPlace {
   return (
+    places.find((place) => place === ON_NO_VOLUME) ??
     places.find(({ kind }) => kind === 'goes') ??
     places.find(({ kind }) => kind === 'unknown') ??
     places[0] ??

@@ -100,6 +100,7 @@ export function podFacts(pod: LivePod, spec: GuardSpec): PodFacts {
     hosts: [...new Set([...pod.podIps, ...(host === null ? [] : [host]), name])],
     terminating,
     cordoned: false,
+    ...(conditionOf(pod, 'Ready')?.status === 'True' && { ready: true }),
     ...(spec.members.runOn === 'Nodes' && pod.phase !== 'Running' && { pending: true }),
   };
 }

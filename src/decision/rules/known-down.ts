@@ -1,4 +1,4 @@
-import { hasTooFewVoters, losesVolume, type Case } from '../case.ts';
+import { findLastCopyRisk, hasTooFewVoters, losesVolume, type Case } from '../case.ts';
 import type { DownCause } from '../situation.ts';
 import { cluster, pod } from '../words/wording.ts';
 import { askedFirst, allow, type Rule, type Words } from './rule.ts';
@@ -24,7 +24,7 @@ function isProvenDown({ guard, situation: { target } }: Case): boolean {
 function canBeReplaced(c: Case): boolean {
   if (c.answer?.kind !== 'silent') return false;
   const othersHaveIt = c.view?.leader.kind === 'confirmed' && !hasTooFewVoters(c);
-  return c.situation.target.data.kind === 'stays' || othersHaveIt;
+  return c.situation.target.data.kind === 'stays' || (othersHaveIt && findLastCopyRisk(c) === null);
 }
 
 const CAUSES: Readonly<Record<DownCause, string>> = {

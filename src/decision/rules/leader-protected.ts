@@ -7,6 +7,7 @@ import {
   type Case,
 } from '../case.ts';
 import { getsHandOff } from '../callers.ts';
+import { UNNAMED_CORRUPTION } from '../last-copy.ts';
 import { lagDecides, proofOf, proveAll, quorumCanProve } from '../proof.ts';
 import type { Reason, Situation } from '../situation.ts';
 import type { Candidate, HandOff, Prove } from '../verdict.ts';
@@ -72,6 +73,8 @@ function mayMove(c: Case): boolean {
     return false;
   }
   if (handOff.kind !== 'none' || obstacle !== null || isOverdue(c)) return false;
+  // The successor may be the damaged member.
+  if (c.view?.corruptUnnamed === true) return false;
   return c.answer?.kind === 'status' && c.readings.length === 1 && !isCandidate(c);
 }
 
@@ -144,6 +147,10 @@ function leading(c: Case): PodRefusal {
       why: [`${leads}, say the others, but doesn't answer (${whyNotHealthy(c)}).`, failed],
       next: [['retry in a few seconds: if it is down, they elect another']],
     };
+  }
+  if (c.view?.corruptUnnamed === true && c.guard !== null) {
+    const { cause, next } = UNNAMED_CORRUPTION;
+    return { why: [`${leads}, and leadership is not handed off: ${cause}.`], next: next(c.guard) };
   }
   const followers = c.remainingHealthyVoters.flatMap((member) => member.pods.slice(0, 1)).sort();
   return {

@@ -1,4 +1,10 @@
-import { answersForAnotherCluster, isNeverSeen, losesVolume, type Case } from '../case.ts';
+import {
+  answersForAnotherCluster,
+  findLastCopyRisk,
+  isNeverSeen,
+  losesVolume,
+  type Case,
+} from '../case.ts';
 import { proofOf, proveAll } from '../proof.ts';
 import type { Obstacle } from '../situation.ts';
 import { dataAtStake, refusal, type PodRefusal } from '../words/advice.ts';
@@ -11,6 +17,14 @@ export const notAsked: Rule = {
   why: 'out of time, or no ledger, before etcd could be asked',
   applies: ({ situation, view }) => situation.obstacle !== null && view === null,
   outcome: unverifiable,
+};
+
+export const lastCopy: Rule = {
+  id: 'last-copy',
+  reason: 'Unverifiable',
+  why: 'its data is lost with it, and the other voters have another cluster id or a lower raft index, or a CORRUPT alarm names no member; denied under every policy',
+  applies: (c) => askedFirst(c, () => findLastCopyRisk(c) !== null),
+  outcome: () => deny('Unverifiable'),
 };
 
 export const noList: Rule = {
@@ -71,7 +85,8 @@ export function unverifiable(c: Case): RuleResult {
 }
 
 export const words: Words = {
-  message: (c) => refusal(c, { ...(outOfReach(c) ?? unclear(c)), offersOverride: true }),
+  message: (c) =>
+    refusal(c, { ...(describeLastCopy(c) ?? outOfReach(c) ?? unclear(c)), offersOverride: true }),
   byPolicy: (c) =>
     `${pod(c)} is allowed by policy (unknown: ${c.guard?.policy.unknown}), although ${cluster(c)} could not be judged: ${why(c)}.${whatIsMissing(c)}`,
   warnings: (c) => [
@@ -80,6 +95,16 @@ export const words: Words = {
       : `EtcdGuard ${guardName(c)} is not in force yet: it has never reached a quorum of its etcd, so ${pod(c)} goes unjudged. kubectl describe etcdguard -n ${c.guard?.namespace} ${c.guard?.name} says why.`,
   ],
 };
+
+function describeLastCopy(c: Case): PodRefusal | null {
+  const risk = findLastCopyRisk(c);
+  if (risk === null || c.guard === null) return null;
+  const why = `${pod(c)} may hold the last good copy of ${cluster(c)}: ${risk.cause}.`;
+  return {
+    why: [why, dataAtStake(c) || 'That data would go with the pod.'],
+    next: risk.next(c.guard),
+  };
+}
 
 /** Not one member gives its status: etcd is down, or is asked the wrong way; else null. */
 function outOfReach(c: Case): PodRefusal | null {

@@ -1,5 +1,6 @@
 import { refusalText, type Advice, type RefusalParts } from '../../text/refusal.ts';
 import {
+  findLastCopyRisk,
   hasTooFewVoters,
   isBelowExpectedQuorum,
   losesVolume,
@@ -33,7 +34,7 @@ function override(c: Case): Advice {
 
 function priceOf(c: Case): string {
   const { view, situation } = c;
-  if (view?.leader.kind === 'leaderless') return 'data may be lost';
+  if (view?.leader.kind === 'leaderless' || findLastCopyRisk(c) !== null) return 'data may be lost';
   if (view?.leader.kind !== 'confirmed' || !hasTooFewVoters(c)) return 'unchecked, etcd may stop';
   if (isBelowExpectedQuorum(c)) return 'etcd runs on with too few voters';
   // The others can't take it back without a quorum, which two voters don't have without its data.

@@ -29,7 +29,8 @@ export interface ObjectReporting {
   readonly counter: { inc(labels: Readonly<Record<string, string>>): void };
 }
 
-interface ObjectVerdict extends Pick<Verdict, 'kind' | 'message' | 'warnings'> {
+/** The verdict on a claim or a StatefulSet. */
+export interface ObjectVerdict extends Pick<Verdict, 'kind' | 'message' | 'warnings'> {
   readonly reason: string;
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
   /** The type of its Event, where what is allowed gets one too. */

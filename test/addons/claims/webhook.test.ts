@@ -67,6 +67,7 @@ interface Answer {
 async function answerTo(claim: string | KubernetesObject, by = reader): Promise<Answer> {
   const { handle } = serveCluster({
     reader: by,
+    isRecordedVolume: () => false,
     metrics: new Metrics('test'),
     recordEvent: (one) => void told.push(one),
     log: createLogger('error', { write: () => undefined }),

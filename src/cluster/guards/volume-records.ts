@@ -1,0 +1,91 @@
+import { z } from 'zod';
+import type { Answer, DataRecord } from '../../decision/situation.ts';
+import { onApiError, type ApiGetter } from '../api/api.ts';
+import { claimsIn } from '../api/resources.ts';
+import { claimNamesOf } from '../members/claims.ts';
+import { memberPort, type LivePod } from '../members/live-pod.ts';
+import type { TimeLeft } from '../../webhook/admission/deadline.ts';
+import type { EtcdGuard } from './guard-resource.ts';
+import { volumes } from './guard-resource-schema.ts';
+
+/** An entry of `status.volumes`: what the pod that uses a volume last answered. */
+export type VolumeRecord = Readonly<z.output<typeof volumes.valueType>>;
+
+/** `status.volumes`, by the uid of the claim or the pod. */
+export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
+
+const withVolumes = z.object({ status: z.object({ volumes: z.record(z.string(), z.unknown()) }) });
+
+/** Reads `status.volumes` of an EtcdGuard, valid or not. Malformed entries are skipped; earlier versions wrote none. */
+export function parseVolumeRecords(guard: unknown): VolumeRecords {
+  const entries = Object.entries(withVolumes.safeParse(guard).data?.status.volumes ?? {});
+  return Object.fromEntries(
+    entries.flatMap(([uid, entry]) => {
+      const record = volumes.valueType.safeParse(entry).data;
+      return record === undefined ? [] : [[uid, record]];
+    }),
+  );
+}
+
+export function toDataRecord({ member, clusterId, raftIndex }: VolumeRecord): DataRecord {
+  return { member, clusterId, raftIndex: BigInt(raftIndex) };
+}
+
+/** Returns the record of the volume that holds the pod's data, or null. */
+export function findPodRecord(
+  records: VolumeRecords,
+  pod: LivePod,
+  port: number,
+): DataRecord | null {
+  const own = Object.entries(records).filter(([, record]) => record.pod === pod.name);
+  const entry = own.find(([uid, { claim }]) =>
+    claim === undefined ? uid === pod.uid : claimNamesOf(pod, port).includes(claim),
+  );
+  return entry === undefined ? null : toDataRecord(entry[1]);
+}
+
+/** A guard with its pods, and a reader that has cached their claims. */
+interface GuardWithPods {
+  readonly guard: EtcdGuard;
+  readonly live: readonly LivePod[];
+  readonly reads: ApiGetter;
+}
+
+/**
+ * Returns the records after a round. A pod's answer overwrites the records of its volumes. Any other record is kept
+ * until its volume is known to be deleted.
+ */
+export async function updateVolumeRecords(
+  records: VolumeRecords,
+  { guard: { namespace, spec }, live, reads }: GuardWithPods,
+  answers: ReadonlyMap<string, Answer>,
+  timeLeft: TimeLeft,
+): Promise<VolumeRecords> {
+  // Stand-in pods hold no etcd data.
+  if (spec.members.runOn === 'Nodes') return {};
+  const readClaim = (name: string) =>
+    reads.get(claimsIn(namespace), name, timeLeft()).catch(onApiError('unreadable'));
+  const kept = Object.entries(records).map(async ([uid, record]): Promise<VolumeRecords> => {
+    const volume = record.claim === undefined ? null : await readClaim(record.claim);
+    const exists =
+      volume === 'unreadable' ||
+      volume?.metadata.uid === uid ||
+      live.some((pod) => pod.uid === uid);
+    return exists ? { [uid]: record } : {};
+  });
+  const fresh = live.flatMap((pod): readonly Promise<VolumeRecords>[] => {
+    const answer = answers.get(pod.name);
+    if (answer?.kind !== 'status' || pod.uid === null) return [];
+    const { id: member, clusterId, raftIndex } = answer;
+    const record = { pod: pod.name, member, clusterId, raftIndex: String(raftIndex) };
+    const claims = claimNamesOf(pod, memberPort(spec, pod));
+    if (claims.length === 0) return [Promise.resolve({ [pod.uid]: record })];
+    return claims.map(async (claim) => {
+      const volume = await readClaim(claim);
+      if (volume === null || volume === 'unreadable') return {};
+      return { [volume.metadata.uid]: { ...record, claim } };
+    });
+  });
+  const parts = await Promise.all([...kept, ...fresh]);
+  return Object.fromEntries(parts.flatMap((part) => Object.entries(part)));
+}

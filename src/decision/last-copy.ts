@@ -1,0 +1,78 @@
+import type { Advice } from '../text/refusal.ts';
+import { leads, type ClusterView } from './cluster-view.ts';
+import type { Answer, DataRecord, Guard } from './situation.ts';
+import { suspendCommand } from './words/wording.ts';
+
+/** A volume that is about to be deleted. */
+export interface Volume {
+  /** The pods that keep data on it; they may be absent. */
+  readonly pods: readonly string[];
+  readonly recorded?: DataRecord | undefined;
+}
+
+/** Why a volume may hold the last good copy of some data, although a quorum of voters answers. */
+export interface LastCopyRisk {
+  readonly cause: string;
+  readonly next: (guard: Guard) => readonly Advice[];
+}
+
+/**
+ * Returns a risk if the voters that answer have another cluster id or a lower raft index than the volume had.
+ * Members that came back empty form a quorum under the old ids, so a quorum alone does not show that it has the data.
+ */
+export function findNewerData(
+  volume: Volume,
+  view: ClusterView,
+  answers: ReadonlyMap<string, Answer>,
+): LastCopyRisk | null {
+  if (view.leader.kind !== 'confirmed') return null;
+  const record = getLatestRecord(volume, view, answers);
+  if (record === undefined) return null;
+  if (record.clusterId !== view.clusterId) {
+    const cause = `its data is of cluster id ${record.clusterId}, and the members that answer have ${view.clusterId}`;
+    return { cause, next: adviseOnNewerData };
+  }
+  const indexes = [...answers].flatMap(([pod, answer]) => {
+    if (answer.kind !== 'status' || answer.clusterId !== view.clusterId) return [];
+    const isVoter = view.members.some(({ id, learner }) => id === answer.id && !learner);
+    return isVoter && !volume.pods.includes(pod) ? [answer.raftIndex] : [];
+  });
+  const highest = indexes.reduce((a, b) => (a > b ? a : b), 0n);
+  if (highest >= record.raftIndex) return null;
+  const cause = `its data had reached raft index ${record.raftIndex}, and the other voters only ${highest}`;
+  return { cause, next: adviseOnNewerData };
+}
+
+/**
+ * A live answer replaces the record. A member that follows the confirmed leader is not compared at all: its index may
+ * be ahead of the others' only because it answered a moment later.
+ */
+function getLatestRecord(
+  { pods, recorded }: Volume,
+  view: ClusterView,
+  answers: ReadonlyMap<string, Answer>,
+): Omit<DataRecord, 'member'> | undefined {
+  const answer = pods.map((pod) => answers.get(pod)).find((given) => given?.kind === 'status');
+  if (answer === undefined) return recorded;
+  return answer.clusterId === view.clusterId && leads(view, answer.leader) ? undefined : answer;
+}
+
+function adviseOnNewerData(guard: Guard): readonly Advice[] {
+  return [
+    ['if the others came back empty, keep this data and restore etcd from it'],
+    [
+      'if you restored etcd or created it anew on purpose, suspend its guard, retry, then resume it',
+      suspendCommand(guard),
+    ],
+  ];
+}
+
+/** The risk to every voter's data while a CORRUPT alarm names no member. */
+export const UNNAMED_CORRUPTION: LastCopyRisk = {
+  cause: 'etcd has a CORRUPT alarm that names no member, so the others may be the damaged ones',
+  next: () => [
+    ['find the member whose hash differs', 'etcdctl endpoint hashkv --cluster'],
+    ['remove it from etcd, after which its data may go', 'etcdctl member remove ID'],
+    ['once it is replaced, clear the alarm', 'etcdctl alarm disarm'],
+  ],
+};

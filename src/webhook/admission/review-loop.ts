@@ -1,0 +1,179 @@
+import { showsQuorum, type ClusterView } from '../../decision/cluster-view.ts';
+import { viewIn } from '../../decision/decide.ts';
+import type { Evidence, Obstacle } from '../../decision/situation.ts';
+import type { Ask, Prove } from '../../decision/verdict.ts';
+import { messageOf } from '../../text/error.ts';
+import { inTime, OutOfTimeError, passing, type Deadline } from './deadline.ts';
+import { guardExpecting } from './expected-voters.ts';
+import { faultOf, GuardSourceError, type GuardedCluster } from './guard-source.ts';
+import { ReviewRounds } from './review-rounds.ts';
+
+/** What a review reads from Kubernetes: one cluster for each guard of the object, and whatever else it needs. */
+export interface Reading {
+  readonly clusters: readonly GuardedCluster[];
+}
+
+/** A verdict, and the write to the ledger that has to succeed before it is returned. */
+export interface Conclusion<Result> {
+  readonly kind: 'conclude';
+  readonly result: Result;
+  readonly persist?: (cluster: GuardedCluster) => Promise<'secured' | 'conflict' | Obstacle>;
+}
+
+/** A step that only one kind of review has, such as a hand-off. It returns the situation to decide next. */
+export interface CustomStep<S> {
+  readonly kind: 'custom';
+  readonly run: (cluster: GuardedCluster) => Promise<S | 'reread'>;
+}
+
+/** The part of a review that depends on the kind of object: pod, claim or StatefulSet. */
+export interface ReviewKind<R extends Reading, S extends Evidence, Result> {
+  readonly dryRun: boolean;
+  /** If set, members that timed out are asked again after each new read. */
+  readonly asksAllAfterReread?: true;
+  /** Reads the guards with their ledgers, then their pods. Rejects with a GuardSourceError. */
+  read(): Promise<R>;
+  buildSituation(reading: R, evidence: Evidence): S;
+  /** May complete the situation before each decision. */
+  prepare?(situation: S, reading: R): Promise<S | 'reread'>;
+  decide(situation: S, reading: R): Ask | Prove | CustomStep<S> | Conclusion<Result>;
+  /** Called after each round, even one that was cut short. */
+  onAnswers?(situation: S): void;
+  /** True if the answers show that too little was read. */
+  needsReread?(situation: S, cluster: GuardedCluster, view: ClusterView): boolean;
+}
+
+const OUT_OF_TIME: Obstacle = { kind: 'OutOfTime' };
+
+/** The pause before a failed read is retried. */
+const RETRY_MS = 200;
+
+/**
+ * The loop that all reviews share: read the ledger and the pods, ask etcd as the decision requires, write the
+ * reservation, and start over if the ledger has changed meanwhile. It always ends by the deadline.
+ */
+export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
+  readonly #kind: ReviewKind<R, S, Result>;
+  readonly #deadline: Deadline;
+  #rounds: ReviewRounds;
+  #hasRecordedQuorum = false;
+
+  constructor(
+    kind: ReviewKind<R, S, Result>,
+    deadline: Deadline,
+    rounds = new ReviewRounds(deadline),
+  ) {
+    this.#kind = kind;
+    this.#deadline = deadline;
+    this.#rounds = rounds;
+  }
+
+  /** Rejects if the first read fails. If a later one fails, the last reading is decided with that obstacle. */
+  async run(): Promise<Result> {
+    let reading = await this.#kind.read();
+    let obstacle: Obstacle | null = null;
+    for (;;) {
+      const conclusion = await this.#attempt(reading, obstacle);
+      if (conclusion !== 'reread') return conclusion.result;
+      if (obstacle !== null) await passing(Math.min(RETRY_MS, this.#deadline.remainingMs()));
+      if (this.#kind.asksAllAfterReread) this.#rounds = new ReviewRounds(this.#deadline);
+      try {
+        reading = await this.#kind.read();
+        obstacle = null;
+      } catch (error) {
+        obstacle = toObstacle(error);
+      }
+    }
+  }
+
+  /** Decides on one reading, and takes the steps that the decision asks for until there is a verdict. */
+  async #attempt(reading: R, obstacle: Obstacle | null): Promise<Conclusion<Result> | 'reread'> {
+    const [cluster] = reading.clusters;
+    let next: S | 'reread' = this.#kind.buildSituation(reading, toEvidence(reading, obstacle));
+    while (next !== 'reread') {
+      const situation: S | 'reread' = (await this.#kind.prepare?.(next, reading)) ?? next;
+      if (situation === 'reread') break;
+      const step = this.#kind.decide(situation, reading);
+      if (step.kind === 'conclude') {
+        const outcome = (cluster && (await step.persist?.(cluster))) ?? 'secured';
+        if (outcome === 'secured') return step;
+        next = outcome === 'conflict' ? 'reread' : { ...situation, obstacle: outcome };
+      } else {
+        next = await this.#take(step, cluster, situation);
+      }
+    }
+    return 'reread';
+  }
+
+  async #take(
+    step: Ask | Prove | CustomStep<S>,
+    cluster: GuardedCluster | undefined,
+    situation: S,
+  ): Promise<S | 'reread'> {
+    const outOfTime = { ...situation, obstacle: OUT_OF_TIME };
+    if (cluster === undefined || this.#deadline.remainingMs() <= 0) return outOfTime;
+    if (step.kind === 'custom') return step.run(cluster);
+    if (step.kind === 'ask') return (await this.#ask(cluster, situation)) ?? outOfTime;
+    const proof = await this.#rounds.prove(cluster, step.pods);
+    return proof === null ? outOfTime : { ...situation, proof };
+  }
+
+  /** Asks all members. Returns null if the deadline cut the round short: that proves no member silent. */
+  async #ask(cluster: GuardedCluster, situation: S): Promise<S | 'reread' | null> {
+    const { asksAll } = this.#rounds;
+    const answers = await this.#rounds.ask(cluster);
+    if (answers === null) return null;
+    const answered = await this.#withExpectedVoters(cluster, {
+      ...situation,
+      answers,
+      proof: null,
+    });
+    this.#kind.onAnswers?.(answered);
+    const view = viewIn(answered);
+    if (view === null || this.#rounds.isCutShort) return null;
+    if (await this.#recordFirstQuorum(cluster, view)) return 'reread';
+    // A timeout from before the ledger was read says nothing about its entries.
+    if (asksAll && cluster.endReservations(answers, view)) return 'reread';
+    return this.#kind.needsReread?.(answered, cluster, view) === true ? 'reread' : answered;
+  }
+
+  async #withExpectedVoters(cluster: GuardedCluster, situation: S): Promise<S> {
+    const guard = await guardExpecting(cluster, viewIn(situation), this.#deadline.callMs());
+    return { ...situation, guards: situation.guards.with(0, guard) };
+  }
+
+  /**
+   * Records the first quorum ever seen of an etcd before deciding on it, so that no later review treats this etcd as
+   * never reached. A failed write is ignored. Returns true if the guard has changed and must be read again.
+   */
+  async #recordFirstQuorum({ recordQuorum }: GuardedCluster, view: ClusterView): Promise<boolean> {
+    if (recordQuorum === undefined || this.#kind.dryRun || !showsQuorum(view)) return false;
+    // An older CRD drops the field, which would make this loop forever.
+    if (this.#hasRecordedQuorum) return false;
+    const outcome = await inTime(this.#deadline, recordQuorum(), 'it was not written').catch(
+      () => null,
+    );
+    this.#hasRecordedQuorum = outcome === 'recorded';
+    return outcome !== null;
+  }
+}
+
+function toEvidence({ clusters }: Reading, obstacle: Obstacle | null): Evidence {
+  const [cluster] = clusters;
+  return {
+    guards: clusters.map(({ guard }) => guard),
+    pods: cluster?.pods ?? [],
+    reservations: cluster?.reservations ?? [],
+    answers: null,
+    proof: null,
+    obstacle: obstacle ?? (cluster === undefined ? null : faultOf(cluster)),
+  };
+}
+
+/** Turns the failure of a later read into an obstacle, since a verdict may not depend on that read. */
+function toObstacle(error: unknown): Obstacle {
+  if (error instanceof OutOfTimeError) return OUT_OF_TIME;
+  if (!(error instanceof GuardSourceError)) throw error;
+  // The error's own message is a whole denial, with advice.
+  return { kind: 'Unread', cause: messageOf(error.cause ?? error) };
+}
