@@ -1,11 +1,11 @@
 import { lastingContainers } from '../../pods/containers.ts';
 import { sourceOfFile, type KeySource } from '../../pods/mounted-file.ts';
 import { mountsIn } from '../../pods/volumes.ts';
-import { listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
+import { nonEmpty } from '../../text/json.ts';
 import type { Material } from './material.ts';
 import type { Member } from '../../cluster/members/member.ts';
 import { keyOf, missing, told, type Part } from './part.ts';
-import type { Container } from '../../objects/pod.ts';
+import type { Container, Pod } from '../../objects/pod.ts';
 
 /** etcd's superuser, and the guard's default user. */
 const ROOT = 'root';
@@ -18,7 +18,7 @@ const USER = /^(ETCD(?:CTL)?_(?:ROOT_)?)USER(NAME)?(_FILE)?$/;
  * backups.
  */
 export function authenticationOf({ object }: Member, material: Material): Part {
-  const variables = lastingContainers(recordOf(object['spec'])).flatMap((container) =>
+  const variables = lastingContainers(object.spec ?? {}).flatMap((container) =>
     variablesOf(container, object, material),
   );
   const password = variables.find(({ name }) => PASSWORD.test(name));
@@ -57,21 +57,18 @@ interface Variable {
   readonly secret: KeySource | null;
 }
 
-function variablesOf(container: Container, pod: Json, { secrets }: Material): readonly Variable[] {
-  const single = listOf(container['env']).map((entry): Variable => {
-    const { name, value, valueFrom } = recordOf(entry);
-    const reference = recordOf(recordOf(valueFrom)['secretKeyRef']);
-    const [called, text] = [stringOf(name), stringOf(value)];
-    const source = called.endsWith('_FILE')
-      ? sourceOfFile(text, mountsIn(container, pod))
-      : secretKey(stringOf(reference['name']), stringOf(reference['key']));
-    return { name: called, value: text, secret: source?.kind === 'Secret' ? source : null };
+function variablesOf(container: Container, pod: Pod, { secrets }: Material): readonly Variable[] {
+  const single = (container.env ?? []).map(({ name, value = '', valueFrom }): Variable => {
+    const reference = valueFrom?.secretKeyRef;
+    const source = name.endsWith('_FILE')
+      ? sourceOfFile(value, mountsIn(container, pod))
+      : secretKey(reference?.name ?? '', reference?.key ?? '');
+    return { name, value, secret: source?.kind === 'Secret' ? source : null };
   });
-  const whole = listOf(container['envFrom']).flatMap((entry) => {
-    const { secretRef, prefix } = recordOf(entry);
-    const secret = stringOf(recordOf(secretRef)['name']);
+  const whole = (container.envFrom ?? []).flatMap(({ secretRef, prefix = '' }) => {
+    const secret = secretRef?.name ?? '';
     return Object.keys(secrets?.get(secret) ?? {}).map((key): Variable => ({
-      name: `${stringOf(prefix)}${key}`,
+      name: `${prefix}${key}`,
       value: '',
       secret: secretKey(secret, key),
     }));

@@ -1,4 +1,3 @@
-import type { Json } from '../../text/json.ts';
 import {
   type LabelSelector,
   matchesLabels,
@@ -8,6 +7,7 @@ import { byName } from '../../text/by-name.ts';
 import type { ConfigMaps } from '../../cluster/members/etcd-settings.ts';
 import { labelsOf, memberIn, type Member } from '../../cluster/members/member.ts';
 import { initialHosts, peerHosts } from './peers.ts';
+import type { Pod } from '../../objects/pod.ts';
 
 export interface FoundCluster {
   /** Usually the name of the pods' owner. */
@@ -20,7 +20,7 @@ export interface FoundCluster {
 }
 
 /** Finds the etcd clusters among all pods of one namespace, sorted by name. */
-export function clustersIn(pods: readonly Json[], configMaps: ConfigMaps): readonly FoundCluster[] {
+export function clustersIn(pods: readonly Pod[], configMaps: ConfigMaps): readonly FoundCluster[] {
   const found = membersIn(pods, configMaps);
   // A finished pod remains for a while next to its replacement, with the same labels.
   const ended = found.filter(({ pod }) => pod.phase === 'Failed' || pod.phase === 'Succeeded');
@@ -39,7 +39,7 @@ export function clustersIn(pods: readonly Json[], configMaps: ConfigMaps): reado
 }
 
 /** Returns the etcd members among the pods. */
-export function membersIn(pods: readonly Json[], configMaps: ConfigMaps): readonly Member[] {
+export function membersIn(pods: readonly Pod[], configMaps: ConfigMaps): readonly Member[] {
   return pods.flatMap((pod) => memberIn(pod, configMaps) ?? []);
 }
 
@@ -197,6 +197,6 @@ function stableKeys(all: readonly Labels[]): readonly string[] {
   return [...keys].filter((key) => !CHANGING.test(key)).toSorted();
 }
 
-export function etcdNames(pods: readonly Json[]): readonly string[] {
+export function etcdNames(pods: readonly Pod[]): readonly string[] {
   return clustersIn(pods, new Map()).map(({ name }) => name);
 }

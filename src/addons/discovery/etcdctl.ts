@@ -1,14 +1,14 @@
 import { lastingContainers } from '../../pods/containers.ts';
 import { etcdOptionsOf } from '../../pods/etcd-options.ts';
-import { listOf, recordOf, stringOf, type Json } from '../../text/json.ts';
 import type { FileUser } from './material.ts';
+import type { Container, Pod } from '../../objects/pod.ts';
 
 /**
  * Finds the first container whose etcdctl connects over TLS, with its settings. Returns null if
  * there is none.
  */
-export function tlsOfEtcdctl(object: Json): FileUser | null {
-  const all = lastingContainers(recordOf(object['spec'])).map((container) => {
+export function tlsOfEtcdctl(object: Pod): FileUser | null {
+  const all = lastingContainers(object.spec ?? {}).map((container) => {
     const probing = { ...container, command: probesOf(container), args: [] };
     return { container, object, settings: etcdOptionsOf(probing, object, 'ETCDCTL') };
   });
@@ -24,9 +24,9 @@ function speaksTls({ settings: { text, isOn } }: FileUser): boolean {
 }
 
 /** Returns the command lines of the container's probes that run etcdctl, concatenated. */
-function probesOf(container: Json): readonly string[] {
-  return ['startupProbe', 'livenessProbe', 'readinessProbe']
-    .map((probe) => listOf(recordOf(recordOf(container[probe])['exec'])['command']).map(stringOf))
+function probesOf({ startupProbe, livenessProbe, readinessProbe }: Container): readonly string[] {
+  return [startupProbe, livenessProbe, readinessProbe]
+    .map((probe) => probe?.exec?.command ?? [])
     .filter((words) => words.some((word) => word.includes('etcdctl')))
     .flat();
 }

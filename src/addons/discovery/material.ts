@@ -4,8 +4,9 @@ import type { Member } from '../../cluster/members/member.ts';
 import type { ToldOptions } from '../../pods/etcd-options.ts';
 import { sourceOfFile, type KeySource } from '../../pods/mounted-file.ts';
 import { mountsIn } from '../../pods/volumes.ts';
-import { type Json, stringsOf } from '../../text/json.ts';
+import { stringsOf } from '../../text/json.ts';
 import type { Reads } from './reads.ts';
+import type { Pod } from '../../objects/pod.ts';
 
 export type Data = Readonly<Record<string, string>>;
 
@@ -23,7 +24,7 @@ export interface Material {
 const MOST_CONFIG_MAPS = 16;
 
 /** Reads the ConfigMaps that these pods mount or take variables from. Skips unreadable ones. */
-export async function readConfigMaps(reads: Reads, namespace: string, pods: readonly Json[]) {
+export async function readConfigMaps(reads: Reads, namespace: string, pods: readonly Pod[]) {
   const read = new Map<string, Data>();
   const names = pods.flatMap((pod) => configMapsOf(pod).slice(0, MOST_CONFIG_MAPS));
   for (const name of new Set(names)) {

@@ -1,4 +1,5 @@
-import { listOf, recordOf, stringOf, type Json } from '../../text/json.ts';
+import type { StatefulSet } from '../../objects/kinds.ts';
+import type { Pod } from '../../objects/pod.ts';
 
 /** A custom resource whose operator manages pods or their StatefulSet. */
 export interface Operated {
@@ -12,15 +13,12 @@ export interface Operated {
  * `statefulSet` is the pod's owner, if known. With the `OnDelete` strategy, the StatefulSet's own
  * controller deletes the pods.
  */
-export function operatedBy(pod: Json, statefulSet: Json | null): Operated | null {
-  const strategy = recordOf(recordOf(statefulSet?.['spec'])['updateStrategy']);
-  const object = strategy['type'] === 'OnDelete' ? statefulSet : pod;
-  const owner = listOf(recordOf(object?.['metadata'])['ownerReferences'])
-    .map(recordOf)
-    .find(({ controller }) => controller === true);
-  const [, group = ''] = /^(.*)\//.exec(stringOf(owner?.['apiVersion'])) ?? [];
+export function operatedBy(pod: Pod, statefulSet: StatefulSet | null): Operated | null {
+  const object = statefulSet?.spec?.updateStrategy?.type === 'OnDelete' ? statefulSet : pod;
+  const owner = object.metadata?.ownerReferences?.find(({ controller }) => controller === true);
+  const [, group = ''] = /^(.*)\//.exec(owner?.apiVersion ?? '') ?? [];
   if (owner === undefined || KUBERNETES.test(group)) return null;
-  return { owner: `${stringOf(owner['kind'])} ${stringOf(owner['name'])}`, group };
+  return { owner: `${owner.kind} ${owner.name}`, group };
 }
 
 /** Matches the API groups of Kubernetes' built-in workloads. */

@@ -1,5 +1,5 @@
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
-import { nonEmpty, recordOf } from '../../text/json.ts';
+import { nonEmpty } from '../../text/json.ts';
 import { startsEtcd, type Member } from '../../cluster/members/member.ts';
 
 /** A smaller cluster can't lose any member, so every drain of its nodes would be denied forever. */
@@ -7,9 +7,9 @@ export const ENOUGH_MEMBERS = 3;
 
 /** Returns the known host names and IPs at which peers reach this member, in lower case. */
 export function peerHosts({ pod, object, settings }: Member): readonly string[] {
-  const { hostname, subdomain } = recordOf(object['spec']);
+  const { hostname, subdomain } = object.spec ?? {};
   const domain = nonEmpty(subdomain);
-  const ip = nonEmpty(recordOf(object['status'])['podIP']);
+  const ip = nonEmpty(object.status?.podIP);
   return [
     ...(domain === null ? [] : [`${nonEmpty(hostname) ?? pod.name}.${domain}`]),
     ...(ip === null ? [] : [ip]),

@@ -1,5 +1,4 @@
 import type { Member } from '../../cluster/members/member.ts';
-import { listOf, recordOf } from '../../text/json.ts';
 import { authenticationOf } from './authentication.ts';
 import { CLIENT_PORT, clientUrl, speaksTls } from './client-url.ts';
 import type { FoundCluster } from './clusters.ts';
@@ -20,8 +19,8 @@ export interface Reached {
 
 /** True if Secrets must be read to derive the member's connection settings. */
 export function needsSecrets(member: Member): boolean {
-  const isFromSecret = listOf(member.container['envFrom']).some(
-    (entry) => recordOf(entry)['secretRef'] !== undefined,
+  const isFromSecret = (member.container.envFrom ?? []).some(
+    ({ secretRef }) => secretRef !== undefined,
   );
   return clientUrl(member) === null || speaksTls(member) || isFromSecret;
 }

@@ -2,7 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { Member } from '../../cluster/members/member.ts';
 import { filledFrom, type KeySource } from '../../pods/mounted-file.ts';
 import { mountsIn } from '../../pods/volumes.ts';
-import { nonEmpty, recordOf } from '../../text/json.ts';
+import { nonEmpty } from '../../text/json.ts';
 import { oneLine } from '../../text/plain.ts';
 import { subjectOf } from '../../webhook/server/certificate.ts';
 import {
@@ -156,11 +156,11 @@ function sourceOfCa(member: Member, own: KeySource | null, material: Material) {
  * undefined.
  */
 function otherName(certificate: X509Certificate, { pod, object }: Member): string | undefined {
-  const { hostname, subdomain } = recordOf(object['spec']);
+  const { hostname, subdomain } = object.spec ?? {};
   const name = `${nonEmpty(hostname) ?? pod.name}.${nonEmpty(subdomain) ?? ''}`;
   const service = `${name}.${pod.namespace}.svc`;
   const known = [name, `${name}.${pod.namespace}`, service, `${service}.cluster.local`];
-  const ip = nonEmpty(recordOf(object['status'])['podIP']);
+  const ip = nonEmpty(object.status?.podIP);
   if (known.some((one) => certificate.checkHost(one) !== undefined)) return undefined;
   if (ip !== null && certificate.checkIP(ip) !== undefined) return undefined;
   const names = certificate.subjectAltName?.match(/(?<=DNS:)[-.*\w]+/g);

@@ -4,7 +4,7 @@ import { operatedBy } from '../../../src/addons/discovery/operators.ts';
 import { Reads } from '../../../src/addons/discovery/reads.ts';
 
 function owned(apiVersion: string, kind: string) {
-  const reference = { apiVersion, kind, name: 'kv', controller: true };
+  const reference = { apiVersion, kind, name: 'kv', uid: 'u', controller: true };
   return { metadata: { ownerReferences: [reference] } };
 }
 

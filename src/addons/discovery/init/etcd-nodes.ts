@@ -56,7 +56,7 @@ function clientUrls({ node, member }: EtcdNode): readonly ClientUrl[] {
 
 /** Returns the node's address, formatted for a URL, or null if it is unknown. */
 function ownHost({ node, member }: EtcdNode): string | null {
-  const ofPod = nonEmpty(recordOf(member?.object['status'])['podIP']);
+  const ofPod = nonEmpty(member?.object.status?.podIP);
   const ofNode = node?.status?.addresses?.find(({ type }) => type === 'InternalIP');
   const ip = ofPod ?? nonEmpty(ofNode?.address);
   return ip === null ? null : inUrl(ip);
