@@ -292,7 +292,6 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
 
   itInFullRun(
     'protects 500 that it finds at its start, and answers each review meanwhile',
-    { timeout: 600_000 },
     async () => {
       await cluster.stopReplica();
       const slots = new Semaphore(8);
@@ -310,5 +309,6 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
         /^apiserver_flowcontrol_rejected_requests_total/m,
       );
     },
+    600_000,
   );
 });

@@ -1,4 +1,10 @@
-import { ApiError, orApiError, type ApiGetter, type ApiReader, type Stored } from '../../cluster/api/api.ts';
+import {
+  ApiError,
+  orApiError,
+  type ApiGetter,
+  type ApiReader,
+  type Stored,
+} from '../../cluster/api/api.ts';
 import { claimNamesOf, readFates } from '../../cluster/members/claims.ts';
 import { dataPlaceNow } from '../../cluster/members/data-fate.ts';
 import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';

@@ -18,7 +18,10 @@ export function podsOf(spec: string, options: PodsOptions = {}) {
   const { names = [0, 1, 2].map((ordinal) => `${called}-${ordinal}`), annotations = {} } = options;
   const peers = names.map((name) => `${name}=http://${name}.etcd:2380`).join(',');
   return names.map((name) => {
-    const ownerReferences = kind === '' ? [] : [{ kind, name: called, controller: true }];
+    const ownerReferences =
+      kind === ''
+        ? []
+        : [{ apiVersion: 'apps/v1', kind, name: called, uid: called, controller: true }];
     const own = kind === 'StatefulSet' && { 'statefulset.kubernetes.io/pod-name': name };
     const content: Json = parse(spec.replaceAll('{peers}', peers).replaceAll('{pod}', name));
     return {
