@@ -20,15 +20,15 @@ export interface Answered {
   readonly answers: ReadonlyMap<string, Answer>;
 }
 
-/** What the CRD has for it; null stands for what is not known. */
+/** Makes the optional fields of a CRD type required, with null for an unknown value. */
 type NullWhereUnknown<T> = {
   readonly [F in keyof T]-?: undefined extends T[F] ? Exclude<T[F], undefined> | null : T[F];
 };
 
-/** One row of `status.members` of an EtcdGuard: a member, or a pod that is no known member. */
+/** One entry of an EtcdGuard's `status.members`: a member, or a pod that matches no member. */
 export type ObservedMember = NullWhereUnknown<MemberStatus>;
 
-/** In their order. Programs may count on the first three where they have always stood. */
+/** The condition types in stored order. Clients may rely on the positions of the first three. */
 const CONDITIONS = [
   'Reachable',
   'Healthy',
@@ -45,7 +45,7 @@ interface ObservedCondition extends ConditionState {
   readonly lastTransitionTime: string;
 }
 
-/** What every look finds. */
+/** The status fields that every observation has a value for. */
 interface AlwaysKnown {
   readonly disruptionsAllowed: number;
   readonly members: readonly ObservedMember[];
@@ -53,14 +53,17 @@ interface AlwaysKnown {
   readonly lastCheckTime: string;
 }
 
-/** `status` of an EtcdGuard, as far as one look at the cluster can fill it in. */
+/** The `status` of an EtcdGuard, as far as one observation of the cluster determines it. */
 export type ClusterStatus = AlwaysKnown &
   NullWhereUnknown<Omit<EtcdGuard['status'], 'observedGeneration' | keyof AlwaysKnown>>;
 
-/** A status of this moment, or as it was recorded. */
+/** A freshly computed status or a stored one. */
 export type ShownStatus = Partial<ClusterStatus> | EtcdGuard['status'];
 
-/** What tables show of it, by title; `?` stands for what is not known. `leaderless`: members answer, and name none. */
+/**
+ * Returns the title and value of each status column, with `?` for an unknown value. `leaderless`
+ * means that members answer but report no leader.
+ */
 export function figuresOf(
   status: ShownStatus,
   leaderless: boolean,
@@ -74,34 +77,37 @@ export function figuresOf(
   return STATUS_COLUMNS.map(({ title, field }) => [title, `${shown[field] ?? '?'}`]);
 }
 
-/** `3/3`, or `?` while that is not known. */
+/** Formats healthy and total voters as `3/3`, with `?` for what is unknown. */
 export function healthOf({ voters, healthyVoters }: ShownStatus): string {
   if (voters === null || voters === undefined) return '?';
   return `${healthyVoters ?? '?'}/${voters}`;
 }
 
-/** A cluster that was asked, and whom. */
+/** The answers of a cluster, and the pods that were asked. */
 interface HeardCluster extends Answered {
   readonly pods: readonly Pick<PodFacts, 'name' | 'losing'>[];
-  /** As `kubectl get pods -l` takes it; absent: there is none. */
+  /** The guard's selector in `kubectl get -l` syntax, if it has one. */
   readonly selector?: string | null;
 }
 
-/** What there is to say of some guards only; null: nothing. */
+/** Conditions that apply only to some guards, and are null for the others. */
 interface Besides {
   readonly InForce: ConditionState | null;
   readonly Injects: ConditionState | null;
-  /** Whether a quorum of its etcd was ever seen. */
+  /** True if a quorum of the cluster has ever been seen. */
   readonly isSeen: boolean;
 }
 
-/** One that can't be asked, and why. */
+/** A cluster that could not be asked, and the reason. */
 interface UnaskedCluster {
   readonly fault: string;
   readonly pods?: HeardCluster['pods'];
 }
 
-/** What etcd's answers amount to, or that it could not be asked because of a fault; `now` is RFC 3339. */
+/**
+ * Builds the status from etcd's answers, or from the reason why it was not asked. `now` is RFC
+ * 3339.
+ */
 export function clusterStatus(
   seen: HeardCluster | UnaskedCluster,
   acceptance: Acceptance,
@@ -148,16 +154,16 @@ function conditionsOf(
   });
 }
 
-/** What of a condition tells since when it has been so. */
+/** The fields of a condition that tell since when it has had its status. */
 export type Since = Readonly<Record<'type' | 'status' | 'lastTransitionTime', string>>;
 
-/** The status with the time of the last change of each condition, as far as it was seen before. */
+/** Carries over `lastTransitionTime` for each condition whose status has not changed. */
 export function withTimes(status: ClusterStatus, before: readonly Since[]): ClusterStatus {
   const timed = status.conditions.map((condition) => {
     const times = before
       .filter((one) => one.type === condition.type && one.status === condition.status)
       .map(({ lastTransitionTime }) => lastTransitionTime);
-    // RFC 3339 with or without fractions of a second.
+    // Compare parsed times, because only some have fractional seconds.
     const [lastTransitionTime = ''] = [...times, condition.lastTransitionTime].sort(
       (a, b) => Date.parse(a) - Date.parse(b),
     );
@@ -167,8 +173,8 @@ export function withTimes(status: ClusterStatus, before: readonly Since[]): Clus
 }
 
 /**
- * Data that is about to be lost is worse than anything. What is not accepted may not be protected at all, nor what is
- * not in force; who does not answer can't be judged.
+ * Condition types, most severe first. Imminent data loss is the worst. A guard that is not accepted
+ * or not in force may protect nothing, and the health of an unreachable cluster is unknown.
  */
 const GRAVEST_FIRST: readonly ObservedCondition['type'][] = [
   'DataKept',
@@ -179,7 +185,7 @@ const GRAVEST_FIRST: readonly ObservedCondition['type'][] = [
   'Resilient',
   'Injects',
 ];
-/** The same of a guard whose etcd was never seen: it may be there only to inject. */
+/** The order for a guard that has never seen a quorum, which may exist only for injection. */
 const GRAVEST_OF_UNSEEN = GRAVEST_FIRST.toSpliced(3, 0, 'Injects');
 
 function gravest(all: readonly ObservedCondition[], isSeen: boolean): string | null {
@@ -209,7 +215,7 @@ function memberStatus(member: MemberView, isLeader: boolean): ObservedMember {
   const follows = member.learner ? 'Learner' : 'Follower';
   return {
     pod: member.pods[0] ?? null,
-    // One that has never started has none, and some API servers refuse an empty text for it.
+    // A member that never started has no name, and some API servers reject an empty string here.
     name: member.name || null,
     id: member.id,
     role: isLeader ? 'Leader' : follows,
@@ -218,7 +224,7 @@ function memberStatus(member: MemberView, isLeader: boolean): ObservedMember {
   };
 }
 
-/** A row of which nothing is known but, perhaps, names. */
+/** A `status.members` entry in which everything is unknown. */
 export const UNSEEN: ObservedMember = {
   pod: null,
   name: null,
@@ -271,7 +277,7 @@ function silences({ pods, answers }: HeardCluster): readonly string[] {
   });
 }
 
-/** What is wrong with what voters say of their leader. */
+/** The reason and message of the Healthy condition for each state of the leader. */
 const WRONG = {
   confirmed: null,
   leaderless: { reason: 'NoLeader', message: 'voters answer, but none reports a leader' },
@@ -298,7 +304,7 @@ function healthy(view: ClusterView): ConditionState {
   return isFalse(wrong?.reason ?? 'NotAllVotersHealthy', message);
 }
 
-/** Names members with a NOSPACE alarm, which stops writes, not the quorum: shown, never counted. */
+/** Describes NOSPACE alarms. They block writes but not the quorum, so they don't affect health. */
 function outOfSpace({ members, noSpace }: ClusterView): readonly string[] {
   return noSpace.map((id) => {
     const member = members.find((candidate) => candidate.id === id);

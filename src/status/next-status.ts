@@ -16,30 +16,30 @@ import { oneLine, shortLine } from '../text/plain.ts';
 import { isOld } from './intervals.ts';
 
 interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
-  /** What tells which reservations have ended; null: not known, and all stay. */
+  /** The guard and pods that show which reservations have ended. If null, all are kept. */
   readonly reading: Pick<LedgerReading, 'guard' | 'pods' | 'readAtMs'> | null;
   readonly status: ClusterStatus;
   /** Written along with the status. They never cause a write, since the raft index changes all the time. */
   readonly volumes: VolumeRecords;
-  /** Other words alone, for what is the same otherwise, are no reason to write now. */
+  /** If true, a change in condition messages alone does not cause a write. */
   readonly holdWords: boolean;
-  /** How old the time of the last look may get while nothing else changes. */
+  /** The maximum age of `lastCheckTime` while nothing else changes. */
   readonly renewAfterMs: number;
 }
 
 interface StatusWrite {
   readonly object: KubernetesObject;
-  /** Whether it says more than the time of the check. */
+  /** True if more than `lastCheckTime` has changed. */
   readonly news: boolean;
 }
 
-/** A lag that is shown stays until it is ten times as much or as little, and then from here on. */
+/** A stored lag is updated only if it changes tenfold and the larger value is at least this. */
 const NOTABLE_LAG = 1_000;
 
 /**
- * The object to be written, or null if it would say nothing new. Lag and ages differ every time and are
- * no reason to write; they are shown as they were at the last write. The time of the look is one only
- * when the last that was written is old.
+ * Returns the object to write, or null if nothing significant has changed. Lags and ages differ on
+ * every reconcile, so they keep their stored values. `lastCheckTime` causes a write only when the
+ * stored one needs renewing.
  */
 export function withStatus(seen: StatusUpdate): StatusWrite | null {
   const { object, recorded: before } = seen;
@@ -57,21 +57,21 @@ export function withStatus(seen: StatusUpdate): StatusWrite | null {
   return { object: { ...object, status }, news: !unchanged };
 }
 
-/** What is a reason to write if it differs. */
+/** Returns the part of a status whose changes cause a write. */
 function newsIn({ conditions = [], ...rest }: GuardStatus, { holdWords }: StatusUpdate): unknown {
   const said = conditions.map((one) => (holdWords ? { ...one, message: '' } : one));
-  // The first quorum brings news enough.
+  // `quorumSeenTime` can be ignored: the first quorum changes other fields too.
   return { ...rest, conditions: said, lastCheckTime: null, quorumSeenTime: null };
 }
 
-/** What only a newer version writes there; its replicas beside this one may rest on it. */
+/** Returns the status fields that only a newer version knows. Its replicas may rely on them. */
 function unknownIn({ status }: KubernetesObject): Json {
   return Object.fromEntries(Object.entries(recordOf(status)).filter(([field]) => !isShown(field)));
 }
 
 const LONGEST_MESSAGE = 1_024;
 
-/** Gives the status as it is stored, without what is not known. */
+/** Converts a status to its stored form, which omits unknown values. */
 function shownStatus({ object, status }: StatusUpdate): GuardStatus {
   const { generation: observedGeneration = 0 } = object.metadata;
   const conditions = status.conditions.map((condition) => ({
@@ -86,7 +86,7 @@ function shownStatus({ object, status }: StatusUpdate): GuardStatus {
   return shownIn({ status: JSON.parse(text) });
 }
 
-/** Takes over what differs without meaning anything. */
+/** Keeps the previous lags, transition times and messages where the change is insignificant. */
 function likeBefore(next: GuardStatus, before: GuardStatus): GuardStatus {
   return {
     ...next,
@@ -114,12 +114,12 @@ function likeCondition(next: Condition, all: readonly Condition[]): Condition {
   return { ...next, lastTransitionTime, ...(same && { message }) };
 }
 
-/** `is 1200 entries behind`, `its deletion was allowed 7 s ago`, `no answer within 2000 ms` */
+/** Masks the numbers in messages such as "is 1200 entries behind" or "no answer within 2000 ms". */
 function ageless({ message }: Condition): string {
   return message.replaceAll(/\d+(?= (s|ms|entries)\b)/g, '#');
 }
 
-/** The entries as they stand in the object, with what another version has added to them. */
+/** Returns the active ledger entries unparsed, which preserves fields added by other versions. */
 function keptEntries(entries: Json, { reading }: StatusUpdate): Json {
   if (reading === null) return entries;
   const active = activeReservations(reading.guard.ledger, reading.pods, reading.readAtMs);

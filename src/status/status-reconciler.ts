@@ -24,56 +24,59 @@ import { renewAfterMs, type Pace, SOON_MS, nextLookMs, quietMs } from './interva
 
 export interface ClusterFigures extends Omit<GuardRow, keyof GuardName> {
   readonly view: ClusterView;
-  /** As last known; null: they never were. */
+  /** The last known number of voters, or null if it was never known. */
   readonly voters: number | null;
 }
 
 interface ReconcilerContext extends FollowerContext {
   readonly reader: ClusterReader;
   readonly guards: WatchedGuards;
-  /** Name of the ValidatingWebhookConfiguration that says where the webhook is asked. */
+  /** The name of etcd-guard's ValidatingWebhookConfiguration. */
   readonly webhookConfiguration: string;
   readonly roleLabels: boolean;
-  /** Whether pods are given what specs name. */
+  /** True if the injection component is installed. */
   readonly injects: boolean;
   readonly followers: readonly LookFollower[];
   readonly onLooked: (guard: GuardName, looked: ClusterFigures) => void;
 }
 
-/** What is remembered of a guard between two looks. */
+/** The state kept for a guard between reconciles. */
 interface GuardState extends Pace {
-  /** The gist of what etcd said last. */
+  /** A summary of the last view of the cluster. */
   lastGist?: string;
-  /** How many of its pods the API server does not ask about. */
+  /** The number of its pods for which the API server does not call the webhook. */
   unasked: number;
-  /** The version that the last write gave it, once that is answered. */
+  /** Resolves to the resourceVersion from this replica's last write, or null if there is none. */
   ownVersion: Promise<string | null>;
   writtenAt: number;
 }
 
-/** Until this time the guard is checked every second. */
+/** An annotation with a time. Until then, the guard is reconciled every second. */
 const WATCH_UNTIL = 'etcd-guard.io/watch-until';
-/** The time between two writes that differ in words alone: a silent member has other words at each look. */
+/**
+ * The minimum time between writes that change only messages. An unreachable member's error may
+ * differ on every reconcile.
+ */
 const WORDS_MS = 30_000;
-/** The timeout of one look, all its reads together. */
+/** The timeout for all reads of one reconcile together. */
 const LOOK_MS = 10_000;
 const SWEEP_MS = 1_000;
-/** The longest time between two looks while a follower waits, unless many take turns. */
+/** The reconcile interval while a hook has pending work, unless the rate limit makes it longer. */
 const WAITING_MS = 3_000;
 
 /**
- * Reviews race for the version that a status write takes from them: at most one write a second, and
- * the first a little after the change, when the next reservation may have come as well.
+ * A status write makes concurrent reviews conflict. So write at most once a second, and wait
+ * briefly after a change, because another reservation may follow.
  */
 const TIMING: QueueTiming = { settleMs: 100, spacingMs: 1_000, concurrency: 8 };
 
-/** Writes what each guard's cluster looks like to its status, while this replica holds the Lease. */
+/** Keeps the status of every EtcdGuard up to date while this replica holds the Lease. */
 export class StatusReconciler {
   readonly #context: ReconcilerContext;
   readonly #queue = new WorkQueue((key) => this.#reconcile(key), TIMING);
   readonly #pods: PodWatches;
   readonly #namespaces: ProtectedNamespaces;
-  /** By key, of all guards while this replica keeps their status. */
+  /** The state of every guard, by key. Empty unless this replica holds the Lease. */
   readonly #states = new Map<string, GuardState>();
   #sweep: NodeJS.Timeout | undefined;
   #leading = false;
@@ -111,7 +114,10 @@ export class StatusReconciler {
     clearTimeout(this.#sweep);
   }
 
-  /** How many running pods of each protected namespace look like etcd and have no guard, or have one and don't. */
+  /**
+   * The number of unprotected pods in each protected namespace: running pods that look like etcd
+   * but have no guard, and guarded pods that don't look like etcd.
+   */
   get unguardedPods(): ReadonlyMap<string, number> {
     const counts = new Map(unguardedPods(this.#context.guards, this.#pods, this.#namespaces));
     for (const [key, { unasked: count }] of this.#states) {
@@ -121,18 +127,18 @@ export class StatusReconciler {
     return counts;
   }
 
-  /** Hears of every change of a guard, whichever replica keeps its status. */
+  /** Handles a change of a guard. Called on every replica; only the Lease holder acts. */
   guardChanged(guard: KnownGuard, before: KnownGuard | null): void {
     if (!this.#leading) return;
     const key = guardKey(guard);
     if (before?.generation !== guard.generation || before.uid !== guard.uid) {
       this.#specChanged(guard, before);
     } else if (before.established !== guard.established && !guard.autoMade) {
-      // From now on it takes precedence over auto-made guards, whose status says so.
+      // This guard now takes precedence over auto-made guards, whose status must say so.
       const autoMade = this.#context.guards.in(guard.namespace).filter((other) => other.autoMade);
       for (const other of autoMade) this.#changed(guardKey(other));
     }
-    // Our own write is no change, and its event may come before its answer.
+    // Ignore the event for our own write. It may arrive before the write's response.
     void this.#track(key).ownVersion.then(
       (own) => own === guard.resourceVersion || this.#changed(key),
     );
@@ -146,7 +152,7 @@ export class StatusReconciler {
     if (this.#leading) this.#specChanged(guard, null);
   }
 
-  /** Other pods may be guarded now, and the status of guards that select the same ones names this one. */
+  /** Updates the pod watches and queues overlapping guards, whose status names this one. */
   #specChanged(guard: KnownGuard, before: KnownGuard | null): void {
     this.#followPods(guard.namespace);
     const selectors = [guard, before].flatMap((one) => one?.selector ?? []);
@@ -158,13 +164,12 @@ export class StatusReconciler {
     this.#sweepLater();
   }
 
-  /** Hears what a review saw; a view that the last look did not give is a reason for another look. */
+  /** Queues a reconcile if a review saw the cluster differently than the last reconcile did. */
   reviewed(guard: Guard, view: ClusterView): void {
     const key = guardKey(guard);
     if (this.#states.get(key)?.lastGist !== gist(view)) this.#changed(key);
   }
 
-  /** Begins to remember a guard, unless it does already. */
   #track(key: string): GuardState {
     const state = this.#states.get(key) ?? {
       changedAt: -Infinity,
@@ -179,7 +184,7 @@ export class StatusReconciler {
 
   #changed(key: string): void {
     const state = this.#states.get(key);
-    // It is gone, or another replica keeps its status.
+    // The guard was deleted, or another replica holds the Lease.
     if (state === undefined) return;
     state.changedAt = performance.now();
     this.#queue.changed(key);
@@ -190,7 +195,7 @@ export class StatusReconciler {
     this.#pods.follow(namespace, selectors);
   }
 
-  /** Queues the guards of a namespace; null: of all. */
+  /** Queues the guards of a namespace, or all guards if the namespace is null. */
   #namespaceChanged(changed: string | null): void {
     if (!this.#leading) return;
     const { guards } = this.#context;
@@ -208,7 +213,9 @@ export class StatusReconciler {
     }
   }
 
-  /** Removes stray role labels, but not at once: guards that are applied anew are gone for a moment. */
+  /**
+   * Removes stale role labels after a delay, because a guard that is re-created is briefly absent.
+   */
   #sweepLater(): void {
     if (!this.#context.roleLabels) return;
     clearTimeout(this.#sweep);
@@ -219,12 +226,12 @@ export class StatusReconciler {
     this.#sweep.unref();
   }
 
-  /** Gives the milliseconds until the next look; never rejects. */
+  /** Reconciles one guard and returns the delay until its next reconcile. Never rejects. */
   async #reconcile(key: string): Promise<number> {
     const { reader, onFailed } = this.#context;
     const { namespace, name } = guardOf(key);
     const state = this.#track(key);
-    // What is not known yet must not be written as if all were well.
+    // Wait for the namespaces, or an unprotected guard would be reported as accepted.
     await this.#namespaces.settled();
     try {
       const object = await reader.reads.get(guardsIn(namespace), name, API_MS);
@@ -234,21 +241,21 @@ export class StatusReconciler {
       }
     } catch (error) {
       const failure = reportable(error, 'its status could not be kept');
-      // There was another write: what was seen rests on an older version, so everything is looked at anew.
+      // The guard was changed meanwhile, so the observation is outdated. Start again.
       if (failure.code === 'conflict') return SOON_MS;
       if (failure.code !== 'not-found') onFailed(key, failure);
     }
     return quietMs(this.#states.size);
   }
 
-  /** Reads the guard's pods, asks etcd, and writes what was found. */
+  /** Reads the guard's pods, asks etcd, and writes the result. */
   async #look(key: string, object: KubernetesObject, state: GuardState): Promise<void> {
     const { reader, guards, injects, onLooked } = this.#context;
     const read = await reader.resolve(object, timeLeft(LOOK_MS, API_MS));
     const { guard, fault } = read.cluster;
     const keepMs = this.#nextLookMs(object, state) < UNTIL_NEXT_LOOK_MS ? UNTIL_NEXT_LOOK_MS : 0;
     const answered = await askMembers(read.cluster, LOOK_MS, { keepMs });
-    // Who has heard that the guard is gone must not hear of it again.
+    // Stop if the guard was deleted meanwhile, or its metrics would be recreated.
     if (this.#states.get(key) !== state) return;
     const unprotected = this.#namespaces.unprotected(guard.namespace, read.reading?.live ?? []);
     const status = guardStatus(
@@ -268,7 +275,7 @@ export class StatusReconciler {
     return isWatched ? SOON_MS : nextLookMs(state, this.#states);
   }
 
-  /** Writes the status, unless it says nothing new. */
+  /** Writes the status, unless nothing significant has changed. */
   async #writeStatus(
     read: ResolvedGuard,
     status: ClusterStatus,
@@ -298,7 +305,7 @@ export class StatusReconciler {
     if (next.news) state.changedAt = state.writtenAt;
   }
 
-  /** Keeps the role labels, and whatever add-ons write by a look. */
+  /** Updates the role labels and runs the add-ons' hooks. */
   async #writeToPods(
     read: ResolvedGuard,
     { view, answers }: Answered,
@@ -308,7 +315,7 @@ export class StatusReconciler {
     if (roleLabels) await labelRoles(read, view, this.#context);
     const key = guardKey(read.cluster.guard);
     const waiting = await Promise.all(followers.map((one) => one.follow(key, read, answers)));
-    // Looks follow at the age of the last change, so this keeps them WAITING_MS apart.
+    // The next delay is the time since `changedAt`, so this caps it at `WAITING_MS`.
     if (waiting.includes(true))
       state.changedAt = Math.max(state.changedAt, performance.now() - WAITING_MS);
   }
@@ -330,7 +337,10 @@ function clusterFigures(
   };
 }
 
-/** What of a view shows at a glance: who leads, and who is healthy. */
+/**
+ * Summarises a view for comparison: the state of the member list, the leader and each member's
+ * health.
+ */
 function gist({ list, leader, members }: ClusterView): string {
   const health = members.map(({ id, health: now, learner }) => `${id} ${now} ${learner}`).sort();
   return JSON.stringify([list, leader, health]);

@@ -49,45 +49,48 @@ import type { Node } from '../../objects/kinds.ts';
 export interface ClusterReaderContext {
   readonly api: Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
   readonly connect: (settings: ConnectionSettings) => EtcdCluster;
-  /** Absent: this is no place where the node's own files are. */
+  /** Reads the node's certificate files. Absent if this process has no access to them. */
   readonly nodeFiles?: ReadNodeFiles | undefined;
-  /** Its right to a Secret then does not show that anybody meant it for an etcd. */
+  /**
+   * True if etcd-guard may read all Secrets. Access to one then doesn't show that it is meant for
+   * etcd.
+   */
   readonly readsAllSecrets?: boolean | undefined;
-  /** Wall clock, milliseconds since the epoch; replicas compare their times. */
+  /** Wall-clock time in milliseconds since the epoch, so that replicas can compare timestamps. */
   readonly nowMs: () => number;
-  /** Hears of every view that a round gave. */
+  /** Called with the view from every round. */
   readonly viewed: (guard: Guard, view: ClusterView) => void;
 }
 
-/** The longest wait for a Node, without which every decision can be made. */
+/** The timeout for reading a Node. It is short because no decision requires the Node. */
 const NODE_MS = 1_000;
 
-/** A guard, its pods and how to reach their members: read in this order. */
+/** A guard, and the pods and connection settings that were read after it. */
 export interface ClusterReading extends LedgerReading {
   readonly live: readonly LivePod[];
   readonly mayLackPods: boolean;
   readonly connection: Awaited<ReturnType<Connections['to']>>;
-  /** Where the data of those is that lose it with their pods, by pod. */
+  /** For each pod whose data would be lost with it, the reason, by pod name. */
   readonly losing: ReadonlyMap<string, string>;
-  /** The API, with the claims as they were read beside the pods. */
+  /** An API reader that reuses the claims already read with the pods. */
   readonly reads: ApiGetter;
 }
 
 const NOBODY: ReadTarget = { uid: '', name: '' };
 
-/** A guard as it stands, with no pod about to go. */
+/** A guard and its cluster, read without a target pod. */
 export interface ResolvedGuard extends NamedGuard {
-  /** Its status as last written. */
+  /** The stored status. */
   readonly recorded: EtcdGuard['status'];
-  /** Its `fault` says why it can't be asked. */
+  /** The cluster. If it can't be asked, its `fault` says why. */
   readonly cluster: GuardedCluster;
-  /** null: the guard is not valid, or its pods can't be read. */
+  /** Null if the guard is invalid or its pods can't be read. */
   readonly reading: ClusterReading | null;
 }
 
-/** Reads, live, what belongs to one guard, and writes its ledger. */
+/** Reads a guard's pods, claims and Secrets from the API server, and writes its ledger. */
 export class ClusterReader {
-  /** Whatever a review rests on is read through this. */
+  /** The reader for everything that a review depends on. */
   readonly reads: ApiReader;
   readonly #context: ClusterReaderContext;
   readonly #connections: Connections;
@@ -105,7 +108,7 @@ export class ClusterReader {
     this.#ledger = new ResourceLedger(context.api, context.nowMs, API_MS);
   }
 
-  /** The wall clock that entries of ledgers are written by. */
+  /** Returns the wall-clock time used for ledger entries. */
   nowMs(): number {
     return this.#context.nowMs();
   }
@@ -114,7 +117,10 @@ export class ClusterReader {
     this.#connections.close();
   }
 
-  /** Reads the pods and Secrets of a guard that was just read, and asks no etcd; never rejects because of what it finds. */
+  /**
+   * Reads the pods and Secrets of a freshly read guard, without asking etcd. An invalid guard or a
+   * failed read is reported in the result.
+   */
   async resolve(object: KubernetesObject, left: TimeLeft): Promise<ResolvedGuard> {
     const readAtMs = this.#context.nowMs();
     const { guard = null, fault = '' } = decodeGuard(object);
@@ -128,8 +134,9 @@ export class ClusterReader {
   }
 
   /**
-   * Reads a guard's pods, their claims and its Secrets; gives an ApiError if the pods can't be read. `target` is
-   * a pod that counts among them whether or not it is selected. Without `names` the pods are listed.
+   * Reads a guard's pods, their claims and its Secrets. Returns an ApiError if the pods can't be
+   * read. `target` is included even if the guard doesn't select it. Pods are listed if `names` is
+   * null.
    */
   async read(
     read: ReadGuard,
@@ -151,17 +158,17 @@ export class ClusterReader {
     );
     const live = target === null ? selected : withTarget(selected, target);
     const losing = await losingPods(live, read, claims, left);
-    // A pod that lost its labels may still go by the ledger's entry.
+    // Include unselected pods: one that lost its labels may still have a reservation.
     const pods = [...found, ...live];
     return { ...read, pods, live, losing, reads: claims, connection, mayLackPods: names !== null };
   }
 
-  /** Reads a Node; null: there is none, it is not ours to see, or it did not come in time. */
+  /** Reads a Node. Returns null if it does not exist or the read fails or times out. */
   async node(name: string, withinMs: number): Promise<Node | null> {
     return this.reads.get(NODES, name, Math.min(NODE_MS, withinMs)).catch(() => null);
   }
 
-  /** Makes of a reading what a review needs; without a target there is nothing that could be reserved. */
+  /** Builds the cluster that a review works with. Without a target, `reserve` rejects. */
   cluster(reading: ClusterReading, target: ReadTarget = NOBODY): GuardedCluster {
     const { guard, live, connection, readAtMs } = reading;
     const decided = decisionGuard(guard);
@@ -206,13 +213,13 @@ export class ClusterReader {
       ...(!guard.seen && { recordQuorum: () => this.#ledger.recordQuorum(reading) }),
       endReservations: (_answers, view) => {
         this.#context.viewed(decided, view);
-        // Entries end by what the API server shows of their pods, never by what etcd says.
+        // Only the state of its pod in the API server ends an entry, never etcd's answers.
         return false;
       },
     };
   }
 
-  /** Lists the pods that the guard selects; or reads those of these names, whatever their labels. */
+  /** Lists the pods that the guard selects or, given `names`, reads those regardless of labels. */
   async #podsOf(
     { namespace, spec }: EtcdGuard,
     names: ReadonlySet<string> | null,
@@ -226,7 +233,7 @@ export class ClusterReader {
     return objects.flatMap((object) => (object === null ? [] : (livePod(object) ?? [])));
   }
 
-  /** Names those of the pods whose nodes are cordoned; each node is read once. */
+  /** Returns the names of the pods on cordoned nodes. Each node is read once. */
   async #onCordonedNodes(pods: readonly LivePod[], withinMs: number): Promise<ReadonlySet<string>> {
     const byNode = Map.groupBy(pods, ({ nodeName }) => nodeName);
     const found = await Promise.all(
@@ -239,7 +246,7 @@ export class ClusterReader {
   }
 }
 
-/** Adds the target where the list lacks it: it may be gone already, or its labels may have changed. */
+/** Adds the target if it is missing, because it was deleted or its labels changed. */
 function withTarget(pods: readonly LivePod[], target: LivePod): readonly LivePod[] {
   const known = pods.some(({ name }) => name === target.name);
   return known ? pods : [...pods, target];
@@ -247,7 +254,9 @@ function withTarget(pods: readonly LivePod[], target: LivePod): readonly LivePod
 
 const DEFAULT_POLICY: Policy = policy.parse({});
 
-/** Stands where no connection can be made; a fault keeps it from being asked. */
+/**
+ * A placeholder for when no connection can be made. `fault` is then set, so no decision uses it.
+ */
 const UNREACHABLE: EtcdCluster = {
   ask: () => Promise.resolve(new Map()),
   prove: () => Promise.resolve(new Map()),
@@ -255,15 +264,17 @@ const UNREACHABLE: EtcdCluster = {
   close: () => undefined,
 };
 
-/** An EtcdGuard that may be unreadable. */
+/** An EtcdGuard object that may be invalid. */
 export interface NamedGuard {
   readonly object: KubernetesObject;
   readonly guard: EtcdGuard | null;
-  /** Why it can't be asked about; empty if it can. */
+  /** Why the guard can't be used. Empty if it can. */
   readonly fault: string;
 }
 
-/** A guard that is only named, so that whatever is asked of it is refused: one of several, or one that can't be read. */
+/**
+ * Builds a cluster without pods or a connection, for a guard that is invalid or overlaps another.
+ */
 export function unreadCluster({ object, guard, fault }: NamedGuard): GuardedCluster {
   const { namespace = '', name, uid } = object.metadata;
   return {
@@ -280,13 +291,13 @@ export function unreadCluster({ object, guard, fault }: NamedGuard): GuardedClus
   };
 }
 
-/** A guard whose pods can't be read, for that reason. */
+/** Builds the cluster of a guard whose pods could not be read. */
 export function withoutPods({ object, guard }: ReadGuard, error: ApiError): GuardedCluster {
   const fault = `its pods can't be read: ${error.message}`;
   return { ...unreadCluster({ object, guard, fault }), isTransient: isTransient(error) };
 }
 
-/** Who does not know the pods must not write: all entries would look ended. */
+/** Without the pod list, a write would drop every reservation. */
 function refuseToWrite(): Promise<never> {
   return Promise.reject(new GuardSourceError('its pods were not read'));
 }

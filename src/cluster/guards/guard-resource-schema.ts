@@ -4,11 +4,11 @@ import { address, isSatisfiableBy, objectName, policy, voters } from './schema.t
 import { condition, conditionReason, count, dateTime, selectorOfSome } from '../api/metav1.ts';
 
 /*
- * The same as deploy/webhook/10-crd.yaml, where the fields are described. `meta` gives the JSON
- * Schema of what a refinement checks here, so that the two can be compared whole.
+ * These schemas mirror deploy/webhook/10-crd.yaml, which describes the fields. `meta` states a
+ * refinement as JSON Schema, so that a test can compare the two in full.
  */
 
-/** A reference to a value: an object of the guard's namespace and a key of its data. */
+/** A reference to one key of a Secret or ConfigMap in the guard's namespace. */
 const keyOfObject = z.strictObject({
   name: objectName,
   key: z
@@ -26,7 +26,10 @@ const certificate = z
 const given = (...fields: readonly unknown[]): boolean =>
   fields.some((field) => field !== undefined);
 
-/** `spec.members.tls`: one Secret with the usual keys, or the terms of prometheus-operator's SafeTLSConfig. */
+/**
+ * `spec.members.tls`: one Secret with the usual keys, or the fields of prometheus-operator's
+ * SafeTLSConfig.
+ */
 const tls = z
   .strictObject({
     secretName: objectName.optional(),
@@ -68,7 +71,10 @@ const tls = z
     },
   );
 
-/** `spec.members.auth`: one Secret with the usual keys, or the terms of prometheus-operator's BasicAuth. */
+/**
+ * `spec.members.auth`: one Secret with the usual keys, or the fields of prometheus-operator's
+ * BasicAuth.
+ */
 const auth = z
   .strictObject({
     secretName: objectName.optional(),
@@ -101,7 +107,7 @@ const MAX_ADDRESSES = 1000;
 const members = z.strictObject({
   port: z.int().min(1).max(65_535).optional(),
   voters: voters.optional(),
-  // Without a default, which versions that don't know the field would say that they ignore.
+  // No default, or older versions would report the field as ignored.
   runOn: z.enum(['Pods', 'Nodes']).optional(),
   tls: tls.optional(),
   auth: auth.optional(),
@@ -122,7 +128,7 @@ const members = z.strictObject({
 
 const MAX_FILES = 16;
 
-/** Absolute, each part of it a name; neither the root nor with a colon, which container runtimes split at. */
+/** A clean absolute path other than `/`. It has no colon, which container runtimes split on. */
 const mountPath = z
   .string()
   .max(512)
@@ -153,11 +159,11 @@ const inject = z.strictObject({
   terminationGracePeriodSeconds: z.int().min(1).max(86_400).optional(),
 });
 
-/** `spec`; the port has no default, since it is looked for in each pod where the spec is silent. */
+/** `spec`. The port has no default, because it is detected from each pod if the spec omits it. */
 export const guardSpec = z.strictObject({
-  // One of everything would guard what is no etcd.
+  // An empty selector is rejected, because it would also guard pods that are not etcd.
   selector: selectorOfSome.superRefine(isSatisfiableBy('pod')),
-  // Without a default, which versions that don't know the field would say that they ignore.
+  // No default, or older versions would report the field as ignored.
   suspend: z.boolean().optional(),
   members: members.prefault({}),
   policy: policy.prefault({}),
@@ -178,17 +184,17 @@ const memberStatus = z.object({
   lag: count.optional(),
 });
 
-/** What `status` shows to people and programs; no decision rests on it. */
+/** The informational fields of `status`, for users and their tools. */
 export const shownStatus = z.object({
   observedGeneration: count.optional(),
-  // Of the gravest condition that is not True; absent while all is well.
+  // The reason of the most severe condition that is not True. Absent if all are True.
   reason: conditionReason.optional(),
   leader: z.string().optional(),
   voters: count.optional(),
-  // Absent where no more are expected than there are.
+  // Set only if it is greater than `voters`.
   expectedVoters: count.optional(),
   healthyVoters: count.optional(),
-  // `3/3`
+  // For example `3/3`.
   health: z
     .string()
     .regex(/^[0-9]+\/[0-9]+$/)
@@ -201,7 +207,7 @@ export const shownStatus = z.object({
   quorumSeenTime: dateTime.optional(),
 });
 
-/** What `kubectl get etcdguards`, `etcd-guard status` and the status page show of it, all in this order. */
+/** The columns of `kubectl get etcdguards`, `etcd-guard status` and the status page, in order. */
 export const STATUS_COLUMNS: readonly {
   readonly title: string;
   readonly field: Exclude<
@@ -220,10 +226,12 @@ export const STATUS_COLUMNS: readonly {
   },
 ];
 
-/** `status.disruptedPods`. A reason is any CamelCase word: another version may have written it. */
+/**
+ * `status.disruptedPods`. Any CamelCase reason is valid, since another version may have written it.
+ */
 export const ledger = z.record(
   z.string(),
-  // Loose: what a newer version has added to an entry is written back with it.
+  // A loose object, so that fields added by a newer version are written back.
   z.looseObject({
     pod: z.string(),
     time: dateTime,

@@ -9,15 +9,15 @@ import { untypedResource } from '../api/resources.ts';
 export const API_VERSION = 'etcd-guard.io/v1alpha1';
 const KIND = 'EtcdGuard';
 
-/** EtcdGuards of one namespace, or of all (null: for lists and watches only). */
+/** The EtcdGuards of one namespace, or of all if it is null (for lists and watches only). */
 export function guardsIn(namespace: string | null): Resource {
   return untypedResource(`/apis/${API_VERSION}`, 'etcdguards', namespace);
 }
 
-/** `spec`, defaults filled in, except for the port: absent, it is looked for in each pod. */
+/** `spec` with defaults applied. The port has none: if absent, it is detected from each pod. */
 export type GuardSpec = z.output<typeof guardSpec>;
 
-/** `status` to be written: by the holder of the Lease, all but `disruptedPods`. */
+/** `status`. The Lease holder writes it, except that reviews add to `disruptedPods`. */
 export type GuardStatus = z.output<typeof shownStatus> & { disruptedPods?: Ledger };
 
 /** `status.disruptedPods`, by pod uid. */
@@ -38,27 +38,29 @@ export interface EtcdGuard {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation: number;
-  /** It has a deletionTimestamp, and so guards nothing. */
+  /** True if the guard has a deletionTimestamp. It then protects nothing. */
   readonly terminating: boolean;
   readonly spec: GuardSpec;
   readonly ledger: Ledger;
-  /** A quorum of its etcd has been seen once. Earlier versions kept no time of that, but the number of voters. */
+  /**
+   * True if a quorum has ever been seen. Earlier versions recorded that only by storing `voters`.
+   */
   readonly seen: boolean;
-  /** As last written, for comparison; fields that another version wrote differently are left out. */
+  /** The stored status, without fields that another version wrote in a different format. */
   readonly status: z.output<typeof shownStatus>;
-  /** Paths in `spec` that only a newer version knows; nothing heeds them here. */
+  /** Paths in `spec` that only a newer version knows. This version ignores them. */
   readonly ignored: readonly string[];
 }
 
-/** A guard, or everything that is wrong with it. */
+/** A valid guard, or the list of its problems. */
 export type DecodedGuard = {
-  /** Which pods it means: one that can't be read still guards. null: not even this can be read. */
+  /** The selector, or null if it is invalid. An otherwise invalid guard still protects its pods. */
   readonly selector: LabelSelector | null;
 } & (
   | { readonly guard: EtcdGuard; readonly problems?: never; readonly fault?: never }
   | {
       readonly problems: readonly Fault[];
-      /** The first of them, in words for people. */
+      /** The first problem, as a message for users. */
       readonly fault: string;
       readonly guard?: never;
     }
@@ -79,17 +81,17 @@ const resource = z.object({
   status: z
     .object({
       disruptedPods: ledger.default({}),
-      // Whatever stands there: what was protected once must not be let go because of a broken time.
+      // Any value counts: an invalid time must not end the protection of a cluster.
       quorumSeenTime: z.unknown().optional(),
       voters: z.unknown().optional(),
     })
     .prefault({}),
 });
 
-/** What is read on its own where the rest can't be. */
+/** Parses only the selector, for guards whose other fields are invalid. */
 const selectorOnly = z.object({ spec: z.object({ selector: guardSpec.shape.selector }) });
 
-/** Decodes an EtcdGuard, without relying on the API server's checks; never throws, whatever the object is. */
+/** Parses an EtcdGuard without relying on the API server's validation. Never throws. */
 export function decodeGuard(object: unknown): DecodedGuard {
   return readGuard(object, []);
 }
@@ -124,8 +126,9 @@ function readGuard(content: unknown, ignored: readonly string[]): DecodedGuard {
 }
 
 /**
- * What the API server's pruning leaves only when the CRD is newer than this program is taken out: to
- * refuse everything would be a poor answer to that. Not in the selector, which would change its sense.
+ * True for an unknown field that can be ignored. Such fields survive pruning only if the CRD is
+ * newer than this program, which is no reason to deny everything. Unknown selector fields are not
+ * ignored, because that would change which pods are selected.
  */
 function isUnknownField(issue: z.core.$ZodIssue): issue is z.core.$ZodIssueUnrecognizedKeys {
   return issue.code === 'unrecognized_keys' && issue.path[1] !== 'selector';
@@ -151,19 +154,22 @@ function faultOf(content: unknown, [first]: readonly Fault[]): string {
   return `EtcdGuard ${stringOf(namespace)}/${stringOf(name)} is not valid: ${what}`;
 }
 
-/** A field of `status` that this version writes. */
+/** True if this version writes this field of `status`. */
 export function isShown(field: string): boolean {
   return (
     field === 'disruptedPods' || field === 'volumes' || Object.hasOwn(shownStatus.shape, field)
   );
 }
 
-/** `status` without `disruptedPods`. Another version may show other things, which are written anew. */
+/** Parses `status` without `disruptedPods`. Invalid fields are dropped, and later overwritten. */
 export function shownIn(content: unknown): EtcdGuard['status'] {
   return readableFields(shownStatus, recordOf(content)['status']);
 }
 
-/** What can be read of an object whose fields are all optional; another version may have written the rest. */
+/**
+ * Parses an object whose fields are all optional. Drops invalid fields, which another version may
+ * have written.
+ */
 export function readableFields<T>(schema: z.ZodType<T>, given: unknown): Partial<T> {
   const fields = recordOf(given);
   const whole = schema.safeParse(fields);
