@@ -1,10 +1,9 @@
 import { showsQuorum } from '../decision/cluster-view.ts';
 import { selectorText } from '../cluster/guards/label-selector.ts';
-import type { MemberStatus } from '../cluster/guards/guard-resource.ts';
+import { hasInjectSpec, type MemberStatus } from '../cluster/guards/guard-resource.ts';
 import { byName } from '../text/by-name.ts';
 import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import { type ConditionState, isFalse } from '../cluster/api/metav1.ts';
-import { recordOf } from '../text/json.ts';
 import { NOTHING_INJECTED } from '../webhook/admission/components.ts';
 import {
   clusterStatus,
@@ -111,6 +110,6 @@ function silent({ pod, name, id }: MemberStatus): ObservedMember {
  */
 function injectsNothing({ object, recorded, injects }: ReadEtcdGuard): ConditionState | null {
   const isInstalled = injects ?? !recorded.conditions?.some(({ type }) => type === 'Injects');
-  const { inject = null } = recordOf(object['spec']);
-  return inject === null || isInstalled ? null : isFalse('InjectionNotInstalled', NOTHING_INJECTED);
+  if (isInstalled || !hasInjectSpec(object)) return null;
+  return isFalse('InjectionNotInstalled', NOTHING_INJECTED);
 }

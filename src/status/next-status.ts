@@ -1,8 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { recordOf, type Json } from '../text/json.ts';
+import type { Json } from '../text/json.ts';
 import type { KubernetesObject } from '../cluster/api/api.ts';
 import { activeReservations, type LedgerReading } from '../cluster/guards/resource-ledger.ts';
 import {
+  getRawLedger,
+  getRawStatus,
   isShown,
   shownIn,
   type Condition,
@@ -44,7 +46,7 @@ const NOTABLE_LAG = 1_000;
 export function withStatus(seen: StatusUpdate): StatusWrite | null {
   const { object, recorded: before } = seen;
   const shown = likeBefore(shownStatus(seen), before);
-  const entries = recordOf(recordOf(object['status'])['disruptedPods']);
+  const entries = getRawLedger(object);
   const kept = keptEntries(entries, seen);
   const unchanged =
     isDeepStrictEqual(newsIn(before, seen), newsIn(shown, seen)) &&
@@ -65,8 +67,10 @@ function newsIn({ conditions = [], ...rest }: GuardStatus, { holdWords }: Status
 }
 
 /** Returns the status fields that only a newer version knows. Its replicas may rely on them. */
-function unknownIn({ status }: KubernetesObject): Json {
-  return Object.fromEntries(Object.entries(recordOf(status)).filter(([field]) => !isShown(field)));
+function unknownIn(object: KubernetesObject): Json {
+  return Object.fromEntries(
+    Object.entries(getRawStatus(object)).filter(([field]) => !isShown(field)),
+  );
 }
 
 const LONGEST_MESSAGE = 1_024;

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { recordOf, stringOf } from '../../text/json.ts';
+import { recordOf, stringOf, type Json } from '../../text/json.ts';
 import { faultsIn, type Fault } from './faults.ts';
 import type { LabelSelector } from './label-selector.ts';
-import type { Resource } from '../api/api.ts';
+import type { KubernetesObject, Resource } from '../api/api.ts';
 import { guardSpec, ledger, shownStatus } from './guard-resource-schema.ts';
 import { untypedResource } from '../api/resources.ts';
 
@@ -164,6 +164,21 @@ export function isShown(field: string): boolean {
 /** Parses `status` without `disruptedPods`. Invalid fields are dropped, and later overwritten. */
 export function shownIn(content: unknown): EtcdGuard['status'] {
   return readableFields(shownStatus, recordOf(content)['status']);
+}
+
+/** Returns `status` unparsed, so that a write preserves what other versions have stored there. */
+export function getRawStatus(object: KubernetesObject): Json {
+  return recordOf(object['status']);
+}
+
+/** Returns `status.disruptedPods` unparsed, for the same purpose as `getRawStatus`. */
+export function getRawLedger(object: KubernetesObject): Json {
+  return recordOf(getRawStatus(object)['disruptedPods']);
+}
+
+/** True if `spec.inject` is set, even if the guard is invalid. */
+export function hasInjectSpec(object: KubernetesObject): boolean {
+  return (recordOf(object['spec'])['inject'] ?? null) !== null;
 }
 
 /**

@@ -1,12 +1,13 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { OwnReservation, NewReservation } from '../../webhook/admission/guard-source.ts';
-import { recordOf, type Json } from '../../text/json.ts';
+import type { Json } from '../../text/json.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { REASONS, type Reason, type Reservation } from '../../decision/situation.ts';
 import { ApiError, isTransient, type KubernetesApi, type KubernetesObject } from '../api/api.ts';
 import {
   decodeGuard,
+  getRawStatus,
   guardsIn,
   type EtcdGuard,
   type Ledger,
@@ -164,7 +165,7 @@ export class ResourceLedger {
 
   /** Replaces the whole status, with the object's resourceVersion as the precondition. */
   async #put(object: KubernetesObject, changed: Json): Promise<'kept' | 'conflict'> {
-    const status = { ...recordOf(object['status']), ...changed };
+    const status = { ...getRawStatus(object), ...changed };
     const resource = guardsIn(object.metadata.namespace ?? null);
     try {
       const options = { subresource: 'status', withinMs: this.#withinMs } as const;
