@@ -26,7 +26,7 @@ export function clusterSnapshot(read: ReadEtcdGuard): GuardSnapshot {
     pods: (reading?.live ?? []).toSorted((a, b) => byName(a.name, b.name)),
     unprotected,
     accepted: acceptance(read),
-    statusOf: (answered, now) => guardStatus(read, answered, now),
+    buildStatus: (answered, now) => guardStatus(read, answered, now),
   };
 }
 

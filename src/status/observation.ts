@@ -31,7 +31,7 @@ export interface GuardSnapshot {
   readonly unprotected: Unprotected | null;
   readonly accepted: Acceptance;
   /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
-  readonly statusOf: (answered: Answered | null, now: string) => ClusterStatus;
+  readonly buildStatus: (answered: Answered | null, now: string) => ClusterStatus;
 }
 
 /** The verdict that deleting or evicting a pod would get. */
@@ -57,7 +57,7 @@ export interface PodVerdict extends BriefVerdict {
 }
 
 /** A guard and its cluster at one moment. The CLI and the status page are rendered from this. */
-export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'statusOf'> {
+export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'buildStatus'> {
   readonly guard: Guard;
   /** Why the cluster could not be asked, or null if it was asked. */
   readonly fault: string | null;
@@ -74,7 +74,7 @@ export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 's
  * waited for it.
  */
 export async function observe(snapshot: GuardSnapshot, judges: Judges): Promise<Observation> {
-  const { cluster, statusOf, pods: selected, ...rest } = snapshot;
+  const { cluster, buildStatus, pods: selected, ...rest } = snapshot;
   const [answered, pods] = await Promise.all([
     cluster.fault === undefined ? askMembers(cluster, judges.timeoutMs) : null,
     Promise.all(selected.map((pod) => verdictOn(pod, snapshot, judges))),
@@ -83,7 +83,7 @@ export async function observe(snapshot: GuardSnapshot, judges: Judges): Promise<
     ...rest,
     guard: cluster.guard,
     fault: cluster.fault ?? null,
-    status: statusOf(answered, new Date().toISOString()),
+    status: buildStatus(answered, new Date().toISOString()),
     view: answered?.view ?? null,
     answers: answered?.answers ?? new Map(),
     pods,

@@ -88,7 +88,7 @@ function fakeGuard({ guard, selector, pods }: LoadedGuard, etcd: EtcdCluster) {
       pods: pods.map(({ name }) => namedPod(namespace, name)),
       unprotected: null,
       accepted: accepted(pods.length),
-      statusOf(answered, now) {
+      buildStatus(answered, now) {
         const found = answered === null ? { fault: 'it was not asked' } : { ...answered, pods };
         return clusterStatus(found, accepted(pods.length), now);
       },

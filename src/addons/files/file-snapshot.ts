@@ -18,7 +18,7 @@ export function fileSnapshot(one: FileGuard): GuardSnapshot {
     // Namespace labels are unknown without an API server.
     unprotected: null,
     accepted: acceptance,
-    statusOf: (answered, now) =>
+    buildStatus: (answered, now) =>
       clusterStatus(answered === null ? { fault } : { ...answered, pods }, acceptance, now),
   };
 }
