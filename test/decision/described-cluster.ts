@@ -3,6 +3,7 @@ import { REASONS } from '../../src/decision/situation.ts';
 import type {
   Answer,
   DataPlace,
+  DataRecord,
   DownCause,
   ListedMember,
   PodFacts,
@@ -229,7 +230,15 @@ function podOf(words: Words, name: string): PodFacts {
     cordoned: words.lists('cordoned', name),
     ...(words.lists('pending', name) && { pending: true as const }),
     ...(words.lists('losing', name) && { losing: 'on its claim, which is being deleted' }),
+    ...(words.lists('ready', name) && { ready: true as const }),
+    ...(words.lists('recorded', name) && { recorded: buildRecord(words, name) }),
   };
+}
+
+/** Returns what `status.volumes` has for the volume of that pod. */
+function buildRecord(words: Words, pod: string): DataRecord {
+  const raftIndex = BigInt(words.of('recorded', pod) ?? '0');
+  return { member: idOf(pod), clusterId: words.text('recordedCluster') ?? CLUSTER, raftIndex };
 }
 
 function reservationsOf(words: Words, target: string): readonly Reservation[] {
@@ -300,6 +309,7 @@ function answerOf(words: Words, pod: string, { members, now }: Now): Answer {
     raftIndex: 100_000n,
     appliedIndex: 100_000n - lag,
     corrupt: tells ? words.names('corrupt').map(idOf) : [],
+    ...(words.has('corruptUnnamed') && { corruptUnnamed: true as const }),
     noSpace: words.names('noSpace').map(idOf),
   };
 }

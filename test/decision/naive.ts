@@ -1,6 +1,7 @@
 import type { MemberId } from '../../src/decision/member-id.ts';
 import type {
   Answer,
+  DataRecord,
   Guard,
   ListedMember,
   PodFacts,
@@ -393,6 +394,7 @@ function judge(w: World, id: Reading, alone: boolean): Core {
     withoutEtcdOrPhase(w.s, id) ??
     knownDown(w, id) ??
     nobodys(w.s, w.guard, w) ??
+    (isLastCopy(w, id) ? { kind: 'deny', reason: 'Unverifiable', member: id } : null) ??
     unclear(w, id) ??
     asMember(w, id, alone)
   );
@@ -412,12 +414,39 @@ function finishedForGood(w: World, id: Reading): Core | null {
 function knownDown(w: World, id: Reading): Core | null {
   const { down, data } = w.s.target;
   const { members, quorum } = afterwards(w, id);
-  const kept = data.kind === 'stays' || (w.leader !== null && members.length >= quorum);
+  const kept = data.kind === 'stays' || (w.leader !== null && members.length >= quorum && !isLastCopy(w, id));
   const evidence = w.guard.membersRunOnNodes
     ? ['NodeOutOfService']
     : ['NodeOutOfService', 'ContainersEnded'];
   const applies = evidence.includes(down ?? '') && targetIsSilent(w) && kept && !volumeGoes(w.s);
   return applies ? allow(w.s, 'KnownDown', id, 'ifPossible') : null;
+}
+
+/** The last good copy: data that would be lost with the pod, and that the others can't be shown to have. */
+function isLastCopy(w: World, id: Reading): boolean {
+  if (w.s.target.data.kind === 'stays' || w.leader === null) return false;
+  if (id !== null && votersOf(w.list ?? []).includes(id) && hasUnnamedAlarm(w)) return true;
+  return isAheadOfOthers(w, [w.s.target.name], targetPod(w.s).recorded);
+}
+
+export function hasUnnamedAlarm(w: World): boolean {
+  return w.heard.some(({ status }) => status.clusterId === w.clusterId && status.corruptUnnamed);
+}
+
+/** True unless some other voter has got as far as the volume of these pods, by their answer or else by its record. */
+export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: DataRecord): boolean {
+  const [live] = pods.flatMap((pod) => statusOf(w, pod) ?? []);
+  if (live?.clusterId === w.clusterId && live.leader === w.leader) return false;
+  const known = live ?? recorded;
+  if (known === undefined) return false;
+  return !w.heard.some(
+    ({ pod, status }) =>
+      !pods.includes(pod) &&
+      status.clusterId === w.clusterId &&
+      votersOf(w.list ?? []).includes(status.id) &&
+      known.clusterId === status.clusterId &&
+      known.raftIndex <= status.raftIndex,
+  );
 }
 
 /** No quorum of its etcd was ever seen, nor is one now; what passes by itself is no reason to rely on that. */
@@ -508,6 +537,7 @@ function mayHandOff(w: World, id: MemberId, alone: boolean): boolean {
     s.obstacle === null &&
     !staleOwn(s) &&
     !isCandidate(w, id) &&
+    !hasUnnamedAlarm(w) &&
     getsHandOff(s, w.guard)
   );
 }

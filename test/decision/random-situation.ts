@@ -26,6 +26,9 @@ interface PodSketch {
   readonly cordoned: boolean;
   readonly pending: boolean;
   readonly losing: boolean;
+  readonly ready: boolean;
+  readonly record: 'none' | 'older' | 'same' | 'newer' | 'otherCluster';
+  readonly corruptUnnamed: boolean;
   readonly reserved: boolean;
   readonly address: 'own' | 'next' | 'none';
   readonly hosts: 'own' | 'shared' | 'none';
@@ -61,6 +64,9 @@ const podSketch: fc.Arbitrary<PodSketch> = fc.record({
   cordoned: oneIn(6),
   pending: oneIn(8),
   losing: oneIn(25),
+  ready: oneIn(4),
+  record: weighted([4, 'none'], [4, 'older'], [2, 'same'], [1, 'newer'], [1, 'otherCluster']),
+  corruptUnnamed: oneIn(80),
   reserved: oneIn(25),
   address: weighted([10, 'own'], [1, 'next'], [2, 'none']),
   hosts: weighted([10, 'own'], [1, 'shared'], [2, 'none']),
@@ -280,7 +286,7 @@ function listed(sketch: SceneSketch, i: number, size: number): ListedMember {
 }
 
 function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
-  const { address, hosts, terminating, cordoned, pending, losing } = pod(sketch, i);
+  const { address, hosts, terminating, cordoned, pending, losing, ready, record } = pod(sketch, i);
   const next = (i + 1) % size;
   const own = address === 'own' ? i : next;
   return {
@@ -291,8 +297,18 @@ function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
     cordoned,
     ...(sketch.standIns && pending && { pending: true as const }),
     ...(losing && { losing: 'on claim data' }),
+    ...(ready && { ready: true as const }),
+    ...(record !== 'none' && { recorded: { member: idOf(i), ...RECORDS[record] } }),
   };
 }
+
+/** Records of a volume, compared with the index 100,000 of cluster c1 that most members answer with. */
+const RECORDS = {
+  older: { clusterId: 'c1', raftIndex: 40_000n },
+  same: { clusterId: 'c1', raftIndex: 100_000n },
+  newer: { clusterId: 'c1', raftIndex: 100_001n },
+  otherCluster: { clusterId: 'f00', raftIndex: 10n },
+};
 
 function reservationsOf(
   { sketch, members }: Numbered,
@@ -346,6 +362,7 @@ function answerOf({ sketch, members, leader }: Numbered, i: number): Answer {
     raftIndex: 100_000n - unreceived(one.lag),
     appliedIndex: 100_000n - BigInt(one.lag),
     corrupt: one.corrupt ? [idOf((i + 1) % members.length)] : [],
+    ...(one.corruptUnnamed && { corruptUnnamed: true as const }),
     noSpace: [],
   };
 }

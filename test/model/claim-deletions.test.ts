@@ -17,6 +17,7 @@ describe('two claims and a pod at the same moment', { timeout: 900_000 }, () => 
     ['a claim that was allowed to go is not written down', { reservesClaims: false }],
     ['a member whose claim is Terminating is relied on', { knowsTerminating: false }],
     ['only reviews of claims know of claims', { podsKnowClaims: false }],
+    ['a claim whose pod is absent is not judged', { judgesUnusedClaims: false }],
   ])('do so if %s', (_, change) => {
     const { counterexample } = explore(claimDeletions({ ...PROTOCOL, ...change }), LIMIT);
     expect(counterexample).not.toBeNull();

@@ -20,6 +20,8 @@ export interface Protocol {
   readonly podsKnowClaims: boolean;
   /** The claim of a member that answers stays. */
   readonly sparesAnswering: boolean;
+  /** A claim whose pod is absent is known by its record, and judged as a silent member's. */
+  readonly judgesUnusedClaims: boolean;
 }
 
 export const PROTOCOL: Protocol = {
@@ -29,6 +31,7 @@ export const PROTOCOL: Protocol = {
   knowsTerminating: true,
   podsKnowClaims: true,
   sparesAnswering: true,
+  judgesUnusedClaims: true,
 };
 
 type Voter = 0 | 1 | 2;
@@ -185,11 +188,14 @@ function judge(state: State, request: Request, { slot, protocol }: Place): Step<
   const { target, takes, fresh, doubts } = request;
   const label = `the ${takes} of ${target} is judged`;
   const member = state.members[target] ?? WELL;
-  const isInUse = takes === 'claim' && member.answers && protocol.sparesAnswering;
+  const isUnused = takes === 'claim' && member.pod === 'away';
+  if (isUnused && !protocol.judgesUnusedClaims) {
+    return { label, next: withRequest(state, slot, { ...request, stage: 'allowed', doubts: 0 }) };
+  }
   const left = VOTERS.filter(
     (voter) => voter !== target && (doubts & (1 << voter)) === 0 && state.members[voter]?.answers,
   );
-  if (isInUse || left.length < 2) return { label, next: withRequest(state, slot, 'over') };
+  if (isInUse(request, member, protocol) || left.length < 2) return { label, next: withRequest(state, slot, 'over') };
   if (!fresh && protocol.compareAndSwap) {
     const again = { ...request, stage: 'reads', doubts: 0 } as const;
     return { label, next: withRequest(state, slot, again) };
@@ -197,6 +203,10 @@ function judge(state: State, request: Request, { slot, protocol }: Place): Step<
   const allowed = withRequest(state, slot, { ...request, stage: 'allowed', doubts: 0 });
   if (takes === 'claim' && !protocol.reservesClaims) return { label, next: allowed };
   return { label, next: written(allowed, target, { ...member, entry: takes }) };
+}
+
+function isInUse({ takes }: Request, { answers, pod }: Member, protocol: Protocol): boolean {
+  return takes === 'claim' && answers && pod === 'there' && protocol.sparesAnswering;
 }
 
 function carriedOut(state: State, { target, takes }: Request, slot: number): Step<State> {

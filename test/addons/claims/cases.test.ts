@@ -11,12 +11,24 @@ const TABLE = /(^\| # \| reason \| .*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
 
 /** What becomes of the claim of a described pod, by the words of test/decision/dsl.ts; `going` is the claim's. */
 function outcomeOf(description: string): string {
-  const cluster = clusterOf(parse(description));
+  const parsed = parse(description);
+  const cluster = clusterOf(parsed);
   const { target, ...rest } = cluster.situation;
   const { namespace, name, breakGlass, terminating } = target;
   const claim = { namespace, name: `data-${name}`, breakGlass, terminating, pods: [name] };
   const noSignOfEtcd = target.noSignOfEtcd === true;
-  const asked = { ...rest, claim: { ...claim, empty: false, lost: false, noSignOfEtcd } };
+  const { recorded } = rest.pods.find((pod) => pod.name === name) ?? {};
+  const isUnused = parsed.words.has('unused');
+  const byRecord = {
+    ...(recorded && { recorded }),
+    ...(isUnused && { unused: true as const }),
+    ...(target.shutDown && { shutDown: true as const }),
+  };
+  const asked = {
+    ...rest,
+    pods: rest.pods.filter((pod) => !isUnused || pod.name !== name),
+    claim: { ...claim, ...byRecord, empty: false, lost: false, noSignOfEtcd },
+  };
   let { answers, proof }: Pick<ClaimSituation, 'answers' | 'proof'> = rest;
   const steps: string[] = [];
   for (;;) {

@@ -17,6 +17,8 @@ const claims = fc.record({
   empty: oneIn(40),
   lost: oneIn(40),
   shared: oneIn(20),
+  unused: oneIn(6),
+  shutDown: oneIn(10),
 });
 
 function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<infer T> ? T : never) {
@@ -25,6 +27,8 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
   const { namespace, name, breakGlass } = target;
   const { terminating, empty, lost } = claim;
   const users = [...new Set([name, ...others])];
+  const { recorded } = pods.find((pod) => pod.name === name) ?? {};
+  const isUnused = claim.unused && recorded !== undefined;
   return {
     ...rest,
     // Stand-ins have no data.
@@ -38,7 +42,10 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
       empty,
       lost,
       breakGlass,
-      pods: users,
+      pods: isUnused ? [name] : users,
+      ...(recorded && { recorded }),
+      ...(isUnused && { unused: true as const }),
+      ...(isUnused && claim.shutDown && { shutDown: true as const }),
       noSignOfEtcd: target.noSignOfEtcd === true,
     },
   } satisfies ClaimSituation;

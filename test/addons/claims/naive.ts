@@ -4,6 +4,8 @@ import type { Guard, ListedMember, Situation } from '../../../src/decision/situa
 import {
   claims,
   flaw,
+  hasUnnamedAlarm,
+  isAheadOfOthers,
   isSound,
   look,
   majority,
@@ -38,7 +40,7 @@ export function decideClaimNaively(s: ClaimSituation): Core {
 function withoutEtcd(s: ClaimSituation): Core | null {
   const { claim, guards } = s;
   if (claim.terminating || claim.lost) return may('AlreadyGoing');
-  if (claim.empty) return may('NotRunningHere');
+  if (claim.empty || claim.shutDown) return may('NotRunningHere');
   if (!guards.some(({ suspended }) => !suspended)) return may('Suspended');
   const early = withoutEtcdOrPhase(asPods(s, ''));
   if (early?.kind !== 'allow') return null;
@@ -47,10 +49,12 @@ function withoutEtcd(s: ClaimSituation): Core | null {
 
 function judge(s: ClaimSituation, w: World): Core {
   const seesQuorum = w.list !== null && w.leader !== null;
-  const early = seesQuorum ? null : unseen(s, w.guard);
+  const early = seesQuorum || w.leaderless ? null : unseen(s, w.guard);
   if (early !== null) return early;
+  const users = s.claim.unused ? [] : s.claim.pods;
+  if (seesQuorum && isAheadOfOthers(w, users, s.claim.recorded)) return mayNot('Unverifiable');
   const isForeign = w.heard.some(
-    ({ pod, status }) => s.claim.pods.includes(pod) && status.clusterId !== w.clusterId,
+    ({ pod, status }) => users.includes(pod) && status.clusterId !== w.clusterId,
   );
   if (!w.leaderless && (!seesQuorum || isForeign)) return mayNot('Unverifiable');
   if (w.list === null) return mayNot('QuorumLost');
@@ -59,16 +63,28 @@ function judge(s: ClaimSituation, w: World): Core {
 
 function judgeMembers(s: ClaimSituation, w: World, list: readonly ListedMember[]): Core {
   const voters = votersOf(list);
-  const ids = new Set(s.claim.pods.flatMap((pod) => readings({ ...w, s: asPods(s, pod) })));
+  const ids = new Set(listOwners(s, w));
   const own = list.map(({ id }) => id).filter((id) => ids.has(id));
   if (own.length === 0) return may('NotAMember');
   const losers = own.filter((id) => voters.includes(id));
   if (losers.length === 0) return may('Learner');
   if (w.leaderless) return mayNot('QuorumLost');
+  if (hasUnnamedAlarm(w)) return mayNot('Unverifiable');
   return judgeVoters(s, w, {
     losers,
     keepers: voters.filter((id) => keeps(w, id) && !own.includes(id)),
   });
+}
+
+/** A claim without a pod belongs to its recorded member, unless that member answers from another volume. */
+function listOwners(s: ClaimSituation, w: World): readonly (MemberId | null)[] {
+  const { unused, recorded, pods } = s.claim;
+  if (!unused) return pods.flatMap((pod) => readings({ ...w, s: asPods(s, pod) }));
+  return recorded && podsAnsweringAs(w, recorded.member).length === 0 ? [recorded.member] : [];
+}
+
+function isServing(s: ClaimSituation): boolean {
+  return !s.claim.unused && s.claim.pods.some((name) => s.pods.find((pod) => pod.name === name)?.ready);
 }
 
 /** No claim of its own goes. */
@@ -93,7 +109,7 @@ function judgeVoters(
     const mayDo = isOpen && after.members.length + after.laggards.length >= quorum;
     return mayDo ? { kind: 'prove', pods } : mayNot('QuorumAtRisk');
   }
-  if (losers.some((id) => id === w.leader || isSound(w, id))) return mayNot('DataInUse');
+  if (isServing(s) || losers.some((id) => id === w.leader || isSound(w, id))) return mayNot('DataInUse');
   if (isOpen) return { kind: 'prove', pods };
   const stands = s.obstacle === null && losers.every((id) => proofStands(w, id, after));
   return stands ? may('NothingToLose', !s.request.dryRun) : mayNot('Unverifiable');

@@ -23,6 +23,8 @@ let api: FakeKubernetes;
 let reader: ClusterReader;
 let anotherReplica: ClusterReader;
 let told: NewEvent[];
+/** The volumes that the watch of EtcdGuards shows. */
+let watchedVolumes: readonly string[];
 
 beforeEach(() => {
   etcd = new FakeEtcd(PODS);
@@ -37,6 +39,7 @@ beforeEach(() => {
   reader = new ClusterReader(context);
   anotherReplica = new ClusterReader(context);
   told = [];
+  watchedVolumes = [];
 });
 afterEach(() => {
   reader.close();
@@ -67,7 +70,7 @@ interface Answer {
 async function answerTo(claim: string | KubernetesObject, by = reader): Promise<Answer> {
   const { handle } = serveCluster({
     reader: by,
-    isRecordedVolume: () => false,
+    isRecordedVolume: (_namespace, uid) => watchedVolumes.includes(uid),
     metrics: new Metrics('test'),
     recordEvent: (one) => void told.push(one),
     log: createLogger('error', { write: () => undefined }),
@@ -330,13 +333,13 @@ it('one claim of all members is judged for all of them', async () => {
   expect(await isFor('shared')).toBe('QuorumAtRisk');
 });
 
-it('an EtcdGuard that is not valid may be that of its etcd', async () => {
+it('an invalid EtcdGuard keeps the claims of its own pods', async () => {
   const claim = claimObject('data-etcd-2');
   api.put({ ...claim, metadata: { ...claim.metadata, labels: { app: 'etcd' } } });
   api.put(guardObject({ spec: { policy: { quorum: 'Maybe' } } }));
   const { is, message } = await answerTo('data-etcd-2');
   expect(is).not.toBe('allowed');
-  expect(message).toContain('EtcdGuard etcd is not valid: ');
+  expect(message).toContain('EtcdGuard default/etcd is not valid: ');
 });
 
 it('who can’t find out whose it is lets claims go, but for those that are labelled or named as etcd’s', async () => {
@@ -347,4 +350,107 @@ it('who can’t find out whose it is lets claims go, but for those that are labe
   expect([is, warnings.length]).toEqual(['allowed', 1]);
   const labelled = { ...claim, metadata: { ...claim.metadata, labels: { app: 'etcd' } } };
   expect((await answerTo(api.put(labelled))).is).not.toBe('allowed');
+});
+
+it('a recorded claim stays while the API server fails, whatever its name', async () => {
+  api.fault = () => new ApiError('refused', 'answered 503');
+  watchedVolumes = ['uid-of-store-2'];
+  expect((await answerTo(api.put(claimObject('store-2')))).is).not.toBe('allowed');
+});
+
+it('an invalid EtcdGuard of other pods has no effect', async () => {
+    const selector = { matchLabels: { app: 'other' } };
+    const members = { addresses: { 'other-0': 'host:99999' } };
+    api.put(guardObject({ name: 'other', spec: { selector, members } }));
+    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    api.put(guardObject({ spec: { suspend: true } }));
+    expect(await isFor('data-etcd-2')).toBe('allowed');
+});
+
+describe('a claim may hold the data if the pod does not show where that is', () => {
+  const { containers: [container], ...spec } = claimingSpec('etcd-2');
+  const image = 'example.com/etcd-development/etcd:v3.5.16';
+  const scratch = { name: 'scratch', mountPath: '/scratch' };
+  const volumes = [...spec.volumes, { name: 'scratch', emptyDir: {} }];
+  const volumeMounts = [...(container?.volumeMounts ?? []), scratch];
+  const put = (...containers: readonly object[]) =>
+    api.put(podObject('etcd-2', { spec: { ...spec, volumes, containers } }));
+
+  it.each<[string, readonly object[]]>([
+    ['a data directory by envFrom', [{ ...container, image, args: [], envFrom: [{ configMapRef: { name: 'etcd' } }] }]],
+    ['a start script in a file', [{ ...container, image, args: [], command: ['/scripts/start.sh'] }]],
+    ['a WAL on an emptyDir', [{ ...container, volumeMounts, args: ['--data-dir=/data/etcd', '--wal-dir=/scratch/wal'] }]],
+    ['a sidecar that declares the client port', [{ name: 'proxy', ports: container?.ports }, { ...container, ports: [] }]],
+  ])('as with %s', async (_, containers) => {
+    put(...containers);
+    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    // Nor is its member relied on once the claim is being deleted.
+    api.put(claimObject('data-etcd-2', { terminating: true }));
+    expect(await isFor('data-etcd-1')).toBe('QuorumAtRisk');
+  });
+
+  it('but not if etcd is told a directory on another volume', async () => {
+    put({ ...container, volumeMounts, args: ['--data-dir=/scratch/etcd'] });
+    expect(await isFor('data-etcd-2')).toBe('allowed');
+  });
+});
+
+it('the claim of a Ready pod stays although its member is silent', async () => {
+  const status = { conditions: [{ type: 'Ready', status: 'True' }] };
+  api.put(podObject('etcd-2', { spec: claimingSpec('etcd-2'), status }));
+  etcd.stop('etcd-2');
+  expect(await answerTo('data-etcd-2')).toMatchObject({ is: 'DataInUse', message: expect.stringContaining('its pod is Ready') });
+});
+
+it('the first quorum is recorded by the review of a claim, too', async () => {
+  api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
+  expect(await isFor('data-etcd-2')).toBe('DataInUse');
+  for (const pod of PODS) etcd.stop(pod);
+  expect(await isFor('data-etcd-2')).toBe('Unverifiable');
+});
+
+describe('a claim with a record', () => {
+  /** The fake members are at raft index 1,000,000. */
+  function record(raftIndex: number): void {
+    const entry = { pod: 'etcd-2', claim: 'data-etcd-2', member: 'a3', clusterId: 'c1' };
+    const volumes = { 'uid-of-data-etcd-2': { ...entry, raftIndex: String(raftIndex) } };
+    api.put(guardObject({ status: { voters: 3, volumes } }));
+  }
+
+  beforeEach(() => etcd.stop('etcd-2'));
+
+  it('stays while the others are behind it, and the denial names suspend', async () => {
+    record(1_000_001);
+    const { is, message } = await answerTo('data-etcd-2');
+    expect(is).toBe('Unverifiable');
+    expect(message).toMatch(/last good copy.*"suspend":true/s);
+    record(1_000_000);
+    expect(await isFor('data-etcd-2')).toBe('allowed');
+  });
+
+  it('is judged without its pod until etcd no longer lists its member', async () => {
+    record(5);
+    api.remove('Pod', 'etcd-2');
+    api.put(setOf(2));
+    etcd.stop('etcd-1');
+    expect(await isFor('data-etcd-2')).toBe('QuorumLost');
+    etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
+    expect(await isFor('data-etcd-2', anotherReplica)).toBe('allowed');
+  });
+
+  it('is deleted with a warning at 0 replicas, but not while the other pods are only restarting', async () => {
+    record(5);
+    for (const pod of PODS) api.remove('Pod', pod);
+    api.put(setOf(1));
+    expect(await isFor('data-etcd-2')).toBe('Unverifiable');
+    api.put(setOf(0));
+    expect(await answerTo('data-etcd-2')).toMatchObject({ is: 'allowed', warnings: [expect.stringContaining('The data of etcd-2 goes with it')] });
+  });
+
+  it('is no longer guarded once its pod is not', async () => {
+    record(1_000_001);
+    api.put(podObject('etcd-2', { labels: { app: 'other' }, spec: claimingSpec('etcd-2') }));
+    api.put(setOf(2));
+    expect(await answerTo('data-etcd-2')).toMatchObject({ is: 'allowed', warnings: [] });
+  });
 });

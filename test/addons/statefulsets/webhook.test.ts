@@ -1,4 +1,4 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
@@ -271,4 +271,36 @@ it('an etcd that is shut down while its claims are being deleted loses its data,
     expect.stringMatching(/^The data of etcd-1, etcd-2 is lost with the pods, .* save a snapshot/),
   );
   expect(etcd.calls).toEqual([]);
+});
+
+describe('a scale-down that deletes claims', () => {
+  beforeEach(() => {
+    const persistentVolumeClaimRetentionPolicy = { whenScaled: 'Delete' };
+    const volumeClaimTemplates = [{ metadata: { name: 'data' } }];
+    api.put(setOf({ persistentVolumeClaimRetentionPolicy, volumeClaimTemplates }));
+  });
+
+  it('is judged although no pod runs, unless the guard has never seen a quorum', async () => {
+    for (const pod of PODS) {
+      etcd.stop(pod);
+      api.put(podObject(pod, { ip: null }));
+    }
+    expect(await answerTo(scaling(1))).toEqual(['allowed']);
+    api.put(guardObject({ status: { voters: 3 } }));
+    expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
+  });
+
+  it('is denied if a guard that has never seen a quorum finds a survivor without a leader', async () => {
+    api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
+    etcd.stop('etcd-0');
+    etcd.stop('etcd-1');
+    expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
+  });
+
+  it('is denied while the other voters are behind a volume that it deletes', async () => {
+    const record = { pod: 'etcd-2', member: 'a3', clusterId: 'c1', raftIndex: '1000001' };
+    api.put(guardObject({ status: { voters: 3, volumes: { 'uid-of-etcd-2': record } } }));
+    etcd.stop('etcd-2');
+    expect(await answerTo(scaling(2))).toEqual(['Unverifiable']);
+  });
 });

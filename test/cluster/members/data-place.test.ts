@@ -34,7 +34,7 @@ function place(containers: readonly Json[], more: Json = {}) {
 
 const STAYS = { kind: 'stays' };
 const ON_EMPTY_DIR = { kind: 'goes', where: 'on an emptyDir' };
-const ON_NOTHING = { kind: 'goes', where: 'in its container, on no volume' };
+const ON_NOTHING = { kind: 'goes', where: 'in its container, on no volume', inContainer: true };
 const PORT = { ports: [{ containerPort: 2379 }] };
 
 describe('the data of a pod', () => {
