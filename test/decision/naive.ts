@@ -414,7 +414,8 @@ function finishedForGood(w: World, id: Reading): Core | null {
 function knownDown(w: World, id: Reading): Core | null {
   const { down, data } = w.s.target;
   const { members, quorum } = afterwards(w, id);
-  const kept = data.kind === 'stays' || (w.leader !== null && members.length >= quorum && !isLastCopy(w, id));
+  const kept =
+    data.kind === 'stays' || (w.leader !== null && members.length >= quorum && !isLastCopy(w, id));
   const evidence = w.guard.membersRunOnNodes
     ? ['NodeOutOfService']
     : ['NodeOutOfService', 'ContainersEnded'];

@@ -67,6 +67,15 @@ describe('statusIn', () => {
   });
 
   it.each([
+    ['alarm:CORRUPT ', true],
+    ['memberID:0  alarm:CORRUPT', true],
+    ['memberID:255 alarm:CORRUPT ', undefined],
+    ['alarm:NOSPACE ', undefined],
+  ])('tells from %j whether a CORRUPT alarm names no member', (error, isUnnamed) => {
+    expect(statusIn({ ...STATUS, errors: [error] })?.corruptUnnamed).toBe(isUnnamed);
+  });
+
+  it.each([
     ['3.3.27', 9_007_199_254_740_993n],
     ['3.4.0', 0n],
     ['3.10.0', 0n],

@@ -195,7 +195,8 @@ function judge(state: State, request: Request, { slot, protocol }: Place): Step<
   const left = VOTERS.filter(
     (voter) => voter !== target && (doubts & (1 << voter)) === 0 && state.members[voter]?.answers,
   );
-  if (isInUse(request, member, protocol) || left.length < 2) return { label, next: withRequest(state, slot, 'over') };
+  if (isInUse(request, member, protocol) || left.length < 2)
+    return { label, next: withRequest(state, slot, 'over') };
   if (!fresh && protocol.compareAndSwap) {
     const again = { ...request, stage: 'reads', doubts: 0 } as const;
     return { label, next: withRequest(state, slot, again) };

@@ -284,6 +284,11 @@ describe('the status of a guard', () => {
         { ...member, pod: 'etcd-1', name: 'etcd-1', id: 'a2', role: 'Follower' },
         { ...member, pod: 'etcd-2', name: 'etcd-2', id: 'a3', role: 'Follower' },
       ],
+      volumes: {
+        'uid-of-etcd-0': { pod: 'etcd-0', member: 'a1', clusterId: 'c1', raftIndex: '1000000' },
+        'uid-of-etcd-1': { pod: 'etcd-1', member: 'a2', clusterId: 'c1', raftIndex: '1000000' },
+        'uid-of-etcd-2': { pod: 'etcd-2', member: 'a3', clusterId: 'c1', raftIndex: '1000000' },
+      },
       conditions: [
         {
           ...condition,

@@ -315,8 +315,8 @@ function whyUnproven(c: JudgedClaim): string {
   const { obstacle, proof } = c.situation;
   if (obstacle !== null) return obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
   if (proof === null) return '';
-  const voters = c.members.filter(({ learner }) => !learner);
-  const proofs = voters.map(({ id }) => proofOf(caseOf(c, id)));
+  // Learners too: one that is named leader after the reads has been promoted since it was listed.
+  const proofs = c.members.map(({ id }) => proofOf(caseOf(c, id)));
   return proofs.find(({ stands }) => !stands)?.why ?? '';
 }
 

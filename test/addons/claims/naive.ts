@@ -71,6 +71,7 @@ function judgeMembers(s: ClaimSituation, w: World, list: readonly ListedMember[]
   if (w.leaderless) return mayNot('QuorumLost');
   if (hasUnnamedAlarm(w)) return mayNot('Unverifiable');
   return judgeVoters(s, w, {
+    own,
     losers,
     keepers: voters.filter((id) => keeps(w, id) && !own.includes(id)),
   });
@@ -84,7 +85,9 @@ function listOwners(s: ClaimSituation, w: World): readonly (MemberId | null)[] {
 }
 
 function isServing(s: ClaimSituation): boolean {
-  return !s.claim.unused && s.claim.pods.some((name) => s.pods.find((pod) => pod.name === name)?.ready);
+  return (
+    !s.claim.unused && s.claim.pods.some((name) => s.pods.find((pod) => pod.name === name)?.ready)
+  );
 }
 
 /** No claim of its own goes. */
@@ -95,7 +98,7 @@ function keeps(w: World, id: MemberId): boolean {
 function judgeVoters(
   s: ClaimSituation,
   w: World,
-  { losers, keepers }: Readonly<Record<'losers' | 'keepers', readonly MemberId[]>>,
+  { own, losers, keepers }: Readonly<Record<'own' | 'losers' | 'keepers', readonly MemberId[]>>,
 ): Core {
   const quorum = majority(votersOf(w.list ?? []).length);
   const after = {
@@ -109,9 +112,10 @@ function judgeVoters(
     const mayDo = isOpen && after.members.length + after.laggards.length >= quorum;
     return mayDo ? { kind: 'prove', pods } : mayNot('QuorumAtRisk');
   }
-  if (isServing(s) || losers.some((id) => id === w.leader || isSound(w, id))) return mayNot('DataInUse');
+  if (isServing(s) || losers.some((id) => id === w.leader || isSound(w, id)))
+    return mayNot('DataInUse');
   if (isOpen) return { kind: 'prove', pods };
-  const stands = s.obstacle === null && losers.every((id) => proofStands(w, id, after));
+  const stands = s.obstacle === null && own.every((id) => proofStands(w, id, after));
   return stands ? may('NothingToLose', !s.request.dryRun) : mayNot('Unverifiable');
 }
 

@@ -359,16 +359,19 @@ it('a recorded claim stays while the API server fails, whatever its name', async
 });
 
 it('an invalid EtcdGuard of other pods has no effect', async () => {
-    const selector = { matchLabels: { app: 'other' } };
-    const members = { addresses: { 'other-0': 'host:99999' } };
-    api.put(guardObject({ name: 'other', spec: { selector, members } }));
-    expect(await isFor('data-etcd-2')).toBe('DataInUse');
-    api.put(guardObject({ spec: { suspend: true } }));
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+  const selector = { matchLabels: { app: 'other' } };
+  const members = { addresses: { 'other-0': 'host:99999' } };
+  api.put(guardObject({ name: 'other', spec: { selector, members } }));
+  expect(await isFor('data-etcd-2')).toBe('DataInUse');
+  api.put(guardObject({ spec: { suspend: true } }));
+  expect(await isFor('data-etcd-2')).toBe('allowed');
 });
 
 describe('a claim may hold the data if the pod does not show where that is', () => {
-  const { containers: [container], ...spec } = claimingSpec('etcd-2');
+  const {
+    containers: [container],
+    ...spec
+  } = claimingSpec('etcd-2');
   const image = 'example.com/etcd-development/etcd:v3.5.16';
   const scratch = { name: 'scratch', mountPath: '/scratch' };
   const volumes = [...spec.volumes, { name: 'scratch', emptyDir: {} }];
@@ -377,10 +380,25 @@ describe('a claim may hold the data if the pod does not show where that is', () 
     api.put(podObject('etcd-2', { spec: { ...spec, volumes, containers } }));
 
   it.each<[string, readonly object[]]>([
-    ['a data directory by envFrom', [{ ...container, image, args: [], envFrom: [{ configMapRef: { name: 'etcd' } }] }]],
-    ['a start script in a file', [{ ...container, image, args: [], command: ['/scripts/start.sh'] }]],
-    ['a WAL on an emptyDir', [{ ...container, volumeMounts, args: ['--data-dir=/data/etcd', '--wal-dir=/scratch/wal'] }]],
-    ['a sidecar that declares the client port', [{ name: 'proxy', ports: container?.ports }, { ...container, ports: [] }]],
+    [
+      'a data directory by envFrom',
+      [{ ...container, image, args: [], envFrom: [{ configMapRef: { name: 'etcd' } }] }],
+    ],
+    [
+      'a start script in a file',
+      [{ ...container, image, args: [], command: ['/scripts/start.sh'] }],
+    ],
+    [
+      'a WAL on an emptyDir',
+      [{ ...container, volumeMounts, args: ['--data-dir=/data/etcd', '--wal-dir=/scratch/wal'] }],
+    ],
+    [
+      'a sidecar that declares the client port',
+      [
+        { name: 'proxy', ports: container?.ports },
+        { ...container, ports: [] },
+      ],
+    ],
   ])('as with %s', async (_, containers) => {
     put(...containers);
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
@@ -399,7 +417,10 @@ it('the claim of a Ready pod stays although its member is silent', async () => {
   const status = { conditions: [{ type: 'Ready', status: 'True' }] };
   api.put(podObject('etcd-2', { spec: claimingSpec('etcd-2'), status }));
   etcd.stop('etcd-2');
-  expect(await answerTo('data-etcd-2')).toMatchObject({ is: 'DataInUse', message: expect.stringContaining('its pod is Ready') });
+  expect(await answerTo('data-etcd-2')).toMatchObject({
+    is: 'DataInUse',
+    message: expect.stringContaining('its pod is Ready'),
+  });
 });
 
 it('the first quorum is recorded by the review of a claim, too', async () => {
@@ -444,7 +465,10 @@ describe('a claim with a record', () => {
     api.put(setOf(1));
     expect(await isFor('data-etcd-2')).toBe('Unverifiable');
     api.put(setOf(0));
-    expect(await answerTo('data-etcd-2')).toMatchObject({ is: 'allowed', warnings: [expect.stringContaining('The data of etcd-2 goes with it')] });
+    expect(await answerTo('data-etcd-2')).toMatchObject({
+      is: 'allowed',
+      warnings: [expect.stringContaining('The data of etcd-2 goes with it')],
+    });
   });
 
   it('is no longer guarded once its pod is not', async () => {

@@ -2,10 +2,20 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/cluster/guards/kubernetes-source.ts';
-import { parseVolumeRecords, updateVolumeRecords, type VolumeRecords } from '../../../src/cluster/guards/volume-records.ts';
+import {
+  parseVolumeRecords,
+  updateVolumeRecords,
+  type VolumeRecords,
+} from '../../../src/cluster/guards/volume-records.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import { claimingSpec, claimObject, guardObject, nodeObject, podObject } from '../../fakes/kubernetes-objects.ts';
+import {
+  claimingSpec,
+  claimObject,
+  guardObject,
+  nodeObject,
+  podObject,
+} from '../../fakes/kubernetes-objects.ts';
 import { deletion } from '../../fakes/requests.ts';
 import { judge, outcome } from '../../webhook/admission/reviewing.ts';
 
@@ -22,9 +32,17 @@ beforeEach(() => {
   api = new FakeKubernetes(
     guardObject(),
     podObject('etcd-2'),
-    ...['etcd-0', 'etcd-1'].flatMap((pod) => [podObject(pod, { spec: claimingSpec(pod) }), claimObject(`data-${pod}`)]),
+    ...['etcd-0', 'etcd-1'].flatMap((pod) => [
+      podObject(pod, { spec: claimingSpec(pod) }),
+      claimObject(`data-${pod}`),
+    ]),
   );
-  reader = new ClusterReader({ api, connect: () => etcd, nowMs: () => Date.now(), viewed: () => undefined });
+  reader = new ClusterReader({
+    api,
+    connect: () => etcd,
+    nowMs: () => Date.now(),
+    viewed: () => undefined,
+  });
 });
 afterEach(() => reader.close());
 
@@ -47,7 +65,9 @@ describe('the records of volumes', () => {
 
   it('are overwritten by the next answer, even a lower one', async () => {
     const current = await renew();
-    const outdated = Object.entries(current).map(([uid, record]) => [uid, { ...record, raftIndex: '9999999' }] as const);
+    const outdated = Object.entries(current).map(
+      ([uid, record]) => [uid, { ...record, raftIndex: '9999999' }] as const,
+    );
     expect(await renew(Object.fromEntries(outdated))).toEqual(current);
   });
 
@@ -56,7 +76,8 @@ describe('the records of volumes', () => {
     etcd.stop('etcd-2');
     api.remove('Pod', 'etcd-1');
     expect(await renew(records)).toEqual(records);
-    api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('refused', 'answered 503') : null);
+    api.fault = ({ plural }) =>
+      plural === 'persistentvolumeclaims' ? new ApiError('refused', 'answered 503') : null;
     expect(await renew(records)).toEqual(records);
   });
 
@@ -88,11 +109,18 @@ describe('a pod that is down', () => {
   }
 
   async function review(restart = false): Promise<string> {
-    const request = { ...deletion('etcd-2'), pod: null, ...(restart && { restart: true as const }) };
+    const request = {
+      ...deletion('etcd-2'),
+      pod: null,
+      ...(restart && { restart: true as const }),
+    };
     return outcome(await judge(new KubernetesSource(reader), request));
   }
 
-  const ON_EMPTY_DIR = [{ volumeMounts: [{ name: 'data', mountPath: '/data' }] }, [{ name: 'data', emptyDir: {} }]] as const;
+  const ON_EMPTY_DIR = [
+    { volumeMounts: [{ name: 'data', mountPath: '/data' }] },
+    [{ name: 'data', emptyDir: {} }],
+  ] as const;
 
   it('keeps its emptyDir while the others are behind its record', async () => {
     putDownPod(...ON_EMPTY_DIR);
