@@ -2,12 +2,12 @@ import type { Caller, Guard, Operation, Policy } from './situation.ts';
 
 const GROUP = 'group:';
 
-/** Whether an entry of a policy, a user's name or `group:NAME`, means this caller. */
+/** True if a policy entry (a user name or `group:NAME`) matches the caller. */
 function means(entry: string, { name, groups }: Caller): boolean {
   return entry.startsWith(GROUP) ? groups.includes(entry.slice(GROUP.length)) : entry === name;
 }
 
-/** Whether each of these guards names the caller in `policy.exempt`. */
+/** True if every guard lists the caller in `policy.exempt`. */
 export function isExempt(caller: Caller, guards: readonly Guard[]): boolean {
   return guards.every(({ policy: { exempt = [] } }) =>
     exempt.some((entry) => means(entry, caller)),
@@ -17,32 +17,34 @@ export function isExempt(caller: Caller, guards: readonly Guard[]): boolean {
 const SERVICE_ACCOUNTS = 'system:serviceaccount:kube-system:';
 
 /**
- * Those of Kubernetes that delete one pod to have another instead, elsewhere or of a newer version. They would ask for
- * the same pod again and again, or never again, so that a refused leader stays in their way for good.
+ * The Kubernetes controllers that delete a pod in order to replace it, on another node or with a
+ * newer version. They either retry the same pod forever or never retry, so denying the leader's
+ * deletion would block them permanently.
  *
- * Not among them are those that come back and want what no successor helps: the garbage collector and the namespace
- * controller delete all members, one after the other; the pod garbage collector takes pods whose node is gone, and a
- * leader that still answers there must not be started a second time. Deployments, CronJobs and the TTL of Jobs delete
- * no pods themselves.
+ * Controllers for which a hand-off does not help are left out. The garbage collector and the
+ * namespace controller delete all members, one after another. The pod garbage collector deletes
+ * pods whose node no longer exists, and a leader that still answers there must not be started a
+ * second time. The Deployment, CronJob and Job TTL controllers don't delete pods themselves.
  */
 export const CONTROLLERS: ReadonlySet<string> = new Set([
-  // Of rollouts and fewer replicas.
+  // Rollouts and scale-downs.
   `${SERVICE_ACCOUNTS}statefulset-controller`,
   `${SERVICE_ACCOUNTS}replicaset-controller`,
   `${SERVICE_ACCOUNTS}replication-controller`,
   `${SERVICE_ACCOUNTS}daemon-set-controller`,
   `${SERVICE_ACCOUNTS}job-controller`,
-  // Of taints (NoExecute) on nodes: five tries within 50 ms, then none until taints or tolerations change.
+  // NoExecute node taints. It tries five times within 50 ms, then not again until taints or
+  // tolerations change.
   `${SERVICE_ACCOUNTS}node-controller`,
-  // Of taints on devices.
+  // Device taints.
   `${SERVICE_ACCOUNTS}device-taint-eviction-controller`,
-  // Makes room for a pod of higher priority.
+  // Preemption by a pod of higher priority.
   'system:kube-scheduler',
   // kube-controller-manager without --use-service-account-credentials
   'system:kube-controller-manager',
 ]);
 
-/** Whether the policy gives this caller a hand-off rather than a refusal. */
+/** True if the policy gives this caller a hand-off instead of a denial. */
 export function getsHandOff(policy: Policy, operation: Operation, caller: Caller): boolean {
   if (policy.leader === 'HandOff') return true;
   return policy.handOff.some((entry) => {

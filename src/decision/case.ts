@@ -9,84 +9,95 @@ import { findNewerData, UNNAMED_CORRUPTION, type LastCopyRisk } from './last-cop
 import type { MemberId } from './member-id.ts';
 import type { Answer, Guard, Reservation, Situation } from './situation.ts';
 
-/** A situation together with all that is derived from it, for one reading of which member the pod is. */
+/**
+ * The input of a rule: a situation and the values derived from it, for one of the pod's candidate
+ * members.
+ */
 export interface Case {
   readonly situation: Situation;
-  /** The one guard that selects the pod; null if none or several do. */
+  /** The guard that selects the pod, or null if there is not exactly one. */
   readonly guard: Guard | null;
-  /** null: etcd has not been asked. */
+  /** Null if etcd has not been queried. */
   readonly view: ClusterView | null;
-  /** The pod's own answer; null: etcd has not been asked. */
+  /** The target's answer, or null if etcd has not been queried. */
   readonly answer: Answer | null;
-  /** The member that the pod is taken to be; null: none, or not known. */
+  /** The member that the pod is assumed to be, or null if it is not a member or that is unknown. */
   readonly member: MemberView | null;
   readonly memberId: MemberId | null;
-  /** All members that it could be. */
+  /** All members that the pod could be. */
   readonly readings: readonly (MemberId | null)[];
-  /** Healthy voters without the target. */
+  /** The healthy voters other than the target. */
   readonly remainingHealthyVoters: readonly MemberView[];
-  /** Voters without the target that would be healthy if they did not lag. */
+  /** The voters other than the target that are unhealthy only because they lag. */
   readonly laggards: readonly MemberView[];
-  /** The target's own reservation, if it was allowed to go before. */
+  /** The target's reservation, if its deletion was allowed earlier. */
   readonly own: Reservation | null;
 }
 
-/** How long a repeated request goes through under the reservation that the first one made. */
+/** How long a repeated request can reuse the reservation that the first request made. */
 const OWN_RESERVATION_MS = 60_000;
 
-/** Whether the target was allowed to go longer ago than that, and is still there. */
+/** True if the target's reservation is too old to reuse. */
 export function isOverdue({ own }: Case): boolean {
   return own !== null && own.ageMs > OWN_RESERVATION_MS;
 }
 
-/** The pod answers, but with the id of another cluster. */
+/** True if the target answers with the id of another cluster. */
 export function answersForAnotherCluster({ view, answer }: Case): boolean {
   return (
     answer?.kind === 'status' && view?.clusterId !== null && answer.clusterId !== view?.clusterId
   );
 }
 
-/** Its member is the one that a quorum of voters names. */
+/** True if a quorum of voters names the target as leader. */
 export function isConfirmedLeader({ view, memberId }: Case): boolean {
   return leads(view, memberId);
 }
 
 /**
- * Its guard has never seen a quorum of its etcd, nor does it now. That nobody else has seen one meanwhile is told by
- * the ledger alone, which is swapped only as it was read. So the guard counts as one that has where the ledger, time, or
- * something else is missing only for now.
+ * True if the guard has never seen a quorum of its cluster and does not see one now.
+ *
+ * Only the compare-and-swap on the ledger can confirm that no other review has seen a quorum in the
+ * meantime. The result is therefore false after a transient obstacle, such as a timeout or an
+ * unavailable ledger.
  */
 export function isNeverSeen({ guard, view, situation: { obstacle } }: Case): boolean {
   if (guard?.neverSeen !== true || (view !== null && showsQuorum(view))) return false;
   return obstacle === null || obstacle.kind === 'Misconfigured';
 }
 
-/** How many healthy voters have to be left. */
+/** Returns how many healthy voters must remain without the target. */
 export function neededWithout({ member, view }: Case): number {
   return view === null ? 0 : votersToKeep(view, member);
 }
 
-/** Fewer healthy voters than needed would be left. */
+/** True if fewer healthy voters than required would remain. */
 export function hasTooFewVoters(c: Case): boolean {
   return c.remainingHealthyVoters.length < neededWithout(c);
 }
 
-/** Etcd would go on without it, but too few of the expected voters would be left. */
+/** True if etcd would keep its quorum without the target, but not a quorum of the expected voters. */
 export function isBelowExpectedQuorum(c: Case): boolean {
   return hasTooFewVoters(c) && c.remainingHealthyVoters.length >= (c.view?.quorum ?? 0);
 }
 
-/** Its volume should have outlived the pod, and whoever lets it go relies on that; but the claim goes as well, or may. */
+/**
+ * True if the target's data is on a volume that should outlive the pod, but whose claim will or may
+ * be deleted too.
+ */
 export function losesVolume({ situation: { target } }: Pick<Case, 'situation'>): boolean {
   return target.data.kind !== 'stays' && target.data.byClaim === true;
 }
 
-/** By policy a quorum may be lost for a while; never data that the others may not have. */
+/**
+ * True if the policy accepts a temporary loss of quorum. That never applies if the target's volume
+ * would be lost, because the other members may not have its data.
+ */
 export function acceptsDowntime(c: Pick<Case, 'guard' | 'situation'>): boolean {
   return c.guard?.policy.quorum === 'Warn' && !losesVolume(c);
 }
 
-/** Its member is the confirmed leader of a cluster that has no other voter. */
+/** True if the target is the confirmed leader and the only voter. */
 export function isOnlyVoter(c: Case): boolean {
   return isConfirmedLeader(c) && c.view?.voters === 1;
 }

@@ -10,43 +10,43 @@ import type {
   StatusAnswer,
 } from './situation.ts';
 
-/** Healthy counts towards the quorum; the others never do. */
+/** A member's health. Only `Healthy` members count towards the quorum. */
 export type Health = 'Healthy' | 'Unhealthy' | 'Unknown';
 
-/** One listed member as the guard sees it. */
+/** The observed state of one member in the member list. */
 export interface MemberView {
   readonly id: MemberId;
   readonly name: string;
   readonly learner: boolean;
   readonly peerUrls: readonly string[];
-  /** Pods that answer as it, then those that match it; usually one. */
+  /** The pods that answer as this member, followed by silent pods that match it. Usually one. */
   readonly pods: readonly string[];
   readonly health: Health;
-  /** Why it is not healthy, in a few words; empty if it is. */
+  /** A short explanation if the member is not healthy; otherwise empty. */
   readonly why: string;
-  /** Entries behind the highest raft index that any voter gave; null while it does not answer. */
+  /** Entries behind the highest raft index that any voter reported, or null if the member did not answer. */
   readonly lag: bigint | null;
-  /** It would be healthy if it did not lag. */
+  /** True if lag is the only reason why the member is not healthy. */
   readonly onlyLags: boolean;
-  /** Why its pod is about to go, in a few words; null: it is not. */
+  /** A short explanation if the member's pod is terminating or reserved; otherwise null. */
   readonly leavingBecause: string | null;
-  /** Where its data is, if that is lost with its pod, whatever ends that; null: it is not, as far as is known. */
+  /** Where the member's data is, if it is known to be lost when the pod is next deleted; otherwise null. */
   readonly losing: string | null;
   readonly namesItselfLeader: boolean;
 }
 
-/** Its pod's name where one is known, else its own; one that has never started has only an id. */
+/** Returns the member's pod name if known, else its member name, else (if it never started) its id. */
 export function memberName({ pods, name, id }: Pick<MemberView, 'pods' | 'name' | 'id'>): string {
   return pods[0] ?? (name || id);
 }
 
-/** Who leads, as far as that is known. */
+/** What is known about the cluster's leader. */
 export type LeaderView =
   | { readonly kind: 'confirmed'; readonly id: MemberId }
   | { readonly kind: 'leaderless' }
   | { readonly kind: 'unclear' };
 
-/** Whether this member is the one that a quorum of voters names leader. */
+/** True if a quorum of voters names this member as leader. */
 export function leads(
   view: Pick<ClusterView, 'leader'> | null | undefined,
   id: MemberId | null,
@@ -54,74 +54,82 @@ export function leads(
   return view?.leader.kind === 'confirmed' && view.leader.id === id;
 }
 
-/** The member list that a quorum of its own voters gives, or why there is none. */
+/**
+ * Whether exactly one member list (`agreed`), none, or several are reported by a quorum of their
+ * own voters.
+ */
 export type ListView = 'agreed' | 'none' | 'several';
 
-/** An etcd cluster as its members' answers show it. */
+/** The state of an etcd cluster, derived from its members' answers. */
 export interface ClusterView {
   readonly list: ListView;
   readonly clusterId: string | null;
   readonly leader: LeaderView;
-  /** Highest term in any answer of a voter, for display; null while none answers. */
+  /** The highest term that any voter reported, or null if none answered. For display only. */
   readonly term: bigint | null;
   readonly members: readonly MemberView[];
   readonly voters: number;
   readonly quorum: number;
-  /** More than `voters` if the cluster has lost some, as by `member remove`. */
+  /** Greater than `voters` if the cluster has lost voters, for example through `member remove`. */
   readonly expectedVoters: number;
   readonly healthyVoters: number;
-  /** Members with a NOSPACE alarm: writes are refused, the quorum stands. */
+  /** Members with a NOSPACE alarm. The alarm blocks writes but does not affect the quorum. */
   readonly noSpace: readonly MemberId[];
   /** Set if a CORRUPT alarm names no member: any member's data may be the damaged copy. */
   readonly corruptUnnamed?: true;
-  /** Which members a pod may be; empty without an agreed list. */
+  /** Returns the members that the pod could be (null for a non-member). Empty without an agreed list. */
   readingsOf(pod: string): readonly (MemberId | null)[];
 }
 
 /**
- * How many voters must agree: more than half of all voters in the member list, the one that is
- * about to go included, because a deleted pod stays a voter.
+ * Returns the quorum size: more than half of the voters in the member list. The target is included,
+ * because a member remains a voter after its pod is deleted.
  */
 export function quorumOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
-/** A quorum of voters gives one member list, and names one of them leader. */
+/** True if a quorum of voters agrees on the member list and on the leader. */
 export function showsQuorum({ list, leader }: ClusterView): boolean {
   return list === 'agreed' && leader.kind === 'confirmed';
 }
 
 /**
- * Whether pods that were not read could add nothing: the target answers as a listed member, and so do all others. A
- * silent pod is not enough, as it may be taken for the member of one that was not read.
+ * True if the target answers as a listed member and all other members answer too, so pods that were
+ * not read can't change the view. A silent pod is not enough, because it could be mistaken for the
+ * member of an unread pod.
  */
 export function allMembersAnswer({ members }: ClusterView, target: Answer | undefined): boolean {
   const isListed = target?.kind === 'status' && members.some(({ id }) => id === target.id);
   return isListed && members.every(({ lag }) => lag !== null);
 }
 
-/** Healthy voters beyond the quorum of those expected; none while no leader is confirmed. */
+/**
+ * Returns the number of healthy voters above the quorum of expected voters, or 0 without a
+ * confirmed leader.
+ */
 export function disruptionsAllowed(view: ClusterView): number {
   if (view.leader.kind !== 'confirmed') return 0;
   return Math.max(0, view.healthyVoters - quorumOf(view.expectedVoters));
 }
 
 /**
- * How many healthy voters have to stay when this member goes: a quorum of those expected. For one that is not
- * healthy etcd's own quorum is enough, or a cluster that has lost voters could not be repaired.
+ * Returns how many healthy voters must remain when this member's pod is deleted. For a healthy
+ * member, that is a quorum of the expected voters. Otherwise etcd's actual quorum is enough, so
+ * that a cluster that has lost voters can still be repaired.
  */
 export function votersToKeep(view: ClusterView, leaving: MemberView | null): number {
   return leaving?.health === 'Healthy' ? quorumOf(view.expectedVoters) : view.quorum;
 }
 
-/** A cluster as it was read: its guard, pods and ledger. */
+/** A cluster's state in Kubernetes: its guard, pods and reservations. */
 export interface ReadCluster {
   readonly guard: Guard;
   readonly pods: readonly PodFacts[];
   readonly reservations: readonly Reservation[];
 }
 
-/** What a pod's member answered. */
+/** A Status answer and the pod that it came from. */
 interface PodStatus extends StatusAnswer {
   readonly pod: string;
 }
@@ -132,7 +140,7 @@ interface AgreedList {
   readonly members: readonly ListedMember[];
 }
 
-/** Makes the view; pure. `proof` is null until members are asked for it. */
+/** Builds the cluster view without any I/O. `proof` is null until a proof has been requested. */
 export function viewOf(
   cluster: ReadCluster,
   answers: ReadonlyMap<string, Answer>,
@@ -148,7 +156,7 @@ export function viewOf(
   return viewOfList(only, statuses, { ...cluster, answers, proof });
 }
 
-/** Ids and learner flags, in one comparable string. */
+/** Returns the list's ids and learner flags as one comparable string. */
 function listKey(list: readonly ListedMember[]): string {
   return list
     .map((member) => `${member.id}${member.learner ? '+' : ''}`)
@@ -156,7 +164,7 @@ function listKey(list: readonly ListedMember[]): string {
     .join(',');
 }
 
-/** Every list that at least a quorum of its own voters give with the same cluster id. */
+/** Returns every member list that a quorum of its own voters reports with the same cluster id. */
 function agreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] {
   const given = statuses.flatMap(({ id, clusterId, list }) =>
     list === null ? [] : [{ giver: id, clusterId, key: listKey(list), members: list }],
@@ -172,8 +180,9 @@ function agreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] {
 }
 
 /**
- * Without a list nothing can be allowed, but "no leader" is still worth telling apart: after a lost
- * quorum it is only ever heard from a minority of survivors, so it must not depend on a quorum.
+ * Builds the view for a cluster without an agreed member list. It still detects a missing leader,
+ * and needs no quorum for that: after a quorum loss, only a minority of members is left to report
+ * it.
  */
 function viewWithoutList(list: 'none' | 'several', statuses: readonly PodStatus[]): ClusterView {
   const voters = statuses.filter(
@@ -235,7 +244,7 @@ function viewOfList(
   };
 }
 
-/** Finds the leader that a quorum of voters confirms, whether or not the one that they name answers. */
+/** Returns the leader that a quorum of voters names, whether or not the leader itself answers. */
 function leaderOf(fromVoters: readonly PodStatus[], voterIds: ReadonlySet<MemberId>): LeaderView {
   if (namesNobody(fromVoters)) return { kind: 'leaderless' };
   const named = [...voterIds].map((voter) =>
@@ -248,7 +257,7 @@ function leaderOf(fromVoters: readonly PodStatus[], voterIds: ReadonlySet<Member
   return { kind: 'unclear' };
 }
 
-/** Gives the leader that one member names; null as well if it answers through two pods and names two leaders. */
+/** Returns the leader that one member names, or null if it names none or its pods name different ones. */
 function leaderNamedBy(own: readonly PodStatus[]): MemberId | null {
   const named = own[0]?.leader ?? null;
   return own.every(({ leader }) => leader === named) ? named : null;
@@ -262,7 +271,7 @@ interface HealthContext extends ReadCluster {
   readonly answers: ReadonlyMap<string, Answer>;
   readonly proof: Situation['proof'];
   readonly listKey: string;
-  /** null: none is confirmed. */
+  /** The confirmed leader, or null if there is none. */
   readonly leader: MemberId | null;
   readonly identities: Identities;
   readonly statuses: readonly PodStatus[];
@@ -288,7 +297,7 @@ function memberView(member: ListedMember, context: HealthContext): MemberView {
   return { ...known, health: fault === '' ? 'Healthy' : 'Unhealthy', why: fault };
 }
 
-/** The health of a member that gives no Status. */
+/** Returns the health of a member that did not answer Status. */
 function silenceOf(
   { id, pods }: Pick<MemberView, 'id' | 'pods'>,
   { answers, identities, pods: all }: HealthContext,
@@ -304,7 +313,10 @@ function silenceOf(
   return { health, why: silences[0]?.cause ?? silence };
 }
 
-/** All that keeps an answering member from being healthy, but for lag; `leavingBecause`: why its pod is about to go. */
+/**
+ * Lists the reasons, other than lag, why an answering member is not healthy. `leavingBecause` is
+ * set if its pod is terminating or reserved.
+ */
 function faultsOf(
   { id, learner }: ListedMember,
   own: readonly PodStatus[],
@@ -316,7 +328,7 @@ function faultsOf(
   const terminating = read.some((pod) => pod.terminating) && 'its pod is terminating';
   const reserved = entry !== undefined && deletionAllowed(entry);
   const faults = [
-    // Etcd lets no learner give a member list.
+    // Learners don't serve MemberList.
     own.some(({ list }) => (list === null ? !learner : listKey(list) !== agreed)) &&
       'gives another member list',
     own.some((status) => status.leader === null || status.leader !== leader) &&
@@ -329,7 +341,7 @@ function faultsOf(
   return { faults, leavingBecause: terminating || reserved || null };
 }
 
-/** Why a member with an active reservation does not count, in a few words. */
+/** Describes why a member with an active reservation does not count as healthy. */
 function deletionAllowed({ ageMs, endsInMs }: Reservation): string {
   const allowed = `its deletion was allowed ${Math.round(ageMs / 1000)} s ago`;
   if (endsInMs === undefined) return allowed;
@@ -342,7 +354,7 @@ function lagOf(own: readonly PodStatus[], { highestIndex }: HealthContext): bigi
   return highestIndex > applied ? highestIndex - applied : 0n;
 }
 
-/** A follower that has just served its own linearizable read is not behind, whatever the indexes say. */
+/** True if the lag reaches `maxRaftLag`, unless the member has just served a linearizable read. */
 function isBehind(
   lag: bigint,
   own: readonly PodStatus[],

@@ -7,16 +7,17 @@ import type { Decision } from './verdict.ts';
 import { worded } from './worded.ts';
 
 /**
- * Decides by the table in `table.ts`: total, deterministic, without I/O. Where the pod may be one of several
- * members, it is judged as each of them and as none, and allowed only if every reading is.
+ * Evaluates the decision table in `table.ts`. Deterministic, free of I/O, and defined for every
+ * input. If the pod could be one of several members, it is evaluated as each of them and as a
+ * non-member, and the request is allowed only if every evaluation allows it.
  */
 export function decide(situation: Situation): Decision {
   return combine(casesOf(situation).map(decideOne));
 }
 
 /**
- * Whether `decide` would name who is to lead next, in a hand-off or in a dry run of one: only then does it
- * matter which pods are on cordoned nodes.
+ * True if `decide` would choose the next leader, for a hand-off or a dry run of one. The caller
+ * needs to look up cordoned nodes only in that case.
  */
 export function choosesSuccessor(situation: Situation): boolean {
   return casesOf(situation).some(comesToHandOff);
@@ -24,15 +25,16 @@ export function choosesSuccessor(situation: Situation): boolean {
 
 type Seen = Pick<Situation, 'pods' | 'proof' | 'reservations'> & { readonly guard: Guard };
 
-/** The last view that was made of each round of answers. */
+/** Caches the most recent view for each round of answers. */
 const lastViews = new WeakMap<
   NonNullable<Situation['answers']>,
   { readonly seen: Seen; readonly view: ClusterView }
 >();
 
 /**
- * The view that a situation's answers show; null while etcd has not been asked. Each step of a
- * review and all that share a round look at the same things: then it is made once.
+ * Returns the cluster view for the situation's answers, or null if etcd has not been queried. The
+ * view is cached, because the steps of a review and all reviews that share a round have the same
+ * inputs.
  */
 export function viewIn(situation: Evidence): ClusterView | null {
   const { guards, pods, reservations, answers, proof } = situation;
@@ -72,7 +74,7 @@ function casesOf(situation: Situation): readonly Case[] {
   };
   const ids = readings.length === 0 ? [null] : readings;
   return ids.map((memberId) => {
-    // Who may lose its data at any moment is not one to rely on.
+    // Members whose volume is being deleted don't count towards the quorum.
     const others = (view?.members ?? []).filter(
       ({ id, learner, losing }) => !learner && id !== memberId && losing === null,
     );
@@ -96,7 +98,7 @@ function decideOne(c: Case): Decision {
   throw new Error('the last rule of the table applies to everything');
 }
 
-/** Of the readings of a pod: a refusal refuses, what is still to be found out comes before any allow. */
+/** Precedence among the decisions for a pod's candidate members: a denial, then steps, then allows. */
 const STRICTEST_FIRST = [
   'deny',
   'ask',

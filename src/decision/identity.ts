@@ -1,24 +1,24 @@
 import type { MemberId } from './member-id.ts';
 import type { Answer, ListedMember, PodFacts } from './situation.ts';
 
-/** Which members each pod may be; `null` among the readings is "no member at all". */
+/** Maps pods to members and back. A `null` candidate means that the pod may not be a member at all. */
 export interface Identities {
   readingsOf(pod: string): readonly (MemberId | null)[];
-  /** Pods that answer as this member, or that match it without answering. */
+  /** Returns the pods that answer as this member, and the silent pods that match it. */
   podsOf(id: MemberId): readonly string[];
 }
 
 interface Claim {
-  /** What the pod is by its own answer or by the list; empty: it matches nothing. */
+  /** The members that the pod answers as or matches in the member list. Empty if there is no match. */
   readonly ids: readonly MemberId[];
-  /** The pod answered with an id of this cluster, listed or not. */
+  /** True if the pod answered Status, whether or not its id is in the member list. */
   readonly answered: boolean;
 }
 
 /**
- * Tells which pod is which member: by the id that the pod's member gives itself; for one that does
- * not, by the addresses in the member list, then by member name. What stays open is judged as every
- * member that it could be and as none.
+ * Matches pods to members. A pod that answers is identified by the id it reports. A silent pod is
+ * matched by the addresses in the member list and by member name. If the match is ambiguous, the
+ * pod's candidates are every member it could be, plus null.
  */
 export function identify(
   list: readonly ListedMember[],
@@ -50,7 +50,7 @@ export function identify(
   };
 }
 
-/** The members that a pod which does not answer may be, by URL and by name. */
+/** Returns the members that match a silent pod by URL or by name. */
 function matches(
   pod: PodFacts,
   list: readonly ListedMember[],
@@ -61,7 +61,7 @@ function matches(
   return [...new Set([...byUrl, ...byName].map(({ id }) => id))];
 }
 
-/** Matches by client address where that is exact, else by a host that only this pod and one member have. */
+/** Matches by exact client address, or else by a host that only this pod and one member share. */
 function matchByUrl(
   pod: PodFacts,
   list: readonly ListedMember[],
@@ -82,7 +82,10 @@ function sharesHost(pod: PodFacts, member: ListedMember): boolean {
   return pod.hosts.some((host) => member.hosts.some((listed) => isHost(listed, host)));
 }
 
-/** `etcd-0` also goes by `etcd-0.etcd.default.svc`; an IP address only by itself. */
+/**
+ * True if `listed` is the host or a longer DNS name for it, such as `etcd-0.etcd.default.svc` for
+ * `etcd-0`. IP addresses must match exactly.
+ */
 function isHost(listed: string, host: string): boolean {
   return listed === host || (listed.startsWith(`${host}.`) && !/^[\d.]+$/.test(listed));
 }

@@ -5,7 +5,7 @@ import { suspendCommand } from './words/wording.ts';
 
 /** A volume that is about to be deleted. */
 export interface Volume {
-  /** The pods that keep data on it; they may be absent. */
+  /** The names of the pods that keep data on the volume. The pods may not exist. */
   readonly pods: readonly string[];
   readonly recorded?: DataRecord | undefined;
 }

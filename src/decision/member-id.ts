@@ -7,19 +7,19 @@ function isMemberId(text: string): text is MemberId {
   return /^[1-9a-f][0-9a-f]{0,15}$/.test(text);
 }
 
-/** Takes a hexadecimal id as etcdctl prints it; throws a RangeError on anything else. */
+/** Parses a hexadecimal id as etcdctl prints it. Throws a RangeError for any other input. */
 export function memberId(hex: string): MemberId {
   if (!isMemberId(hex)) throw new RangeError(`not a member id: '${hex}'`);
   return hex;
 }
 
-/** Reads the decimal form that etcd3 returns; etcd's 0 means "no member" and becomes null. */
+/** Parses a decimal id as etcd's API returns it. Returns null for 0, which means "no member". */
 export function memberIdFromDecimal(decimal: string): MemberId | null {
   const value = BigInt(decimal);
   return value === 0n ? null : memberId(value.toString(16));
 }
 
-/** The decimal form that etcd's API takes. */
+/** Returns the id in the decimal form that etcd's API expects. */
 export function memberIdToDecimal(id: MemberId): string {
   return BigInt(`0x${id}`).toString(10);
 }

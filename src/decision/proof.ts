@@ -3,23 +3,23 @@ import { hasTooFewVoters, neededWithout, type Case } from './case.ts';
 import type { ProofAnswer } from './situation.ts';
 import type { Prove } from './verdict.ts';
 
-/** Whether the members that would be left have shown that they can go on without the target. */
+/** Whether the remaining members have shown that they can keep working without the target. */
 export interface Proof {
   readonly stands: boolean;
-  /** Why not, in a few words; empty if it stands. */
+  /** A short explanation if the proof fails; otherwise empty. */
   readonly why: string;
 }
 
 /**
- * The proof of docs/decision.md: remaining healthy voters, at least a quorum of
- * them (all, where fewer are left), each served a linearizable read themselves, and a Status asked
- * of each after its read still names the same leader, who is neither terminating nor reserved.
+ * Evaluates the proof described in docs/decision.md. It holds if at least a quorum of the remaining
+ * healthy voters (or all of them, if fewer remain) each served a linearizable read and still named
+ * the same leader afterwards, and that leader is neither terminating nor reserved.
  */
 export function proofOf(c: Case): Proof {
   const { view, remainingHealthyVoters } = c;
   if (view === null || view.leader.kind !== 'confirmed') return { stands: false, why: 'no leader' };
   const leader = view.members.find(({ id }) => leads(view, id));
-  // The target's own reservation does not count against it.
+  // This check ignores the target's own reservation.
   if (leader?.leavingBecause !== null) {
     return { stands: false, why: 'the leader is itself about to go' };
   }
@@ -34,35 +34,35 @@ export function proofOf(c: Case): Proof {
     return faults.slice(0, 1).map((why) => `${pods.join('/')} ${why}`);
   });
   const proven = remainingHealthyVoters.length - failures.length;
-  // Where no voter would be left, none can prove anything.
+  // The proof fails if no voter would remain.
   const stands = proven > 0 && proven >= Math.min(view.quorum, remainingHealthyVoters.length);
   return { stands, why: stands ? '' : (failures[0] ?? 'no healthy voter would be left') };
 }
 
-/** All that would be left, and those that only lag, have to prove that they can go on. */
+/** Builds the step that requests a proof from the remaining healthy voters and the lagging voters. */
 export function proveAll(c: Case): Prove {
   const members = [...c.remainingHealthyVoters, ...c.laggards];
   return { kind: 'prove', pods: members.flatMap((member) => podsThatAnswer(member, c)) };
 }
 
-/** No member has been asked for proof yet, and enough could be. */
+/** True if no proof has been requested yet, nothing prevents one, and enough voters could give it. */
 export function quorumCanProve(c: Case): boolean {
   const { proof, obstacle } = c.situation;
   const wouldBe = c.remainingHealthyVoters.length + c.laggards.length;
   return proof === null && obstacle === null && wouldBe >= neededWithout(c);
 }
 
-/** Too few would be left, but enough if those that lag turn out to keep up. */
+/** True if too few healthy voters would remain, but enough would if the lagging ones pass the proof. */
 export function lagDecides(c: Case): boolean {
   return hasTooFewVoters(c) && quorumCanProve(c);
 }
 
-/** Gives the pods that can serve a read as this member; a silent pod that only matches it can't. */
+/** Returns the member's pods that answered Status. A pod that only matches the member can't serve a read. */
 function podsThatAnswer({ pods }: MemberView, { situation }: Case): readonly string[] {
   return pods.filter((pod) => situation.answers?.get(pod)?.kind === 'status');
 }
 
-/** A single later word for the target outweighs the earlier ones of a quorum. */
+/** True if any member names the target as leader after its read. */
 function isNamedAfterReads({ memberId, view, situation }: Case): boolean {
   if (memberId === null) return false;
   return [...(situation.proof ?? [])].some(

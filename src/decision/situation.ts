@@ -1,38 +1,38 @@
 import type { MemberId } from './member-id.ts';
 
-/** What a caller asked the API server for. */
+/** The operation that the caller requested from the API server. */
 export type Operation = 'delete' | 'eviction';
 
-/** Who asked, as the API server authenticated them. */
+/** The user who made the request, as authenticated by the API server. */
 export interface Caller {
   readonly name: string;
   readonly groups: readonly string[];
 }
 
-/** The request, as far as a decision depends on it. */
+/** The parts of the request that a decision depends on. */
 export interface RequestFacts {
   readonly operation: Operation;
   readonly dryRun: boolean;
   readonly user: Caller;
   readonly preconditionUid: string | null;
-  /** The pod stays, and only its containers go. */
+  /** Set if the request only restarts the pod's containers and keeps the pod. */
   readonly restart?: true;
-  /** When a new `activeDeadlineSeconds` would end the pod. */
+  /** The time at which a new `activeDeadlineSeconds` would terminate the pod. */
   readonly endsAtMs?: number;
 }
 
-/** `spec.policy` of an EtcdGuard, defaults filled in. */
+/** `spec.policy` of an EtcdGuard, with defaults applied. */
 export interface Policy {
   readonly leader: 'Deny' | 'HandOff';
-  /** `Evictions`, `Controllers`, user names, and `group:NAME`. */
+  /** The callers that get a hand-off: `Evictions`, `Controllers`, user names, and `group:NAME`. */
   readonly handOff: readonly string[];
-  /** Callers that are never refused: user names, and `group:NAME`. */
+  /** Callers that are never denied: user names and `group:NAME`. */
   readonly exempt?: readonly string[] | undefined;
   readonly quorum: 'Enforce' | 'Warn';
   readonly unknown: 'Deny' | 'Allow' | 'AllowUntilSeen';
-  /** `Allow`: a StatefulSet may be deleted or scaled to 0, with all of its pods. Absent: `Deny`. */
+  /** With `Allow`, a StatefulSet may be deleted or scaled to 0, with all its pods. Defaults to `Deny`. */
   readonly shutdown?: 'Deny' | 'Allow' | undefined;
-  /** Entries behind at which a voter no longer counts as healthy. */
+  /** The lag, in raft entries, at which a voter no longer counts as healthy. */
   readonly maxRaftLag: number;
 }
 
@@ -41,54 +41,60 @@ export interface Guard {
   readonly namespace: string;
   readonly name: string;
   readonly policy: Policy;
-  /** Its etcd is being shut down on purpose. */
+  /** Set if the guard is suspended because etcd is being shut down on purpose. */
   readonly suspended?: true;
-  /** No quorum of its etcd has ever been seen. Absent: one has, or that is not known. */
+  /** Set only if the guard is known never to have seen a quorum of its cluster. */
   readonly neverSeen?: true;
-  /** How many voters the cluster is expected to have; absent: those that it has. */
+  /** The expected number of voters. Defaults to the current number. */
   readonly voters?: number;
-  /** What makes a pod one of its pods, where that is not a selector. */
+  /** Set if the guard lists its pods by address instead of using a selector. */
   readonly podsFrom?: 'addresses';
-  /** `members.runOn: Nodes`: its pods only stand for members, which run on the same nodes outside of them. */
+  /** Set for `members.runOn: Nodes`: the pods are stand-ins for members that run directly on their nodes. */
   readonly membersRunOnNodes?: true;
 }
 
-/** The containers that matter are waiting or terminated, on a Ready Node; or its Node is stated to be off. */
+/**
+ * Why a member can't be running: the relevant containers are waiting or terminated on a Ready node,
+ * or the node is marked as out of service.
+ */
 export type DownCause = 'ContainersEnded' | 'NodeOutOfService';
 
-/** The pod that would go, as far as only its own object can tell; what is not known is false or null. */
+/** Facts about the target (the pod under review) from its own object. Unknown values are false or null. */
 export interface TargetFacts {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string | null;
   readonly terminating: boolean;
   readonly mirror: boolean;
-  /** For messages alone. */
+  /** Used only in messages. */
   readonly node?: string;
-  /** The pod is known to have no node. */
+  /** True if the pod is known to have no node. */
   readonly unscheduled: boolean;
-  /** Phase Succeeded or Failed. */
+  /** True if the pod's phase is Succeeded or Failed. */
   readonly finished: boolean;
-  /** Its StatefulSet is scaled to 0, or deleted with its pods. Absent: it is not, or was not read. */
+  /** Set if the pod's StatefulSet was read and is scaled to 0 or being deleted with its pods. */
   readonly shutDown?: true;
   readonly breakGlass: BreakGlass | null;
-  /** Why its member can't be running; null: it may be. */
+  /** Why the pod's member can't be running, or null if it may be running. */
   readonly down: DownCause | null;
   readonly data: DataPlace;
-  /** Labelled as etcd, whether or not a guard selects it. */
+  /** True if the pod is labelled as etcd, whether or not a guard selects it. */
   readonly looksLikeEtcd: boolean;
-  /** Nothing of its object hints at etcd. Absent: something does, or the object is not known. */
+  /** Set if the pod object is known and nothing in it suggests etcd. */
   readonly noSignOfEtcd?: true;
 }
 
 /**
- * What becomes of a pod's data when the pod goes. `byClaim`: it is on a volume that should outlive the pod, but whose
- * claim goes, or may.
+ * What happens to a pod's data when the pod is deleted. `byClaim` is set if the data is on a volume
+ * that should outlive the pod, but whose claim will or may be deleted too.
  */
 export type DataPlace =
-  /** It is on a volume that outlives the pod. */
+  /** The data is on a volume that outlives the pod. */
   | { readonly kind: 'stays' }
-  /** `where` is, for example, `on an emptyDir`. Data `inContainer` is on no volume, so a restart loses it too. */
+  /**
+   * The data is lost. `where` is a phrase such as `on an emptyDir`. `inContainer` is set if the
+   * data is not on any volume, so a restart loses it too.
+   */
   | {
       readonly kind: 'goes';
       readonly where: string;
@@ -97,27 +103,27 @@ export type DataPlace =
     }
   | { readonly kind: 'unknown'; readonly why: string; readonly byClaim?: true };
 
-/** The two break-glass annotations, unread; null for one that is not there. */
+/** The raw values of the two break-glass annotations. A missing annotation is null. */
 export interface BreakGlass {
   readonly reason: string | null;
   readonly until: string | null;
 }
 
-/** A pod that the guard selects: where its member is asked, and what its object says. */
+/** Facts about a pod that the guard selects, including its member's address. */
 export interface PodFacts {
   readonly name: string;
-  /** host:port at which its member is asked; null while it has none. */
+  /** The host:port for querying the pod's member, or null if the pod has no address yet. */
   readonly address: string | null;
-  /** Further hosts under which its member may have listed itself, lower case: pod IP, pod name. */
+  /** Other hosts that may appear in the member's URLs (pod IP, pod name), in lower case. */
   readonly hosts: readonly string[];
   readonly terminating: boolean;
-  /** Its node takes no new pods; known only where a successor is chosen. */
+  /** True if the pod's node is cordoned. Looked up only when a successor has to be chosen. */
   readonly cordoned: boolean;
-  /** A stand-in that does not run: not yet, or no longer. */
+  /** Set for a stand-in that has not started yet or has stopped. */
   readonly pending?: true;
   /**
-   * Where its data is, if that is lost at its next end though it is on a volume that should outlive it. Absent: it is
-   * not lost, or that was not looked at.
+   * Set if the pod's data is on a persistent volume but will still be lost when the pod is next
+   * deleted. The text says where the data is. Also absent if this was not checked.
    */
   readonly losing?: string;
   /** Set if the pod's Ready condition is True. */
@@ -126,35 +132,35 @@ export interface PodFacts {
   readonly recorded?: DataRecord;
 }
 
-/** Which member's data a volume holds and how far it had got, according to the last answer of its pod. */
+/** The member whose data a volume holds and its raft index, from the last answer of its pod. */
 export interface DataRecord {
   readonly member: MemberId;
   readonly clusterId: string;
   readonly raftIndex: bigint;
 }
 
-/** A member as etcd's member list has it. */
+/** An entry of etcd's member list. */
 export interface ListedMember {
   readonly id: MemberId;
   readonly name: string;
   readonly learner: boolean;
-  /** Those that can be repeated in a command: scheme, host and port. Absent: not read. */
+  /** The peer URLs that are safe to print in a command (scheme, host and port). Absent if not read. */
   readonly peerUrls?: readonly string[];
-  /** host:port of its client URLs, lower case. */
+  /** The host:port of each client URL, in lower case. */
   readonly clientAddresses: readonly string[];
-  /** Hosts of its peer and client URLs, lower case, without ports. */
+  /** The hosts of the peer and client URLs, in lower case and without ports. */
   readonly hosts: readonly string[];
 }
 
-/** What a member's Status and MemberList said. */
+/** A member's responses to Status and MemberList. */
 export interface StatusAnswer {
   readonly kind: 'status';
   readonly id: MemberId;
   readonly clusterId: string;
-  /** null: it answered Status but gave no list. */
+  /** Null if the member answered Status but returned no member list. */
   readonly list: readonly ListedMember[] | null;
   readonly leader: MemberId | null;
-  /** The term of its last applied entry: shown, never decided by. */
+  /** The term of the member's last applied entry. For display only; no decision uses it. */
   readonly term: bigint;
   readonly raftIndex: bigint;
   readonly appliedIndex: bigint;
@@ -166,95 +172,101 @@ export interface StatusAnswer {
   readonly noSpace: readonly MemberId[];
 }
 
-/** The cause where the address refuses connections. */
+/** The `cause` used when the address refuses connections. */
 export const CONNECTION_REFUSED = 'connection refused';
 
-/** The cause where the pod waits for a node, and one that could take it is cordoned. */
+/** The `cause` used when the pod is unscheduled and a node that could run it is cordoned. */
 export const NODE_CORDONED = 'its pod has no node: one that could take it is cordoned';
 
-/** Nothing answered in time. */
+/** The member did not respond in time. */
 export interface SilentAnswer {
   readonly kind: 'silent';
   readonly cause: string;
-  /** It was waited for until its time was up. */
+  /** Set if the query ran until its timeout. */
   readonly timedOut?: true;
-  /** Its pod's status says that no container of it runs. */
+  /** Set if the pod's status shows no running container. */
   readonly isStopped?: true;
-  /** Its pod's status says that this container has ended; lasting: for minutes, or again and again. */
+  /**
+   * Set if the pod's status shows that this container has terminated. `isLasting` is true if it has
+   * been down for minutes or keeps restarting.
+   */
   readonly ended?: { readonly container: string; readonly isLasting: boolean };
 }
 
-/** What asking one pod's member brought. */
+/** The result of querying one pod's member. */
 export type Answer =
   | StatusAnswer
   | SilentAnswer
-  /** Something at the address answered, but refused to tell (a missing right, an unknown method). */
+  /** The server responded with an error, such as a missing permission or an unknown method. */
   | { readonly kind: 'refused'; readonly cause: string };
 
-/** One member's part of a proof: its own linearizable read, and a Status asked after it. */
+/** One member's part of a proof: a linearizable read, followed by a Status call. */
 export interface ProofAnswer {
   readonly served: boolean;
-  /** null: the Status after the read did not come. */
+  /** The Status response after the read, or null if there was none. */
   readonly after: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader'> | null;
   readonly cause: string | null;
 }
 
-/** A live entry of the reservation ledger. */
+/** An active entry in the reservation ledger. */
 export interface Reservation {
   readonly pod: string;
-  /** It is the target's own: it was allowed to go already. */
+  /** True if this is the target's reservation, which means its deletion was already allowed. */
   readonly own: boolean;
   readonly ageMs: number;
-  /** Until it counts no more though its pod has stayed; absent where that is not known. */
+  /** The time until the reservation expires if the pod is not deleted. Absent if unknown. */
   readonly endsInMs?: number;
-  /** The reason it was allowed with. */
+  /** The reason of the verdict that allowed the deletion. */
   readonly reason: Reason;
-  /** The member that leadership is handed to, while this entry lives. */
+  /** The member that leadership is being handed to while this reservation is active. */
   readonly handOffTo: MemberId | null;
-  /** Nobody has asked for it: a check of a drain supposes that this pod goes first. It changes words alone. */
+  /**
+   * Set on a hypothetical reservation: a drain check assumes that this pod is deleted first. It
+   * affects only messages.
+   */
   readonly supposed?: true;
 }
 
-/** Why nothing more can be found out, in words. */
+/** The reason why the review can't gather more information. */
 export type Obstacle =
   | { readonly kind: 'OutOfTime' }
   | { readonly kind: 'LedgerUnavailable'; readonly cause: string }
-  /** Something of the cluster could not be read this time. */
+  /** Some of the cluster's objects could not be read during this review. */
   | { readonly kind: 'Unread'; readonly cause: string }
   | { readonly kind: 'Misconfigured'; readonly cause: string };
 
-/** How far a hand-off of this request's target came. */
+/** The progress of the hand-off for this request's target. */
 export type HandOffState =
   | { readonly kind: 'none' }
   | { readonly kind: 'moved' }
   | { readonly kind: 'failed'; readonly cause: string };
 
-/** Everything that a decision rests on; nothing else is looked at. */
+/** The complete input of a decision. */
 export interface Situation {
-  /** Milliseconds since the epoch, for break-glass-until alone. */
+  /** Milliseconds since the epoch. Used only for break-glass-until. */
   readonly nowMs: number;
   readonly request: RequestFacts;
   readonly target: TargetFacts;
   /** All guards that select the target. */
   readonly guards: readonly Guard[];
-  /** All pods of the one guard, the target among them; not read unless exactly one guard selects it. */
+  /** All pods of the guard, including the target. Read only if exactly one guard selects the target. */
   readonly pods: readonly PodFacts[];
   readonly reservations: readonly Reservation[];
-  /** By pod name; null: etcd has not been asked. A pod without an entry is silent. */
+  /** Answers by pod name, or null if etcd has not been queried. A pod without an entry counts as silent. */
   readonly answers: ReadonlyMap<string, Answer> | null;
-  /** By pod name; null: no proof has been asked for. */
+  /** Proof results by pod name, or null if no proof has been requested. */
   readonly proof: ReadonlyMap<string, ProofAnswer> | null;
   readonly handOff: HandOffState;
   readonly obstacle: Obstacle | null;
 }
 
-/** What a review has read and asked about an etcd, whichever kind of object is under review. */
+/** The data that a review has gathered about a cluster, for any kind of object under review. */
 export type Evidence = Pick<
   Situation,
   'guards' | 'pods' | 'reservations' | 'answers' | 'proof' | 'obstacle'
 >;
 
-/** Every reason of the decision table. */
+/** All reasons that the decision table can return. */
 export const REASONS = [
   'NotGuarded',
   'AlreadyGoing',
@@ -275,5 +287,5 @@ export const REASONS = [
   'Spared',
 ] as const;
 
-/** What a decision rests on. */
+/** The machine-readable reason for a verdict. */
 export type Reason = (typeof REASONS)[number];

@@ -19,9 +19,10 @@ import * as unverifiable from './rules/unverifiable.ts';
 import type { Reason } from './situation.ts';
 
 /**
- * The decision table; the first match wins. A refusal needs neither proof nor time nor ledger, so the
- * demand for them comes after every refusal. Else `unknown: Allow` would let go a leader whose hand-off
- * ran out of time.
+ * The decision table. The first rule that matches wins.
+ *
+ * A denial needs no proof, time or ledger, so the rules that require those come after every denial.
+ * Otherwise `unknown: Allow` would allow deleting a leader whose hand-off timed out.
  */
 const ROWS: readonly (readonly Rule[])[] = [
   [notGuarded.rule],
@@ -53,12 +54,12 @@ const ROWS: readonly (readonly Rule[])[] = [
   [spared.rule],
 ];
 
-/** The rules in the order in which they are asked, with their rows, from 1. */
+/** All rules in evaluation order, each with its 1-based row number. */
 export const RULES: readonly (Rule & { readonly row: number })[] = ROWS.flatMap((rules, index) =>
   rules.map((rule) => ({ ...rule, row: index + 1 })),
 );
 
-/** What callers are told, by reason. */
+/** The message builders for each reason. */
 export const WORDS: Readonly<Record<Reason, Words>> = {
   NotGuarded: notGuarded.words,
   AlreadyGoing: alreadyGoing.words,

@@ -1,7 +1,7 @@
 import type { MemberId } from './member-id.ts';
 import type { Reason } from './situation.ts';
 
-/** What a verdict says, whichever it is. */
+/** Fields common to both kinds of verdict. */
 interface VerdictBase {
   readonly reason: Reason;
   readonly member: MemberId | null;
@@ -9,54 +9,56 @@ interface VerdictBase {
   readonly warnings: readonly string[];
 }
 
-/** The pod may go. */
+/** The request is allowed. */
 export interface Allow extends VerdictBase {
   readonly kind: 'allow';
   /**
-   * required: it may go only once the ledger has it. ifPossible: the ledger should have it.
-   * no: nothing to write (a dry run, an entry that is there already, or a pod that is no voter).
+   * Whether to write a reservation to the ledger.
+   * - `required`: the request is allowed only after the write succeeds.
+   * - `ifPossible`: the write is attempted, but may fail.
+   * - `no`: nothing is written (a dry run, an existing reservation, or a pod that is not a voter).
    */
   readonly reserve: 'required' | 'ifPossible' | 'no';
-  /** In a dry run: the pod that leadership would be moved to first. */
+  /** Set in a dry run: the pod that leadership would be moved to first. */
   readonly successor?: string;
 }
 
-/** The pod must stay. */
+/** The request is denied. */
 export interface Deny extends VerdictBase {
   readonly kind: 'deny';
 }
 
-/** A final answer. */
+/** The final result of a review. */
 export type Verdict = Allow | Deny;
 
-/** Etcd has to be asked first; then decide again. */
+/** Tells the caller to query etcd, then call `decide` again. */
 export interface Ask {
   readonly kind: 'ask';
 }
 
-/** These pods' members have to serve a linearizable read first; then decide again. */
+/** Tells the caller to run a linearizable read on these pods, then call `decide` again. */
 export interface Prove {
   readonly kind: 'prove';
   readonly pods: readonly string[];
 }
 
-/** A member that leads, or is to lead next, and its pod. */
+/** The current or next leader, and its pod. */
 export interface Candidate {
   readonly pod: string;
   readonly id: MemberId;
 }
 
-/** The leader has to be reserved and leadership moved first; then decide again. */
+/** Tells the caller to reserve the leader and move leadership, then call `decide` again. */
 export interface HandOff {
   readonly kind: 'handOff';
-  /** The reason that the leader would be allowed with as a follower. */
+  /** The reason the request would be allowed with if the leader were a follower. */
   readonly reason: Reason;
   readonly from: Candidate;
   readonly to: Candidate;
 }
 
-/** What is missing before there can be a verdict. */
+/** An action that the caller must perform before a verdict is possible. */
 export type Step = Ask | Prove | HandOff;
 
-/** What to do next: answer, or find something out and decide again. */
+/** The result of `decide`: a verdict, or the next step to perform. */
 export type Decision = Verdict | Step;

@@ -6,7 +6,7 @@ import type { Allow, Verdict } from './verdict.ts';
 import { leaderWithoutPod } from './words/missing-voters.ts';
 import { cluster, guardName, names, pod, sharedAddress } from './words/wording.ts';
 
-/** The verdict that an outcome of the table is, with all that its caller is told. */
+/** Builds the verdict for a rule's result by adding the message and warnings. */
 export function worded(c: Case, outcome: RuleResult): Verdict {
   if (outcome.kind === 'allow') return allowed(c, outcome);
   const message = WORDS[outcome.reason].message(c);
@@ -16,8 +16,9 @@ export function worded(c: Case, outcome: RuleResult): Verdict {
 function allowed(c: Case, outcome: AllowOutcome): Allow {
   const { reason, reserve } = outcome;
   const { message, byPolicy = message } = WORDS[reason];
-  // An entry that is older may end before the deletion that is allowed now. What rests on a quorum that was never seen
-  // is entered anew, since only the swap tells whether one has been seen meanwhile.
+  // Write a new reservation in two cases. An old one might expire before this deletion happens. And
+  // an allow that relies on no quorum ever having been seen needs the compare-and-swap to confirm
+  // that this is still true.
   const isAnew = isOverdue(c) || (reserve === 'required' && isNeverSeen(c));
   const standing = isAnew ? null : c.own;
   return {
@@ -37,7 +38,7 @@ function warningsOf(c: Case, { reason, reserve, successor }: AllowOutcome): read
     ...clusterWarnings(c),
     leaderWithoutPod(c),
   ];
-  // Its cluster goes on without it: of an only voter the warning of its reason says it.
+  // An only voter is not included: its rule's warning already mentions the data loss.
   const isMember = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(c));
   if (data.kind === 'goes' && isMember) {
     found.push(`${pod(c)} keeps its data ${data.where}: it goes with the pod.`);
@@ -48,11 +49,11 @@ function warningsOf(c: Case, { reason, reserve, successor }: AllowOutcome): read
   return found.map(oneLine).filter((text) => text !== '');
 }
 
-/** What every answer says of the cluster, allowed or not. */
+/** Returns the warnings about the cluster that both allows and denials carry. */
 function clusterWarnings(c: Case): readonly string[] {
   if (c.view === null) return [];
   const found: string[] = [];
-  // Who answers is who is judged: an address that is wrong protects another pod than it seems.
+  // The decision is about the member that answers, so a wrong address would protect the wrong pod.
   const other = nameOfAnotherPod(c);
   if (other !== null) {
     found.push(
@@ -70,7 +71,10 @@ function clusterWarnings(c: Case): readonly string[] {
   return found;
 }
 
-/** The name of the member that answers for the pod, if that is the name of another guarded pod; else null. */
+/**
+ * Returns the name of the member that answers for the target if another guarded pod has that name;
+ * otherwise null.
+ */
 function nameOfAnotherPod({ answer, situation }: Case): string | null {
   if (answer?.kind !== 'status') return null;
   const name = answer.list?.find(({ id }) => id === answer.id)?.name;

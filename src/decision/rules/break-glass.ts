@@ -3,15 +3,15 @@ import type { BreakGlass, Situation } from '../situation.ts';
 import { pod } from '../words/wording.ts';
 import { allow, type Rule, type Words } from './rule.ts';
 
-/** Annotation whose non-blank value lets its pod go, whatever etcd says. */
+/** The annotation that, with a non-blank value, allows deleting its pod whatever the state of etcd. */
 export const BREAK_GLASS_ANNOTATION = 'etcd-guard.io/break-glass';
 
-/** Annotation with the RFC 3339 time until which a break-glass annotation counts. */
+/** The annotation that holds the RFC 3339 time at which break-glass expires. */
 export const BREAK_GLASS_UNTIL_ANNOTATION = 'etcd-guard.io/break-glass-until';
 
-/** How much of an annotation is repeated: one may have 256 KiB. */
+/** The maximum length of an annotation value quoted in a message. Values can be up to 256 KiB. */
 const SHOWN = 64;
-/** How far ahead the example is: enough for one delete. */
+/** How far in the future the suggested expiry is: long enough for one deletion. */
 const EXAMPLE_MS = 15 * 60_000;
 
 export const rule: Rule = {
@@ -22,7 +22,7 @@ export const rule: Rule = {
   outcome: () => allow('BreakGlass', 'ifPossible'),
 };
 
-/** The annotations are there, and have not expired. */
+/** True if the break-glass annotations are present, valid and not expired. */
 export function isInForce(glass: BreakGlass | null, nowMs: number): boolean {
   return glass !== null && faultsOf(glass, nowMs).length === 0;
 }
@@ -33,26 +33,29 @@ export const words: Words = {
   warnings: (c) => [`etcd-guard lets ${pod(c)} go unchecked: ${BREAK_GLASS_ANNOTATION} is set.`],
 };
 
-/** Why break-glass annotations that are there don't count, in one sentence; empty if there are none. */
+/**
+ * Returns a sentence that explains why the break-glass annotations have no effect, or an empty
+ * string if they are absent or valid.
+ */
 export function whyBreakGlassIsInactive({ target: { breakGlass }, nowMs }: Situation): string {
   const faults = breakGlass === null ? [] : faultsOf(breakGlass, nowMs);
   return faults.length === 0 ? '' : `Its break-glass is not in force: ${faults.join('; ')}.`;
 }
 
-/** The command that makes the target's break-glass count, whatever annotations it has already. */
+/** Returns the command that activates break-glass on the target, given its existing annotations. */
 export function breakGlassCommand({ target, request, nowMs }: Situation): string {
   const { name, namespace, breakGlass } = target;
   const { reason = null, until = null } = breakGlass ?? {};
   const isKept = request.restart === true;
-  // kubectl refuses to change an annotation unasked.
+  // kubectl changes an existing annotation only with --overwrite.
   const overwrite = reason === null && !(isKept && until !== null) ? '' : ' --overwrite';
   const endless = until === null ? '' : ` ${BREAK_GLASS_UNTIL_ANNOTATION}-`;
-  // A pod that stays would keep it, and go unprotected from then on.
+  // A restarted pod keeps its annotations, so without an expiry it would stay unprotected.
   const end = isKept ? ` ${BREAK_GLASS_UNTIL_ANNOTATION}=${inAWhile(nowMs)}` : endless;
   return `kubectl annotate${overwrite} pod ${name} -n ${namespace} ${BREAK_GLASS_ANNOTATION}="REASON"${end}`;
 }
 
-/** A text of any length, as far as a message can repeat it. */
+/** Truncates a value so that a message can quote it. */
 export function excerpt(text: string): string {
   return shortLine(text, SHOWN);
 }
@@ -79,14 +82,14 @@ function inAWhile(nowMs: number): string {
   return new Date(nowMs + EXAMPLE_MS).toISOString().replace(/\.\d+Z$/, 'Z');
 }
 
-/** Milliseconds since the epoch; NaN, which no time is before, for anything that is not RFC 3339. */
+/** Parses an RFC 3339 time into milliseconds since the epoch. Returns NaN for any other input. */
 function rfc3339(text: string): number {
   const form = /^(\d{4}-\d\d-\d\d)[Tt]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)$/;
   const [, day] = form.exec(text) ?? [];
   return day !== undefined && isOnCalendar(day) ? Date.parse(text.toUpperCase()) : Number.NaN;
 }
 
-/** Date.parse takes 30 February for 2 March. */
+/** True if the date exists. Date.parse alone would accept 30 February as 2 March. */
 function isOnCalendar(day: string): boolean {
   const midnight = Date.parse(`${day}T00:00:00Z`);
   return !Number.isNaN(midnight) && new Date(midnight).toISOString().startsWith(day);

@@ -7,12 +7,13 @@ export const rule: Rule = {
   id: 'known-down',
   reason: 'KnownDown',
   why: 'its container is down on a Ready node, or its node is out of service, and its member is silent; its data outlives it, or a quorum of healthy voters is left',
-  // One that loses its claim as well needs the proof of later rows: the others may lag behind it.
+  // If the claim is deleted too, later rules must require a proof: the other members may lag behind
+  // this one.
   applies: (c) => isProvenDown(c) && !losesVolume(c) && askedFirst(c, canBeReplaced),
   outcome: () => allow('KnownDown', 'ifPossible'),
 };
 
-/** The container of a stand-in is not its member's. */
+/** True if the member is known to be down. A stand-in's container state says nothing about its member. */
 function isProvenDown({ guard, situation: { target } }: Case): boolean {
   return (
     target.down === 'NodeOutOfService' ||
@@ -20,7 +21,10 @@ function isProvenDown({ guard, situation: { target } }: Case): boolean {
   );
 }
 
-/** Members that would be left do not bring back its data unless they are a quorum. */
+/**
+ * True if the member is silent and its data either outlives the pod or can be restored by a quorum
+ * of the other members.
+ */
 function canBeReplaced(c: Case): boolean {
   if (c.answer?.kind !== 'silent') return false;
   const othersHaveIt = c.view?.leader.kind === 'confirmed' && !hasTooFewVoters(c);

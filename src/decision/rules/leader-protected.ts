@@ -66,7 +66,10 @@ function handOffOrDeny(c: Case): RuleResult | HandOff | Prove {
   };
 }
 
-/** What no proof could change: asked first, so that a refusal does not wait for one. */
+/**
+ * Checks the conditions for a hand-off that don't depend on a proof, so that a denial need not wait
+ * for one.
+ */
 function mayMove(c: Case): boolean {
   const { handOff, obstacle, request } = c.situation;
   if (c.guard === null || !getsHandOff(c.guard.policy, request.operation, request.user)) {
@@ -78,18 +81,21 @@ function mayMove(c: Case): boolean {
   return c.answer?.kind === 'status' && c.readings.length === 1 && !isCandidate(c);
 }
 
-/** Its member leads, and the caller gets a hand-off to a member that could lead instead. */
+/** True if the target is the leader, the caller gets a hand-off, and a successor exists. */
 export function comesToHandOff(c: Case): boolean {
   return isConfirmedLeader(c) && mayMove(c) && spareableFor(c) !== null;
 }
 
-/** Who would lead instead, if the leader could be spared as a follower; else null. */
+/** Returns the successor if the cluster could spare the leader as a follower; otherwise null. */
 function spareableFor(c: Case): Candidate | null {
   if (hasTooFewVoters(c) && !acceptsDowntime(c)) return null;
   return handOffCandidate(c);
 }
 
-/** Chooses among the healthy voters that would be left: rather on a node that is not cordoned, then least behind. */
+/**
+ * Chooses the next leader among the remaining healthy voters. Prefers an uncordoned node, then the
+ * smallest lag.
+ */
 export function handOffCandidate({
   remainingHealthyVoters,
   situation: { pods },
@@ -105,14 +111,14 @@ export function handOffCandidate({
   return best === undefined ? null : { pod: best.name, id: best.id };
 }
 
-/** A dry run moves nothing, but an allow of a voter needs proof all the same. */
+/** Evaluates a hand-off in a dry run. Leadership is not moved, but the allow still needs a proof. */
 function rehearse(c: Case, successor: string): RuleResult | Prove {
   if (c.situation.proof === null) return proveAll(c);
   if (!proofOf(c).stands) return unverifiable(c);
   return { ...allow(reasonAsFollower(c), 'required'), successor };
 }
 
-/** What the leader would be allowed with if it followed. */
+/** Returns the reason the request would be allowed with if the leader were a follower. */
 function reasonAsFollower(c: Case): Reason {
   if (hasTooFewVoters(c)) return 'QuorumAtRisk';
   return c.member?.health === 'Healthy' ? 'Spared' : 'NothingToLose';
@@ -142,7 +148,7 @@ function leading(c: Case): PodRefusal {
     return { ...advice, why: [`${leads} and can't be ${done}: ${cause}.`, failed, without] };
   }
   if (c.answer?.kind !== 'status') {
-    // Only the leader itself can hand over.
+    // Only the leader itself can transfer leadership.
     return {
       why: [`${leads}, say the others, but doesn't answer (${whyNotHealthy(c)}).`, failed],
       next: [['retry in a few seconds: if it is down, they elect another']],
@@ -159,23 +165,26 @@ function leading(c: Case): PodRefusal {
   };
 }
 
-/** Not by etcdctl: it would have to be told certificates, keys and a user, which the guard names. */
+/** Suggests `etcd-guard handoff`. Unlike etcdctl, it takes the certificates, keys and user from the guard. */
 function moveFirst(c: Case): Advice {
   const { namespace, name } = c.situation.target;
-  // In the guard's pod there is no terminal to confirm it.
+  // The guard's pod has no terminal for a confirmation prompt.
   const how = c.guard?.podsFrom === 'addresses' ? '--guards FILE' : '--yes';
   const command = guardCommand(`handoff ${name} -n ${namespace} ${how}`, c.guard);
   return [`move leadership${thenRetry(c)}`, command];
 }
 
-/** It takes no access to etcd, only to pods; null where an eviction would be refused as well. */
+/**
+ * Suggests an eviction, which needs access only to pods, not to etcd. Returns null if an eviction
+ * would be denied too.
+ */
 function evictInstead({ guard, own, situation: { request, target } }: Case): Advice | null {
   if (guard === null || own !== null) return null;
   const moves = getsHandOff(guard.policy, 'eviction', request.user);
-  // What failed for this request would fail for an eviction.
+  // If this request was already eligible for a hand-off, an eviction would fail in the same way.
   if (!moves || getsHandOff(guard.policy, request.operation, request.user)) return null;
   const { namespace, name } = target;
-  // kubectl has no word for it but drain, which takes the whole node.
+  // kubectl has no evict command, and drain affects the whole node.
   return [
     'evict it, which moves leadership first (kubectl drain does the same)',
     `echo '{"metadata":{"name":"${name}"}}' | kubectl create --raw /api/v1/namespaces/${namespace}/pods/${name}/eviction -f -`,

@@ -8,7 +8,7 @@ export const noSign: Rule = {
   why: 'nothing in it hints at etcd, no pod of its guard answers, and the guard has never seen a quorum',
   applies: (c) => {
     const { target, obstacle, answers } = c.situation;
-    // A stand-in never has a sign of the member that it stands for.
+    // Stand-in pods never show any sign of etcd.
     const isOrdinary = target.noSignOfEtcd === true && c.guard?.membersRunOnNodes !== true;
     if (!isOrdinary || !isNeverSeen(c)) return false;
     if (answers === null) return obstacle === null ? { kind: 'ask' } : true;

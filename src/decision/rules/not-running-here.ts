@@ -18,7 +18,10 @@ export const finished: Rule = {
   outcome: () => allow('NotRunningHere', 'ifPossible'),
 };
 
-/** The end of a stand-in says nothing of its member; and data that waits for the pod's deletion is still there. */
+/**
+ * True if the pod has finished. Excludes stand-ins, whose phase says nothing about the member, and
+ * pods whose volume would be deleted with them.
+ */
 function mayHaveEnded(c: Case): boolean {
   const { guard, situation } = c;
   const hasEnded = situation.target.finished && guard !== null && guard.membersRunOnNodes !== true;

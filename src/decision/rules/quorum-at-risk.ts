@@ -84,7 +84,8 @@ function hasNotGone(c: Case, own: Reservation): PodRefusal {
     const why = `${pod(c)} has to wait: it was allowed to restart or go ${ago(own)}.`;
     return { why: [why], next: [[retry]] };
   }
-  // An entry with a candidate may stand for a hand-off that was cut short: nothing was allowed then.
+  // A reservation with a successor may come from an interrupted hand-off, where no deletion was
+  // allowed.
   const before =
     own.handOffTo === null
       ? `The deletion of ${pod(c)} was allowed ${ago(own)}, but`
@@ -104,7 +105,7 @@ function loss(c: Case): string {
     : `${cluster(c)} loses its quorum without ${pod(c)}: ${left(c)}, quorum is ${c.view?.quorum ?? '?'}`;
 }
 
-/** What becomes of an etcd whose only voter goes. */
+/** Describes what happens to a cluster when its only voter is deleted. */
 function stop(data: DataPlace): string {
   const stops = 'etcd stops until its pod is back';
   switch (data.kind) {

@@ -33,7 +33,10 @@ export const words: Words = {
   },
 };
 
-/** No election ends while most members have no pod; the survivors' own lists tell how many there were. */
+/**
+ * Splits the pods into answering and missing ones. Also reports voters that the member lists
+ * contain but that have no pod, because no election can succeed while most voters are missing.
+ */
 function survivors({ situation: { answers, pods } }: Case) {
   const all = pods.map(({ name }) => name);
   const answering = all.filter((name) => answers?.get(name)?.kind === 'status');

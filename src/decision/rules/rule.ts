@@ -3,26 +3,26 @@ import type { ClusterView } from '../cluster-view.ts';
 import type { Answer, Reason } from '../situation.ts';
 import type { Allow, Ask, Deny, HandOff, Prove } from '../verdict.ts';
 
-/** A row of the decision table, or a part of one; docs/decision.md says what the words in `why` mean. */
+/** A row of the decision table, or part of one. docs/decision.md defines the terms used in `why`. */
 export interface Rule {
   readonly id: string;
   readonly reason: Reason;
   readonly why: string;
-  /** True or false, or what has to be found out before that can be told. */
+  /** Returns whether the rule matches, or the step that is needed to find out. */
   readonly applies: (c: Case) => boolean | Ask | Prove;
   readonly outcome: (c: Case) => RuleResult | HandOff | Prove;
 }
 
-/** A verdict without its words. */
+/** A verdict without its message and warnings. */
 export type RuleResult = AllowOutcome | Pick<Deny, 'kind' | 'reason'>;
 export type AllowOutcome = Pick<Allow, 'kind' | 'reason' | 'reserve' | 'successor'>;
 
-/** What the caller is told. An allow is one sentence; a refusal is made by `refusal`. */
+/** The message builders for one reason. An allow is one sentence; a denial is built with `refusal`. */
 export interface Words {
   readonly message: (c: Case) => string;
-  /** Instead of it, where policy alone allows what it would refuse. */
+  /** Replaces `message` when only the policy allows a request that would otherwise be denied. */
   readonly byPolicy?: (c: Case) => string;
-  /** Of what is allowed; each fits the 256 characters of a warning. */
+  /** The warnings for an allowed request. Each must fit the 256-character limit for warnings. */
   readonly warnings?: (c: Case) => readonly string[];
 }
 
@@ -34,7 +34,10 @@ export function deny(reason: Reason): RuleResult {
   return { kind: 'deny', reason };
 }
 
-/** Etcd's side of a rule: ask first, unless nothing more can be found out. */
+/**
+ * Evaluates a condition that needs etcd's answers. If etcd has not been queried yet, returns the
+ * `ask` step, or false if an obstacle prevents the query.
+ */
 export function askedFirst(
   c: Case,
   applies: (c: Case & { readonly view: ClusterView; readonly answer: Answer }) => boolean,

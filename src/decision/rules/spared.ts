@@ -20,7 +20,7 @@ export const words: Words = {
       : [],
 };
 
-/** The words for a leader in a dry run, which is judged as the follower that it would be. */
+/** Describes the target's role. A leader gets here only in a dry run, where it is evaluated as a follower. */
 function standing(c: Case): string {
   if (isConfirmedLeader(c)) return `leads ${cluster(c)} but would hand over first`;
   return `follows in ${cluster(c)}`;

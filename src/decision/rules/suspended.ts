@@ -6,7 +6,7 @@ export const rule: Rule = {
   reason: 'Suspended',
   why: 'each EtcdGuard that selects the pod has `spec.suspend`: its etcd is being shut down',
   applies: ({ situation: { guards } }) => guards.every((guard) => guard.suspended === true),
-  // A reservation would keep the slot of a cluster that is to go as a whole.
+  // The whole cluster is shutting down, so a reservation would only block other deletions.
   outcome: () => allow('Suspended', 'no'),
 };
 
@@ -16,7 +16,7 @@ export const withStatefulSet: Rule = {
   why: 'its StatefulSet is deleted or scaled to 0, and each EtcdGuard that selects the pod has `shutdown: Allow`',
   applies: ({ situation: { guards, target } }) =>
     target.shutDown === true && guards.every(({ policy }) => policy.shutdown === 'Allow'),
-  // The StatefulSet may be scaled up again before this pod has gone.
+  // The StatefulSet may be scaled up again before this pod is removed.
   outcome: () => allow('Suspended', 'ifPossible'),
 };
 

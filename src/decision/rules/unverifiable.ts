@@ -72,8 +72,9 @@ export const unproven: Rule = {
 };
 
 /**
- * Refused whatever the policy: a hand-off that is not confirmed, since its target was the leader, and a pod whose claim
- * goes with it, which may be that of the last copy. A guard that has never seen its etcd has neither.
+ * Applies `policy.unknown`. Two cases are denied under every policy: an unconfirmed hand-off,
+ * because the target was the leader, and a pod whose claim would be deleted too, because it may
+ * hold the last copy. Neither applies to a guard that has never seen a quorum.
  */
 export function unverifiable(c: Case): RuleResult {
   const { guard, situation } = c;
@@ -106,7 +107,10 @@ function describeLastCopy(c: Case): PodRefusal | null {
   };
 }
 
-/** Not one member gives its status: etcd is down, or is asked the wrong way; else null. */
+/**
+ * Describes the case where no member answers Status: etcd is down or the connection settings are
+ * wrong. Returns null in any other case.
+ */
 function outOfReach(c: Case): PodRefusal | null {
   const { obstacle: met, answers, pods } = c.situation;
   const all = [...(answers?.values() ?? [])];
@@ -165,7 +169,7 @@ const AFTER_OBSTACLE: Readonly<Record<Obstacle['kind'], string>> = {
   Misconfigured: 'fix that, then retry',
 };
 
-/** What to do about it, as far as that depends on the cause. */
+/** Returns the suggested next step for the cause. */
 function whatHelps(c: Case): string {
   const { obstacle: met } = c.situation;
   if (met !== null) return AFTER_OBSTACLE[met.kind];

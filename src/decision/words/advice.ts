@@ -12,11 +12,17 @@ import { missingVoters } from './missing-voters.ts';
 import { forExpected, guardName, healthyVoters, numbers } from './wording.ts';
 
 export interface PodRefusal extends RefusalParts {
-  /** Only where there may be no other way out: a command that is shown gets copied. */
+  /**
+   * Whether to show the break-glass command. Set it only if there may be no alternative, because
+   * users copy the commands they are shown.
+   */
   readonly offersOverride?: boolean;
 }
 
-/** Whoever has tried break-glass is told why it does not count, and what makes it count, whatever the refusal. */
+/**
+ * Formats a denial message. If the pod has an invalid or expired break-glass annotation, the
+ * message always explains the problem and shows the command that fixes it.
+ */
 export function refusal(c: Case, { offersOverride = false, ...said }: PodRefusal): string {
   const inactive = whyBreakGlassIsInactive(c.situation);
   const next = offersOverride || inactive !== '' ? [...said.next, override(c)] : said.next;
@@ -25,7 +31,8 @@ export function refusal(c: Case, { offersOverride = false, ...said }: PodRefusal
 
 function override(c: Case): Advice {
   const { request, target } = c.situation;
-  // An eviction of a pod that is known by name alone can't show its annotations; a DELETE brings them.
+  // If only the pod's name is known, an eviction can't see its annotations. A DELETE request
+  // includes them.
   const evicted = target.uid === null ? 'delete it instead of evicting it' : 'retry';
   const again = request.operation === 'delete' ? 'delete it again' : evicted;
   const words = `override (${priceOf(c)}): annotate the pod, then ${again}`;
@@ -37,12 +44,16 @@ function priceOf(c: Case): string {
   if (view?.leader.kind === 'leaderless' || findLastCopyRisk(c) !== null) return 'data may be lost';
   if (view?.leader.kind !== 'confirmed' || !hasTooFewVoters(c)) return 'unchecked, etcd may stop';
   if (isBelowExpectedQuorum(c)) return 'etcd runs on with too few voters';
-  // The others can't take it back without a quorum, which two voters don't have without its data.
+  // Re-adding the member needs a quorum, which a two-voter cluster lacks once that member's data is
+  // lost.
   const forGood = view.voters <= 2 && situation.target.data.kind === 'goes';
   return forGood ? 'etcd stops for good, as its data goes with it' : 'etcd stops until it is back';
 }
 
-/** Why too few voters would be left, in half a sentence, and what helps. `passes`: nothing is broken. */
+/**
+ * Returns a clause that explains why too few voters would remain, and the suggested steps. `passes`
+ * is true if nothing is broken and waiting is enough.
+ */
 export function shortage(c: Case): Omit<PodRefusal, 'why'> & { cause: string; passes?: boolean } {
   const { voters = 0, expectedVoters = 0 } = c.view ?? {};
   if (voters <= 2) {
@@ -64,7 +75,10 @@ export function wouldKeep(c: Case): string {
   return `would keep ${healthyVoters(c.remainingHealthyVoters.length)} and needs ${neededWithout(c)}${forExpected(c)}`;
 }
 
-/** Why a pod that is down, or whose claim goes as well, stays: its data goes with it, or may. Else empty. */
+/**
+ * Returns a sentence about possible data loss if the pod is down or its claim would be deleted too;
+ * otherwise an empty string.
+ */
 export function dataAtStake(c: Case): string {
   const { down, data } = c.situation.target;
   const isDown = down !== null && c.answer?.kind === 'silent';

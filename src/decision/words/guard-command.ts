@@ -1,8 +1,9 @@
 import type { Guard } from '../situation.ts';
 
 /**
- * A command of etcd-guard as whoever has kubectl can run it, without a plugin: in the guard's own pod. Where guards are
- * from files there may be no such pod, but whoever runs them has the program.
+ * Formats an etcd-guard command that runs in the guard's own pod, so that it needs only kubectl.
+ * For guards loaded from files it formats a plain command: there may be no such pod, but the user
+ * has the binary.
  */
 export function guardCommand(words: string, guard: Pick<Guard, 'podsFrom'> | null = null): string {
   const inPod = guard?.podsFrom !== 'addresses';

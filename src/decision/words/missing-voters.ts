@@ -3,19 +3,30 @@ import { neededWithout, type Case } from '../case.ts';
 import { leads, memberName, type MemberView } from '../cluster-view.ts';
 import { CONNECTION_REFUSED, NODE_CORDONED } from '../situation.ts';
 import { guardCommand } from './guard-command.ts';
-import * as say from './wording.ts';
+import {
+  addressOf,
+  ago,
+  fitsShell,
+  guardName,
+  names,
+  NAMES_SHOWN,
+  onceEnded,
+  sharedAddress,
+  suspendCommand,
+  thenRetry,
+} from './wording.ts';
 
-/** Why a voter does not count, in half a sentence, and what helps. */
+/** A clause that explains why a voter does not count towards the quorum, and the suggested steps. */
 interface Absence {
   readonly cause: string;
   readonly next: readonly [Advice, ...Advice[]];
-  /** It is away on purpose, and comes back by itself. */
+  /** Set if the voter was taken down on purpose and will come back by itself. */
   readonly passes?: true;
-  /** Its first step says only that it has to be back. */
+  /** Set if the first step says only that the voter has to come back. */
   readonly isPlain?: true;
 }
 
-/** The other voters that don't count. */
+/** Describes the voters, other than the target, that don't count towards the quorum. */
 export function missingVoters(c: Case): {
   cause: string;
   next: readonly Advice[];
@@ -25,24 +36,25 @@ export function missingVoters(c: Case): {
     (one) => !one.learner && one.id !== c.memberId && !c.remainingHealthyVoters.includes(one),
   );
   const all = members
-    .slice(0, say.NAMES_SHOWN)
+    .slice(0, NAMES_SHOWN)
     .map((one) => drained(one, c) ?? leaving(one, c) ?? withoutPod(one, c) ?? unwell(one, c));
   const cause = all.map((one) => one.cause).join('; ');
   const passes = all.every((one) => one.passes === true);
   if (all.length <= 1) return { cause, passes, next: all.flatMap((one) => one.next) };
-  // Of several: how many are needed, and the first step for each that says more than that.
+  // For several voters, say how many are needed, then add each voter's first step unless it is
+  // generic.
   const needed = neededWithout(c) - c.remainingHealthyVoters.length;
-  const who = `${needed < members.length ? `${needed} of ` : ''}${say.names(members.map(memberName))}`;
+  const who = `${needed < members.length ? `${needed} of ` : ''}${names(members.map(memberName))}`;
   const firsts = all.filter((one) => !(one.passes ?? one.isPlain)).map(({ next }) => next[0]);
   const distinct = new Map(firsts.map((one) => [one.join(), one])).values();
   return {
     cause,
     passes,
-    next: [[`${passes ? 'wait for' : 'bring back'} ${who}${say.thenRetry(c)}`], ...distinct],
+    next: [[`${passes ? 'wait for' : 'bring back'} ${who}${thenRetry(c)}`], ...distinct],
   };
 }
 
-/** A drain has taken its stand-in, and the node is to come back. */
+/** Describes a member whose stand-in was evicted by a drain. Returns null for any other member. */
 function drained(member: MemberView, c: Case): Absence | null {
   if (c.guard?.membersRunOnNodes !== true) return null;
   const own = c.situation.pods.filter(({ name }) => podsPerhaps(member, c).includes(name));
@@ -50,7 +62,7 @@ function drained(member: MemberView, c: Case): Absence | null {
   const node = `the node of ${member.name || member.id}`;
   return {
     cause: `${node} is still drained, or down`,
-    next: [[`uncordon ${node} once it is back${say.thenRetry(c)}`]],
+    next: [[`uncordon ${node} once it is back${thenRetry(c)}`]],
   };
 }
 
@@ -65,8 +77,8 @@ function leaving(member: MemberView, { situation }: Case): Absence | null {
   }
   if (entry.supposed) return { cause: `${name} would go first`, next: [[retry]], passes: true };
   return {
-    cause: `the deletion of ${name} was allowed ${say.ago(entry)}`,
-    next: [[`${retry}, or ${say.onceEnded(entry)} if it was never deleted`]],
+    cause: `the deletion of ${name} was allowed ${ago(entry)}`,
+    next: [[`${retry}, or ${onceEnded(entry)} if it was never deleted`]],
     passes: true,
   };
 }
@@ -75,32 +87,36 @@ function withoutPod(member: MemberView, c: Case): Absence | null {
   if (member.pods.length > 0) return null;
   const name = memberName(member);
   const perhaps = podsPerhaps(member, c);
-  const clash = say.sharedAddress(c.situation.pods.filter((one) => perhaps.includes(one.name)));
+  const clash = sharedAddress(c.situation.pods.filter((one) => perhaps.includes(one.name)));
   if (clash !== null) {
-    const next = [[`give each pod an address of its own${say.thenRetry(c)}`]] as const;
+    const next = [[`give each pod an address of its own${thenRetry(c)}`]] as const;
     return { cause: `${name} can't be asked (${clash})`, next };
   }
   if (perhaps.length === 0) return unselected(member, c);
-  const cause = `${name} doesn't answer (its pod may be ${say.names(perhaps)})`;
+  const cause = `${name} doesn't answer (its pod may be ${names(perhaps)})`;
   return { cause, next: [bringBack(member, c)], isPlain: true };
 }
 
-/** A deleted pod stays a voter; whether another one comes in its place only people know. */
+/** Describes a voter that has no pod. Only the user can know whether the pod will be recreated. */
 function unselected(member: MemberView, c: Case): Absence {
   const name = memberName(member);
   const [selects, settings, unless] =
     c.guard?.podsFrom === 'addresses'
       ? ['names', 'addresses', '']
       : ['selects', "selector and the pods' labels", ' (after a scale-down, scale up again)'];
-  const cause = `${name} has no pod that EtcdGuard ${say.guardName(c)} ${selects}`;
+  const cause = `${name} has no pod that EtcdGuard ${guardName(c)} ${selects}`;
   const check = `check the EtcdGuard's ${settings}`;
   if (leads(c.view, member.id)) return { cause: `the leader ${cause}`, next: [[check]] };
-  // No command with an id: copied while a pod is only being replaced, it would cost the member.
+  // Don't print `member remove ID`: running it while the pod is only being recreated would lose the
+  // member.
   const gone = ['only if it is gone for good, remove it from etcd. The steps', steps(c)] as const;
   return { cause, next: [[`wait for the pod of ${name}${unless}, or ${check}`], gone] };
 }
 
-/** For a warning: its pod is there, most likely, but no guard selects it. Empty if all is well with it. */
+/**
+ * Returns a warning if the leader has no pod, or an empty string. Most likely the pod exists but
+ * the guard does not select it.
+ */
 export function leaderWithoutPod(c: Case): string {
   const leader = c.view?.members.find(({ id }) => leads(c.view, id));
   if (leader === undefined || podsPerhaps(leader, c).length > 0) return '';
@@ -108,7 +124,7 @@ export function leaderWithoutPod(c: Case): string {
   return `${cause}: ${next[0][0]}.`;
 }
 
-/** A silent pod that matches nothing may run any member that no other pod runs. */
+/** Returns the member's pods or, if it has none, the silent pods that could be running it. */
 function podsPerhaps({ id, pods }: MemberView, { situation, view }: Case): readonly string[] {
   if (pods.length > 0) return pods;
   const all = situation.pods.map(({ name }) => name);
@@ -128,7 +144,7 @@ function unwell(member: MemberView, c: Case): Absence {
   };
 }
 
-/** Its pod tells why it is silent. */
+/** Describes a silent member whose pod status shows the cause. Returns null if it does not. */
 function down(member: MemberView, c: Case): Absence | null {
   const name = memberName(member);
   const cause = `${name} is down (${member.why})`;
@@ -138,7 +154,7 @@ function down(member: MemberView, c: Case): Absence | null {
       'kubectl uncordon NODE',
     ] as const;
     const suspend = 'override (etcd stops until the node is back): suspend the guard';
-    return { cause, next: [uncordon, [suspend, say.suspendCommand(c.guard)]] };
+    return { cause, next: [uncordon, [suspend, suspendCommand(c.guard)]] };
   }
   const answer = c.situation.answers?.get(name);
   if (answer?.kind !== 'silent' || answer.ended === undefined) return null;
@@ -149,8 +165,8 @@ function down(member: MemberView, c: Case): Absence | null {
 
 function silent(member: MemberView, c: Case): Absence {
   const name = memberName(member);
-  const address = say.addressOf(c, name);
-  // A member that refuses connections may have ended for good.
+  const address = addressOf(c, name);
+  // A member that refuses connections may have stopped permanently.
   const instead = member.why === CONNECTION_REFUSED ? [deleteInstead(name, c)] : [];
   return {
     cause: `${name} doesn't answer (${address === null ? '' : `${address}: `}${member.why})`,
@@ -160,7 +176,7 @@ function silent(member: MemberView, c: Case): Absence {
 }
 
 function bringBack(member: MemberView, c: Case): Advice {
-  return [`bring ${memberName(member)} back${say.thenRetry(c)}`];
+  return [`bring ${memberName(member)} back${thenRetry(c)}`];
 }
 
 function deleteInstead(pod: string, { situation: { target } }: Case): Advice {
@@ -172,14 +188,18 @@ function steps({ guard }: Case): string {
   return guardCommand('explain QuorumAtRisk', guard);
 }
 
-/** Adds the member again by its former name and URL, so that nothing else has to be changed. */
+/**
+ * Suggests removing the member and adding it back with the same name and URLs, so that no other
+ * configuration has to change.
+ */
 function replacement({ id, name, peerUrls }: MemberView, c: Case): Advice {
   const words = "only if the log says that it can't rejoin, replace the member";
   const others = (c.view?.members ?? []).filter((one) => !one.learner && one.id !== id);
-  // Etcd adds no member while another is away, and one that is named leader runs.
+  // etcd rejects `member add` while another member is down. A member that is named as leader is
+  // still running.
   const isPossible = !leads(c.view, id) && others.every(({ health }) => health === 'Healthy');
   const [well] = others.flatMap(({ pods }) => pods);
-  if (!isPossible || well === undefined || !say.fitsShell({ name, peerUrls })) {
+  if (!isPossible || well === undefined || !fitsShell({ name, peerUrls })) {
     return [`${words}. The steps`, steps(c)];
   }
   const etcdctl = `kubectl -n ${c.situation.target.namespace} exec ${well} -- etcdctl`;

@@ -2,23 +2,25 @@ import type { Case } from '../case.ts';
 import type { ListView, MemberView } from '../cluster-view.ts';
 import type { Guard, PodFacts, Reservation } from '../situation.ts';
 
-/** How many pods a message names before it says "and N more". */
+/** The number of names that a message lists before it says "and N more". */
 export const NAMES_SHOWN = 5;
 
-/** The pod that would go. */
+/** Returns the target's name. */
 export function pod({ situation: { target } }: Case): string {
   return target.name;
 }
 
-/** What the caller wants to be rid of, and how: who evicts a stand-in thinks of its node. */
+/**
+ * Returns the subject and verb that describe the request in a message. For the eviction of a
+ * stand-in the subject is the node, because the caller is draining it.
+ */
 export function asked({ guard, situation: { request, target } }: Case) {
-  const what = target.name;
-  if (request.operation === 'delete') return { what, done: 'deleted' };
-  if (request.restart === true) return { what, done: 'restarted' };
-  if (request.endsAtMs !== undefined) return { what, done: 'ended' };
+  if (request.operation === 'delete') return { what: target.name, done: 'deleted' };
+  if (request.restart === true) return { what: target.name, done: 'restarted' };
+  if (request.endsAtMs !== undefined) return { what: target.name, done: 'ended' };
   return guard?.membersRunOnNodes === true && target.node !== undefined
     ? { what: `Node ${target.node}`, done: 'drained yet', isRetried: true }
-    : { what, done: 'evicted yet', isRetried: true };
+    : { what: target.name, done: 'evicted yet', isRetried: true };
 }
 
 export function thenRetry(c: Case): string {
@@ -33,7 +35,7 @@ export function onceEnded({ endsInMs }: Reservation): string {
   return endsInMs === undefined ? 'later' : `in ${Math.ceil(endsInMs / 1000)} s`;
 }
 
-/** Its name and URLs can stand in a command. */
+/** True if the member's name and peer URLs are safe to print in a shell command. */
 export function fitsShell({ name, peerUrls }: Pick<MemberView, 'name' | 'peerUrls'>): boolean {
   return /^[\w.-]{1,253}$/.test(name) && peerUrls.length > 0;
 }
@@ -47,34 +49,37 @@ export const ONE_GUARD_ONLY = [
   'change their selectors so that only one matches, or delete the others',
 ] as const;
 
-/** `etcd cluster default/etcd` */
+/** Returns, for example, `etcd cluster default/etcd`. */
 export function cluster(c: Case): string {
   return `etcd cluster ${guardName(c)}`;
 }
 
-/** `default/etcd`; cluster and guard have one name. */
+/** Returns, for example, `default/etcd`. Messages use this name for both the guard and its cluster. */
 export function guardName({ guard, situation: { target } }: Case): string {
   return `${guard?.namespace ?? target.namespace}/${guard?.name ?? '?'}`;
 }
 
-/** For an etcd that is to stop. */
+/** Returns the command that suspends a guard, so that its cluster can be shut down. */
 export function suspendCommand({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
   return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
 }
 
-/** The first of them, separated by commas, and how many more there are. */
+/** Joins the first few names with commas and appends how many more there are. */
 export function names(all: readonly string[], most = NAMES_SHOWN): string {
   const shown = all.slice(0, most).join(', ');
   return all.length > most ? `${shown} and ${all.length - most} more` : shown;
 }
 
-/** Why the members are not known, in half a sentence with who was silent; null: a list is agreed on. */
+/** Returns a clause that explains why there is no agreed member list, or null if there is one. */
 export function whyNoList(list: ListView, silent = ''): string | null {
   if (list === 'several') return 'its pods answer for two clusters, each with a quorum';
   return list === 'none' ? `no quorum of voters agrees on a member list${silent}` : null;
 }
 
-/** `member 950d1acfbb4914e5, term 2; 3/3 voters healthy, quorum 2`; empty without an agreed member list. */
+/**
+ * Returns, for example, `member 950d1acfbb4914e5, term 2; 3/3 voters healthy, quorum 2`, or an
+ * empty string without an agreed member list.
+ */
 export function numbers({ memberId, readings, view }: Case): string {
   if (view === null || view.list !== 'agreed') return '';
   const perhaps = readings.length > 1 ? 'perhaps ' : '';
@@ -90,19 +95,22 @@ export function healthyVoters(count: number): string {
   return `${count} healthy ${count === 1 ? 'voter' : 'voters'}`;
 }
 
-/** Empty where the quorum is that of the voters that etcd has. */
+/** Returns ` for N expected voters` if more voters are expected than exist; otherwise an empty string. */
 export function forExpected({ view }: Case): string {
   const isMore = view !== null && view.expectedVoters > view.voters;
   return isMore ? ` for ${view.expectedVoters} expected voters` : '';
 }
 
-/** The pod's own silence first: another pod may answer as its member. */
+/**
+ * Explains why the target is not healthy. The pod's own failure to answer takes precedence, because
+ * another pod may answer as its member.
+ */
 export function whyNotHealthy({ answer, member }: Case): string {
   if (answer !== null && answer.kind !== 'status') return answer.cause;
   return member?.why ?? 'no answer';
 }
 
-/** Who does not answer, and why; empty if all do. */
+/** Lists the pods that did not answer, with the causes. Returns an empty string if all answered. */
 export function silentOnes(c: Case): string {
   const silent = c.situation.pods.flatMap(({ name }) => {
     const answer = c.situation.answers?.get(name);
@@ -113,12 +121,15 @@ export function silentOnes(c: Case): string {
   return names(silent);
 }
 
-/** The address at which a pod's member is asked; null if it has none. */
+/** Returns the address of a pod's member, or null if the pod has none. */
 export function addressOf({ situation }: Case, name: string): string | null {
   return situation.pods.find((one) => one.name === name)?.address ?? null;
 }
 
-/** `a and b have the same address x:2379`, of the first address that several pods have; else null. */
+/**
+ * Describes the first address that several pods share (`a and b have the same address x:2379`), or
+ * returns null.
+ */
 export function sharedAddress(pods: readonly PodFacts[]): string | null {
   for (const { name, address } of pods) {
     const others = address === null ? [] : pods.filter((one) => one.address === address);
