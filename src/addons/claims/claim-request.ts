@@ -7,16 +7,19 @@ import type { ClaimFacts } from './table.ts';
 
 /** The DELETE of a PersistentVolumeClaim. */
 export interface ClaimRequest extends Omit<ClaimFacts, 'pods' | 'lost' | 'noSignOfEtcd'> {
-  /** Of the review. */
+  /** The UID of the review. */
   readonly uid: string;
-  /** Of the claim; null: it was not told. */
+  /** The UID of the claim; null if the request does not include it. */
   readonly claimUid: string | null;
   readonly labels: Readonly<Record<string, string>>;
   readonly user: Caller;
   readonly dryRun: boolean;
 }
 
-/** null: it deletes no claim. A string says why it can't be judged. Never throws. */
+/**
+ * Parses the request of a review. Returns null if it deletes no claim, and an error message if it does not identify
+ * one. Never throws.
+ */
 export function claimIn(uid: string, request: Json): ClaimRequest | string | null {
   if (!deletesClaim(request)) return null;
   const claim = parseClaim(request['oldObject']);

@@ -13,7 +13,7 @@ import type { StatefulSet } from '../../objects/kinds.ts';
 import { selectorText, type LabelSelector } from '../../cluster/guards/label-selector.ts';
 import { podsIn, statefulSetsIn } from '../../cluster/api/resources.ts';
 
-/** A pod of a guard, and what reads the objects that it names. */
+/** A guarded pod, with the client and the timeout for reading the objects that it refers to. */
 interface GuardedPod {
   readonly pod: LivePod;
   readonly spec: GuardSpec;
@@ -22,8 +22,8 @@ interface GuardedPod {
 }
 
 /**
- * Lists the pods that mount the claim and match one of the selectors; a selector of null matches all pods. A failed
- * list matters only if no other finds such a pod, so that one guard's trouble does not affect another's claims.
+ * Lists the pods that mount the claim and match one of the selectors; a null selector matches all pods. A failed list
+ * is an error only if no other list finds such a pod, so that one guard's failure does not affect another's claims.
  */
 export async function listMountingPods(
   claim: { readonly namespace: string; readonly name: string },
@@ -48,22 +48,22 @@ export async function listMountingPods(
   return [...distinct.values()].flatMap((pod) => livePod(pod) ?? []);
 }
 
-/** Whether a pod keeps its etcd's data on that claim, or may. */
+/** True if the pod keeps, or may keep, its etcd data on the claim. */
 export async function keepsDataOn(
   claim: string,
   { pod, spec, reads, left }: GuardedPod,
 ): Promise<boolean> {
   const port = memberPort(spec, pod);
   if (!claimNamesOf(pod, port).includes(claim)) return false;
-  // As if it were the only claim to go: then the data goes, or it is on another volume.
+  // Assume that only this claim is deleted, and check whether the data would be lost with it.
   const fates = new Map([[claim, { outlivesPod: false, type: `claim ${claim}` }]]);
   const data = await dataPlaceNow(pod, { spec, port, down: null, fates }, reads, left);
   return data.kind !== 'stays' && data.byClaim === true;
 }
 
 /**
- * Whether its data is certain to go with a claim already. A doubt keeps others from relying on the member
- * (`PodFacts.losing`), but is no reason to delete its data.
+ * True if the pod is already certain to lose its data with a claim. A possible loss is enough to stop counting the
+ * member (`PodFacts.losing`), but is no reason to delete its data.
  */
 export async function losesDataAnyway({ pod, spec, reads, left }: GuardedPod): Promise<boolean> {
   const port = memberPort(spec, pod);
@@ -73,8 +73,9 @@ export async function losesDataAnyway({ pod, spec, reads, left }: GuardedPod): P
 }
 
 /**
- * The pod that a StatefulSet is about to make for that claim: between two pods of one name nothing uses it, and it is
- * gone within half a second. null: none has a place for it.
+ * Builds, from its StatefulSet's template, the pod that is about to use the claim. While a pod is being replaced
+ * nothing uses its claim, so a deletion would complete within half a second. Returns null if no StatefulSet wants such
+ * a pod.
  */
 export async function podToCome(
   namespace: string,
@@ -82,7 +83,7 @@ export async function podToCome(
   reads: ApiGetter,
   left: () => number,
 ): Promise<LivePod | null> {
-  // `data-my-etcd-2`: the template may be called `data` or `data-my`.
+  // The name is ambiguous: in `data-my-etcd-2` the claim template may be `data` or `data-my`.
   for (const { template, set, ordinal } of readingsOf(claim)) {
     const object = await reads.get(statefulSetsIn(namespace), set, left());
     const pod = object === null ? null : podOf(object, { template, ordinal, claim });

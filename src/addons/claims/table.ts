@@ -15,7 +15,7 @@ import type { BreakGlass, DataRecord, Reason, Situation } from '../../decision/s
 import type { Ask, Prove } from '../../decision/verdict.ts';
 import { factsOfName } from '../../cluster/members/pod-facts.ts';
 
-/** Reasons of the pods' table, as far as they fit, and one of its own. */
+/** The reasons of the decision table for pods that apply to claims, plus `DataInUse`. */
 export type ClaimReason =
   Exclude<Reason, 'PreconditionStale' | 'KnownDown' | 'LeaderProtected' | 'Spared'> | 'DataInUse';
 
@@ -24,14 +24,14 @@ export interface ClaimFacts {
   readonly namespace: string;
   readonly name: string;
   readonly terminating: boolean;
-  /** It has never had a volume, or has lost it. */
+  /** True if the claim has never had a volume, or has lost it. */
   readonly empty: boolean;
   readonly breakGlass: BreakGlass | null;
-  /** Pods that keep an etcd's data on it, there or to come. */
+  /** The pods that keep etcd data on the claim, including those about to be created. */
   readonly pods: readonly string[];
-  /** They lose their data anyway: another claim of theirs goes. */
+  /** True if these pods lose their data anyway, because another of their claims is being deleted. */
   readonly lost: boolean;
-  /** Nothing in them hints at etcd. */
+  /** True if nothing in these pods suggests that they run etcd. */
   readonly noSignOfEtcd: boolean;
   /** The claim's entry in `status.volumes`; absent if it has none. */
   readonly recorded?: DataRecord;
@@ -41,31 +41,31 @@ export interface ClaimFacts {
   readonly shutDown?: true;
 }
 
-/** Everything that a decision about a claim rests on. */
+/** All inputs of a decision about a claim. */
 export interface ClaimSituation extends Omit<Situation, 'target' | 'request' | 'handOff'> {
   readonly claim: ClaimFacts;
   readonly request: Pick<Situation['request'], 'user' | 'dryRun'>;
 }
 
-/** A claim that etcd was asked about. */
+/** A claim's situation together with what is derived from etcd's answers. */
 export interface JudgedClaim {
   readonly situation: ClaimSituation;
-  /** null: etcd has not been asked. */
+  /** Null if etcd has not been queried. */
   readonly view: ClusterView | null;
-  /** Members whose data is on it, or may be. */
+  /** The members whose data is, or may be, on the claim. */
   readonly members: readonly MemberView[];
   /** Healthy voters that would keep their data. */
   readonly remainingHealthyVoters: readonly MemberView[];
-  /** Why those have not shown that they can go on; empty: they have, or need not. */
+  /** Why the proof of the remaining voters failed. Empty if it succeeded or was not needed. */
   readonly unproven: string;
-  /** Why it may hold the last good copy although a quorum answers; null if nothing says so. */
+  /** Why the claim may hold the last good copy although a quorum answers; null if nothing suggests that. */
   readonly lastCopyRisk: LastCopyRisk | null;
 }
 
 export interface ClaimDecision {
   readonly kind: 'allow' | 'deny';
   readonly reason: ClaimReason;
-  /** It may go only once the ledger has it. */
+  /** True if a reservation has to be written before the deletion is allowed. */
   readonly reserve: boolean;
   readonly judged: JudgedClaim;
 }
@@ -74,7 +74,7 @@ interface Row {
   readonly reason: ClaimReason;
   readonly when: string;
   readonly kind: ClaimDecision['kind'];
-  /** What it allows is entered in the ledger. */
+  /** Set if a deletion that this row allows needs a reservation. */
   readonly reserves?: true;
   readonly applies: (c: JudgedClaim) => boolean | Ask | Prove;
 }
@@ -82,8 +82,8 @@ interface Row {
 const ASK: Ask = { kind: 'ask' };
 
 /**
- * The first match wins. Neither `quorum: Warn` nor `unknown: Allow` makes a difference: they accept downtime, and this
- * is about data. docs/claims.md has the same rows.
+ * The decision table for claims; the first matching row wins. `quorum: Warn` and `unknown: Allow` have no effect here,
+ * because they accept downtime but not data loss. docs/claims.md lists the same rows.
  */
 export const ROWS: readonly Row[] = [
   {
@@ -198,7 +198,7 @@ export const ROWS: readonly Row[] = [
   },
 ];
 
-/** What becomes of the claim, or what has to be found out first; pure. */
+/** Returns the decision on a claim, or the query to etcd that is needed first. Does no I/O. */
 export function decideClaim(situation: ClaimSituation): ClaimDecision | Ask | Prove {
   const seen = judgedBy(situation);
   const judged = { ...seen, unproven: whyUnproven(seen) };
@@ -256,11 +256,14 @@ function isPodReady({ situation: { claim, pods } }: JudgedClaim): boolean {
   );
 }
 
-/** The swap in the ledger then makes sure that nobody else has seen one. */
+/**
+ * True if the guard has never seen a quorum and sees none now. The compare-and-swap on the ledger then ensures that no
+ * other review has seen one meanwhile.
+ */
 function isNeverSeen({ situation, view }: JudgedClaim): boolean | Ask {
   const { guards, obstacle } = situation;
   if (guards[0]?.neverSeen !== true) return false;
-  // Else it may be seen the next time.
+  // After a transient failure, the next attempt may well see a quorum.
   if (obstacle !== null && obstacle.kind !== 'Misconfigured') return false;
   if (view === null) return obstacle === null ? ASK : true;
   // Survivors without a leader are evidence of an etcd, and may hold its last copy.
@@ -284,7 +287,10 @@ function isUnclear({ situation, view }: JudgedClaim): boolean | Ask {
   return view.list !== 'agreed' || view.leader.kind !== 'confirmed' || isForeign;
 }
 
-/** Lag alone refuses only once a linearizable read has shown that it is real. */
+/**
+ * True if too few healthy voters would keep their data. Lag alone causes a denial only after a linearizable read has
+ * confirmed it.
+ */
 function hasTooFewVoters(c: JudgedClaim): boolean | Prove {
   const { situation, view, remainingHealthyVoters } = c;
   const needed = view?.quorum ?? 0;
@@ -300,7 +306,10 @@ function laggardsOf({ view, members }: JudgedClaim): readonly MemberView[] {
   );
 }
 
-/** One whose pod is about to go works until then, and what it acknowledges would be lost. */
+/**
+ * True if the member is serving. That includes a member whose pod is about to be deleted: it works until then, and the
+ * writes that it acknowledges would be lost.
+ */
 function isInUse(member: MemberView, view: ClusterView | null): boolean {
   const { health, onlyLags, leavingBecause, why, lag } = member;
   const answersUntilItGoes = lag !== null && leavingBecause !== null && why === leavingBecause;
@@ -320,7 +329,7 @@ function whyUnproven(c: JudgedClaim): string {
   return proofs.find(({ stands }) => !stands)?.why ?? '';
 }
 
-/** As the proof of the pods' table sees it, for one of the members. */
+/** Converts the claim to a case of the decision table for pods, so that its proof can be reused for one member. */
 function caseOf(c: JudgedClaim, memberId: MemberId | null): Case {
   const { situation, view, remainingHealthyVoters, members } = c;
   const { namespace, name } = situation.claim;

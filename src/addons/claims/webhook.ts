@@ -24,10 +24,10 @@ import { decideClaim, type ClaimSituation } from './table.ts';
 import { toldOf } from './words.ts';
 import { messageOf } from '../../text/error.ts';
 
-/** `data-etcd-0`, as a StatefulSet names the claims of its pods. */
+/** Matches names like `data-etcd-0`, which a StatefulSet gives to the claims of its pods. */
 const NAMED_AS_ETCD = /\betcd\b.*-\d+$/;
 
-/** Reviews of PersistentVolumeClaims that are to be deleted, by the EtcdGuards of a cluster. */
+/** Creates the webhook that reviews deletions of PersistentVolumeClaims against the EtcdGuards. */
 export function serveCluster(
   context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log' | 'isRecordedVolume'>,
 ) {
@@ -40,7 +40,7 @@ export function serveCluster(
   const handle = reviewHandler<ClaimRequest>({
     read: claimIn,
     async judge({ asked, request, at }) {
-      // Nothing to lose, whoever uses it.
+      // Such a claim has no data left to protect, whichever pod uses it.
       if (request.terminating || request.empty) return allowed(asked);
       const deadline = deadlineFor(at.timeoutMs, at.arrivedAtMs, () => performance.now());
       const verdict = await new ReviewLoop(
@@ -53,7 +53,7 @@ export function serveCluster(
     failed({ asked, request }, error, message) {
       reportFailure(described(request), error, reporting);
       const why = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${message ?? OUR_FAILURE}`;
-      // Databases beside etcd have claims as well, and are not to wait for the guard.
+      // Deny only if the claim appears to be etcd's: a failure of the guard must not block other workloads' claims.
       const isKnown = context.isRecordedVolume(request.namespace, request.claimUid ?? '');
       return isKnown || isLabelledAsEtcd(request.labels) || NAMED_AS_ETCD.test(request.name)
         ? denied(asked, { operation: 'delete', message: oneLine(why) })
@@ -64,7 +64,7 @@ export function serveCluster(
   return { path: PATHS.claims, handle };
 }
 
-/** The review of one claim. Its result is null if the claim holds no data of a guarded etcd. */
+/** Builds the review of one claim. Its result is null if the claim holds no data of a guarded etcd. */
 function buildClaimReview(
   request: ClaimRequest,
   reader: ClusterReader,
@@ -72,7 +72,7 @@ function buildClaimReview(
 ): ReviewKind<ClaimReading, ClaimSituation, ObjectVerdict | null> {
   return {
     dryRun: request.dryRun,
-    // Data must not be deleted because of a timeout that may be over.
+    // A member that timed out earlier may be back, and its data must not be deleted on outdated evidence.
     asksAllAfterReread: true,
     read() {
       const reading = orRefuse(readClaim(request, reader, deadline.remainingMs()));
@@ -102,12 +102,12 @@ async function reserve(
   cluster: GuardedCluster,
   { user }: ClaimRequest,
   deadline: Deadline,
-): Promise<'secured' | 'conflict' | Obstacle> {
+): Promise<'persisted' | 'conflict' | Obstacle> {
   const entry = { reason: 'NothingToLose', by: user.name, gracePeriodSeconds: null } as const;
   try {
     const writing = cluster.reserve({ ...entry, handOffTo: null });
     const reservation = await inTime(deadline, writing, 'it was not written');
-    return reservation === 'conflict' ? reservation : 'secured';
+    return reservation === 'conflict' ? reservation : 'persisted';
   } catch (error) {
     return { kind: 'LedgerUnavailable', cause: messageOf(error) };
   }

@@ -14,7 +14,10 @@ import { oneLine } from '../../text/plain.ts';
 import { refusalText, type Advice, type RefusalParts } from '../../text/refusal.ts';
 import type { ClaimDecision, ClaimReason, JudgedClaim } from './table.ts';
 
-/** A refusal says what would be lost and what to do; an allow of a claim that has data says what is lost. */
+/**
+ * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allow for a
+ * claim that holds data warns about what is lost.
+ */
 export function toldOf({ kind, reason, judged: c }: ClaimDecision) {
   const isNotInForce = kind === 'allow' && reason === 'Unverifiable';
   const said = isNotInForce ? unchecked(c, NOT_IN_FORCE) : MESSAGES[reason](c);
@@ -80,7 +83,7 @@ function claimOf({ situation: { claim } }: JudgedClaim): string {
   return `PersistentVolumeClaim ${claim.name}`;
 }
 
-/** `PersistentVolumeClaim data-etcd-2 holds the data of etcd-2 in etcd cluster default/etcd` */
+/** For example: `PersistentVolumeClaim data-etcd-2 holds the data of etcd-2 in etcd cluster default/etcd`. */
 function holds(c: JudgedClaim): string {
   const { claim, guards } = c.situation;
   const [guard] = guards;
@@ -112,7 +115,7 @@ function whyUnclear({ view, unproven }: JudgedClaim): string {
   return whyNoList(view?.list ?? 'none') ?? 'no quorum of voters agrees on a leader';
 }
 
-/** Who else is not to be relied on. */
+/** Advises repairing the other voters that are unhealthy or about to lose their data. */
 function bringBack({ view, members }: JudgedClaim): Advice {
   const others = (view?.members ?? []).filter((one) => !one.learner && !members.includes(one));
   const found = others.flatMap((one) => {
@@ -122,7 +125,7 @@ function bringBack({ view, members }: JudgedClaim): Advice {
   return [found.length === 0 ? 'add members first' : `first repair ${names(found)}`];
 }
 
-/** The commands that replace a healthy member without losing a write. */
+/** Builds the commands that replace a healthy member without losing a write. */
 function replace(c: JudgedClaim): Advice {
   const { namespace, name } = c.situation.claim;
   const [member] = c.members;

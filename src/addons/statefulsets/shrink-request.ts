@@ -5,29 +5,29 @@ import { looksLikeMember } from '../../pods/signs.ts';
 import { parseDeleteOptions, parseStatefulSet, type StatefulSet } from '../../objects/kinds.ts';
 import { nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
 
-/** What is read of a StatefulSet to tell its pods. */
+/** The fields of a StatefulSet that identify and describe its pods. */
 export interface StatefulSetFacts {
-  /** Of its pods. */
+  /** The labels of its pod template. */
   readonly labels: Readonly<Record<string, string>>;
-  /** That of the first pod once the request is carried out. */
+  /** The ordinal of the first pod after the request is applied. */
   readonly firstOrdinal: number;
-  /** Nothing in its template hints at etcd. */
+  /** True if nothing in its pod template suggests etcd. */
   readonly noSignOfEtcd: boolean;
-  /** With which requests the claims of the pods go, too. */
+  /** For each operation, whether the retention policy deletes the claims along with the pods. */
   readonly takesClaims: Readonly<Record<Shrinking['operation'], boolean>>;
 }
 
-/** A request that takes pods of a StatefulSet. */
+/** A request that removes pods from a StatefulSet. */
 export interface ShrinkRequest extends Omit<Shrinking, 'guards' | 'takesClaims'> {
   readonly uid: string;
   readonly namespace: string;
   readonly objectUid: string | null;
-  /** null: the review carries a Scale, and the StatefulSet has to be read. */
+  /** Null if the review carries only a Scale, in which case the StatefulSet has to be read. */
   readonly facts: StatefulSetFacts | null;
   readonly dryRun: boolean;
 }
 
-/** null: it takes no pod, as most changes of StatefulSets don't. Never throws. */
+/** Parses the request of a review. Returns null if it removes no pod, as with most updates. Never throws. */
 export function shrinkIn(uid: string, request: Json): ShrinkRequest | null {
   const { group, resource } = recordOf(request['resource']);
   if (group !== 'apps' || resource !== 'statefulsets') return null;
@@ -66,7 +66,7 @@ function changeIn(request: Json, before: StatefulSet): ReplicaChange | null {
     return takesPods ? { operation: 'delete', from: replicasOf(before, 1), to: 0 } : null;
   }
   if (request['operation'] !== 'UPDATE' || !['', 'scale'].includes(subresource)) return null;
-  // A Scale leaves a zero out.
+  // A Scale omits spec.replicas if it is 0, while a StatefulSet defaults it to 1.
   return scalingBetween(
     before,
     parseStatefulSet(request['object']),
@@ -90,13 +90,16 @@ function replicasOf({ spec }: StatefulSet, absent: number): number {
   return spec?.replicas ?? absent;
 }
 
-/** `kubectl delete --cascade=orphan`, by the field of today and by the one before it. */
+/** True for `kubectl delete --cascade=orphan`, whether sent in the current field or the deprecated one. */
 function leavesPods(request: Json): boolean {
   const { propagationPolicy, orphanDependents } = parseDeleteOptions(request['options']);
   return propagationPolicy === 'Orphan' || orphanDependents === true;
 }
 
-/** Reads a StatefulSet. Its pods were made by what it is; its controller acts on what the request makes of it. */
+/**
+ * Extracts the facts of a StatefulSet. The template comes from `before`, which the existing pods were created from.
+ * Ordinals and retention policy come from `after`, which the controller will act on.
+ */
 export function factsOf(before: StatefulSet, after = before): StatefulSetFacts {
   const template = before.spec?.template;
   const labels = stringsOf(template?.metadata?.labels);
@@ -121,7 +124,7 @@ function firstOrdinalOf({ spec }: StatefulSet): number {
   return spec?.ordinals?.start ?? 0;
 }
 
-/** Whether a pod of that name is one that would go: its ordinal is none of those that stay. */
+/** True if the request would remove the named pod, because its ordinal is outside the remaining range. */
 export function isTaken(
   pod: string,
   { name, to }: Pick<ShrinkRequest, 'name' | 'to'>,

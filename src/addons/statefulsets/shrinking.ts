@@ -13,40 +13,40 @@ import type { Verdict } from '../../decision/verdict.ts';
 import { names, ONE_GUARD_ONLY, suspendCommand, whyNoList } from '../../decision/words/wording.ts';
 import { guardKey } from '../../cluster/guards/guard-name.ts';
 
-/** A request that takes pods of a StatefulSet away for good. */
+/** A request that permanently removes pods from a StatefulSet. */
 export interface Shrinking {
-  /** Of the StatefulSet. */
+  /** The name of the StatefulSet. */
   readonly name: string;
   readonly operation: 'scale' | 'delete';
-  /** Replicas before and after it. */
+  /** The number of replicas before and after the request. */
   readonly from: number;
   readonly to: number;
-  /** `spec.ordinals.start` before and after it; absent: it stays. */
+  /** `spec.ordinals.start` before and after the request; absent if it does not change. */
   readonly firstOrdinals?: readonly [before: number, after: number];
-  /** By its retention policy the claims of the pods go with them. */
+  /** True if the retention policy deletes the claims along with the pods. */
   readonly takesClaims?: boolean;
   readonly user: Caller;
-  /** Those that select the pods. */
+  /** The guards that select the pods. */
   readonly guards: readonly [Guard, ...Guard[]];
 }
 
-/** The etcd of the one guard. */
+/** The observed state of the etcd cluster, when exactly one guard selects the pods. */
 export interface SeenCluster {
-  /** Pods that would go. */
+  /** The pods that the request would remove. */
   readonly going: readonly string[];
   readonly view: ClusterView;
-  /** Why it can't be asked; null: it was. */
+  /** Why etcd could not be queried; null if it was. */
   readonly fault: string | null;
-  /** Why the claims that the request deletes may hold the last good copy; absent if nothing says so. */
+  /** Why the claims that the request deletes may hold the last good copy; absent if nothing suggests that. */
   readonly lastCopyRisk?: LastCopyRisk | undefined;
-  /** Set if `fault` may go away by itself. */
+  /** True if the failure to query etcd may go away by itself. */
   readonly isTransient?: boolean;
 }
 
-/** The reasons of the decision table, for all of the pods together. */
+/** One verdict for all removed pods together. It uses the reasons of the decision table for pods. */
 export type ShrinkingVerdict = Pick<Verdict, 'kind' | 'reason' | 'message' | 'warnings'>;
 
-/** What needs no etcd; null: `judgeByCluster` decides. */
+/** Returns the verdict if it does not depend on etcd's state. Otherwise returns null, and `judgeByCluster` decides. */
 export function judgeEarly(s: Shrinking): ShrinkingVerdict | null {
   if (s.guards.every(({ suspended }) => suspended === true)) {
     return warned(s, 'Suspended', 'unchecked: its EtcdGuard is suspended (spec.suspend)');
@@ -65,8 +65,9 @@ export function judgeEarly(s: Shrinking): ShrinkingVerdict | null {
 }
 
 /**
- * Refuses at once what the reviews of the single pods would stop halfway: docs/decision.md, "StatefulSets".
- * Those reviews follow and remain the protection, so no proof is asked for here and nothing is reserved.
+ * Denies up front a change that the reviews of the individual pods would stop halfway (see "StatefulSets" in
+ * docs/decision.md). Those reviews still follow and are the real protection, so this one needs no proof and writes no
+ * reservation.
  */
 export function judgeByCluster(s: Shrinking, seen: SeenCluster): ShrinkingVerdict {
   const { going, view, fault, lastCopyRisk } = seen;
@@ -90,7 +91,7 @@ export function judgeByCluster(s: Shrinking, seen: SeenCluster): ShrinkingVerdic
     return allowed('NotAMember', `${asked(s)} takes no voter of ${cluster}.`);
   }
   const staying = view.members.filter((member) => isLeft(member, taken));
-  // As in the reviews of the pods, who may lose its data at any moment is not one to rely on.
+  // As in pod reviews, members whose volume is being deleted don't count towards the quorum.
   const losing = staying.filter((member) => member.losing !== null).map(memberName);
   const left = staying.length - losing.length;
   const needed = Math.max(...taken.map((member) => votersToKeep(view, member)));
@@ -131,13 +132,13 @@ function mayGoUnjudged(
   return policy.unknown === 'AllowUntilSeen' && neverSeen === true;
 }
 
-/** Voters that run in these pods, or may. */
+/** Returns the voters that run, or may run, in these pods. */
 function votersIn(going: readonly string[], view: ClusterView): readonly MemberView[] {
   const ids = new Set(going.flatMap((pod) => view.readingsOf(pod)));
   return view.members.filter(({ id, learner }) => !learner && ids.has(id));
 }
 
-/** One that lags catches up; the reviews of the pods see whether it has. */
+/** True if the member remains as a healthy voter. A lagging one counts: the pod reviews check that it has caught up. */
 function isLeft(member: MemberView, taken: readonly MemberView[]): boolean {
   const counts = !member.learner && (member.health === 'Healthy' || member.onlyLags);
   return counts && !taken.includes(member);
@@ -147,7 +148,10 @@ function whyNoLeader({ leader }: ClusterView): string | null {
   return leader.kind === 'confirmed' ? null : 'no quorum of voters agrees on a leader';
 }
 
-/** Refused, unless the policy is to warn: that accepts downtime, and no loss of data. */
+/**
+ * Denies a change that leaves too few voters. `quorum: Warn` allows it unless claims would be deleted, because that
+ * policy accepts downtime but not data loss.
+ */
 function tooFew(s: Shrinking, effect: string, numbers: string): ShrinkingVerdict {
   if (s.guards[0].policy.quorum === 'Warn' && !s.takesClaims) {
     return warned(s, 'QuorumAtRisk', `by policy, although it ${effect} (${numbers})`);
@@ -162,7 +166,7 @@ function claimsAtStake({ takesClaims }: Shrinking): string {
     : '';
 }
 
-/** What leads to fewer members, and to none. */
+/** Returns advice on how to reduce the number of members safely, or to stop etcd. */
 function advice({ operation, to, firstOrdinals, guards }: Shrinking): readonly Advice[] {
   const stop = [
     'if you mean to stop etcd, suspend its guard, then retry',
@@ -177,7 +181,7 @@ function advice({ operation, to, firstOrdinals, guards }: Shrinking): readonly A
   return [[`${fewer} from etcd first`, 'etcdctl member remove ID'], stop];
 }
 
-/** Allowed, and the caller reads why. */
+/** Builds a verdict that allows the request and shows the reason to the caller as a warning. */
 function warned(s: Shrinking, reason: Reason, why: string): ShrinkingVerdict {
   const verdict = allowed(reason, `${asked(s)} is allowed ${why}.`);
   return { ...verdict, warnings: [verdict.message] };

@@ -35,11 +35,11 @@ import { API_MS } from '../../cluster/api/api.ts';
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {
   readonly facts: StatefulSetFacts;
-  /** One for each guard that selects its pods; with them if there is one alone. */
+  /** One for each guard that selects its pods. The pods are read only if there is exactly one guard. */
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
 }
 
-/** Reviews of StatefulSets that are to lose pods, by the EtcdGuards of a cluster. */
+/** Creates the webhook that reviews scale-downs and deletions of StatefulSets against the EtcdGuards. */
 export function serveCluster(
   context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
 ) {
@@ -62,7 +62,7 @@ export function serveCluster(
       if (verdict === null) return allowed(asked);
       return reportVerdict(asked, described(request), verdict, reporting);
     },
-    // As if no guard answered: whatever becomes of it, each pod is still judged.
+    // Fail open, as if the webhook were unreachable: the deletion of each pod is still reviewed.
     failed({ asked, request }, error, message) {
       reportFailure(described(request), error, reporting);
       const warning = `etcd-guard has not checked this change: ${message ?? OUR_FAILURE}`;
@@ -73,12 +73,12 @@ export function serveCluster(
   return { path: PATHS.statefulSets, handle };
 }
 
-/** Its guard may be there only to inject files. */
+/** True if there is no sign of etcd and the guard has never seen a quorum. It may exist only to inject files. */
 function runsNoEtcd({ facts, clusters: [{ guard }] }: GuardedStatefulSet): boolean {
   return facts.noSignOfEtcd && guard.neverSeen === true;
 }
 
-/** Reads live, for each request. null: no guard selects the pods. */
+/** Reads the StatefulSet and its guards from the API server, uncached. Returns null if no guard selects its pods. */
 async function readStatefulSet(
   request: ShrinkRequest,
   reader: ClusterReader,
@@ -91,7 +91,7 @@ async function readStatefulSet(
   const facts =
     request.facts ??
     (await reads.get(statefulSetsIn(namespace), name, left()).then((set) => set && factsOf(set)));
-  // The API server says itself that there is none.
+  // The StatefulSet does not exist, which the API server reports itself.
   if (facts === null) return null;
   const [only, ...others] = selectingOf(objects, facts);
   if (only === undefined || (await isNamespaceTerminating(reads, namespace, left()))) return null;
@@ -104,7 +104,7 @@ async function readStatefulSet(
 
 type StatefulSetReading = GuardedStatefulSet | { readonly clusters: readonly [] };
 
-/** The review of one request. Its result is null if the StatefulSet runs no guarded etcd. */
+/** Builds the review of one request. Its result is null if the StatefulSet runs no guarded etcd. */
 function buildShrinkReview(
   request: ShrinkRequest,
   read: () => Promise<GuardedStatefulSet | null>,
@@ -138,7 +138,7 @@ function decideShrink(
   if (evidence.answers === null && obstacle === null) return null;
   const answers = evidence.answers ?? new Map<string, Answer>();
   const view = viewOf({ ...evidence, guard }, answers);
-  // An etcd that never came up has no member list, and its pods may go, each by its own review.
+  // An etcd that never started has no member list. Its stopped pods are left to their own reviews.
   const pods = view.list === 'agreed' ? evidence.pods : running(evidence.pods, answers);
   const taken = pods.filter(({ name }) => isTaken(name, request, facts));
   return judgeByCluster(shrinking, {
@@ -163,7 +163,7 @@ function findLastCopyRisk(
   return newerData ?? (view.corruptUnnamed && takesVoter ? UNNAMED_CORRUPTION : undefined);
 }
 
-/** Who shuts an etcd down to keep its data is told if that goes as well. */
+/** Adds a warning to an allow if removed pods lose their data because their claims are being deleted. */
 function withLosses(
   verdict: ShrinkingVerdict,
   request: ShrinkRequest,

@@ -17,21 +17,21 @@ import { activeReservations, type ReadGuard } from '../guards/resource-ledger.ts
 import { claimsIn, configMapsIn } from '../api/resources.ts';
 import type { TimeLeft } from '../../webhook/admission/deadline.ts';
 
-/** What is known of a pod before its data is looked for. */
+/** The inputs for locating a pod's data, besides the pod itself. */
 export interface PodState {
   readonly spec: GuardSpec;
   readonly port: number;
   readonly down: DownCause | null;
 }
 
-/** What becomes of a pod's data when the pod goes, by its volumes and their claims. */
+/** Returns what happens to a pod's data when the pod is deleted, given its volumes and the state of their claims. */
 export async function dataPlaceNow(
   pod: LivePod,
   { spec: { members, policy }, port, down, fates }: PodState & { readonly fates: Fates },
   reads: ApiGetter,
   left: TimeLeft,
 ): Promise<DataPlace> {
-  // What stands for a member has none of its data.
+  // Stand-in pods hold no etcd data.
   if (members.runOn === 'Nodes') return { kind: 'stays' };
   const readConfigMap = (name: string) => reads.get(configMapsIn(pod.namespace), name, left());
   if (!areLasting(fates)) {
@@ -56,8 +56,8 @@ function getDataPlaceByClaims(pod: PodSnapshot, port: number, fates: Fates): Dat
 }
 
 /**
- * The pods that lose their data at their next end, whatever ends them, though it is on volumes that should outlive
- * them: why, by the pod's name.
+ * Finds the pods that will lose their data when they next terminate, although it is on persistent volumes. Returns the
+ * reason by pod name.
  */
 export async function losingPods(
   pods: readonly LivePod[],
@@ -76,7 +76,7 @@ export async function losingPods(
     if (data.kind === 'stays' || data.byClaim !== true) return [];
     return [[pod.name, data.kind === 'goes' ? data.where : data.why]];
   });
-  // Until it is seen that they are being deleted, or that others have taken their place.
+  // A claim whose deletion was allowed counts as lost until it is seen to be removed or replaced.
   const allowed = Object.entries(activeReservations(ledger, [], readAtMs)).map(
     async ([uid, { pod, claim = '' }]): Promise<readonly (readonly [string, string])[]> => {
       const now = await reads.get(claimsIn(namespace), claim, left()).catch(() => undefined);

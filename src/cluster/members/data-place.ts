@@ -4,7 +4,7 @@ import type { ContainerSnapshot, PodSnapshot } from '../../pods/pod.ts';
 import { mountAbove, type Mount } from '../../pods/volumes.ts';
 import type { DataPlace } from '../../decision/situation.ts';
 
-/** The place of data for a pod of which only the name is known. */
+/** The data location of a pod of which only the name is known. */
 export const NOT_SHOWN: DataPlace = { kind: 'unknown', why: 'its pod does not show it' };
 
 const ON_NO_VOLUME: DataPlace = {
@@ -13,15 +13,16 @@ const ON_NO_VOLUME: DataPlace = {
   inContainer: true,
 };
 
-/** What becomes of a member's data when its pod goes. `memberPort` finds the container that runs it. */
+/** Returns what happens to a member's data when its pod is deleted. `memberPort` identifies the etcd container. */
 export function dataPlaceOf(pod: PodSnapshot, memberPort: number | null): DataPlace {
   const places = etcdContainers(pod, memberPort).map((one) => placeIn(one, pod.containers));
   return worst(places);
 }
 
 /**
- * Returns the containers that may run etcd: those that declare the port, else those that are told where etcd's files
- * are, else all. A sidecar may declare the port in etcd's place, so a container that is told where to listen wins.
+ * Returns the containers that may run etcd: those that declare the port, else those with a data directory or config
+ * file option, else all. A sidecar may declare the port instead of etcd, so a container with listen URLs is preferred
+ * to one without any etcd options.
  */
 export function etcdContainers(
   { containers }: PodSnapshot,
@@ -83,7 +84,7 @@ function getDataPaths({ etcd }: ContainerSnapshot): readonly string[] | null {
 
 function placeIn(container: ContainerSnapshot, all: readonly ContainerSnapshot[]): DataPlace {
   const { etcd, mounts } = container;
-  // etcd then reads nothing else.
+  // With a config file, etcd ignores its flags and environment variables.
   if (etcd.configFile !== null)
     return unknown(`its config file ${shown(etcd.configFile)} is not read`);
   const paths = getDataPaths(container);
@@ -91,7 +92,7 @@ function placeIn(container: ContainerSnapshot, all: readonly ContainerSnapshot[]
   return worst(paths.map((path) => placeAt(path, mounts)));
 }
 
-/** Resolves a path; null: none is given, or one relative to a directory that only the image knows. */
+/** Makes a path absolute. Returns null if it is missing or relative, and only the image knows the working directory. */
 function absolute(path: string | null, workingDir: string | null): string | null {
   if (path !== null && (path.startsWith('/') || path.startsWith(UNKNOWN_VALUE)))
     return posix.normalize(path);
@@ -104,14 +105,16 @@ function withoutDirectory(
 ): DataPlace {
   const mount = sharedWithBackup(mounts, all);
   if (mount !== undefined) return placeOn(mount);
-  // Any of them may be it, or none.
+  // The data may be on any of the mounts, or on none.
   if (mounts.some(({ volume }) => volume.outlivesPod !== false)) {
     return unknown('it names no data directory, and its image may have any');
   }
   return ON_NO_VOLUME;
 }
 
-/** A backup's sidecar is told where the data is even if etcd is not, and sees the same volume. */
+/**
+ * Finds the mount that etcd shares with a backup sidecar, whose options name the data directory even if etcd's don't.
+ */
 function sharedWithBackup(
   mounts: readonly Mount[],
   all: readonly ContainerSnapshot[],
@@ -149,7 +152,7 @@ function placeOn(mount: Mount | undefined): DataPlace {
   return outlivesPod ? { kind: 'stays' } : { kind: 'goes', where: `on ${type}` };
 }
 
-/** What goes counts for all, and so does what may. */
+/** Returns the worst of the locations: data that is lost, then unknown, then kept. */
 function worst(places: readonly DataPlace[]): DataPlace {
   return (
     places.find((place) => place === ON_NO_VOLUME) ??

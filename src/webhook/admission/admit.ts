@@ -17,21 +17,21 @@ import { reviewRequest, type ReviewerContext, type ReviewResult } from './review
 import { reviewHandler, type ReceivedReview, type ReviewHandler } from './review-handler.ts';
 import { decodeRequest, type GuardedRequest } from './request.ts';
 
-/** What answering reviews needs from outside. */
+/** The dependencies of the pod webhook. */
 export interface AdmitContext extends ReviewerContext {
   readonly metrics: Metrics;
   readonly log: Logger;
   readonly recordEvent: RecordEvent;
-  /** Returns at once; absent: the last decisions are not kept. */
+  /** Adds a decision to the list of recent ones, without blocking. Absent if no such list is kept. */
   readonly keepDecision?: (decided: Decided) => void;
-  /** Milliseconds of a clock that never goes back; the one that `arrivedAtMs` was read from. */
+  /** A monotonic clock in milliseconds; the same one that `arrivedAtMs` was read from. */
   readonly monotonicMs: () => number;
 }
 
 const REFUSED_BY_FAILURE =
   'etcd-guard failed to judge this request, so it is refused. Next: retry; its log has the cause.';
 
-/** Reasons of pods that go though etcd did not say that it can spare them. */
+/** The reasons for allowing a request without having verified that etcd can spare the member. */
 const UNCHECKED: ReadonlySet<Reason> = new Set([
   'Suspended',
   'BreakGlass',
@@ -39,7 +39,9 @@ const UNCHECKED: ReadonlySet<Reason> = new Set([
   'Unverifiable',
 ]);
 
-/** Answers AdmissionReviews from what guards, pods and etcd say; counts and logs each one. Never rejects or throws. */
+/**
+ * Creates the handler for reviews of pods, which also counts and logs each one. The handler never throws or rejects.
+ */
 export function podReviewHandler(context: AdmitContext): ReviewHandler {
   return reviewHandler<GuardedRequest>({
     read: decodeRequest,
@@ -98,7 +100,7 @@ function respond(asked: ReviewId, request: GuardedRequest, result: ReviewResult)
   return allowed(asked, { ...notes, warnings: [dryRunNotice(request.name, reason), ...warnings] });
 }
 
-/** Counts an answer; gives how many milliseconds it took. */
+/** Records the metrics of a finished review and returns its duration in milliseconds. */
 function count(
   { request, at }: ReceivedReview<GuardedRequest>,
   { guard, decision, reason }: Pick<Decided, 'guard' | 'decision' | 'reason'>,
@@ -135,7 +137,7 @@ function report(
     durationMs: Math.round(durationMs * 1000) / 1000,
   };
   if (guard === null) {
-    // Most pods of a cluster are not etcd: their lines would drown the ones that matter.
+    // Most pods are not etcd, and at info level their lines would drown out the relevant ones.
     log.debug(line, 'decided');
     return;
   }
@@ -144,7 +146,7 @@ function report(
   for (const one of eventsFor(request, result, outcome)) context.recordEvent(one);
 }
 
-/** Logs and records without ever throwing: the review is answered and counted, and stays so. */
+/** Runs a callback that logs or records Events, and catches its errors so that they can't change the response. */
 function tell({ log }: AdmitContext, telling: () => void): void {
   try {
     telling();
@@ -157,14 +159,14 @@ function tell({ log }: AdmitContext, telling: () => void): void {
   }
 }
 
-/** Whether the log needs the words that the caller's terminal had. */
+/** True if the log line should include the message that the caller saw. */
 function needsWords({ kind, reason }: ReviewResult['verdict']): boolean {
   return kind === 'deny' || UNCHECKED.has(reason);
 }
 
 /**
- * Tells what came of a hand-off. `refused`: the caller was entitled to one, but the leader could not be spared as
- * a follower.
+ * Returns the outcome of the hand-off, or null if none applied. `refused` means that the caller was entitled to one,
+ * but the cluster could not spare the member even as a follower.
  */
 function handOffOutcome(
   { operation, user, dryRun }: GuardedRequest,

@@ -2,10 +2,10 @@ import { parseAnyObject, type AnyObject } from '../../objects/metadata.ts';
 import { allowed } from './response.ts';
 import { PATHS, reviewHandler } from './review-handler.ts';
 
-/** Gives a warning of what has no effect in an object that is being written; null: there is none. */
+/** Returns a warning about settings in the object that have no effect, or null if there are none. */
 export type Advise = (object: AnyObject) => string | null;
 
-/** Warns those who write an object of ours. Refuses nothing. */
+/** Creates the webhook that returns warnings when one of etcd-guard's resources is written. It never denies. */
 export function serveAdvice(advisers: readonly Advise[]) {
   const handle = reviewHandler<readonly string[]>({
     read(_uid, request) {

@@ -1,4 +1,4 @@
-/** Components of an installation that objects may ask for, with what turns each on in the chart. */
+/** The optional components that objects may depend on, each with the chart value that enables it. */
 const SWITCHES = {
   'exclusive-locks': 'exclusiveLocks.enabled',
   injection: 'injection.enabled',
@@ -6,10 +6,10 @@ const SWITCHES = {
 
 export type ComponentName = keyof typeof SWITCHES;
 
-/** What to do where a component is missing, for the end of a sentence. */
+/** Returns advice on installing a missing component, worded to end a sentence. */
 export function toInstall(component: ComponentName): string {
   return `install the component ${component} (${SWITCHES[component]}=true with the chart)`;
 }
 
-/** Of an EtcdGuard where the component injection is missing. */
+/** The warning for an EtcdGuard that sets `spec.inject` while the injection component is not installed. */
 export const NOTHING_INJECTED = `spec.inject has no effect: ${toInstall('injection')}`;

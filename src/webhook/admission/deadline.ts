@@ -1,9 +1,9 @@
-/** The longest that one member is waited for, however much time there is. */
+/** The upper limit of the timeout for one member, however long the review may take. */
 const MEMBER_LIMIT_MS = 2_000;
 
-/** How much of a request's time may be spent on deciding, and how much of that on one member. */
+/** The time budget of one review, and the timeouts derived from it. */
 export class Deadline {
-  /** The time that a member has to answer: a third of the whole at most. */
+  /** The full timeout for one member: at most a third of the budget. */
   readonly fullMemberMs: number;
   readonly #endsAtMs: number;
   readonly #nowMs: () => number;
@@ -14,31 +14,31 @@ export class Deadline {
     this.#nowMs = nowMs;
   }
 
-  /** Milliseconds left; never negative. */
+  /** Returns the milliseconds until the deadline; never negative. */
   remainingMs(): number {
     return Math.max(0, this.#endsAtMs - this.#nowMs());
   }
 
-  /** Gives the time for any other single call: as much as a member has, and never more than is left. */
+  /** Returns the timeout for any other single call: the member timeout, capped at the remaining time. */
   callMs(): number {
     return Math.min(this.fullMemberMs, this.remainingMs());
   }
 }
 
 /**
- * Keeps a tenth of the time allowed, a second at most, for the way back. On a busy node timers are late by half a
- * second, and a drain tries again after a refusal, but gives up after an answer that came too late.
+ * Creates the deadline of a review, leaving a tenth of the timeout (at most a second) for sending the response. On a
+ * busy node timers fire half a second late, and a drain retries after a denial but gives up after a timeout.
  */
 export function deadlineFor(timeoutMs: number, arrivedAtMs: number, nowMs: () => number): Deadline {
   return new Deadline(timeoutMs - Math.min(1_000, timeoutMs / 10), arrivedAtMs, nowMs);
 }
 
-/** Something took longer than the request may. */
+/** An operation did not finish before the review's deadline. */
 export class OutOfTimeError extends Error {
   override readonly name = 'OutOfTimeError';
 }
 
-/** Rejects with an OutOfTimeError at the deadline; the work itself goes on. */
+/** Waits for `work`, or rejects with an OutOfTimeError at the deadline. The work is not cancelled. */
 export async function inTime<T>(deadline: Deadline, work: Promise<T>, what: string): Promise<T> {
   const { promise: late, reject } = Promise.withResolvers<never>();
   const timer = setTimeout(
@@ -52,21 +52,21 @@ export async function inTime<T>(deadline: Deadline, work: Promise<T>, what: stri
   }
 }
 
-/** Resolves after that many milliseconds. */
+/** Resolves after `ms` milliseconds. */
 export function passing(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Gives the milliseconds that the next of several requests may take. */
+/** Returns the timeout in milliseconds for the next of several requests. */
 export type TimeLeft = () => number;
 
-/** Allows each request what is left of `withinMs` for all of them, and `mostMs` at most. */
+/** Shares one timeout among several requests. Each gets the time that remains, up to a limit per request. */
 export function timeLeft(withinMs: number, mostMs: number): TimeLeft {
   const endsAtMs = performance.now() + withinMs;
   return () => Math.max(0, Math.min(mostMs, endsAtMs - performance.now()));
 }
 
-/** How long each of two reads in turn may take. */
+/** Returns the timeout for each of two consecutive reads. */
 export function readMs({ timeoutMs }: { readonly timeoutMs: number }): number {
   return timeoutMs * 0.4;
 }

@@ -6,27 +6,27 @@ import type { ObjectReference } from './guard-source.ts';
 import type { ReviewResult } from './review.ts';
 import type { GuardedRequest } from './request.ts';
 
-/** Something that people should find beside the objects that it is about. */
+/** A Kubernetes Event to record on each object in `about`. */
 export interface NewEvent {
   readonly about: readonly ObjectReference[];
   readonly type: 'Normal' | 'Warning';
-  /** CamelCase, of a closed set: together with the object and the type it tells what is the same. */
+  /** A CamelCase word from a fixed set. Events with the same object, type and reason count as repeats. */
   readonly reason: string;
   /** What was done about the request. */
   readonly action: 'Refused' | 'Allowed' | 'MovedLeadership' | 'Discovered';
-  /** Of any length; an Event has it in one line. */
+  /** May have any length; it is reduced to one line when the Event is written. */
   readonly message: string;
 }
 
-/** The port to Events; returns at once, never throws, and may drop what is too much. */
+/** Records an Event. Returns immediately, never throws, and may drop Events when there are too many. */
 export type RecordEvent = (newEvent: NewEvent) => void;
 
-/** One answered review of a guarded pod, or one that could not be judged, for people. */
+/** The summary of a review of a guarded pod, or of a failed review, for the list of recent decisions. */
 export interface Decided {
   readonly operation: Operation;
   readonly namespace: string;
   readonly pod: string;
-  /** null: it could not be judged, not even whether a guard selects the pod. */
+  /** Null if the review failed, in which case it is unknown whether a guard selects the pod. */
   readonly guard: Pick<Guard, 'namespace' | 'name'> | null;
   readonly decision: 'allow' | 'deny' | 'error';
   readonly reason: Reason | 'InternalError';
@@ -34,7 +34,7 @@ export interface Decided {
   readonly dryRun: boolean;
 }
 
-/** Every reason that an Event can have; docs/observability.md says when. */
+/** The Event type for each reason. docs/observability.md describes when each is recorded. */
 export const EVENT_TYPES: Readonly<Record<string, NewEvent['type']>> = {
   LeaderProtected: 'Warning',
   QuorumAtRisk: 'Warning',
@@ -56,21 +56,21 @@ export const EVENT_TYPES: Readonly<Record<string, NewEvent['type']>> = {
   LockedAllowed: 'Warning',
 };
 
-/** Of what may go, only this: no member vouched for it, or people should know. */
+/** The Event reasons for allowed requests. Only those that were unverified or deserve attention get an Event. */
 const LET_THROUGH: Partial<Readonly<Record<ReviewResult['verdict']['reason'], string>>> = {
   BreakGlass: 'BreakGlass',
   ExemptCaller: 'ExemptCaller',
   Suspended: 'Suspended',
   KnownDown: 'KnownDown',
-  // Not the names of the refusals: what was let go must not vanish in a count of what was refused.
+  // These differ from the reasons of denials, so that the two are not aggregated into one Event.
   Unverifiable: 'UnverifiableAllowed',
   QuorumAtRisk: 'QuorumAtRiskAllowed',
 };
 
-/** Longer user names are cut. */
+/** Longer user names are truncated. */
 const LONGEST_USER = 100;
 
-/** What there is to tell of a result: nothing of dry runs, of unguarded pods, of plain allows. */
+/** Builds the Events for a result. There are none for dry runs, unguarded pods and ordinary allows. */
 export function eventsFor(
   request: GuardedRequest,
   result: ReviewResult,
@@ -89,7 +89,7 @@ export function eventsFor(
   return events;
 }
 
-/** What there is to tell of a request that was refused without a result, for the reason given. */
+/** Builds the Event for a request that was denied because its review failed. There is none for a dry run. */
 export function eventsForFailure(request: GuardedRequest, message: string): readonly NewEvent[] {
   if (request.dryRun) return [];
   const { namespace, name, pod } = request;
@@ -104,7 +104,7 @@ export function eventsForFailure(request: GuardedRequest, message: string): read
   ];
 }
 
-/** A hand-off that did not come about has a name of its own: it has causes of its own. */
+/** Returns the Event reason for a denial. Failed and refused hand-offs have their own, as their causes differ. */
 function refusal({ reason }: ReviewResult['verdict'], handOff: HandOffOutcome | null): string {
   if (handOff === 'failed') return 'HandOffFailed';
   return handOff === 'refused' ? 'HandOffRefused' : reason;
@@ -122,7 +122,7 @@ function moved(request: GuardedRequest, { about, view }: ReviewResult, guard: Gu
   };
 }
 
-/** `Eviction of etcd-0 by alice` */
+/** Describes a request, for example `Eviction of etcd-0 by alice`. */
 function asked({ operation, name, user, restart, endsAtMs }: GuardedRequest): string {
   const leaves = operation === 'delete' ? 'Delete' : 'Eviction';
   const ends = endsAtMs === undefined ? leaves : 'Deadline';
@@ -131,7 +131,7 @@ function asked({ operation, name, user, restart, endsAtMs }: GuardedRequest): st
   return `${what} of ${name}${shown === '' ? '' : ` by ${shown}`}`;
 }
 
-/** A user's name as one line of bearable length. */
+/** Formats a user name as one line of limited length. */
 export function shownUser(name: string): string {
   return shortLine(name, LONGEST_USER);
 }

@@ -2,14 +2,14 @@ import { viewOf, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, Guard } from '../../decision/situation.ts';
 import type { GuardedCluster } from './guard-source.ts';
 
-/** Whether the cluster has had more voters than its member list has now. */
+/** True if the cluster once had more voters than its member list has now. */
 export function hasLostVoters({ formerVoters }: GuardedCluster, view: ClusterView | null): boolean {
   return view?.list === 'agreed' && view.voters < (formerVoters?.count ?? 0);
 }
 
 /**
- * Gives the cluster's guard with the number of voters that are expected now: as many as it has had, unless it was
- * scaled down. `ifUnread` stands for replicas that can't be read this time.
+ * Returns the cluster's guard with the expected number of voters: as many as the cluster has had, unless it was scaled
+ * down. `ifUnread` is used as the number of replicas if they can't be read.
  */
 export async function guardExpecting(
   cluster: GuardedCluster,
@@ -23,7 +23,7 @@ export async function guardExpecting(
   return { ...guard, voters: Math.min(formerVoters.count, replicas) };
 }
 
-/** The view that a whole round of answers gives, by the number of voters that are expected now. */
+/** Builds the cluster view from a complete round of answers, using the expected number of voters. */
 export async function currentView(
   cluster: GuardedCluster,
   answers: ReadonlyMap<string, Answer>,

@@ -12,31 +12,31 @@ import type {
 import type { EtcdCluster, MemberEndpoint } from '../../etcd/port.ts';
 import type { Subject } from './request.ts';
 
-/** How guards and pods are read: by the names that the API server has at hand, or by lists, which miss none. */
+/** How guards and pods are read: by name, which may miss some, or by listing them, which misses none. */
 export type ReadBy = 'name' | 'list';
 
-/** The port to guards, their pods and their ledgers: files, or the Kubernetes API. */
+/** Provides guards, their pods and their ledgers, from files or from the Kubernetes API. */
 export interface GuardSource {
   /**
-   * Everything about the pod that is not asked of etcd; read anew at every call, ledger before pods.
+   * Reads everything about the pod that does not come from etcd. Each call reads afresh, the ledger before the pods.
    * Rejects with a GuardSourceError.
    */
   read(subject: Subject, withinMs: number, readBy?: ReadBy): Promise<GuardedTarget>;
 }
 
-/** Guards or pods could not be read; the message is a sentence for the caller who is refused. */
+/** Guards or pods could not be read. The message is shown to the caller in the denial. */
 export class GuardSourceError extends Error {
   override readonly name = 'GuardSourceError';
 }
 
-/** What one read found. */
+/** The target pod and the guards that select it. */
 export interface GuardedTarget {
   readonly target: TargetFacts;
   /** A cluster for each guard that selects the target. */
   readonly clusters: readonly GuardedCluster[];
 }
 
-/** An object, as an Event would name it; `uid` is null where it is not known, or is none's. */
+/** A reference to an object, for Events. `uid` is null if it is unknown or the object has none. */
 export interface ObjectReference {
   /** Without an `apiVersion` it is a Pod or an EtcdGuard. */
   readonly kind: string;
@@ -46,12 +46,12 @@ export interface ObjectReference {
   readonly uid: string | null;
 }
 
-/** Refers to the EtcdGuard of a cluster. */
+/** Returns a reference to the cluster's EtcdGuard. */
 export function referenceTo({ guard, uid }: GuardedCluster): ObjectReference {
   return { kind: 'EtcdGuard', namespace: guard.namespace, name: guard.name, uid: uid ?? null };
 }
 
-/** Why its etcd can't be asked; null: it can. */
+/** Returns the obstacle that prevents querying the cluster's etcd, or null if there is none. */
 export function faultOf({
   fault,
   isTransient = false,
@@ -63,25 +63,24 @@ export function faultOf({
 /** One guard with its pods, as they were read for one target. */
 export interface GuardedCluster {
   readonly guard: Guard;
-  /** Of the guard's object; a guard from a file has none. */
+  /** The UID of the EtcdGuard; absent for a guard from a file. */
   readonly uid?: string;
-  /** Why its cluster can't be asked, however it answers: a Secret is missing, the guard is wrong. */
+  /** Why etcd can't be queried, whatever its state: for example, a Secret is missing or the guard is invalid. */
   readonly fault?: string;
-  /** The fault passes by itself, so the caller is told to retry. */
+  /** True if that failure may go away by itself, so that the caller is told to retry. */
   readonly isTransient?: boolean;
-  /** Its pods were read by name, so there may be more. */
+  /** True if the pods were read by name, so that some may be missing. */
   readonly mayLackPods?: boolean;
-  /** None of them counts as cordoned: see `withCordons`. */
+  /** The guard's pods. None is marked as cordoned; see `withCordons`. */
   readonly pods: readonly PodFacts[];
   /**
-   * `pods` once more, with which of them, the target aside, are on cordoned nodes now: for a decision that is
-   * about to choose a successor. A node that can't be read counts as not cordoned; never rejects.
-   * Absent: nodes are not known.
+   * Returns `pods` with those on cordoned nodes marked (except the target), for choosing a successor. A node that can't
+   * be read counts as not cordoned. Never rejects. Absent if the source knows no nodes.
    */
   readonly withCordons?: (withinMs: number) => Promise<readonly PodFacts[]>;
   /**
-   * How many voters it has had, and how many replicas its StatefulSets have now (null: that can't be read this time;
-   * never rejects). Absent: that is not known, or the guard names the number.
+   * How many voters the cluster has had, and a function that reads the current replicas of its StatefulSets (it returns
+   * null on failure and never rejects). Absent if the count is unknown or the guard specifies it.
    */
   readonly formerVoters?: {
     readonly count: number;
@@ -91,27 +90,28 @@ export interface GuardedCluster {
   readonly etcd: EtcdCluster;
   /** The ledger as it was before pods and etcd were read. */
   readonly reservations: readonly Reservation[];
-  /** Swaps the entry in if the ledger is still as it was read; rejects if it can't be written. */
+  /** Writes the entry if the ledger is unchanged since it was read (compare-and-swap). Rejects if the write fails. */
   reserve(entry: NewReservation): Promise<OwnReservation | 'conflict'>;
   /**
-   * Before the target is allowed once more under its own entry: makes sure that this entry, as it
-   * was read, still stands, and that its writer doesn't take it back. `conflict` if it has
-   * ended or been replaced; rejects if that can't be told.
+   * Confirms that the target's existing reservation is still as it was read, and keeps its writer from releasing it.
+   * Called before the target is allowed again. Returns `conflict` if the reservation has ended or been replaced, and
+   * rejects if that can't be determined.
    */
   confirmReservation(): Promise<'kept' | 'conflict'>;
   /**
-   * Keeps for good that a quorum of its etcd was seen, unless the guard has changed since it was read. Rejects if that
-   * can't be written. Absent: one was seen before, or nothing depends on it.
+   * Records permanently that a quorum was seen, unless the guard has changed since it was read. Rejects if the write
+   * fails. Absent if a quorum was seen before or nothing depends on it.
    */
   readonly recordQuorum?: () => Promise<'recorded' | 'conflict'>;
   /**
-   * Hears of every round that asked all members. Guards from files end reservations by it; EtcdGuards end theirs by
-   * their pods alone. True: entries among `reservations` have ended, so the review should read anew.
+   * Called after each round that queried all members. Guards from files end reservations based on the answers;
+   * EtcdGuards end theirs based on their pods alone. Returns true if any of `reservations` has ended, so that the
+   * review has to read again.
    */
   endReservations(answers: ReadonlyMap<string, Answer>, view: ClusterView): boolean;
 }
 
-/** An entry to be written for the target. */
+/** A ledger entry to be written for the target. */
 export interface NewReservation {
   readonly reason: Reason;
   readonly by: string;
@@ -119,11 +119,11 @@ export interface NewReservation {
   readonly handOffTo: MemberId | null;
 }
 
-/** An entry that this request wrote. */
+/** A ledger entry that this request wrote. */
 export interface OwnReservation {
   /**
-   * Takes it back, unless it has been replaced meanwhile or another request relies on it; an entry that it
-   * replaced stands again. Never rejects.
+   * Removes the entry and restores the one that it replaced, if any. Does nothing if the entry has itself been replaced
+   * or another request relies on it. Never rejects.
    */
   release(): Promise<void>;
 }

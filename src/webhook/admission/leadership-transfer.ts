@@ -6,17 +6,17 @@ import { inTime, passing, type Deadline } from './deadline.ts';
 import type { GuardedCluster, NewReservation, OwnReservation } from './guard-source.ts';
 import { messageOf } from '../../text/error.ts';
 
-/** How often a move of leadership is looked for while its confirmation is waited for. */
+/** The interval for polling etcd until a new leader is confirmed. */
 const CONFIRM_EVERY_MS = 20;
-/** How often it is looked what came of a hand-off that another review makes; each look reads all anew. */
+/** The interval for polling a hand-off that another review is making. Each poll reads everything again. */
 const AWAIT_EVERY_MS = 100;
 /**
- * No review lasts longer than 30 s: a review that entered a hand-off before that has been cut short before
- * it could make it or take it back. A little more, since the writer's clock may be another one.
+ * The age at which a hand-off in the ledger counts as abandoned. No review lasts longer than 30 s, so its review was
+ * interrupted before it could finish or release it. The extra 5 s allow for clock skew between replicas.
  */
 const ABANDONED_MS = 35_000;
 
-/** Who leads, as a round of its own tells; null: that can't be told. */
+/** Runs a new round to find the leader. Returns null if the round gives no result. */
 type AskLeader = (
   cluster: GuardedCluster,
   situation: Situation,
@@ -27,7 +27,7 @@ export class LeadershipTransfer {
   readonly #deadline: Deadline;
   readonly #askLeader: AskLeader;
   #state: HandOffState = { kind: 'none' };
-  /** The reservation that was made for it. */
+  /** The reservation that was written for this transfer. */
   #held: OwnReservation | null = null;
 
   constructor(deadline: Deadline, askLeader: AskLeader) {
@@ -40,8 +40,8 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Reserves the leader and names its successor in one swap, then moves leadership and waits for it. Never rejects:
-   * `state` says whether it failed, and otherwise everything is to be read again.
+   * Reserves the leader and names its successor in one compare-and-swap, then moves leadership and waits for the new
+   * leader. Never rejects: `state` shows a failure, and in any other case the caller has to read everything again.
    */
   async make(
     { from, to }: HandOff,
@@ -63,7 +63,7 @@ export class LeadershipTransfer {
     }
   }
 
-  /** Takes the reservation back; never rejects, and does not wait beyond the deadline. */
+  /** Releases the reservation. Never rejects, and does not wait beyond the deadline. */
   async release(): Promise<void> {
     const held = this.#held;
     this.#held = null;
@@ -72,9 +72,9 @@ export class LeadershipTransfer {
     await releasing.catch(() => undefined);
   }
 
-  /** Another review of the same pod moves leadership: what came of it shows in ledger and cluster. */
+  /** Sleeps while another review of the same pod moves leadership. The next read shows the outcome. */
   async #awaitOther(): Promise<void> {
-    // One more look has to fit in, or the refusal would speak of time and not of the hand-off.
+    // Leave time for one more poll, or the denial would report a timeout instead of the hand-off.
     const lookMs = this.#deadline.fullMemberMs / 4;
     if (this.#deadline.remainingMs() <= AWAIT_EVERY_MS + lookMs) throw notConfirmed();
     await passing(AWAIT_EVERY_MS);
@@ -90,7 +90,7 @@ export class LeadershipTransfer {
       if (held !== 'conflict') this.#held = held;
       return held;
     } catch (error) {
-      // It may be written yet, and then it would promise a hand-off that is never made.
+      // The write may still succeed. Release it then, or the ledger would announce a hand-off that never happens.
       void writing.then(
         (held) => (held === 'conflict' ? undefined : held.release()),
         () => undefined,
@@ -113,7 +113,7 @@ export class LeadershipTransfer {
   }
 }
 
-/** A hand-off of the target that another review makes; one that is abandoned may be made anew. */
+/** True if another review is making a hand-off for the target. An abandoned one does not count. */
 function isUnderWay({ own, handOffTo, ageMs }: Reservation): boolean {
   return own && handOffTo !== null && ageMs < ABANDONED_MS;
 }

@@ -7,21 +7,21 @@ import { type ObjectReference, type GuardedCluster, referenceTo } from './guard-
 import { type RecordEvent, type NewEvent, shownUser } from './events.ts';
 import { type ReviewId, type ReviewAnswer, allowed, denied } from './response.ts';
 
-/** A request about something that belongs to an etcd, as logs, metrics and Events name it. */
+/** A request for a claim or a StatefulSet, with what logs, metrics and Events need to describe it. */
 export interface ObjectRequest extends Pick<
   GuardedRequest,
   'uid' | 'namespace' | 'name' | 'user' | 'dryRun'
 > {
-  /** `Delete` */
+  /** The action as Event messages name it, for example `Delete`. */
   readonly verb: string;
   readonly object: Omit<ObjectReference, 'namespace' | 'name'>;
-  /** What its line of the log has besides. */
+  /** Additional fields for the log line. */
   readonly logged: Json;
-  /** The same for its counter. */
+  /** Additional labels for the counter. */
   readonly counted?: Readonly<Record<string, string>>;
 }
 
-/** Where reviews of one kind of objects are told. */
+/** The log, Event recorder and counter for reviews of one kind of object. */
 export interface ObjectReporting {
   readonly logVerdict: (fields: Json) => void;
   readonly logFailure: (fields: Json) => void;
@@ -33,11 +33,11 @@ export interface ObjectReporting {
 export interface ObjectVerdict extends Pick<Verdict, 'kind' | 'message' | 'warnings'> {
   readonly reason: string;
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
-  /** The type of its Event, where what is allowed gets one too. */
+  /** The type of its Event. If set, an allowed request gets an Event too. */
   readonly eventType?: NewEvent['type'] | undefined;
 }
 
-/** Logs and counts a verdict, records its Event on the object and its EtcdGuards, and gives the answer. */
+/** Logs and counts a verdict, records its Event on the object and its EtcdGuards, and returns the response. */
 export function reportVerdict(
   asked: ReviewId,
   request: ObjectRequest,
@@ -60,13 +60,13 @@ export function reportVerdict(
       message: `${verb} of ${object.kind} ${name} by ${shownUser(user.name)} ${action.toLowerCase()}: ${message}`,
     });
   }
-  // 403 as for a DELETE: retrying is of no use until something is changed.
+  // Use 403 as for a DELETE, because retrying is useless until something is changed.
   return decision === 'allow'
     ? allowed(asked, { warnings, audit })
     : denied(asked, { operation: 'delete', message, warnings, audit });
 }
 
-/** Logs and counts a request that could not be judged. */
+/** Logs and counts a request whose review failed. */
 export function reportFailure(request: ObjectRequest, error: unknown, to: ObjectReporting): void {
   to.logFailure({ ...logFields(request), err: error });
   const failure = { decision: 'error', reason: 'InternalError', ...labelsOf(null) };

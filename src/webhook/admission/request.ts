@@ -6,18 +6,18 @@ import { newEndOf, restartsEtcd } from '../../pods/running-pod-updates.ts';
 import { asRecord, listOf, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
 import type { ReviewId } from './response.ts';
 
-/** What the HTTP side knows of a review: the caller's time limit, and `performance.now()` on arrival. */
+/** The timing of a review: the caller's timeout, and `performance.now()` when the request arrived. */
 export interface ReviewContext {
   readonly timeoutMs: number;
   readonly arrivedAtMs: number;
 }
 
-/** What every AdmissionReview has, whatever it is about. */
+/** The fields that all AdmissionReviews have, whatever their resource. */
 export interface Envelope extends ReviewId {
   readonly request: Json;
 }
 
-/** Takes parsed JSON of any shape; a string says what is wrong with it. Never throws. */
+/** Validates an AdmissionReview. Returns a string that describes the problem if it is malformed. Never throws. */
 export function decodeEnvelope(body: unknown): Envelope | string {
   const review = asRecord(body);
   if (review === null) return 'the body is not a JSON object';
@@ -33,7 +33,7 @@ export function decodeEnvelope(body: unknown): Envelope | string {
     : 'the body is not an AdmissionReview of admission.k8s.io/v1 or admission.k8s.io/v1beta1';
 }
 
-/** Who asks; empty where the API server did not say. */
+/** Returns the requesting user. Fields that the API server did not send are empty. */
 export function userIn(request: Json): Caller {
   const user = recordOf(request['userInfo']);
   return {
@@ -42,34 +42,34 @@ export function userIn(request: Json): Caller {
   };
 }
 
-/** Whether nothing is to come of it. `kubectl drain --dry-run=server` says so in the Eviction's own options only. */
+/** True for a dry run. `kubectl drain --dry-run=server` sets the flag only in the Eviction's delete options. */
 export function isDryRun(request: Json, deleteOptions: DeleteOptions = {}): boolean {
   return request['dryRun'] === true || (deleteOptions.dryRun ?? []).includes('All');
 }
 
-/** Whether it is about pods, or a subresource of theirs. */
+/** True if the request is for pods or one of their subresources. */
 export function isAboutPods(request: Json): boolean {
   const { resource, group, version } = recordOf(request['resource']);
   return resource === 'pods' && (group ?? '') === '' && (version ?? 'v1') === 'v1';
 }
 
-/** The pod that a request would take away. */
+/** The pod that a request would disrupt. */
 export interface Subject {
   readonly namespace: string;
   readonly name: string;
-  /** As a DELETE shows it; null: the request only names it. */
+  /** The pod as sent with a DELETE; null if the request only names it. */
   readonly pod: PodSnapshot | null;
 }
 
-/** A request that would take a pod away, end it, or restart its etcd. */
+/** A request that would delete, evict or terminate a pod, or restart its etcd. */
 export interface GuardedRequest extends RequestFacts, Subject {
   readonly uid: string;
   readonly gracePeriodSeconds: number | null;
 }
 
 /**
- * Takes a review's request; null: it takes no pod away. A string is the sentence that says why there is no pod to
- * judge. Never throws.
+ * Parses the request of a review. Returns null if it disrupts no pod, and an error message if it does not identify a
+ * pod. Never throws.
  */
 export function decodeRequest(uid: string, request: Json): GuardedRequest | string | null {
   if (!isAboutPods(request)) return null;
@@ -81,7 +81,7 @@ export function decodeRequest(uid: string, request: Json): GuardedRequest | stri
   return isUpdate ? decodeUpdate(uid, request) : null;
 }
 
-/** Decodes an update that ends or restarts etcd as an eviction; null for any other. */
+/** Parses an update that terminates or restarts etcd as an eviction. Returns null for any other update. */
 function decodeUpdate(uid: string, request: Json): GuardedRequest | string | null {
   const [oldObject, object] = [parsePod(request['oldObject']), parsePod(request['object'])];
   const endsAtMs = newEndOf(oldObject, object);
@@ -89,7 +89,7 @@ function decodeUpdate(uid: string, request: Json): GuardedRequest | string | nul
   if (endsAtMs === null && !restarts) return null;
   const eviction = decodeEviction(uid, request);
   if (typeof eviction === 'string') return eviction;
-  // A pod that ends takes its data with it, unlike one whose containers are restarted.
+  // A terminated pod loses its ephemeral data, unlike a pod whose containers are only restarted.
   return { ...eviction, ...(endsAtMs === null ? { restart: true } : { endsAtMs }) };
 }
 
@@ -114,7 +114,7 @@ function decodeEviction(uid: string, request: Json): GuardedRequest | string {
   return { uid, operation: 'eviction', namespace, name, pod: null, ...common };
 }
 
-/** What is read of all requests alike. */
+/** Parses the fields that deletions and evictions share. */
 function commonOf(request: Json, deleteOptions: DeleteOptions = {}) {
   const { gracePeriodSeconds = null, preconditions } = deleteOptions;
   return {

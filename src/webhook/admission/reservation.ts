@@ -5,7 +5,7 @@ import type { GuardedCluster, NewReservation } from './guard-source.ts';
 import type { GuardedRequest } from './request.ts';
 import { messageOf } from '../../text/error.ts';
 
-/** The ledger's entry for a request that is allowed, or that gets a hand-off. */
+/** Builds the ledger entry for a request that is allowed or gets a hand-off. */
 export function reservationFor(
   { user, gracePeriodSeconds }: GuardedRequest,
   decision: Allow | HandOff,
@@ -15,7 +15,7 @@ export function reservationFor(
 }
 
 /**
- * Sees to it that the ledger has the entry that an allow rests on. Gives `conflict` if the ledger has changed since it
+ * Writes or confirms the ledger entry that an allow depends on. Returns `conflict` if the ledger has changed since it
  * was read, and an obstacle if it can't be written.
  */
 export async function secureAllow(
@@ -23,22 +23,25 @@ export async function secureAllow(
   situation: Situation & { readonly request: GuardedRequest },
   cluster: GuardedCluster,
   deadline: Deadline,
-): Promise<'secured' | 'conflict' | Obstacle> {
+): Promise<'persisted' | 'conflict' | Obstacle> {
   const isOptional = allow.reserve === 'ifPossible';
-  if (allow.reserve === 'no' && !reliesOnOwnEntry(situation)) return 'secured';
+  if (allow.reserve === 'no' && !reliesOnOwnEntry(situation)) return 'persisted';
   try {
     const entry = reservationFor(situation.request, allow);
     const outcome = await (allow.reserve === 'no'
       ? inTime(deadline, cluster.confirmReservation(), 'it was not read')
       : inTime(deadline, cluster.reserve(entry), 'it was not written'));
     const givesUp = isOptional && deadline.remainingMs() <= 0;
-    return outcome === 'conflict' && !givesUp ? 'conflict' : 'secured';
+    return outcome === 'conflict' && !givesUp ? 'conflict' : 'persisted';
   } catch (error) {
-    return isOptional ? 'secured' : { kind: 'LedgerUnavailable', cause: messageOf(error) };
+    return isOptional ? 'persisted' : { kind: 'LedgerUnavailable', cause: messageOf(error) };
   }
 }
 
-/** A repeated request goes under the entry of the first, which may have ended or be about to be taken back. */
+/**
+ * True if a repeated request is allowed under the reservation of an earlier one. That reservation has to be confirmed,
+ * since it may have ended or be about to be released.
+ */
 function reliesOnOwnEntry({ request, reservations, answers, obstacle }: Situation): boolean {
   const wasJudged = answers !== null && obstacle === null;
   return !request.dryRun && wasJudged && reservations.some(({ own }) => own);

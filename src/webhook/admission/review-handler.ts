@@ -13,30 +13,33 @@ import { decodeEnvelope, type ReviewContext } from './request.ts';
 /** Answers parsed AdmissionReviews. Never throws or rejects. */
 export type ReviewHandler = (review: unknown, at: ReviewContext) => Reply | Promise<Reply>;
 
-/** A review without the body that it came in, which may be large. */
+/** A parsed review. It holds no reference to the request body, which may be large. */
 export interface ReceivedReview<Request> {
   readonly asked: ReviewId;
   readonly request: Request;
   readonly at: ReviewContext;
 }
 
-/** What one webhook makes of its reviews. */
+/** The part of handling a review that is specific to one webhook. */
 interface Judge<Request extends object> {
-  /** Decodes it. null: nothing that is judged here, so it is allowed. A string says why it can't be judged. Never throws. */
+  /**
+   * Parses the request. Returns null if this webhook has nothing to check, which allows the request, and an error
+   * message if it is malformed. Never throws.
+   */
   read(uid: string, request: Json): Request | string | null;
   judge(review: ReceivedReview<Request>): Promise<ReviewAnswer>;
-  /** The answer when `judge` failed; `message` is for the caller, and may be null if the failure is our own. */
+  /** Builds the response after an error. `message` is meant for the caller; it is null for an internal error. */
   failed(review: ReceivedReview<Request>, error: unknown, message: string | null): ReviewAnswer;
-  /** Hears of a review that could not be read. */
+  /** Called for a review that could not be parsed. */
   unreadable(error: string): void;
 }
 
-/** What webhooks that refuse nothing say of a failure of our own. */
+/** What the caller is told about an internal error. */
 export const OUR_FAILURE = 'etcd-guard failed, and its log has the cause';
 
-/** The steps that all webhooks have in common: decodes, has it judged, responds. */
+/** Creates a handler with the steps that all webhooks share: parse, evaluate, respond. */
 export function reviewHandler<Request extends object>(judge: Judge<Request>): ReviewHandler {
-  // Not async itself: while something is waited for, nothing may hold on to the review's body.
+  // Not async, because a suspended async function would keep the review's body in memory.
   return (review, at) => {
     const envelope = decodeEnvelope(review);
     if (typeof envelope === 'string') {
@@ -69,7 +72,7 @@ function reply(body: ReviewAnswer): Reply {
   return { status: 200, body };
 }
 
-/** Where the server answers, which tells apart what webhooks of ours are asked for. */
+/** The URL path of each webhook. */
 export const PATHS = {
   reviews: '/validate',
   locks: '/lock',

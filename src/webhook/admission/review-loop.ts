@@ -17,7 +17,7 @@ export interface Reading {
 export interface Conclusion<Result> {
   readonly kind: 'conclude';
   readonly result: Result;
-  readonly persist?: (cluster: GuardedCluster) => Promise<'secured' | 'conflict' | Obstacle>;
+  readonly persist?: (cluster: GuardedCluster) => Promise<'persisted' | 'conflict' | Obstacle>;
 }
 
 /** A step that only one kind of review has, such as a hand-off. It returns the situation to decide next. */
@@ -45,7 +45,7 @@ export interface ReviewKind<R extends Reading, S extends Evidence, Result> {
 
 const OUT_OF_TIME: Obstacle = { kind: 'OutOfTime' };
 
-/** The pause before a failed read is retried. */
+/** The delay before a failed read is retried. */
 const RETRY_MS = 200;
 
 /**
@@ -95,8 +95,8 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
       if (situation === 'reread') break;
       const step = this.#kind.decide(situation, reading);
       if (step.kind === 'conclude') {
-        const outcome = (cluster && (await step.persist?.(cluster))) ?? 'secured';
-        if (outcome === 'secured') return step;
+        const outcome = (cluster && (await step.persist?.(cluster))) ?? 'persisted';
+        if (outcome === 'persisted') return step;
         next = outcome === 'conflict' ? 'reread' : { ...situation, obstacle: outcome };
       } else {
         next = await this.#take(step, cluster, situation);

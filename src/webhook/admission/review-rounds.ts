@@ -5,16 +5,17 @@ import type { GuardedCluster } from './guard-source.ts';
 
 type AskedCluster = Pick<GuardedCluster, 'etcd' | 'endpoints'>;
 
-/** Of the time that is left, a last round takes this much, so that its answers come before the deadline. */
+/** The share of the remaining time that a round may use, so that its answers arrive before the deadline. */
 const LAST_SHARE = 0.9;
 
 /**
- * The rounds of one review. A member is silent only after its full time, and is then not waited for again. A round
- * that has less gives the answers that did come, and is the last if any is missing.
+ * Queries the members during one review. A member counts as silent only after its full timeout, and is then not queried
+ * again. A round with a shorter timeout returns the answers that arrived, and is the last round if any member timed
+ * out.
  */
 export class ReviewRounds {
   readonly #deadline: Deadline;
-  /** By `keyOf` their endpoints. */
+  /** The answers of members that timed out, by endpoint key. */
   readonly #timedOut = new Map<string, Answer>();
   #isCutShort = false;
 
@@ -22,17 +23,17 @@ export class ReviewRounds {
     this.#deadline = deadline;
   }
 
-  /** Whether the next round asks every member. */
+  /** True if the next round queries every member. */
   get asksAll(): boolean {
     return this.#timedOut.size === 0;
   }
 
-  /** Whether the deadline has kept a member from being heard. */
+  /** True if a member timed out in a round that the deadline had shortened. */
   get isCutShort(): boolean {
     return this.#isCutShort;
   }
 
-  /** Gives the members' answers by pod; null if the review's time runs out first. */
+  /** Returns the members' answers by pod name, or null if the review runs out of time first. */
   async ask({ etcd, endpoints }: AskedCluster): Promise<ReadonlyMap<string, Answer> | null> {
     const toAsk = endpoints.filter((endpoint) => !this.#timedOut.has(keyOf(endpoint)));
     const withinMs = this.#memberMs();
@@ -53,7 +54,7 @@ export class ReviewRounds {
     return new Map(answers);
   }
 
-  /** Gives the proofs of these pods' members; null if the review's time runs out first. */
+  /** Returns the proofs of the members in these pods, or null if the review runs out of time first. */
   prove(
     { etcd, endpoints }: AskedCluster,
     pods: readonly string[],

@@ -26,26 +26,26 @@ import { reservationFor, secureAllow } from './reservation.ts';
 import { ReviewLoop, type ReviewKind } from './review-loop.ts';
 import { ReviewRounds } from './review-rounds.ts';
 
-/** What a review came to. */
+/** The outcome of a pod review. */
 export interface ReviewResult {
   readonly verdict: Verdict;
   /** The first of the guards that select the pod. */
   readonly guard: Guard | null;
-  /** What etcd looked like at the end; null if it was not asked. */
+  /** The last view of the etcd cluster; null if etcd was not queried. */
   readonly view: ClusterView | null;
   readonly handOff: HandOffState;
-  /** The pod, then the guards that select it. */
+  /** The objects to record Events on: the pod, then the guards that select it. */
   readonly about: readonly ObjectReference[];
 }
 
-/** What reviews need from outside. */
+/** The dependencies of a pod review. */
 export interface ReviewerContext {
   readonly guards: GuardSource;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: () => number;
 }
 
-/** What is let go counts as going for two minutes, in which it has to end. */
+/** How soon a new activeDeadlineSeconds must end the pod. Its reservation lasts only two minutes. */
 const SOON_MS = 30_000;
 const ENDS_LATER: Obstacle = {
   kind: 'Misconfigured',
@@ -64,7 +64,7 @@ export function reviewRequest(
 
 type PodReviewKind = ReviewKind<GuardedTarget, Situation, ReviewResult>;
 
-/** What reviews of pods add to the review loop: hand-offs, reading by name, and falling back on earlier answers. */
+/** The pod-specific part of the review loop: hand-offs, reading pods by name, and falling back on earlier answers. */
 class PodReview implements PodReviewKind {
   readonly dryRun: boolean;
   readonly #request: GuardedRequest;
@@ -99,7 +99,7 @@ class PodReview implements PodReviewKind {
       allowed = result.verdict.kind === 'allow';
       return result;
     } finally {
-      // A leader that has handed over but stays after all must not keep its reservation.
+      // If the request is denied after a hand-off, the pod stays and must not keep its reservation.
       if (!allowed) await this.#transfer.release();
     }
   }
@@ -153,7 +153,7 @@ class PodReview implements PodReviewKind {
     this.#lastWord.note(situation);
   }
 
-  /** Lists the pods next time if one that was not read by name could change the verdict. */
+  /** True if a pod that the read by name missed could change the verdict. The next read then lists the pods. */
   needsReread({ answers, target }: Situation, cluster: GuardedCluster, view: ClusterView): boolean {
     if (cluster.mayLackPods !== true) return false;
     // The expected voters come from the StatefulSets of all pods.
@@ -178,7 +178,7 @@ class PodReview implements PodReviewKind {
     cluster: GuardedCluster | undefined,
     situation: Situation,
   ): Promise<Situation> {
-    // Reading the cordons replaces the list of pods.
+    // A different list of pods means that the cordons have been read already.
     const hasCordons = situation.pods !== cluster?.pods;
     if (hasCordons || cluster.withCordons === undefined || !choosesSuccessor(situation)) {
       return situation;

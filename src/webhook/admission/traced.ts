@@ -4,11 +4,11 @@ import type { ReviewHandler } from './review-handler.ts';
 import type { EtcdCluster, EtcdRequestObserver } from '../../etcd/port.ts';
 import type { Attributes, SpanResult, Tracing } from '../../telemetry/tracing/open-telemetry.ts';
 
-/** Every review is a trace, named by what it asks for; the answer says how it came out. */
+/** Wraps a handler so that each review is a trace, named after its operation and annotated with its outcome. */
 export function tracedReviews(handle: ReviewHandler, tracing: Tracing): ReviewHandler {
   return (review, at) => {
     const asked = askedBy(review);
-    // While etcd is waited for, nothing may hold on to the review, which is large.
+    // The review body is large, so drop the reference to it before waiting for etcd.
     let held: unknown = review;
     const work = async (): Promise<Reply> => {
       const taken = held;
@@ -56,7 +56,7 @@ function outcomeOf({ status, body }: Reply, asked: Attributes): SpanResult {
 
 const LONGEST = 256;
 
-/** Keeps the short texts of values that nobody has checked. */
+/** Keeps only the non-empty, short strings among unvalidated values. */
 function texts(values: Json): Attributes {
   return Object.fromEntries(Object.entries(values).filter(isShortText));
 }
@@ -66,7 +66,7 @@ function isShortText(entry: [string, unknown]): entry is [string, string] {
   return typeof value === 'string' && value !== '' && value.length <= LONGEST;
 }
 
-/** Every round of a review, and every move of leadership, is a part of it. */
+/** Wraps an etcd client so that each round and each leadership transfer is a span of the review's trace. */
 export function tracedEtcd(cluster: EtcdCluster, tracing: Tracing): EtcdCluster {
   return {
     ask: (...asked) =>
@@ -91,13 +91,13 @@ export function tracedEtcd(cluster: EtcdCluster, tracing: Tracing): EtcdCluster 
   };
 }
 
-/** A member that does not answer is an answer: no round fails. */
+/** Builds the span result of a round. A silent member is a normal outcome, so the span never fails. */
 function round(answered: readonly boolean[]): SpanResult {
   const count = answered.filter(Boolean).length;
   return { attributes: { 'etcd.asked': answered.length, 'etcd.answered': count }, failed: false };
 }
 
-/** Tells both: every request to a member is a part of the round that makes it. */
+/** Wraps an observer so that each request to a member is also recorded as a span of its round. */
 export function tracedRequests(
   observer: EtcdRequestObserver,
   tracing: Tracing,
