@@ -101,10 +101,11 @@ describe('the cases together', () => {
   }));
 
   test('name every clause of docs/decision.md, and none that it does not have', () => {
-    const [, list = ''] = DOCS.split('## Special cases');
-    const clauses = [...list.matchAll(/^(\d+)\. /gm)].map(([, number]) => number);
+    const clauses = [...DOCS.matchAll(/^#### (.+)$/gm)].map(([, title]) => title);
     const named = comments.flatMap((one) =>
-      [...one.comments.matchAll(/clause (\d+)/gi)].map(([, number]) => number),
+      [...one.comments.matchAll(/clause ("[^"]+"|\d+)/gi)].map(([, title = '']) =>
+        title.replaceAll('"', ''),
+      ),
     );
     expect(new Set(named)).toEqual(new Set(clauses));
   });

@@ -55,7 +55,7 @@ const DECISIONS: Explanations<Reason> = {
   ],
   KnownDown: [
     'allowed',
-    'The member is down for certain: it does not answer, and its container is not running on a Ready Node, or its Node has the taint node.kubernetes.io/out-of-service. Its data outlives its pod, or a quorum of healthy voters is left without it.',
+    'The member is down for certain: it does not answer, and its container is not running on a Ready Node, or its Node has the taint node.kubernetes.io/out-of-service. Its data outlives its pod, or a quorum of healthy voters is left without it and it does not hold the last good copy.',
     'Nothing. Wait until its replacement is healthy before you delete the next one.',
   ],
   Unverifiable: [
@@ -108,7 +108,7 @@ const OTHERS: Explanations = {
   ],
   DataInUse: [
     'refused (PersistentVolumeClaim)',
-    'The claim holds the data of a healthy member. Once deleted, it would stay Terminating, and take the data with it when the pod ends.',
+    'The claim holds the data of a member that is healthy, or whose pod is Ready. Once deleted, it would stay Terminating, and take the data with it when the pod ends.',
     override('its data is lost', 'pvc CLAIM'),
   ],
   InternalError: [

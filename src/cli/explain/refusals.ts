@@ -12,7 +12,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
   LeaderProtected: [
     [
       'POD leads etcd cluster NAME',
-      'All writes pass through this member. If the message goes on with "and can\'t be …", the quorum needs it as well: see QuorumAtRisk.',
+      'All writes pass through this member. If the message goes on with "and can\'t be …", the quorum needs it as well: see QuorumAtRisk. If it says that leadership is not handed off, see CorruptAlarm.',
       'Evict it, with the command in the message or by `kubectl drain`: leadership is moved first.',
       `Or move leadership yourself, then retry: \`${guardCommand('handoff POD -n NS --yes')}\`.`,
     ],
@@ -117,6 +117,13 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
       'It would lose pods, and whether etcd can spare them is not known.',
       'As above. To stop this etcd anyway, set spec.suspend of its EtcdGuard.',
     ],
+    [
+      '… the last good copy …',
+      'The request would delete data that the other voters may not have: they have a lower raft index or another cluster id. No policy allows that.',
+      'If the others came back empty, keep this data and restore etcd from it.',
+      'If you restored etcd or created it anew on purpose, set spec.suspend of its EtcdGuard, retry, then set it back.',
+      'If the message names a CORRUPT alarm instead, see CorruptAlarm.',
+    ],
   ],
   AmbiguousGuard: [
     [
@@ -131,6 +138,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
       'A member that comes back empty under its old id ends at once, or votes and can lose acknowledged writes.',
       'If the message says that etcd needs this copy, or may, repair the other members first.',
       `If etcd is healthy, replace the member (${STEPS_BELOW}). The message has the commands filled in.`,
+      "If the message says that the guard can't talk to a member whose pod is Ready, check its certificate, the login and the network first.",
       'To remove the whole etcd, first set spec.suspend of its EtcdGuard.',
     ],
   ],
