@@ -121,7 +121,7 @@ function parseEtcdJson(text: string): unknown {
 }
 
 /** Without settings that this process was given for an etcd of its own. */
-function etcdEnvironment(): NodeJS.ProcessEnv {
+export function etcdEnvironment(): NodeJS.ProcessEnv {
   const own = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL)?_/.test(name));
   return {
     ...Object.fromEntries(own),
