@@ -136,9 +136,12 @@ function newId(id: MemberId): MemberId {
 }
 
 function newText(text: string): string {
-  return text
-    .replaceAll(/\betcd-(?=\d)/g, 'db-member-')
-    .replaceAll(/\b(?=(?:[a-f]1|1[0-2]1)\b)/g, '7');
+  return (
+    text
+      .replaceAll(/\betcd-(?=\d)/g, 'db-member-')
+      // The cluster id c1 looks like a member id.
+      .replaceAll(/(?<!answer have )\b(?=(?:[a-f]1|1[0-2]1)\b)/g, '7')
+  );
 }
 
 function renamedScene({ situation, answers, proof }: Scene): Scene {

@@ -54,6 +54,8 @@ interface Request {
   readonly doubts: number;
   /** The ledger is as it was read. */
   readonly fresh: boolean;
+  /** Set if it was allowed without a review, so that no entry waits for it. */
+  readonly unjudged?: true;
 }
 
 export interface State {
@@ -89,7 +91,7 @@ function broken({ members, requests }: State): string | null {
   return losers.length > 1 ? `${losers.join(' and ')} are away, or may lose their data` : null;
 }
 
-function isAllowed(request: Request | 'over' | null, voter: Voter): boolean {
+function isAllowed(request: Request | 'over' | null, voter: Voter): request is Request {
   return (
     request !== null &&
     request !== 'over' &&
@@ -120,7 +122,7 @@ function ofMember(state: State, voter: Voter): readonly Step<State>[] {
 /** Its time is over: only once nothing that rests on it can come any more. */
 function forget(state: State, voter: Voter): Step<State> {
   const member = state.members[voter] ?? WELL;
-  const isOpen = state.requests.some((one) => isAllowed(one, voter));
+  const isOpen = state.requests.some((one) => isAllowed(one, voter) && !one.unjudged);
   const next = isOpen ? state : written(state, voter, { ...member, entry: 'none' });
   return { label: `the entry of ${voter} ends`, next };
 }
@@ -190,7 +192,10 @@ function judge(state: State, request: Request, { slot, protocol }: Place): Step<
   const member = state.members[target] ?? WELL;
   const isUnused = takes === 'claim' && member.pod === 'away';
   if (isUnused && !protocol.judgesUnusedClaims) {
-    return { label, next: withRequest(state, slot, { ...request, stage: 'allowed', doubts: 0 }) };
+    return {
+      label,
+      next: withRequest(state, slot, { ...request, stage: 'allowed', unjudged: true }),
+    };
   }
   const left = VOTERS.filter(
     (voter) => voter !== target && (doubts & (1 << voter)) === 0 && state.members[voter]?.answers,

@@ -67,7 +67,9 @@ export async function keepsDataOn(
  */
 export async function losesDataAnyway({ pod, spec, reads, left }: GuardedPod): Promise<boolean> {
   const port = memberPort(spec, pod);
-  const fates = await readFates(reads, pod, port, left);
+  // A claim that its pod owns is not lost yet: the pod's deletion may be denied, or the scale-down undone.
+  const states = [...(await readFates(reads, pod, port, left))];
+  const fates = new Map(states.filter(([, state]) => state?.isOwnedByPod !== true));
   const data = await dataPlaceNow(pod, { spec, port, down: null, fates }, reads, left);
   return data.kind === 'goes' && data.byClaim === true;
 }

@@ -15,7 +15,10 @@ import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 import type { TimeLeft } from '../../webhook/admission/deadline.ts';
 
 /** Overrides what the pod spec implies about a claim's volume. Null if the claim outlives the pod as usual. */
-type Fate = Pick<Mount['volume'], 'outlivesPod' | 'type'> | null;
+type Fate =
+  (Pick<Mount['volume'], 'outlivesPod' | 'type'> & { readonly isOwnedByPod?: boolean }) | null;
+
+const OWNED_BY_POD = 'which goes with the pod';
 
 /** The states of a pod's claims, by claim name. */
 export type Fates = ReadonlyMap<string, Fate>;
@@ -103,7 +106,16 @@ export async function readFates(
       try {
         const claim = await reads.get(claimsIn(pod.namespace), name, left());
         const why = await whyItGoes(claim, reads, left);
-        return [name, why === null ? null : { outlivesPod: false, type: `claim ${name}, ${why}` }];
+        return [
+          name,
+          why === null
+            ? null
+            : {
+                outlivesPod: false,
+                type: `claim ${name}, ${why}`,
+                isOwnedByPod: why === OWNED_BY_POD,
+              },
+        ];
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         // The RBAC role of an older release can't read claims. Assume that the claim outlives the pod.
@@ -126,7 +138,7 @@ async function whyItGoes(
   if (deletionTimestamp !== undefined) return 'which is being deleted';
   if (claim.status?.phase === 'Lost') return 'whose volume is lost';
   // persistentVolumeClaimRetentionPolicy sets an owner, and the claim is deleted with that owner.
-  if (owners.some(({ kind }) => kind === 'Pod')) return 'which goes with the pod';
+  if (owners.some(({ kind }) => kind === 'Pod')) return OWNED_BY_POD;
   for (const { name, uid } of owners.filter(isStatefulSet)) {
     const set = await reads.get(statefulSetsIn(namespace), name, left());
     if (!isAlive(set, uid)) return 'which goes with its StatefulSet';

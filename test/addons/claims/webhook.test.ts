@@ -297,6 +297,13 @@ describe('a member that may lose its data anyway', () => {
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
+  it('keeps it where its pod only owns the claim, as during a scale-down', async () => {
+    api.put(
+      claimObject('data-etcd-2', { owner: { kind: 'Pod', name: 'etcd-2', uid: 'uid-of-etcd-2' } }),
+    );
+    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+  });
+
   it('keeps it while claims can’t be read', async () => {
     api.fault = ({ plural }) =>
       plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'no answer') : null;
