@@ -3,10 +3,10 @@ import { createInterface } from 'node:readline';
 import packageJson from '../package.json' with { type: 'json' };
 import type { Streams, Terminal } from './cli/streams.ts';
 import { parseConfig, type Config, type ConfigOf } from './cli/options.ts';
-import { unsuitableNode } from './cli/node-release.ts';
-import { onlyLines } from './text/plain.ts';
+import { checkNodeRelease } from './cli/node-release.ts';
+import { stripControlCharacters } from './text/plain.ts';
 import { ADD_ONS } from './addons/registry.ts';
-import { messageOf } from './text/error.ts';
+import { getErrorMessage } from './text/error.ts';
 
 const EXIT_USAGE = 2;
 /**
@@ -22,37 +22,37 @@ const EXIT_BY_SIGNAL = { SIGINT: 130, SIGTERM: 143 } as const;
  * quickly.
  */
 async function run(config: Config, streams: Streams): Promise<number> {
-  const around = { streams, environment: process.env, addOns: ADD_ONS };
+  const commandContext = { streams, environment: process.env, addOns: ADD_ONS };
   switch (config.command) {
     case 'serve':
       return (await import('./serve/serve.ts')).serve(config, {
-        ...around,
+        ...commandContext,
         version: packageJson.version,
         stdout: process.stdout,
       });
     case 'status':
-      return (await import('./cli/status/status.ts')).status(config, around);
+      return (await import('./cli/status/status.ts')).status(config, commandContext);
     case 'check':
-      return (await import('./cli/check/check.ts')).check(config, around);
+      return (await import('./cli/check/check.ts')).check(config, commandContext);
     case 'check-nodes':
-      return (await import('./cli/check/check-nodes.ts')).checkNodes(config, around);
+      return (await import('./cli/check/check-nodes.ts')).checkNodes(config, commandContext);
     case 'wait':
-      return (await import('./cli/wait/wait.ts')).wait(config, around);
+      return (await import('./cli/wait/wait.ts')).wait(config, commandContext);
     case 'init': {
       const { requireHook } = await import('./cli/hooks.ts');
-      return (await requireHook(ADD_ONS, 'init', 'init'))(config, around);
+      return (await requireHook(ADD_ONS, 'init', 'init'))(config, commandContext);
     }
     case 'handoff':
-      return (await import('./cli/handoff/handoff.ts')).handOff(config, around);
+      return (await import('./cli/handoff/handoff.ts')).handOff(config, commandContext);
     case '__complete':
-      return (await import('./cli/completion/complete.ts')).complete(config, around);
+      return (await import('./cli/completion/complete.ts')).complete(config, commandContext);
     default:
-      return runAlone(config, streams);
+      return runOfflineCommand(config, streams);
   }
 }
 
 /** Runs a command that contacts neither etcd nor Kubernetes. */
-async function runAlone(
+async function runOfflineCommand(
   config: ConfigOf<'explain' | 'completion' | 'version' | 'help' | 'invalid'>,
   streams: Streams,
 ): Promise<number> {
@@ -66,7 +66,7 @@ async function runAlone(
       streams.out(`etcd-guard ${packageJson.version}\n`);
       return 0;
     case 'help':
-      streams.out((await import('./cli/help.ts')).helpText(config.topic));
+      streams.out((await import('./cli/help.ts')).formatHelp(config.topic));
       return 0;
     case 'invalid': {
       for (const problem of config.problems) streams.err(`etcd-guard: ${problem}\n`);
@@ -81,18 +81,18 @@ async function runAlone(
  * Returns an exit code if this Node version is unsupported, otherwise null. Without this check an
  * older Node fails with a missing export, and a newer one may fail only on the first request.
  */
-function refuseOtherNode(): number | null {
-  const problem = unsuitableNode(process.versions.node, packageJson.engines.node);
+function checkNodeVersion(): number | null {
+  const problem = checkNodeRelease(process.versions.node, packageJson.engines.node);
   if (problem === null) return null;
-  complain(`etcd-guard: ${problem}\n`);
+  writeStderr(`etcd-guard: ${problem}\n`);
   return EXIT_USAGE;
 }
 
-function complain(text: string): void {
-  process.stderr.write(onlyLines(text));
+function writeStderr(text: string): void {
+  process.stderr.write(stripControlCharacters(text));
 }
 
-function processStreams({ command }: Config): Streams {
+function createProcessStreams({ command }: Config): Streams {
   const stop = new AbortController();
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     // A second signal finds no listener and ends the process at once.
@@ -105,16 +105,16 @@ function processStreams({ command }: Config): Streams {
     });
   }
   return {
-    out: (text) => void process.stdout.write(onlyLines(text)),
-    err: complain,
-    unread: () => process.stdout.writableNeedDrain,
-    terminal: process.stdout.isTTY && process.env['TERM'] !== 'dumb' ? terminal() : null,
+    out: (text) => void process.stdout.write(stripControlCharacters(text)),
+    err: writeStderr,
+    isBackedUp: () => process.stdout.writableNeedDrain,
+    terminal: process.stdout.isTTY && process.env['TERM'] !== 'dumb' ? createTerminal() : null,
     ask: process.stdin.isTTY && process.stderr.isTTY ? (question) => ask(question, stop) : null,
     stop: stop.signal,
   };
 }
 
-function terminal(): Terminal {
+function createTerminal(): Terminal {
   const { stdout } = process;
   return {
     color: (process.env['NO_COLOR'] ?? '') === '',
@@ -140,7 +140,7 @@ async function ask(question: string, stop: AbortController): Promise<string | nu
 }
 
 /** Handles a reader that closes the pipe early, as `head` does. */
-function endWithReader(config: Config): void {
+function handleBrokenPipe(config: Config): void {
   process.stdout.on('error', () => {
     // Other commands are about to exit anyway, and must keep their exit code.
     if (config.command === 'status' && config.watch) process.exit(0);
@@ -149,11 +149,11 @@ function endWithReader(config: Config): void {
 }
 
 const config = parseConfig(process.argv.slice(2));
-endWithReader(config);
+handleBrokenPipe(config);
 try {
-  process.exitCode = refuseOtherNode() ?? (await run(config, processStreams(config)));
+  process.exitCode = checkNodeVersion() ?? (await run(config, createProcessStreams(config)));
 } catch (error) {
-  complain(`etcd-guard: ${messageOf(error)}\n`);
+  writeStderr(`etcd-guard: ${getErrorMessage(error)}\n`);
   process.exitCode = config.command === 'serve' ? EXIT_INTERNAL.serve : EXIT_INTERNAL.other;
 }
 // Exit explicitly: a hung connection to etcd, or a log pipe that nobody reads, must not keep the

@@ -1,4 +1,4 @@
-import { recordOf } from '../../src/text/json.ts';
+import { toRecord } from '../../src/text/json.ts';
 import { PROTECTED, webhookConfiguration } from '../../test/harness/admission-webhook.ts';
 import { GUARD_USER, install } from '../../test/harness/guarded-cluster.ts';
 import {
@@ -105,7 +105,7 @@ async function startWebhooks(api: KubeApiserver, stage: Stage): Promise<Guard> {
 async function isLookedAt({ admin }: KubeApiserver): Promise<boolean> {
   const path = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/etcd';
   const { status } = await admin.get(path);
-  return recordOf(status)['health'] === '3/3';
+  return toRecord(status)['health'] === '3/3';
 }
 
 async function refuses({ admin }: KubeApiserver, leader: string): Promise<boolean> {

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import {
   guardSpec,
   ledger,
-  shownStatus,
+  statusSchema,
   STATUS_COLUMNS,
   volumes,
 } from '../../src/cluster/guards/guard-resource-schema.ts';
@@ -17,7 +17,7 @@ export const CRDS: Readonly<Record<string, Checked>> = {
   '10-crd.yaml': {
     spec: guardSpec,
     status: z.object({
-      ...shownStatus.shape,
+      ...statusSchema.shape,
       disruptedPods: ledger.optional(),
       volumes: volumes.optional(),
     }),

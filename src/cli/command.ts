@@ -1,9 +1,9 @@
 import { GuardSourceError } from '../webhook/admission/guard-source.ts';
 import { ApiError } from '../cluster/api/api.ts';
-import { oneLine } from '../text/plain.ts';
-import { messageOf } from '../text/error.ts';
+import { toSingleLine } from '../text/plain.ts';
+import { getErrorMessage } from '../text/error.ts';
 import type { Streams } from './streams.ts';
-import type { Surroundings } from './surroundings.ts';
+import type { CommandContext } from './surroundings.ts';
 
 /** An expected failure of a command, with one line per problem and the exit code. */
 export class CommandError extends Error {
@@ -19,9 +19,9 @@ export class CommandError extends Error {
 }
 
 /** Prints a CommandError and returns its exit code. Rethrows any other error. */
-export function exitFor(error: unknown, { err }: Pick<Streams, 'err'>): number {
+export function reportCommandError(error: unknown, { err }: Pick<Streams, 'err'>): number {
   if (!(error instanceof CommandError)) throw error;
-  for (const line of error.lines) err(`etcd-guard: ${oneLine(line)}\n`);
+  for (const line of error.lines) err(`etcd-guard: ${toSingleLine(line)}\n`);
   return error.exitCode;
 }
 
@@ -29,22 +29,24 @@ export function exitFor(error: unknown, { err }: Pick<Streams, 'err'>): number {
  * Builds a command for `main.ts` that opens its resources, runs, and closes them. The command
  * resolves with its exit code.
  */
-export function command<Config, Opened extends { close(): void }>(
-  open: (config: Config, around: Surroundings) => Promise<Opened>,
+export function defineCommand<Config, Opened extends { close(): void }>(
+  open: (config: Config, context: CommandContext) => Promise<Opened>,
   run: (config: Config, opened: Opened, streams: Streams) => Promise<number>,
 ) {
-  return async (config: Config, around: Surroundings): Promise<number> => {
-    const { streams } = around;
+  return async (config: Config, context: CommandContext): Promise<number> => {
+    const { streams } = context;
     try {
-      const opened = await open(config, around);
+      const opened = await open(config, context);
       try {
         return await run(config, opened, streams);
       } finally {
         opened.close();
       }
     } catch (error) {
-      const why = isFromCluster(error) ? new CommandError([explained(error)], 3) : error;
-      const exitCode = exitFor(why, streams);
+      const failure = isKubernetesError(error)
+        ? new CommandError([describeError(error)], 3)
+        : error;
+      const exitCode = reportCommandError(failure, streams);
       return streams.stop.aborted ? Number(streams.stop.reason) : exitCode;
     }
   };
@@ -52,7 +54,7 @@ export function command<Config, Opened extends { close(): void }>(
 
 const CHECK_RIGHTS =
   'docs/command-line.md lists the rights that you need; --context selects another user.';
-const WHAT_HELPS: Readonly<Partial<Record<ApiError['code'], string>>> = {
+const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
   forbidden: CHECK_RIGHTS,
   unauthorized: CHECK_RIGHTS,
   'not-found': 'Is this the right cluster? --context selects another one.',
@@ -63,23 +65,25 @@ const WHAT_HELPS: Readonly<Partial<Record<ApiError['code'], string>>> = {
 /**
  * Matches the error under `kubectl exec` in the guard's pod, where there is no context to select.
  */
-const AS_SERVICE_ACCOUNT = /is forbidden: User "system:serviceaccount:/;
-const OWN_RIGHTS =
+const SERVICE_ACCOUNT_FORBIDDEN = /is forbidden: User "system:serviceaccount:/;
+const OWN_RIGHTS_HINT =
   'Run it with your own rights (the plugin: kubectl etcd-guard); docs/command-line.md lists those that you need.';
 
 /** Returns the message to print for an error, with a hint if there is one. */
-export function explained(error: unknown): string {
+export function describeError(error: unknown): string {
   const cause = error instanceof GuardSourceError ? error.cause : error;
   if (cause instanceof ApiError) {
-    const helps = AS_SERVICE_ACCOUNT.test(cause.message) ? OWN_RIGHTS : WHAT_HELPS[cause.code];
-    return helps === undefined ? cause.message : `${cause.message}. ${helps}`;
+    const hint = SERVICE_ACCOUNT_FORBIDDEN.test(cause.message)
+      ? OWN_RIGHTS_HINT
+      : HINTS[cause.code];
+    return hint === undefined ? cause.message : `${cause.message}. ${hint}`;
   }
-  return messageOf(error);
+  return getErrorMessage(error);
 }
 
 /**
  * True if the error comes from the API server or the guard source, not from a bug in this program.
  */
-export function isFromCluster(error: unknown): error is ApiError | GuardSourceError {
+export function isKubernetesError(error: unknown): error is ApiError | GuardSourceError {
   return error instanceof ApiError || error instanceof GuardSourceError;
 }

@@ -1,10 +1,12 @@
 import { connectEtcd } from '../etcd/connect.ts';
 import type { ConnectionSettings, EtcdCluster } from '../etcd/port.ts';
-import { activeOfThisProcess, type ActiveMs } from '../sharing/clock.ts';
+import { getProcessActiveMs, type ActiveMs } from '../sharing/clock.ts';
 
 /** Creates an etcd client for a command. Its requests are not recorded in metrics. */
 export function connectForCommand(settings: ConnectionSettings): EtcdCluster {
-  return askedOnceMore(connectEtcd(settings, { etcdRequest: () => undefined }, { keepsAll: true }));
+  return withRetryWhenBusy(
+    connectEtcd(settings, { etcdRequest: () => undefined }, { keepAllConnections: true }),
+  );
 }
 
 /**
@@ -12,18 +14,18 @@ export function connectForCommand(settings: ConnectionSettings): EtcdCluster {
  * of the timeout. On a loaded machine a command takes seconds to start, which must not be blamed on
  * the members.
  */
-export function askedOnceMore(
+export function withRetryWhenBusy(
   etcd: EtcdCluster,
-  activeMs: ActiveMs = activeOfThisProcess,
+  activeMs: ActiveMs = getProcessActiveMs,
 ): EtcdCluster {
-  const withPatience = async <T>(
-    withinMs: number,
+  const retryIfBusy = async <T>(
+    timeoutMs: number,
     ask: () => Promise<ReadonlyMap<string, T>>,
     isSilent: (answer: T) => boolean,
   ): Promise<ReadonlyMap<string, T>> => {
-    const sinceMs = activeMs();
+    const activeBeforeMs = activeMs();
     const first = await ask();
-    const wasBusy = activeMs() - sinceMs >= withinMs / 2;
+    const wasBusy = activeMs() - activeBeforeMs >= timeoutMs / 2;
     if (!wasBusy || ![...first.values()].some(isSilent)) return first;
     const second = await ask();
     // Keep the first answer of a member that misses only the second request.
@@ -35,19 +37,19 @@ export function askedOnceMore(
     );
   };
   return {
-    ask: (endpoints, withinMs, options) =>
-      withPatience(
-        withinMs,
-        () => etcd.ask(endpoints, withinMs, options),
+    ask: (endpoints, timeoutMs, options) =>
+      retryIfBusy(
+        timeoutMs,
+        () => etcd.ask(endpoints, timeoutMs, options),
         ({ kind }) => kind === 'silent',
       ),
-    prove: (endpoints, withinMs) =>
-      withPatience(
-        withinMs,
-        () => etcd.prove(endpoints, withinMs),
+    prove: (endpoints, timeoutMs) =>
+      retryIfBusy(
+        timeoutMs,
+        () => etcd.prove(endpoints, timeoutMs),
         ({ served, after }) => !served || after === null,
       ),
-    moveLeader: (leader, to, withinMs) => etcd.moveLeader(leader, to, withinMs),
+    moveLeader: (leader, to, timeoutMs) => etcd.moveLeader(leader, to, timeoutMs),
     close: () => etcd.close(),
   };
 }

@@ -29,29 +29,31 @@ NO_COLOR=1 turns colours off.
 `;
 
 const WIDTH = 100;
-const ABOUT_FROM = 28;
+const DESCRIPTION_COLUMN = 28;
 
 /** Returns the `--help` text of a command, or the overview if the topic is not a command. */
-export function helpText(topic: string | null): string {
+export function formatHelp(topic: string | null): string {
   const command = COMMANDS.get(topic ?? '');
   if (command === undefined) return OVERVIEW;
-  return command.help.replace('OPTIONS\n', () => command.options.map(described).join(''));
+  return command.help.replace('OPTIONS\n', () => command.options.map(formatOption).join(''));
 }
 
-function described(option: Option): string {
-  const { flags, repeatable, default: otherwise } = option;
+function formatOption(option: Option): string {
+  const { flags, repeatable, default: defaultValue } = option;
   const notes = [
     ...(repeatable === true ? ['repeatable'] : []),
-    ...(otherwise === undefined ? [] : [`default ${otherwise}`]),
+    ...(defaultValue === undefined ? [] : [`default ${defaultValue}`]),
   ];
   // Strip Markdown links and backticks.
   const about = option.about.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll('`', '');
   const [first = '', ...others] = about.split('\n');
-  const noted = notes.length === 0 ? first : `${first} (${notes.join(', ')})`;
-  const lines = [noted, ...others].flatMap((part) => wrap(part, WIDTH - ABOUT_FROM));
+  const firstWithNotes = notes.length === 0 ? first : `${first} (${notes.join(', ')})`;
+  const lines = [firstWithNotes, ...others].flatMap((part) =>
+    wrap(part, WIDTH - DESCRIPTION_COLUMN),
+  );
   const flag = `  ${flags}`;
-  const indented = lines.map((line) => `${' '.repeat(ABOUT_FROM)}${line}\n`).join('');
-  return flag.length >= ABOUT_FROM
+  const indented = lines.map((line) => `${' '.repeat(DESCRIPTION_COLUMN)}${line}\n`).join('');
+  return flag.length >= DESCRIPTION_COLUMN
     ? `${flag}\n${indented}`
-    : flag.padEnd(ABOUT_FROM) + indented.trimStart();
+    : flag.padEnd(DESCRIPTION_COLUMN) + indented.trimStart();
 }

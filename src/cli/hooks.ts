@@ -6,19 +6,19 @@ export function loadHooks<Hooks, Name extends keyof Hooks>(
   addOns: readonly LazyHooks<Hooks>[],
   name: Name,
 ): Promise<readonly Hooks[Name][]> {
-  return Promise.all(addOns.flatMap((addOn) => addOn[name]?.().then((all) => all[name]) ?? []));
+  return Promise.all(addOns.flatMap((addOn) => addOn[name]?.().then((hooks) => hooks[name]) ?? []));
 }
 
 /**
- * Imports the named hook from the first add-on that has it. Throws a CommandError naming `wanted`
+ * Imports the named hook from the first add-on that has it. Throws a CommandError naming `feature`
  * if none does.
  */
 export async function requireHook<Hooks, Name extends keyof Hooks>(
   addOns: readonly LazyHooks<Hooks>[],
   name: Name,
-  wanted: string,
+  feature: string,
 ): Promise<Hooks[Name]> {
   const [hook] = await loadHooks(addOns, name);
-  if (hook === undefined) throw new CommandError([`this build has no add-on for ${wanted}`]);
+  if (hook === undefined) throw new CommandError([`this build has no add-on for ${feature}`]);
   return hook;
 }

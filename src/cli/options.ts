@@ -9,12 +9,12 @@ import { STATUS } from './options/status.ts';
 import { WAIT } from './options/wait.ts';
 
 export { Arguments, type Command } from './options/arguments.ts';
-export { guardsConfig } from './options/cluster.ts';
-export type { ClusterConfig, GuardsConfig, Via } from './options/cluster.ts';
+export { parseGuardsConfig } from './options/cluster.ts';
+export type { KubernetesConfig, GuardsConfig, Via } from './options/cluster.ts';
 export type { Completable, Option } from './options/arguments.ts';
 export type { CapabilityName } from './options/serve.ts';
 
-const ALL = {
+const COMMAND_DEFINITIONS = {
   init: INIT,
   serve: SERVE,
   status: STATUS,
@@ -25,7 +25,9 @@ const ALL = {
   completion: COMPLETION,
 };
 
-type CommandConfig = ReturnType<(typeof ALL)[keyof typeof ALL]['read']>;
+type CommandConfig = ReturnType<
+  (typeof COMMAND_DEFINITIONS)[keyof typeof COMMAND_DEFINITIONS]['parse']
+>;
 
 /** The parsed command line. `problems` lists everything that is wrong with an invalid one. */
 export type Config =
@@ -46,42 +48,45 @@ export type ConfigOf<Name extends Config['command']> = Readonly<Extract<Config, 
 export type ServeConfig = ConfigOf<'serve'>;
 
 /** All commands, by name. */
-export const COMMANDS: ReadonlyMap<string, Command<CommandConfig>> = new Map(Object.entries(ALL));
+export const COMMANDS: ReadonlyMap<string, Command<CommandConfig>> = new Map(
+  Object.entries(COMMAND_DEFINITIONS),
+);
 
-const HELP: ReadonlySet<string> = new Set(['--help', '-h']);
-const KNOWN = `the commands are ${[...COMMANDS.keys()].join(', ')}`;
+const HELP_FLAGS: ReadonlySet<string> = new Set(['--help', '-h']);
+const KNOWN_COMMANDS_HINT = `the commands are ${[...COMMANDS.keys()].join(', ')}`;
 
 /** Parses the command line (without the program name). Never throws. */
 export function parseConfig(args: readonly string[]): Config {
   const [first = '--help', ...rest] = args;
-  if (HELP.has(first)) return { command: 'help', topic: null };
-  if (first === 'help') return readHelp(rest[0] ?? '--help');
+  if (HELP_FLAGS.has(first)) return { command: 'help', topic: null };
+  if (first === 'help') return parseHelp(rest[0] ?? '--help');
   if (['--version', 'version'].includes(first)) return { command: 'version' };
   if (first === '__complete') return { command: '__complete', words: rest };
   const command = COMMANDS.get(first);
-  if (command === undefined) return invalid(null, [`${wrongCommand(first)}; ${KNOWN}`]);
+  if (command === undefined)
+    return buildInvalidConfig(null, [`${describeWrongCommand(first)}; ${KNOWN_COMMANDS_HINT}`]);
   const parsed = new Arguments(command, rest);
   if (parsed.has('help')) return { command: 'help', topic: first };
-  const config = command.read(parsed);
-  return parsed.problems.length > 0 ? invalid(first, parsed.problems) : config;
+  const config = command.parse(parsed);
+  return parsed.problems.length > 0 ? buildInvalidConfig(first, parsed.problems) : config;
 }
 
 /**
  * kubectl accepts options before the command, so users try that here too and get a specific
  * message.
  */
-function wrongCommand(first: string): string {
+function describeWrongCommand(first: string): string {
   return first.startsWith('-')
     ? `'${first}' stands before the command; options go behind it`
     : `unknown command '${first}'`;
 }
 
-function readHelp(topic: string): Config {
-  if (HELP.has(topic)) return { command: 'help', topic: null };
+function parseHelp(topic: string): Config {
+  if (HELP_FLAGS.has(topic)) return { command: 'help', topic: null };
   if (COMMANDS.has(topic)) return { command: 'help', topic };
-  return invalid(null, [`no help on '${topic}'; ${KNOWN}`]);
+  return buildInvalidConfig(null, [`no help on '${topic}'; ${KNOWN_COMMANDS_HINT}`]);
 }
 
-function invalid(topic: string | null, problems: readonly string[]): Config {
+function buildInvalidConfig(topic: string | null, problems: readonly string[]): Config {
   return { command: 'invalid', topic, problems };
 }

@@ -6,7 +6,7 @@ export interface Streams {
   readonly out: (text: string) => void;
   readonly err: (text: string) => void;
   /** True if stdout is not being read. Further writes are buffered in memory. */
-  readonly unread: () => boolean;
+  readonly isBackedUp: () => boolean;
   /** Null if stdout is not a terminal. */
   readonly terminal: Terminal | null;
   /**
@@ -27,5 +27,5 @@ export interface Terminal {
   /** Returns the current size. */
   size(): { readonly columns: number; readonly rows: number };
   /** Calls the callback on every resize. Returns a function that unsubscribes. */
-  onResized(run: () => void): () => void;
+  onResized(callback: () => void): () => void;
 }

@@ -1,20 +1,22 @@
 import type { Caller, Guard, Operation, Policy } from './situation.ts';
 
-const GROUP = 'group:';
+const GROUP_PREFIX = 'group:';
 
 /** True if a policy entry (a user name or `group:NAME`) matches the caller. */
-function means(entry: string, { name, groups }: Caller): boolean {
-  return entry.startsWith(GROUP) ? groups.includes(entry.slice(GROUP.length)) : entry === name;
+function matchesCaller(entry: string, { name, groups }: Caller): boolean {
+  return entry.startsWith(GROUP_PREFIX)
+    ? groups.includes(entry.slice(GROUP_PREFIX.length))
+    : entry === name;
 }
 
 /** True if every guard lists the caller in `policy.exempt`. */
 export function isExempt(caller: Caller, guards: readonly Guard[]): boolean {
   return guards.every(({ policy: { exempt = [] } }) =>
-    exempt.some((entry) => means(entry, caller)),
+    exempt.some((entry) => matchesCaller(entry, caller)),
   );
 }
 
-const SERVICE_ACCOUNTS = 'system:serviceaccount:kube-system:';
+const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
 
 /**
  * The Kubernetes controllers that delete a pod in order to replace it, on another node or with a
@@ -28,16 +30,16 @@ const SERVICE_ACCOUNTS = 'system:serviceaccount:kube-system:';
  */
 export const CONTROLLERS: ReadonlySet<string> = new Set([
   // Rollouts and scale-downs.
-  `${SERVICE_ACCOUNTS}statefulset-controller`,
-  `${SERVICE_ACCOUNTS}replicaset-controller`,
-  `${SERVICE_ACCOUNTS}replication-controller`,
-  `${SERVICE_ACCOUNTS}daemon-set-controller`,
-  `${SERVICE_ACCOUNTS}job-controller`,
+  `${KUBE_SYSTEM_ACCOUNT_PREFIX}statefulset-controller`,
+  `${KUBE_SYSTEM_ACCOUNT_PREFIX}replicaset-controller`,
+  `${KUBE_SYSTEM_ACCOUNT_PREFIX}replication-controller`,
+  `${KUBE_SYSTEM_ACCOUNT_PREFIX}daemon-set-controller`,
+  `${KUBE_SYSTEM_ACCOUNT_PREFIX}job-controller`,
   // NoExecute node taints. It tries five times within 50 ms, then not again until taints or
   // tolerations change.
-  `${SERVICE_ACCOUNTS}node-controller`,
+  `${KUBE_SYSTEM_ACCOUNT_PREFIX}node-controller`,
   // Device taints.
-  `${SERVICE_ACCOUNTS}device-taint-eviction-controller`,
+  `${KUBE_SYSTEM_ACCOUNT_PREFIX}device-taint-eviction-controller`,
   // Preemption by a pod of higher priority.
   'system:kube-scheduler',
   // kube-controller-manager without --use-service-account-credentials
@@ -45,11 +47,15 @@ export const CONTROLLERS: ReadonlySet<string> = new Set([
 ]);
 
 /** True if the policy gives this caller a hand-off instead of a denial. */
-export function getsHandOff(policy: Policy, operation: Operation, caller: Caller): boolean {
+export function isEligibleForHandOff(
+  policy: Policy,
+  operation: Operation,
+  caller: Caller,
+): boolean {
   if (policy.leader === 'HandOff') return true;
   return policy.handOff.some((entry) => {
     if (entry === 'Evictions') return operation === 'eviction';
     if (entry === 'Controllers') return CONTROLLERS.has(caller.name);
-    return means(entry, caller);
+    return matchesCaller(entry, caller);
   });
 }

@@ -1,7 +1,7 @@
 import {
-  leads,
-  showsQuorum,
-  votersToKeep,
+  isLeader,
+  hasQuorum,
+  countVotersToKeep,
   type ClusterView,
   type MemberView,
 } from './cluster-view.ts';
@@ -13,7 +13,7 @@ import type { Answer, Guard, Reservation, Situation } from './situation.ts';
  * The input of a rule: a situation and the values derived from it, for one of the pod's candidate
  * members.
  */
-export interface Case {
+export interface RuleContext {
   readonly situation: Situation;
   /** The guard that selects the pod, or null if there is not exactly one. */
   readonly guard: Guard | null;
@@ -25,33 +25,33 @@ export interface Case {
   readonly member: MemberView | null;
   readonly memberId: MemberId | null;
   /** All members that the pod could be. */
-  readonly readings: readonly (MemberId | null)[];
+  readonly candidateIds: readonly (MemberId | null)[];
   /** The healthy voters other than the target. */
   readonly remainingHealthyVoters: readonly MemberView[];
   /** The voters other than the target that are unhealthy only because they lag. */
-  readonly laggards: readonly MemberView[];
+  readonly laggingVoters: readonly MemberView[];
   /** The target's reservation, if its deletion was allowed earlier. */
-  readonly own: Reservation | null;
+  readonly ownReservation: Reservation | null;
 }
 
 /** How long a repeated request can reuse the reservation that the first request made. */
-const OWN_RESERVATION_MS = 60_000;
+const RESERVATION_REUSE_MS = 60_000;
 
 /** True if the target's reservation is too old to reuse. */
-export function isOverdue({ own }: Case): boolean {
-  return own !== null && own.ageMs > OWN_RESERVATION_MS;
+export function hasStaleReservation({ ownReservation }: RuleContext): boolean {
+  return ownReservation !== null && ownReservation.ageMs > RESERVATION_REUSE_MS;
 }
 
 /** True if the target answers with the id of another cluster. */
-export function answersForAnotherCluster({ view, answer }: Case): boolean {
+export function answersForAnotherCluster({ view, answer }: RuleContext): boolean {
   return (
     answer?.kind === 'status' && view?.clusterId !== null && answer.clusterId !== view?.clusterId
   );
 }
 
 /** True if a quorum of voters names the target as leader. */
-export function isConfirmedLeader({ view, memberId }: Case): boolean {
-  return leads(view, memberId);
+export function isConfirmedLeader({ view, memberId }: RuleContext): boolean {
+  return isLeader(view, memberId);
 }
 
 /**
@@ -61,31 +61,33 @@ export function isConfirmedLeader({ view, memberId }: Case): boolean {
  * meantime. The result is therefore false after a transient obstacle, such as a timeout or an
  * unavailable ledger.
  */
-export function isNeverSeen({ guard, view, situation: { obstacle } }: Case): boolean {
-  if (guard?.neverSeen !== true || (view !== null && showsQuorum(view))) return false;
+export function hasNeverSeenQuorum({ guard, view, situation: { obstacle } }: RuleContext): boolean {
+  if (guard?.neverSeen !== true || (view !== null && hasQuorum(view))) return false;
   return obstacle === null || obstacle.kind === 'Misconfigured';
 }
 
 /** Returns how many healthy voters must remain without the target. */
-export function neededWithout({ member, view }: Case): number {
-  return view === null ? 0 : votersToKeep(view, member);
+export function countRequiredVoters({ member, view }: RuleContext): number {
+  return view === null ? 0 : countVotersToKeep(view, member);
 }
 
 /** True if fewer healthy voters than required would remain. */
-export function hasTooFewVoters(c: Case): boolean {
-  return c.remainingHealthyVoters.length < neededWithout(c);
+export function hasTooFewVoters(context: RuleContext): boolean {
+  return context.remainingHealthyVoters.length < countRequiredVoters(context);
 }
 
 /** True if etcd would keep its quorum without the target, but not a quorum of the expected voters. */
-export function isBelowExpectedQuorum(c: Case): boolean {
-  return hasTooFewVoters(c) && c.remainingHealthyVoters.length >= (c.view?.quorum ?? 0);
+export function isBelowExpectedQuorum(context: RuleContext): boolean {
+  return (
+    hasTooFewVoters(context) && context.remainingHealthyVoters.length >= (context.view?.quorum ?? 0)
+  );
 }
 
 /**
  * True if the target's data is on a volume that should outlive the pod, but whose claim will or may
  * be deleted too.
  */
-export function losesVolume({ situation: { target } }: Pick<Case, 'situation'>): boolean {
+export function losesVolume({ situation: { target } }: Pick<RuleContext, 'situation'>): boolean {
   return target.data.kind !== 'stays' && target.data.byClaim === true;
 }
 
@@ -93,17 +95,17 @@ export function losesVolume({ situation: { target } }: Pick<Case, 'situation'>):
  * True if the policy accepts a temporary loss of quorum. That never applies if the target's volume
  * would be lost, because the other members may not have its data.
  */
-export function acceptsDowntime(c: Pick<Case, 'guard' | 'situation'>): boolean {
-  return c.guard?.policy.quorum === 'Warn' && !losesVolume(c);
+export function acceptsDowntime(context: Pick<RuleContext, 'guard' | 'situation'>): boolean {
+  return context.guard?.policy.quorum === 'Warn' && !losesVolume(context);
 }
 
 /** True if the target is the confirmed leader and the only voter. */
-export function isOnlyVoter(c: Case): boolean {
-  return isConfirmedLeader(c) && c.view?.voters === 1;
+export function isOnlyVoter(context: RuleContext): boolean {
+  return isConfirmedLeader(context) && context.view?.voters === 1;
 }
 
 /** Returns why the data that would be lost with the pod may be the last good copy; null if it is not. */
-export function findLastCopyRisk({ situation, view, member }: Case): LastCopyRisk | null {
+export function findLastCopyRisk({ situation, view, member }: RuleContext): LastCopyRisk | null {
   const { target, pods, answers } = situation;
   if (target.data.kind === 'stays' || view?.leader.kind !== 'confirmed' || answers === null) {
     return null;

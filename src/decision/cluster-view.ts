@@ -1,4 +1,4 @@
-import { identify, type Identities } from './identity.ts';
+import { identifyPods, type Identities } from './identity.ts';
 import type { MemberId } from './member-id.ts';
 import type {
   Answer,
@@ -27,16 +27,20 @@ export interface MemberView {
   /** Entries behind the highest raft index that any voter reported, or null if the member did not answer. */
   readonly lag: bigint | null;
   /** True if lag is the only reason why the member is not healthy. */
-  readonly onlyLags: boolean;
+  readonly isOnlyLagging: boolean;
   /** A short explanation if the member's pod is terminating or reserved; otherwise null. */
-  readonly leavingBecause: string | null;
+  readonly disruptionReason: string | null;
   /** Where the member's data is, if it is known to be lost when the pod is next deleted; otherwise null. */
-  readonly losing: string | null;
+  readonly dataLossReason: string | null;
   readonly namesItselfLeader: boolean;
 }
 
 /** Returns the member's pod name if known, else its member name, else (if it never started) its id. */
-export function memberName({ pods, name, id }: Pick<MemberView, 'pods' | 'name' | 'id'>): string {
+export function getMemberName({
+  pods,
+  name,
+  id,
+}: Pick<MemberView, 'pods' | 'name' | 'id'>): string {
   return pods[0] ?? (name || id);
 }
 
@@ -47,7 +51,7 @@ export type LeaderView =
   | { readonly kind: 'unclear' };
 
 /** True if a quorum of voters names this member as leader. */
-export function leads(
+export function isLeader(
   view: Pick<ClusterView, 'leader'> | null | undefined,
   id: MemberId | null,
 ): boolean {
@@ -58,11 +62,11 @@ export function leads(
  * Whether exactly one member list (`agreed`), none, or several are reported by a quorum of their
  * own voters.
  */
-export type ListView = 'agreed' | 'none' | 'several';
+export type MemberListState = 'agreed' | 'none' | 'several';
 
 /** The state of an etcd cluster, derived from its members' answers. */
 export interface ClusterView {
-  readonly list: ListView;
+  readonly list: MemberListState;
   readonly clusterId: string | null;
   readonly leader: LeaderView;
   /** The highest term that any voter reported, or null if none answered. For display only. */
@@ -78,19 +82,19 @@ export interface ClusterView {
   /** Set if a CORRUPT alarm names no member: any member's data may be the damaged copy. */
   readonly corruptUnnamed?: true;
   /** Returns the members that the pod could be (null for a non-member). Empty without an agreed list. */
-  readingsOf(pod: string): readonly (MemberId | null)[];
+  candidateMemberIds(pod: string): readonly (MemberId | null)[];
 }
 
 /**
  * Returns the quorum size: more than half of the voters in the member list. The target is included,
  * because a member remains a voter after its pod is deleted.
  */
-export function quorumOf(voters: number): number {
+export function getQuorumSize(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
 /** True if a quorum of voters agrees on the member list and on the leader. */
-export function showsQuorum({ list, leader }: ClusterView): boolean {
+export function hasQuorum({ list, leader }: ClusterView): boolean {
   return list === 'agreed' && leader.kind === 'confirmed';
 }
 
@@ -108,9 +112,9 @@ export function allMembersAnswer({ members }: ClusterView, target: Answer | unde
  * Returns the number of healthy voters above the quorum of expected voters, or 0 without a
  * confirmed leader.
  */
-export function disruptionsAllowed(view: ClusterView): number {
+export function countAllowedDisruptions(view: ClusterView): number {
   if (view.leader.kind !== 'confirmed') return 0;
-  return Math.max(0, view.healthyVoters - quorumOf(view.expectedVoters));
+  return Math.max(0, view.healthyVoters - getQuorumSize(view.expectedVoters));
 }
 
 /**
@@ -118,12 +122,12 @@ export function disruptionsAllowed(view: ClusterView): number {
  * member, that is a quorum of the expected voters. Otherwise etcd's actual quorum is enough, so
  * that a cluster that has lost voters can still be repaired.
  */
-export function votersToKeep(view: ClusterView, leaving: MemberView | null): number {
-  return leaving?.health === 'Healthy' ? quorumOf(view.expectedVoters) : view.quorum;
+export function countVotersToKeep(view: ClusterView, target: MemberView | null): number {
+  return target?.health === 'Healthy' ? getQuorumSize(view.expectedVoters) : view.quorum;
 }
 
 /** A cluster's state in Kubernetes: its guard, pods and reservations. */
-export interface ReadCluster {
+export interface ClusterState {
   readonly guard: Guard;
   readonly pods: readonly PodFacts[];
   readonly reservations: readonly Reservation[];
@@ -141,8 +145,8 @@ interface AgreedList {
 }
 
 /** Builds the cluster view without any I/O. `proof` is null until a proof has been requested. */
-export function viewOf(
-  cluster: ReadCluster,
+export function buildClusterView(
+  cluster: ClusterState,
   answers: ReadonlyMap<string, Answer>,
   proof: Situation['proof'] = null,
 ): ClusterView {
@@ -150,10 +154,10 @@ export function viewOf(
     const answer = answers.get(name);
     return answer?.kind === 'status' ? [{ ...answer, pod: name }] : [];
   });
-  const [only, another] = agreedLists(statuses);
-  if (only === undefined) return viewWithoutList('none', statuses);
-  if (another !== undefined) return viewWithoutList('several', statuses);
-  return viewOfList(only, statuses, { ...cluster, answers, proof });
+  const [agreedList, secondList] = findAgreedLists(statuses);
+  if (agreedList === undefined) return buildViewWithoutList('none', statuses);
+  if (secondList !== undefined) return buildViewWithoutList('several', statuses);
+  return buildViewFromList(agreedList, statuses, { ...cluster, answers, proof });
 }
 
 /** Returns the list's ids and learner flags as one comparable string. */
@@ -165,16 +169,16 @@ function listKey(list: readonly ListedMember[]): string {
 }
 
 /** Returns every member list that a quorum of its own voters reports with the same cluster id. */
-function agreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] {
-  const given = statuses.flatMap(({ id, clusterId, list }) =>
+function findAgreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] {
+  const reports = statuses.flatMap(({ id, clusterId, list }) =>
     list === null ? [] : [{ giver: id, clusterId, key: listKey(list), members: list }],
   );
-  const alike = Map.groupBy(given, ({ clusterId, key }) => `${clusterId} ${key}`);
-  return [...alike.values()].flatMap((lists) => {
-    const givers = new Set(lists.map(({ giver }) => giver));
+  const reportsByList = Map.groupBy(reports, ({ clusterId, key }) => `${clusterId} ${key}`);
+  return [...reportsByList.values()].flatMap((lists) => {
+    const reporters = new Set(lists.map(({ giver: reporter }) => reporter));
     return lists.slice(0, 1).filter(({ members }) => {
       const voters = members.filter(({ learner }) => !learner);
-      return voters.filter(({ id }) => givers.has(id)).length >= quorumOf(voters.length);
+      return voters.filter(({ id }) => reporters.has(id)).length >= getQuorumSize(voters.length);
     });
   });
 }
@@ -184,90 +188,99 @@ function agreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] {
  * and needs no quorum for that: after a quorum loss, only a minority of members is left to report
  * it.
  */
-function viewWithoutList(list: 'none' | 'several', statuses: readonly PodStatus[]): ClusterView {
+function buildViewWithoutList(
+  list: 'none' | 'several',
+  statuses: readonly PodStatus[],
+): ClusterView {
   const voters = statuses.filter(
     (status) => !status.list?.some(({ id, learner }) => id === status.id && learner),
   );
-  const leaderless = list === 'none' && namesNobody(voters);
+  const leaderless = list === 'none' && allReportNoLeader(voters);
   return {
     list,
     clusterId: null,
     leader: { kind: leaderless ? 'leaderless' : 'unclear' },
-    term: highest(voters.map(({ term }) => term)),
+    term: findMax(voters.map(({ term }) => term)),
     members: [],
     voters: 0,
     expectedVoters: 0,
     quorum: 0,
     healthyVoters: 0,
     noSpace: [],
-    readingsOf: () => [],
+    candidateMemberIds: () => [],
   };
 }
 
-function namesNobody(voters: readonly PodStatus[]): boolean {
+function allReportNoLeader(voters: readonly PodStatus[]): boolean {
   return voters.length > 0 && voters.every(({ leader }) => leader === null);
 }
 
-function viewOfList(
+function buildViewFromList(
   list: AgreedList,
   statuses: readonly PodStatus[],
-  observed: ReadCluster & Pick<HealthContext, 'answers' | 'proof'>,
+  observed: ClusterState & Pick<HealthContext, 'answers' | 'proof'>,
 ): ClusterView {
-  const voterIds = new Set(list.members.filter((m) => !m.learner).map((m) => m.id));
-  const here = statuses.filter(({ clusterId }) => clusterId === list.clusterId);
-  const fromVoters = here.filter(({ id }) => voterIds.has(id));
-  const leader = leaderOf(fromVoters, voterIds);
-  const identities = identify(list.members, observed.pods, observed.answers, list.clusterId);
+  const voterIds = new Set(
+    list.members.filter((member) => !member.learner).map((member) => member.id),
+  );
+  const clusterStatuses = statuses.filter(({ clusterId }) => clusterId === list.clusterId);
+  const voterStatuses = clusterStatuses.filter(({ id }) => voterIds.has(id));
+  const leader = determineLeader(voterStatuses, voterIds);
+  const identities = identifyPods(list.members, observed.pods, observed.answers, list.clusterId);
   const context: HealthContext = {
     ...observed,
     listKey: list.key,
     leader: leader.kind === 'confirmed' ? leader.id : null,
     identities,
-    statuses: here,
-    corrupt: new Set(here.flatMap(({ corrupt }) => corrupt)),
-    highestIndex: highest(fromVoters.map(({ raftIndex }) => raftIndex)) ?? 0n,
+    statuses: clusterStatuses,
+    corrupt: new Set(clusterStatuses.flatMap(({ corrupt }) => corrupt)),
+    highestIndex: findMax(voterStatuses.map(({ raftIndex }) => raftIndex)) ?? 0n,
   };
-  const members = list.members.map((member) => memberView(member, context));
+  const members = list.members.map((member) => buildMemberView(member, context));
   return {
     list: 'agreed',
     clusterId: list.clusterId,
     leader,
-    term: highest(fromVoters.map(({ term }) => term)),
+    term: findMax(voterStatuses.map(({ term }) => term)),
     members,
     voters: voterIds.size,
     expectedVoters: Math.max(voterIds.size, observed.guard.voters ?? 0),
-    quorum: quorumOf(voterIds.size),
-    healthyVoters: members.filter((m) => !m.learner && m.health === 'Healthy').length,
-    noSpace: [...new Set(fromVoters.flatMap(({ noSpace }) => noSpace))],
-    ...(here.some(({ corruptUnnamed }) => corruptUnnamed) && { corruptUnnamed: true }),
-    readingsOf: (pod) => identities.readingsOf(pod),
+    quorum: getQuorumSize(voterIds.size),
+    healthyVoters: members.filter((member) => !member.learner && member.health === 'Healthy')
+      .length,
+    noSpace: [...new Set(voterStatuses.flatMap(({ noSpace }) => noSpace))],
+    ...(clusterStatuses.some(({ corruptUnnamed }) => corruptUnnamed) && { corruptUnnamed: true }),
+    candidateMemberIds: (pod) => identities.candidateMemberIds(pod),
   };
 }
 
 /** Returns the leader that a quorum of voters names, whether or not the leader itself answers. */
-function leaderOf(fromVoters: readonly PodStatus[], voterIds: ReadonlySet<MemberId>): LeaderView {
-  if (namesNobody(fromVoters)) return { kind: 'leaderless' };
-  const named = [...voterIds].map((voter) =>
-    leaderNamedBy(fromVoters.filter(({ id }) => id === voter)),
+function determineLeader(
+  voterStatuses: readonly PodStatus[],
+  voterIds: ReadonlySet<MemberId>,
+): LeaderView {
+  if (allReportNoLeader(voterStatuses)) return { kind: 'leaderless' };
+  const namedLeaders = [...voterIds].map((voter) =>
+    findReportedLeader(voterStatuses.filter(({ id }) => id === voter)),
   );
   for (const id of voterIds) {
-    const votes = named.filter((leader) => leader === id).length;
-    if (votes >= quorumOf(voterIds.size)) return { kind: 'confirmed', id };
+    const votes = namedLeaders.filter((leader) => leader === id).length;
+    if (votes >= getQuorumSize(voterIds.size)) return { kind: 'confirmed', id };
   }
   return { kind: 'unclear' };
 }
 
 /** Returns the leader that one member names, or null if it names none or its pods name different ones. */
-function leaderNamedBy(own: readonly PodStatus[]): MemberId | null {
-  const named = own[0]?.leader ?? null;
-  return own.every(({ leader }) => leader === named) ? named : null;
+function findReportedLeader(memberStatuses: readonly PodStatus[]): MemberId | null {
+  const namedLeader = memberStatuses[0]?.leader ?? null;
+  return memberStatuses.every(({ leader }) => leader === namedLeader) ? namedLeader : null;
 }
 
-function highest(values: readonly bigint[]): bigint | null {
+function findMax(values: readonly bigint[]): bigint | null {
   return values.reduce<bigint | null>((a, b) => (a === null || b > a ? b : a), null);
 }
 
-interface HealthContext extends ReadCluster {
+interface HealthContext extends ClusterState {
   readonly answers: ReadonlyMap<string, Answer>;
   readonly proof: Situation['proof'];
   readonly listKey: string;
@@ -279,77 +292,97 @@ interface HealthContext extends ReadCluster {
   readonly highestIndex: bigint;
 }
 
-function memberView(member: ListedMember, context: HealthContext): MemberView {
+function buildMemberView(member: ListedMember, context: HealthContext): MemberView {
   const { id, name, learner, peerUrls = [] } = member;
-  const own = context.statuses.filter((status) => status.id === id);
-  const pods = [...new Set([...own.map(({ pod }) => pod), ...context.identities.podsOf(id)])];
-  const { faults, leavingBecause } = faultsOf(member, own, pods, context);
-  const lag = lagOf(own, context);
-  const lagging = lag !== null && isBehind(lag, own, context);
-  const [fault = lagging ? `is ${lag} entries behind` : ''] = faults;
-  const onlyLags = faults.length === 0 && lagging;
-  const namesItselfLeader = own.some(({ leader }) => leader === id);
-  const read = context.pods.filter((pod) => pods.includes(pod.name));
-  const losing = read.find((pod) => pod.losing !== undefined)?.losing ?? null;
-  const self = { id, name, learner, peerUrls, pods };
-  const known = { ...self, lag, onlyLags, leavingBecause, losing, namesItselfLeader };
-  if (own.length === 0) return { ...known, ...silenceOf(known, context) };
-  return { ...known, health: fault === '' ? 'Healthy' : 'Unhealthy', why: fault };
+  const memberStatuses = context.statuses.filter((status) => status.id === id);
+  const pods = [
+    ...new Set([...memberStatuses.map(({ pod }) => pod), ...context.identities.getPods(id)]),
+  ];
+  const { problems, disruptionReason } = findHealthProblems(member, memberStatuses, pods, context);
+  const lag = getLag(memberStatuses, context);
+  const lagging = lag !== null && isBehind(lag, memberStatuses, context);
+  const [problem = lagging ? `is ${lag} entries behind` : ''] = problems;
+  const isOnlyLagging = problems.length === 0 && lagging;
+  const namesItselfLeader = memberStatuses.some(({ leader }) => leader === id);
+  const memberPods = context.pods.filter((pod) => pods.includes(pod.name));
+  const dataLossReason =
+    memberPods.find((pod) => pod.dataLossReason !== undefined)?.dataLossReason ?? null;
+  const identity = { id, name, learner, peerUrls, pods };
+  const partialView = {
+    ...identity,
+    lag,
+    isOnlyLagging,
+    disruptionReason,
+    dataLossReason,
+    namesItselfLeader,
+  };
+  if (memberStatuses.length === 0)
+    return { ...partialView, ...getSilentMemberHealth(partialView, context) };
+  return { ...partialView, health: problem === '' ? 'Healthy' : 'Unhealthy', why: problem };
 }
 
 /** Returns the health of a member that did not answer Status. */
-function silenceOf(
+function getSilentMemberHealth(
   { id, pods }: Pick<MemberView, 'id' | 'pods'>,
-  { answers, identities, pods: all }: HealthContext,
+  { answers, identities, pods: allPods }: HealthContext,
 ): Pick<MemberView, 'health' | 'why'> {
-  const silences = pods.flatMap((pod) => {
+  const failedAnswers = pods.flatMap((pod) => {
     const answer = answers.get(pod);
     return answer === undefined || answer.kind === 'status' ? [] : [answer];
   });
-  const health = silences.some(({ kind }) => kind === 'refused') ? 'Unhealthy' : 'Unknown';
-  const perhaps = all.some(({ name }) => identities.readingsOf(name).includes(id));
-  const podless = perhaps ? 'no pod is known to run it' : 'it has no pod';
-  const silence = pods.length === 0 ? podless : 'no answer';
-  return { health, why: silences[0]?.cause ?? silence };
+  const health = failedAnswers.some(({ kind }) => kind === 'refused') ? 'Unhealthy' : 'Unknown';
+  const hasCandidatePod = allPods.some(({ name }) =>
+    identities.candidateMemberIds(name).includes(id),
+  );
+  const noPodCause = hasCandidatePod ? 'no pod is known to run it' : 'it has no pod';
+  const defaultCause = pods.length === 0 ? noPodCause : 'no answer';
+  return { health, why: failedAnswers[0]?.cause ?? defaultCause };
 }
 
 /**
- * Lists the reasons, other than lag, why an answering member is not healthy. `leavingBecause` is
+ * Lists the reasons, other than lag, why an answering member is not healthy. `disruptionReason` is
  * set if its pod is terminating or reserved.
  */
-function faultsOf(
+function findHealthProblems(
   { id, learner }: ListedMember,
-  own: readonly PodStatus[],
+  memberStatuses: readonly PodStatus[],
   pods: readonly string[],
-  { leader, listKey: agreed, corrupt, pods: all, reservations }: HealthContext,
-): { readonly faults: readonly string[]; readonly leavingBecause: string | null } {
-  const read = all.filter(({ name }) => pods.includes(name));
-  const entry = reservations.find((one) => !one.own && pods.includes(one.pod));
-  const terminating = read.some((pod) => pod.terminating) && 'its pod is terminating';
-  const reserved = entry !== undefined && deletionAllowed(entry);
-  const faults = [
+  { leader, listKey: agreedKey, corrupt, pods: allPods, reservations }: HealthContext,
+): { readonly problems: readonly string[]; readonly disruptionReason: string | null } {
+  const memberPods = allPods.filter(({ name }) => pods.includes(name));
+  const reservation = reservations.find(
+    (candidate) => !candidate.own && pods.includes(candidate.pod),
+  );
+  const terminating = memberPods.some((pod) => pod.terminating) && 'its pod is terminating';
+  const reserved = reservation !== undefined && describeReservation(reservation);
+  const problems = [
     // Learners don't serve MemberList.
-    own.some(({ list }) => (list === null ? !learner : listKey(list) !== agreed)) &&
+    memberStatuses.some(({ list }) => (list === null ? !learner : listKey(list) !== agreedKey)) &&
       'gives another member list',
-    own.some((status) => status.leader === null || status.leader !== leader) &&
+    memberStatuses.some((status) => status.leader === null || status.leader !== leader) &&
       'does not name the confirmed leader',
     corrupt.has(id) && 'has a CORRUPT alarm',
     terminating,
-    read.some((pod) => pod.pending === true) && 'its stand-in does not run',
+    memberPods.some((pod) => pod.pending === true) && 'its stand-in does not run',
     reserved,
-  ].filter((fault) => fault !== false);
-  return { faults, leavingBecause: terminating || reserved || null };
+  ].filter((problem) => problem !== false);
+  return { problems, disruptionReason: terminating || reserved || null };
 }
 
 /** Describes why a member with an active reservation does not count as healthy. */
-function deletionAllowed({ ageMs, endsInMs }: Reservation): string {
+function describeReservation({ ageMs, expiresInMs }: Reservation): string {
   const allowed = `its deletion was allowed ${Math.round(ageMs / 1000)} s ago`;
-  if (endsInMs === undefined) return allowed;
-  return `${allowed}; if it stays, it counts as healthy again in ${Math.ceil(endsInMs / 1000)} s`;
+  if (expiresInMs === undefined) return allowed;
+  return `${allowed}; if it stays, it counts as healthy again in ${Math.ceil(expiresInMs / 1000)} s`;
 }
 
-function lagOf(own: readonly PodStatus[], { highestIndex }: HealthContext): bigint | null {
-  const [applied] = own.map(({ appliedIndex }) => appliedIndex).sort((a, b) => (a < b ? -1 : 1));
+function getLag(
+  memberStatuses: readonly PodStatus[],
+  { highestIndex }: HealthContext,
+): bigint | null {
+  const [applied] = memberStatuses
+    .map(({ appliedIndex }) => appliedIndex)
+    .sort((a, b) => (a < b ? -1 : 1));
   if (applied === undefined) return null;
   return highestIndex > applied ? highestIndex - applied : 0n;
 }
@@ -357,9 +390,9 @@ function lagOf(own: readonly PodStatus[], { highestIndex }: HealthContext): bigi
 /** True if the lag reaches `maxRaftLag`, unless the member has just served a linearizable read. */
 function isBehind(
   lag: bigint,
-  own: readonly PodStatus[],
+  memberStatuses: readonly PodStatus[],
   { guard, proof }: HealthContext,
 ): boolean {
   if (lag < BigInt(guard.policy.maxRaftLag)) return false;
-  return !own.every(({ pod }) => proof?.get(pod)?.served === true);
+  return !memberStatuses.every(({ pod }) => proof?.get(pod)?.served === true);
 }

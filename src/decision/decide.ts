@@ -1,10 +1,10 @@
-import type { Case } from './case.ts';
-import { viewOf, type ClusterView } from './cluster-view.ts';
-import { comesToHandOff } from './rules/leader-protected.ts';
+import type { RuleContext } from './case.ts';
+import { buildClusterView, type ClusterView } from './cluster-view.ts';
+import { wouldHandOff } from './rules/leader-protected.ts';
 import type { Evidence, Guard, Situation } from './situation.ts';
 import { RULES } from './table.ts';
 import type { Decision } from './verdict.ts';
-import { worded } from './worded.ts';
+import { buildVerdict } from './worded.ts';
 
 /**
  * Evaluates the decision table in `table.ts`. Deterministic, free of I/O, and defined for every
@@ -12,23 +12,23 @@ import { worded } from './worded.ts';
  * non-member, and the request is allowed only if every evaluation allows it.
  */
 export function decide(situation: Situation): Decision {
-  return combine(casesOf(situation).map(decideOne));
+  return combineDecisions(buildRuleContexts(situation).map(evaluateRules));
 }
 
 /**
  * True if `decide` would choose the next leader, for a hand-off or a dry run of one. The caller
  * needs to look up cordoned nodes only in that case.
  */
-export function choosesSuccessor(situation: Situation): boolean {
-  return casesOf(situation).some(comesToHandOff);
+export function needsSuccessor(situation: Situation): boolean {
+  return buildRuleContexts(situation).some(wouldHandOff);
 }
 
-type Seen = Pick<Situation, 'pods' | 'proof' | 'reservations'> & { readonly guard: Guard };
+type ViewInputs = Pick<Situation, 'pods' | 'proof' | 'reservations'> & { readonly guard: Guard };
 
 /** Caches the most recent view for each round of answers. */
-const lastViews = new WeakMap<
+const viewCache = new WeakMap<
   NonNullable<Situation['answers']>,
-  { readonly seen: Seen; readonly view: ClusterView }
+  { readonly inputs: ViewInputs; readonly view: ClusterView }
 >();
 
 /**
@@ -36,19 +36,19 @@ const lastViews = new WeakMap<
  * view is cached, because the steps of a review and all reviews that share a round have the same
  * inputs.
  */
-export function viewIn(situation: Evidence): ClusterView | null {
+export function getClusterView(situation: Evidence): ClusterView | null {
   const { guards, pods, reservations, answers, proof } = situation;
   const [guard] = guards;
   if (answers === null || guard === undefined) return null;
-  const seen = { guard, pods, reservations, proof };
-  const last = lastViews.get(answers);
-  if (last !== undefined && isSame(last.seen, seen)) return last.view;
-  const view = viewOf(seen, answers, proof);
-  lastViews.set(answers, { seen, view });
+  const inputs = { guard, pods, reservations, proof };
+  const cached = viewCache.get(answers);
+  if (cached !== undefined && hasSameInputs(cached.inputs, inputs)) return cached.view;
+  const view = buildClusterView(inputs, answers, proof);
+  viewCache.set(answers, { inputs, view });
   return view;
 }
 
-function isSame(a: Seen, b: Seen): boolean {
+function hasSameInputs(a: ViewInputs, b: ViewInputs): boolean {
   const noReservations = a.reservations.length === 0 && b.reservations.length === 0;
   return (
     a.pods === b.pods &&
@@ -59,41 +59,43 @@ function isSame(a: Seen, b: Seen): boolean {
   );
 }
 
-function casesOf(situation: Situation): readonly Case[] {
-  const view = viewIn(situation);
+function buildRuleContexts(situation: Situation): readonly RuleContext[] {
+  const view = getClusterView(situation);
   const { answers, target } = situation;
-  const readings = view?.readingsOf(target.name) ?? [];
-  const silent = { kind: 'silent', cause: 'no answer' } as const;
+  const candidateIds = view?.candidateMemberIds(target.name) ?? [];
+  const noAnswer = { kind: 'silent', cause: 'no answer' } as const;
   const common = {
     situation,
     view,
-    readings,
+    candidateIds,
     guard: situation.guards.length === 1 ? (situation.guards[0] ?? null) : null,
-    answer: answers && (answers.get(target.name) ?? silent),
-    own: situation.reservations.find(({ own }) => own) ?? null,
+    answer: answers && (answers.get(target.name) ?? noAnswer),
+    ownReservation: situation.reservations.find(({ own }) => own) ?? null,
   };
-  const ids = readings.length === 0 ? [null] : readings;
+  const ids = candidateIds.length === 0 ? [null] : candidateIds;
   return ids.map((memberId) => {
     // Members whose volume is being deleted don't count towards the quorum.
-    const others = (view?.members ?? []).filter(
-      ({ id, learner, losing }) => !learner && id !== memberId && losing === null,
+    const otherVoters = (view?.members ?? []).filter(
+      ({ id, learner, dataLossReason }) => !learner && id !== memberId && dataLossReason === null,
     );
     return {
       ...common,
       memberId,
       member: view?.members.find(({ id }) => id === memberId) ?? null,
-      remainingHealthyVoters: others.filter(({ health }) => health === 'Healthy'),
-      laggards: others.filter(({ onlyLags }) => onlyLags),
+      remainingHealthyVoters: otherVoters.filter(({ health }) => health === 'Healthy'),
+      laggingVoters: otherVoters.filter(({ isOnlyLagging }) => isOnlyLagging),
     };
   });
 }
 
-function decideOne(c: Case): Decision {
+function evaluateRules(context: RuleContext): Decision {
   for (const rule of RULES) {
-    const applies = rule.applies(c);
+    const applies = rule.applies(context);
     if (applies === false) continue;
-    const found = applies === true ? rule.outcome(c) : applies;
-    return found.kind === 'allow' || found.kind === 'deny' ? worded(c, found) : found;
+    const result = applies === true ? rule.outcome(context) : applies;
+    return result.kind === 'allow' || result.kind === 'deny'
+      ? buildVerdict(context, result)
+      : result;
   }
   throw new Error('the last rule of the table applies to everything');
 }
@@ -109,14 +111,14 @@ const STRICTEST_FIRST = [
   'no',
 ] as const;
 
-function strictness(one: Decision): number {
-  return STRICTEST_FIRST.indexOf(one.kind === 'allow' ? one.reserve : one.kind);
+function getStrictnessRank(decision: Decision): number {
+  return STRICTEST_FIRST.indexOf(decision.kind === 'allow' ? decision.reserve : decision.kind);
 }
 
-function combine(decisions: readonly Decision[]): Decision {
-  const [strictest] = decisions.toSorted((a, b) => strictness(a) - strictness(b));
+function combineDecisions(decisions: readonly Decision[]): Decision {
+  const [strictest] = decisions.toSorted((a, b) => getStrictnessRank(a) - getStrictnessRank(b));
   if (strictest === undefined) throw new Error('a pod has at least one reading');
   if (strictest.kind !== 'prove') return strictest;
-  const pods = decisions.flatMap((one) => (one.kind === 'prove' ? one.pods : []));
+  const pods = decisions.flatMap((decision) => (decision.kind === 'prove' ? decision.pods : []));
   return { kind: 'prove', pods: [...new Set(pods)] };
 }

@@ -3,12 +3,12 @@ import type { Answer, ListedMember, PodFacts } from './situation.ts';
 
 /** Maps pods to members and back. A `null` candidate means that the pod may not be a member at all. */
 export interface Identities {
-  readingsOf(pod: string): readonly (MemberId | null)[];
+  candidateMemberIds(pod: string): readonly (MemberId | null)[];
   /** Returns the pods that answer as this member, and the silent pods that match it. */
-  podsOf(id: MemberId): readonly string[];
+  getPods(id: MemberId): readonly string[];
 }
 
-interface Claim {
+interface PodIdentity {
   /** The members that the pod answers as or matches in the member list. Empty if there is no match. */
   readonly ids: readonly MemberId[];
   /** True if the pod answered Status, whether or not its id is in the member list. */
@@ -20,38 +20,38 @@ interface Claim {
  * matched by the addresses in the member list and by member name. If the match is ambiguous, the
  * pod's candidates are every member it could be, plus null.
  */
-export function identify(
+export function identifyPods(
   list: readonly ListedMember[],
   pods: readonly PodFacts[],
   answers: ReadonlyMap<string, Answer>,
   clusterId: string,
 ): Identities {
-  const claims = new Map(
-    pods.map((pod): [string, Claim] => {
+  const identities = new Map(
+    pods.map((pod): [string, PodIdentity] => {
       const answer = answers.get(pod.name);
       if (answer?.kind !== 'status')
-        return [pod.name, { ids: matches(pod, list, pods), answered: false }];
+        return [pod.name, { ids: matchSilentPod(pod, list, pods), answered: false }];
       const isListed = answer.clusterId === clusterId && list.some(({ id }) => id === answer.id);
       return [pod.name, { ids: isListed ? [answer.id] : [], answered: true }];
     }),
   );
-  const podsOf = (id: MemberId): readonly string[] =>
-    [...claims].flatMap(([pod, { ids }]) => (ids.includes(id) ? [pod] : []));
-  const unmatched = list.map(({ id }) => id).filter((id) => podsOf(id).length === 0);
+  const getPods = (id: MemberId): readonly string[] =>
+    [...identities].flatMap(([pod, { ids }]) => (ids.includes(id) ? [pod] : []));
+  const unmatched = list.map(({ id }) => id).filter((id) => getPods(id).length === 0);
   return {
-    podsOf,
-    readingsOf(pod) {
-      const { ids = [], answered = false } = claims.get(pod) ?? {};
-      const [only, second] = ids;
-      if (only === undefined) return answered ? [null] : [...unmatched, null];
-      const isSure = second === undefined && podsOf(only).length === 1;
-      return isSure ? [only] : [...ids, ...unmatched, null];
+    getPods,
+    candidateMemberIds(pod) {
+      const { ids = [], answered = false } = identities.get(pod) ?? {};
+      const [first, second] = ids;
+      if (first === undefined) return answered ? [null] : [...unmatched, null];
+      const isUnambiguous = second === undefined && getPods(first).length === 1;
+      return isUnambiguous ? [first] : [...ids, ...unmatched, null];
     },
   };
 }
 
 /** Returns the members that match a silent pod by URL or by name. */
-function matches(
+function matchSilentPod(
   pod: PodFacts,
   list: readonly ListedMember[],
   pods: readonly PodFacts[],
@@ -73,19 +73,19 @@ function matchByUrl(
   );
   if (exact.length === 1) return exact;
   const byHost = list.filter((member) => sharesHost(pod, member));
-  const [only, second] = byHost;
-  if (only === undefined || second !== undefined) return [];
-  return pods.filter((other) => sharesHost(other, only)).length > 1 ? [] : byHost;
+  const [first, second] = byHost;
+  if (first === undefined || second !== undefined) return [];
+  return pods.filter((other) => sharesHost(other, first)).length > 1 ? [] : byHost;
 }
 
 function sharesHost(pod: PodFacts, member: ListedMember): boolean {
-  return pod.hosts.some((host) => member.hosts.some((listed) => isHost(listed, host)));
+  return pod.hosts.some((host) => member.hosts.some((listed) => matchesHost(listed, host)));
 }
 
 /**
  * True if `listed` is the host or a longer DNS name for it, such as `etcd-0.etcd.default.svc` for
  * `etcd-0`. IP addresses must match exactly.
  */
-function isHost(listed: string, host: string): boolean {
+function matchesHost(listed: string, host: string): boolean {
   return listed === host || (listed.startsWith(`${host}.`) && !/^[\d.]+$/.test(listed));
 }

@@ -1,7 +1,7 @@
 import type { Advice } from '../text/refusal.ts';
-import { leads, type ClusterView } from './cluster-view.ts';
+import { isLeader, type ClusterView } from './cluster-view.ts';
 import type { Answer, DataRecord, Guard } from './situation.ts';
-import { suspendCommand } from './words/wording.ts';
+import { formatSuspendCommand } from './words/wording.ts';
 
 /** A volume that is about to be deleted. */
 export interface Volume {
@@ -30,17 +30,17 @@ export function findNewerData(
   if (record === undefined) return null;
   if (record.clusterId !== view.clusterId) {
     const cause = `its data is of cluster id ${record.clusterId}, and the members that answer have ${view.clusterId}`;
-    return { cause, next: adviseOnNewerData };
+    return { cause, next: buildNewerDataAdvice };
   }
   const indexes = [...answers].flatMap(([pod, answer]) => {
     if (answer.kind !== 'status' || answer.clusterId !== view.clusterId) return [];
     const isVoter = view.members.some(({ id, learner }) => id === answer.id && !learner);
     return isVoter && !volume.pods.includes(pod) ? [answer.raftIndex] : [];
   });
-  const highest = indexes.reduce((a, b) => (a > b ? a : b), 0n);
-  if (highest >= record.raftIndex) return null;
-  const cause = `its data had reached raft index ${record.raftIndex}, and the other voters only ${highest}`;
-  return { cause, next: adviseOnNewerData };
+  const highestIndex = indexes.reduce((a, b) => (a > b ? a : b), 0n);
+  if (highestIndex >= record.raftIndex) return null;
+  const cause = `its data had reached raft index ${record.raftIndex}, and the other voters only ${highestIndex}`;
+  return { cause, next: buildNewerDataAdvice };
 }
 
 /**
@@ -52,17 +52,19 @@ function getLatestRecord(
   view: ClusterView,
   answers: ReadonlyMap<string, Answer>,
 ): Omit<DataRecord, 'member'> | undefined {
-  const answer = pods.map((pod) => answers.get(pod)).find((given) => given?.kind === 'status');
+  const answer = pods
+    .map((pod) => answers.get(pod))
+    .find((podAnswer) => podAnswer?.kind === 'status');
   if (answer === undefined) return recorded;
-  return answer.clusterId === view.clusterId && leads(view, answer.leader) ? undefined : answer;
+  return answer.clusterId === view.clusterId && isLeader(view, answer.leader) ? undefined : answer;
 }
 
-function adviseOnNewerData(guard: Guard): readonly Advice[] {
+function buildNewerDataAdvice(guard: Guard): readonly Advice[] {
   return [
     ['if the others came back empty, keep this data and restore etcd from it'],
     [
       'if you restored etcd or created it anew on purpose, suspend its guard, retry, then resume it',
-      suspendCommand(guard),
+      formatSuspendCommand(guard),
     ],
   ];
 }

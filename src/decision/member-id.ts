@@ -8,18 +8,18 @@ function isMemberId(text: string): text is MemberId {
 }
 
 /** Parses a hexadecimal id as etcdctl prints it. Throws a RangeError for any other input. */
-export function memberId(hex: string): MemberId {
+export function parseMemberId(hex: string): MemberId {
   if (!isMemberId(hex)) throw new RangeError(`not a member id: '${hex}'`);
   return hex;
 }
 
 /** Parses a decimal id as etcd's API returns it. Returns null for 0, which means "no member". */
-export function memberIdFromDecimal(decimal: string): MemberId | null {
+export function parseDecimalMemberId(decimal: string): MemberId | null {
   const value = BigInt(decimal);
-  return value === 0n ? null : memberId(value.toString(16));
+  return value === 0n ? null : parseMemberId(value.toString(16));
 }
 
 /** Returns the id in the decimal form that etcd's API expects. */
-export function memberIdToDecimal(id: MemberId): string {
+export function formatDecimalMemberId(id: MemberId): string {
   return BigInt(`0x${id}`).toString(10);
 }

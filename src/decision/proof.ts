@@ -1,11 +1,11 @@
-import { leads, type ClusterView, type MemberView } from './cluster-view.ts';
-import { hasTooFewVoters, neededWithout, type Case } from './case.ts';
+import { isLeader, type ClusterView, type MemberView } from './cluster-view.ts';
+import { hasTooFewVoters, countRequiredVoters, type RuleContext } from './case.ts';
 import type { ProofAnswer } from './situation.ts';
-import type { Prove } from './verdict.ts';
+import type { ProofStep } from './verdict.ts';
 
 /** Whether the remaining members have shown that they can keep working without the target. */
 export interface Proof {
-  readonly stands: boolean;
+  readonly holds: boolean;
   /** A short explanation if the proof fails; otherwise empty. */
   readonly why: string;
 }
@@ -15,62 +15,63 @@ export interface Proof {
  * healthy voters (or all of them, if fewer remain) each served a linearizable read and still named
  * the same leader afterwards, and that leader is neither terminating nor reserved.
  */
-export function proofOf(c: Case): Proof {
-  const { view, remainingHealthyVoters } = c;
-  if (view === null || view.leader.kind !== 'confirmed') return { stands: false, why: 'no leader' };
-  const leader = view.members.find(({ id }) => leads(view, id));
+export function evaluateProof(context: RuleContext): Proof {
+  const { view, remainingHealthyVoters } = context;
+  if (view === null || view.leader.kind !== 'confirmed') return { holds: false, why: 'no leader' };
+  const leader = view.members.find(({ id }) => isLeader(view, id));
   // This check ignores the target's own reservation.
-  if (leader?.leavingBecause !== null) {
-    return { stands: false, why: 'the leader is itself about to go' };
+  if (leader?.disruptionReason !== null) {
+    return { holds: false, why: 'the leader is itself about to go' };
   }
-  if (c.memberId !== leader.id && isNamedAfterReads(c)) {
-    return { stands: false, why: 'it has just been elected leader' };
+  if (context.memberId !== leader.id && isNamedLeaderAfterReads(context)) {
+    return { holds: false, why: 'it has just been elected leader' };
   }
   const failures = remainingHealthyVoters.flatMap((member) => {
-    const pods = podsThatAnswer(member, c);
-    const faults = pods.flatMap(
-      (pod) => failureAt(c.situation.proof?.get(pod), member, view) ?? [],
+    const pods = getAnsweringPods(member, context);
+    const podFailures = pods.flatMap(
+      (pod) => findProofFailure(context.situation.proof?.get(pod), member, view) ?? [],
     );
-    return faults.slice(0, 1).map((why) => `${pods.join('/')} ${why}`);
+    return podFailures.slice(0, 1).map((why) => `${pods.join('/')} ${why}`);
   });
-  const proven = remainingHealthyVoters.length - failures.length;
+  const provenCount = remainingHealthyVoters.length - failures.length;
   // The proof fails if no voter would remain.
-  const stands = proven > 0 && proven >= Math.min(view.quorum, remainingHealthyVoters.length);
-  return { stands, why: stands ? '' : (failures[0] ?? 'no healthy voter would be left') };
+  const holds =
+    provenCount > 0 && provenCount >= Math.min(view.quorum, remainingHealthyVoters.length);
+  return { holds, why: holds ? '' : (failures[0] ?? 'no healthy voter would be left') };
 }
 
 /** Builds the step that requests a proof from the remaining healthy voters and the lagging voters. */
-export function proveAll(c: Case): Prove {
-  const members = [...c.remainingHealthyVoters, ...c.laggards];
-  return { kind: 'prove', pods: members.flatMap((member) => podsThatAnswer(member, c)) };
+export function buildProofStep(context: RuleContext): ProofStep {
+  const members = [...context.remainingHealthyVoters, ...context.laggingVoters];
+  return { kind: 'prove', pods: members.flatMap((member) => getAnsweringPods(member, context)) };
 }
 
 /** True if no proof has been requested yet, nothing prevents one, and enough voters could give it. */
-export function quorumCanProve(c: Case): boolean {
-  const { proof, obstacle } = c.situation;
-  const wouldBe = c.remainingHealthyVoters.length + c.laggards.length;
-  return proof === null && obstacle === null && wouldBe >= neededWithout(c);
+export function canRequestProof(context: RuleContext): boolean {
+  const { proof, obstacle } = context.situation;
+  const possibleVoters = context.remainingHealthyVoters.length + context.laggingVoters.length;
+  return proof === null && obstacle === null && possibleVoters >= countRequiredVoters(context);
 }
 
 /** True if too few healthy voters would remain, but enough would if the lagging ones pass the proof. */
-export function lagDecides(c: Case): boolean {
-  return hasTooFewVoters(c) && quorumCanProve(c);
+export function dependsOnLaggingVoters(context: RuleContext): boolean {
+  return hasTooFewVoters(context) && canRequestProof(context);
 }
 
 /** Returns the member's pods that answered Status. A pod that only matches the member can't serve a read. */
-function podsThatAnswer({ pods }: MemberView, { situation }: Case): readonly string[] {
+function getAnsweringPods({ pods }: MemberView, { situation }: RuleContext): readonly string[] {
   return pods.filter((pod) => situation.answers?.get(pod)?.kind === 'status');
 }
 
 /** True if any member names the target as leader after its read. */
-function isNamedAfterReads({ memberId, view, situation }: Case): boolean {
+function isNamedLeaderAfterReads({ memberId, view, situation }: RuleContext): boolean {
   if (memberId === null) return false;
   return [...(situation.proof ?? [])].some(
     ([, { after }]) => after?.clusterId === view?.clusterId && after?.leader === memberId,
   );
 }
 
-function failureAt(
+function findProofFailure(
   answer: ProofAnswer | undefined,
   member: MemberView,
   view: ClusterView,
@@ -81,5 +82,5 @@ function failureAt(
   const { after } = answer;
   if (after === null) return 'did not answer after its read';
   if (after.id !== member.id || after.clusterId !== view.clusterId) return 'changed its identity';
-  return leads(view, after.leader) ? null : 'names another leader after its read';
+  return isLeader(view, after.leader) ? null : 'names another leader after its read';
 }

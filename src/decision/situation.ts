@@ -77,7 +77,7 @@ export interface TargetFacts {
   readonly breakGlass: BreakGlass | null;
   /** Why the pod's member can't be running, or null if it may be running. */
   readonly down: DownCause | null;
-  readonly data: DataPlace;
+  readonly data: DataLocation;
   /** True if the pod is labelled as etcd, whether or not a guard selects it. */
   readonly looksLikeEtcd: boolean;
   /** Set if the pod object is known and nothing in it suggests etcd. */
@@ -88,7 +88,7 @@ export interface TargetFacts {
  * What happens to a pod's data when the pod is deleted. `byClaim` is set if the data is on a volume
  * that should outlive the pod, but whose claim will or may be deleted too.
  */
-export type DataPlace =
+export type DataLocation =
   /** The data is on a volume that outlives the pod. */
   | { readonly kind: 'stays' }
   /**
@@ -125,7 +125,7 @@ export interface PodFacts {
    * Set if the pod's data is on a persistent volume but will still be lost when the pod is next
    * deleted. The text says where the data is. Also absent if this was not checked.
    */
-  readonly losing?: string;
+  readonly dataLossReason?: string;
   /** Set if the pod's Ready condition is True. */
   readonly ready?: true;
   /** The last recorded state of the pod's data; absent if its volume has no record. */
@@ -215,7 +215,7 @@ export interface Reservation {
   readonly own: boolean;
   readonly ageMs: number;
   /** The time until the reservation expires if the pod is not deleted. Absent if unknown. */
-  readonly endsInMs?: number;
+  readonly expiresInMs?: number;
   /** The reason of the verdict that allowed the deletion. */
   readonly reason: Reason;
   /** The member that leadership is being handed to while this reservation is active. */
@@ -224,7 +224,7 @@ export interface Reservation {
    * Set on a hypothetical reservation: a drain check assumes that this pod is deleted first. It
    * affects only messages.
    */
-  readonly supposed?: true;
+  readonly hypothetical?: true;
 }
 
 /** The reason why the review can't gather more information. */

@@ -12,7 +12,7 @@ import * as nothingToLose from './rules/nothing-to-lose.ts';
 import * as preconditionStale from './rules/precondition-stale.ts';
 import * as quorumAtRisk from './rules/quorum-at-risk.ts';
 import * as quorumLost from './rules/quorum-lost.ts';
-import type { Rule, Words } from './rules/rule.ts';
+import type { Rule, RuleMessages } from './rules/rule.ts';
 import * as spared from './rules/spared.ts';
 import * as suspended from './rules/suspended.ts';
 import * as unverifiable from './rules/unverifiable.ts';
@@ -34,9 +34,9 @@ const ROWS: readonly (readonly Rule[])[] = [
   [exemptCaller.rule],
   [ambiguousGuard.rule],
   [knownDown.rule],
-  [notAMember.noSign],
+  [notAMember.noSignOfEtcd],
   [
-    unverifiable.notAsked,
+    unverifiable.notQueried,
     unverifiable.lastCopy,
     unverifiable.noList,
     unverifiable.foreignCluster,
@@ -60,22 +60,22 @@ export const RULES: readonly (Rule & { readonly row: number })[] = ROWS.flatMap(
 );
 
 /** The message builders for each reason. */
-export const WORDS: Readonly<Record<Reason, Words>> = {
-  NotGuarded: notGuarded.words,
-  AlreadyGoing: alreadyGoing.words,
-  Suspended: suspended.words,
-  NotRunningHere: notRunningHere.words,
-  PreconditionStale: preconditionStale.words,
-  BreakGlass: breakGlass.words,
-  ExemptCaller: exemptCaller.words,
-  AmbiguousGuard: ambiguousGuard.words,
-  KnownDown: knownDown.words,
-  Unverifiable: unverifiable.words,
-  NotAMember: notAMember.words,
-  Learner: learner.words,
-  LeaderProtected: leaderProtected.words,
-  QuorumLost: quorumLost.words,
-  NothingToLose: nothingToLose.words,
-  QuorumAtRisk: quorumAtRisk.words,
-  Spared: spared.words,
+export const MESSAGES: Readonly<Record<Reason, RuleMessages>> = {
+  NotGuarded: notGuarded.messages,
+  AlreadyGoing: alreadyGoing.messages,
+  Suspended: suspended.messages,
+  NotRunningHere: notRunningHere.messages,
+  PreconditionStale: preconditionStale.messages,
+  BreakGlass: breakGlass.messages,
+  ExemptCaller: exemptCaller.messages,
+  AmbiguousGuard: ambiguousGuard.messages,
+  KnownDown: knownDown.messages,
+  Unverifiable: unverifiable.messages,
+  NotAMember: notAMember.messages,
+  Learner: learner.messages,
+  LeaderProtected: leaderProtected.messages,
+  QuorumLost: quorumLost.messages,
+  NothingToLose: nothingToLose.messages,
+  QuorumAtRisk: quorumAtRisk.messages,
+  Spared: spared.messages,
 };

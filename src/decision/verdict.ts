@@ -32,33 +32,33 @@ export interface Deny extends VerdictBase {
 export type Verdict = Allow | Deny;
 
 /** Tells the caller to query etcd, then call `decide` again. */
-export interface Ask {
+export interface QueryStep {
   readonly kind: 'ask';
 }
 
 /** Tells the caller to run a linearizable read on these pods, then call `decide` again. */
-export interface Prove {
+export interface ProofStep {
   readonly kind: 'prove';
   readonly pods: readonly string[];
 }
 
 /** The current or next leader, and its pod. */
-export interface Candidate {
+export interface LeaderRef {
   readonly pod: string;
   readonly id: MemberId;
 }
 
 /** Tells the caller to reserve the leader and move leadership, then call `decide` again. */
-export interface HandOff {
+export interface HandOffStep {
   readonly kind: 'handOff';
   /** The reason the request would be allowed with if the leader were a follower. */
   readonly reason: Reason;
-  readonly from: Candidate;
-  readonly to: Candidate;
+  readonly from: LeaderRef;
+  readonly to: LeaderRef;
 }
 
 /** An action that the caller must perform before a verdict is possible. */
-export type Step = Ask | Prove | HandOff;
+export type Step = QueryStep | ProofStep | HandOffStep;
 
 /** The result of `decide`: a verdict, or the next step to perform. */
 export type Decision = Verdict | Step;

@@ -1,83 +1,96 @@
-import { oneLine } from '../text/plain.ts';
-import { isNeverSeen, isOverdue, losesVolume, type Case } from './case.ts';
+import { toSingleLine } from '../text/plain.ts';
+import { hasNeverSeenQuorum, hasStaleReservation, losesVolume, type RuleContext } from './case.ts';
 import type { AllowOutcome, RuleResult } from './rules/rule.ts';
-import { WORDS } from './table.ts';
+import { MESSAGES } from './table.ts';
 import type { Allow, Verdict } from './verdict.ts';
-import { leaderWithoutPod } from './words/missing-voters.ts';
-import { cluster, guardName, names, pod, sharedAddress } from './words/wording.ts';
+import { describeLeaderWithoutPod } from './words/missing-voters.ts';
+import {
+  formatClusterName,
+  formatGuardName,
+  formatNames,
+  getTargetName,
+  describeSharedAddress,
+} from './words/wording.ts';
 
 /** Builds the verdict for a rule's result by adding the message and warnings. */
-export function worded(c: Case, outcome: RuleResult): Verdict {
-  if (outcome.kind === 'allow') return allowed(c, outcome);
-  const message = WORDS[outcome.reason].message(c);
-  return { ...outcome, member: c.memberId, message, warnings: clusterWarnings(c) };
+export function buildVerdict(context: RuleContext, outcome: RuleResult): Verdict {
+  if (outcome.kind === 'allow') return buildAllowVerdict(context, outcome);
+  const message = MESSAGES[outcome.reason].message(context);
+  return { ...outcome, member: context.memberId, message, warnings: buildClusterWarnings(context) };
 }
 
-function allowed(c: Case, outcome: AllowOutcome): Allow {
+function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   const { reason, reserve } = outcome;
-  const { message, byPolicy = message } = WORDS[reason];
+  const { message, policyMessage = message } = MESSAGES[reason];
   // Write a new reservation in two cases. An old one might expire before this deletion happens. And
   // an allow that relies on no quorum ever having been seen needs the compare-and-swap to confirm
   // that this is still true.
-  const isAnew = isOverdue(c) || (reserve === 'required' && isNeverSeen(c));
-  const standing = isAnew ? null : c.own;
+  const needsNewReservation =
+    hasStaleReservation(context) || (reserve === 'required' && hasNeverSeenQuorum(context));
+  const reusedReservation = needsNewReservation ? null : context.ownReservation;
   return {
     ...outcome,
-    reason: reserve === 'required' ? (standing?.reason ?? reason) : reason,
-    member: c.memberId,
-    message: oneLine(byPolicy(c)),
-    warnings: warningsOf(c, outcome),
-    reserve: c.situation.request.dryRun || standing !== null ? 'no' : reserve,
+    reason: reserve === 'required' ? (reusedReservation?.reason ?? reason) : reason,
+    member: context.memberId,
+    message: toSingleLine(policyMessage(context)),
+    warnings: buildAllowWarnings(context, outcome),
+    reserve: context.situation.request.dryRun || reusedReservation !== null ? 'no' : reserve,
   };
 }
 
-function warningsOf(c: Case, { reason, reserve, successor }: AllowOutcome): readonly string[] {
-  const { data } = c.situation.target;
-  const found = [
-    ...(WORDS[reason].warnings?.(c) ?? []),
-    ...clusterWarnings(c),
-    leaderWithoutPod(c),
+function buildAllowWarnings(
+  context: RuleContext,
+  { reason, reserve, successor }: AllowOutcome,
+): readonly string[] {
+  const { data } = context.situation.target;
+  const warnings = [
+    ...(MESSAGES[reason].warnings?.(context) ?? []),
+    ...buildClusterWarnings(context),
+    describeLeaderWithoutPod(context),
   ];
   // An only voter is not included: its rule's warning already mentions the data loss.
-  const isMember = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(c));
+  const isMember = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
   if (data.kind === 'goes' && isMember) {
-    found.push(`${pod(c)} keeps its data ${data.where}: it goes with the pod.`);
+    warnings.push(`${getTargetName(context)} keeps its data ${data.where}: it goes with the pod.`);
   }
   if (successor !== undefined) {
-    found.push(`Leadership of ${cluster(c)} would be moved from ${pod(c)} to ${successor} first.`);
+    warnings.push(
+      `Leadership of ${formatClusterName(context)} would be moved from ${getTargetName(context)} to ${successor} first.`,
+    );
   }
-  return found.map(oneLine).filter((text) => text !== '');
+  return warnings.map(toSingleLine).filter((text) => text !== '');
 }
 
 /** Returns the warnings about the cluster that both allows and denials carry. */
-function clusterWarnings(c: Case): readonly string[] {
-  if (c.view === null) return [];
-  const found: string[] = [];
+function buildClusterWarnings(context: RuleContext): readonly string[] {
+  if (context.view === null) return [];
+  const warnings: string[] = [];
   // The decision is about the member that answers, so a wrong address would protect the wrong pod.
-  const other = nameOfAnotherPod(c);
-  if (other !== null) {
-    found.push(
-      `The member that answers for pod ${pod(c)} calls itself ${other}: check the addresses of EtcdGuard ${guardName(c)}.`,
+  const otherPodName = findMismatchedMemberName(context);
+  if (otherPodName !== null) {
+    warnings.push(
+      `The member that answers for pod ${getTargetName(context)} calls itself ${otherPodName}: check the addresses of EtcdGuard ${formatGuardName(context)}.`,
     );
   }
-  const shared = sharedAddress(c.situation.pods);
-  if (shared !== null) found.push(`${shared}: only one member can be asked there.`);
-  const full = c.view.noSpace;
-  if (full.length > 0) {
-    found.push(
-      `${cluster(c)} has a NOSPACE alarm (member ${names(full)}): it refuses writes until it is defragmented and disarmed.`,
+  const addressConflict = describeSharedAddress(context.situation.pods);
+  if (addressConflict !== null)
+    warnings.push(`${addressConflict}: only one member can be asked there.`);
+  const noSpaceMembers = context.view.noSpace;
+  if (noSpaceMembers.length > 0) {
+    warnings.push(
+      `${formatClusterName(context)} has a NOSPACE alarm (member ${formatNames(noSpaceMembers)}): it refuses writes until it is defragmented and disarmed.`,
     );
   }
-  return found;
+  return warnings;
 }
 
 /**
  * Returns the name of the member that answers for the target if another guarded pod has that name;
  * otherwise null.
  */
-function nameOfAnotherPod({ answer, situation }: Case): string | null {
+function findMismatchedMemberName({ answer, situation }: RuleContext): string | null {
   if (answer?.kind !== 'status') return null;
   const name = answer.list?.find(({ id }) => id === answer.id)?.name;
   if (name === undefined || name === situation.target.name) return null;
-  return situation.pods.some((one) => one.name === name) ? name : null;
+  return situation.pods.some((guardedPod) => guardedPod.name === name) ? name : null;
 }

@@ -2,7 +2,7 @@ import { InterceptingCall } from '@grpc/grpc-js';
 import type { Clock } from '../sharing/clock.ts';
 import type { Failure, Outcome } from './failure.ts';
 import {
-  requestWindow,
+  createRequestWindow,
   type Interceptor,
   type MemberConnection,
   type MemberRequest,
@@ -15,11 +15,11 @@ type Credentials = NonNullable<ConnectionSettings['auth']>;
 export type Requester = Pick<MemberConnection, 'request'>;
 
 // A login costs etcd 0.1 s of CPU time and a write, which needs a quorum.
-const AUTHENTICATE_MS = 5000;
+const LOGIN_TIMEOUT_MS = 5000;
 // First with the cached token, then with a newer one, then with one that this member issued itself.
-const ATTEMPTS = 3;
+const MAX_ATTEMPTS = 3;
 // Learners accept the tokens that voters issue, but reject logins.
-const NO_LOGIN_HERE = 'rpc not supported for learner';
+const LEARNER_ERROR = 'rpc not supported for learner';
 
 /**
  * Sends requests for which some versions of etcd require a user. It logs in only after a member has rejected a
@@ -29,9 +29,9 @@ const NO_LOGIN_HERE = 'rpc not supported for learner';
 export class Authentication {
   readonly #credentials: Credentials | null;
   readonly #clock: Clock;
-  readonly #running = new Map<Requester, Promise<Outcome<Interceptor>>>();
+  readonly #logins = new Map<Requester, Promise<Outcome<Interceptor>>>();
   /** The connection of each request in flight. A learner borrows a token from one of them. */
-  readonly #asked: Requester[] = [];
+  readonly #activeConnections: Requester[] = [];
   /** The token that each member issued last. While a JWT key is rolled out, members reject each other's. */
   readonly #issuedBy = new WeakMap<Requester, Interceptor>();
   /** The members whose last request with a token timed out. */
@@ -45,20 +45,20 @@ export class Authentication {
   }
 
   /**
-   * Sends the request, and logs in if necessary. Calls `onRefusal` before each retry, so that the caller knows that
+   * Sends the request, and logs in if necessary. Calls `onRejection` before each retry, so that the caller knows that
    * the member has answered even if the retry times out.
    */
   async request<T>(
     connection: Requester,
     request: MemberRequest<T>,
     window: RequestWindow,
-    onRefusal: (failure: Failure) => void,
+    onRejection: (failure: Failure) => void,
   ): Promise<Outcome<T>> {
-    this.#asked.push(connection);
+    this.#activeConnections.push(connection);
     try {
-      return await this.#request(connection, request, window, onRefusal);
+      return await this.#request(connection, request, window, onRejection);
     } finally {
-      this.#asked.splice(this.#asked.indexOf(connection), 1);
+      this.#activeConnections.splice(this.#activeConnections.indexOf(connection), 1);
     }
   }
 
@@ -66,7 +66,7 @@ export class Authentication {
     connection: Requester,
     request: MemberRequest<T>,
     window: RequestWindow,
-    onRefusal: (failure: Failure) => void,
+    onRejection: (failure: Failure) => void,
   ): Promise<Outcome<T>> {
     // A simple token contains a raft index, and etcd does not answer before it has reached that index, which a
     // reinstalled cluster may never do. So after a timeout, ask without the token to see whether the member is alive.
@@ -77,14 +77,14 @@ export class Authentication {
       if (outcome.ok || outcome.failure.kind !== 'refused') return outcome;
       const { failure } = outcome;
       const credentials =
-        attempt < ATTEMPTS && needsLogin(failure, token) ? this.#credentials : null;
+        attempt < MAX_ATTEMPTS && needsLogin(failure, token) ? this.#credentials : null;
       if (credentials === null) {
         return {
           ok: false,
           failure: { ...failure, message: this.#explain(failure.message, request) },
         };
       }
-      onRefusal(failure);
+      onRejection(failure);
       const renewed = await this.#renew(connection, token, credentials, attempt);
       if (!renewed.ok) return renewed;
       token = renewed.value;
@@ -105,21 +105,21 @@ export class Authentication {
     else this.#timedOut.delete(connection);
   }
 
-  #explain(refusal: string, { method }: MemberRequest<unknown>): string {
-    if (refusal === 'user name is empty' && this.#credentials === null) {
-      return `this etcd wants a user for ${method}, and none is configured (${refusal})`;
+  #explain(reason: string, { method }: MemberRequest<unknown>): string {
+    if (reason === 'user name is empty' && this.#credentials === null) {
+      return `this etcd wants a user for ${method}, and none is configured (${reason})`;
     }
-    if (refusal === 'user name not found') {
+    if (reason === 'user name not found') {
       return this.#credentials === null
-        ? `this etcd wants a user for ${method}: the client certificate's common name is not one, and no other is configured (${refusal})`
-        : `this etcd has no user '${shownName(this.#credentials)}' (${refusal})`;
+        ? `this etcd wants a user for ${method}: the client certificate's common name is not one, and no other is configured (${reason})`
+        : `this etcd has no user '${getDisplayName(this.#credentials)}' (${reason})`;
     }
-    if (refusal !== 'permission denied') return refusal;
+    if (reason !== 'permission denied') return reason;
     const user =
       this.#credentials === null
         ? "the client certificate's user"
-        : `user '${shownName(this.#credentials)}'`;
-    return `${user} lacks the root role, which this etcd wants for ${method} (${refusal})`;
+        : `user '${getDisplayName(this.#credentials)}'`;
+    return `${user} lacks the root role, which this etcd wants for ${method} (${reason})`;
   }
 
   /** Returns the token for the next attempt: another one that is at hand, or else a new one. */
@@ -136,7 +136,7 @@ export class Authentication {
     const token = attempt === 1 ? this.#getToken(connection) : this.#issuedBy.get(connection);
     if (token && token !== rejected) return { ok: true, value: token };
     const issued = await this.#logIn(connection, credentials);
-    if (issued.ok || !issued.failure.message.endsWith(NO_LOGIN_HERE)) return issued;
+    if (issued.ok || !issued.failure.message.endsWith(LEARNER_ERROR)) return issued;
     const latest = this.#latestToken;
     if (latest !== null && latest !== rejected) return { ok: true, value: latest };
     return this.#logInElsewhere(connection, credentials).catch(() => issued);
@@ -144,24 +144,24 @@ export class Authentication {
 
   /** Logs in at the other members that have a request in flight. Rejects if all these logins fail. */
   #logInElsewhere(learner: Requester, credentials: Credentials): Promise<Outcome<Interceptor>> {
-    const others = new Set(this.#asked.filter((other) => other !== learner));
-    const logIns = [...others].map(async (other) => {
+    const others = new Set(this.#activeConnections.filter((other) => other !== learner));
+    const logins = [...others].map(async (other) => {
       const outcome = await this.#logIn(other, credentials);
       if (!outcome.ok) throw new Error(outcome.failure.message);
       return outcome;
     });
-    return Promise.any(logIns);
+    return Promise.any(logins);
   }
 
   /** Logs in, or joins the login in flight at this member. A hung login does not delay those at other members. */
   #logIn(connection: Requester, credentials: Credentials): Promise<Outcome<Interceptor>> {
-    const running = this.#running.get(connection);
+    const running = this.#logins.get(connection);
     if (running !== undefined) return running;
-    const begun = this.#authenticate(connection, credentials).finally(() => {
-      this.#running.delete(connection);
+    const login = this.#authenticate(connection, credentials).finally(() => {
+      this.#logins.delete(connection);
     });
-    this.#running.set(connection, begun);
-    return begun;
+    this.#logins.set(connection, login);
+    return login;
   }
 
   async #authenticate(
@@ -169,7 +169,7 @@ export class Authentication {
     credentials: Credentials,
   ): Promise<Outcome<Interceptor>> {
     const { username, password } = credentials;
-    const window = requestWindow(this.#clock, this.#clock.now() + AUTHENTICATE_MS);
+    const window = createRequestWindow(this.#clock, this.#clock.now() + LOGIN_TIMEOUT_MS);
     const outcome = await connection.request(
       {
         method: null,
@@ -179,7 +179,7 @@ export class Authentication {
       null,
     );
     if (!outcome.ok)
-      return { ok: false, failure: failedToAuthenticate(shownName(credentials), outcome.failure) };
+      return { ok: false, failure: toLoginFailure(getDisplayName(credentials), outcome.failure) };
     const token = createTokenInterceptor(outcome.value.token);
     this.#issuedBy.set(connection, token);
     this.#latestToken = token;
@@ -187,12 +187,12 @@ export class Authentication {
   }
 }
 
-function shownName({ username, shownAs = username }: Credentials): string {
+function getDisplayName({ username, shownAs = username }: Credentials): string {
   return shownAs;
 }
 
 /** Builds the failure of a login. It is always `refused`, never silence: the member has just answered a request. */
-function failedToAuthenticate(username: string, failure: Failure): Failure {
+function toLoginFailure(username: string, failure: Failure): Failure {
   return {
     kind: 'refused',
     message: `authentication as '${username}' failed: ${failure.message}`,

@@ -1,10 +1,10 @@
 import { lookup as lookUpName } from 'node:dns/promises';
-import { memberIdToDecimal } from '../decision/member-id.ts';
+import { formatDecimalMemberId } from '../decision/member-id.ts';
 import { systemClock, type Clock } from '../sharing/clock.ts';
 import { Semaphore } from '../sharing/semaphore.ts';
 import { Authentication } from './authentication.ts';
-import { noAnswerWithin, TIMED_OUT, type Outcome } from './failure.ts';
-import { requestWindow, type MemberRequest } from './member-connection.ts';
+import { describeTimeout, TIMED_OUT, type Outcome } from './failure.ts';
+import { createRequestWindow, type MemberRequest } from './member-connection.ts';
 import { MemberConnections, type IdlePool } from './member-connections.ts';
 import {
   EtcdRequestError,
@@ -14,7 +14,7 @@ import {
   type MemberEndpoint,
   type RoundOptions,
 } from './port.ts';
-import { askProof, askStatus, type Question } from './questions.ts';
+import { askProof, askStatus, type MemberQuery } from './questions.ts';
 import { SingleFlight } from './single-flight.ts';
 
 /** Overrides for tests and for the command line. */
@@ -23,14 +23,14 @@ export interface ConnectOptions {
   /** Rejects unless the host resolves. */
   readonly lookup?: (host: string) => Promise<unknown>;
   /** Keeps idle connections open without a limit. For short-lived commands. */
-  readonly keepsAll?: true;
+  readonly keepAllConnections?: true;
 }
 
-const IDLE_MS = 5 * 60_000;
+const IDLE_TIMEOUT_MS = 5 * 60_000;
 // All clusters share the pool and the semaphore, which limit this process's memory and CPU use. A connection takes
 // about 100 KB, and hundreds of concurrent rounds would all time out.
 const POOL: IdlePool = { idle: new Set(), most: 256 };
-const ROUND_SLOTS = new Semaphore(32);
+const ROUND_SEMAPHORE = new Semaphore(32);
 // The leader enforces the request's deadline too, and may report the timeout before we notice it.
 const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
 /** The leader's deadline may differ from ours by this much, because both are rounded. */
@@ -40,7 +40,7 @@ const ROUNDING_MS = 10;
 export function connectEtcd(
   { tls, auth }: ConnectionSettings,
   observer: EtcdRequestObserver,
-  { clock = systemClock, lookup = lookUpName, keepsAll }: ConnectOptions = {},
+  { clock = systemClock, lookup = lookUpName, keepAllConnections }: ConnectOptions = {},
 ): EtcdCluster {
   const lookUps = new Map<string, Promise<unknown>>();
   /** Shares concurrent look-ups of a host, because each hung look-up occupies one of libuv's few threads. */
@@ -50,62 +50,64 @@ export function connectEtcd(
     return running;
   };
   const context = { tls, clock, observer, lookup: lookUpOnce };
-  const pool: IdlePool = keepsAll ? { idle: new Set(), most: Infinity } : POOL;
+  const pool: IdlePool = keepAllConnections ? { idle: new Set(), most: Infinity } : POOL;
   const connections = new MemberConnections(context, pool);
   const authentication = new Authentication(auth, clock);
 
   /** Asks all members at once. */
-  async function round<A>(
-    question: Question<A>,
+  async function runRound<A>(
+    query: MemberQuery<A>,
     endpoints: readonly MemberEndpoint[],
-    withinMs: number,
+    timeoutMs: number,
     keepMs: number,
   ): Promise<ReadonlyMap<string, A>> {
-    const window = requestWindow(clock, clock.now() + withinMs);
+    const window = createRequestWindow(clock, clock.now() + timeoutMs);
     const { promise: timeUp, resolve } = Promise.withResolvers<void>();
-    const cancel = clock.after(withinMs, resolve);
-    const shared = { authentication, window, withinMs, timeUp };
+    const cancel = clock.after(timeoutMs, resolve);
+    const shared = { authentication, window, withinMs: timeoutMs, timeUp };
     const answers = endpoints.map(async ({ address, ...endpoint }): Promise<[string, A]> => {
       const answer =
         address === null
-          ? question(null, shared)
-          : connections.use({ ...endpoint, address }, keepMs, (one) => question(one, shared));
+          ? query(null, shared)
+          : connections.use({ ...endpoint, address }, keepMs, (connection) =>
+              query(connection, shared),
+            );
       return [endpoint.pod, await answer];
     });
     return new Map(await Promise.all(answers).finally(cancel));
   }
 
   /** Wraps a query so that concurrent calls with the same timeout and endpoints (in order) share one round. */
-  function asking<A>(question: Question<A>) {
-    const flights = new SingleFlight<ReadonlyMap<string, A>>(ROUND_SLOTS, clock);
+  function withSingleFlight<A>(query: MemberQuery<A>) {
+    const flights = new SingleFlight<ReadonlyMap<string, A>>(ROUND_SEMAPHORE, clock);
     return (
       endpoints: readonly MemberEndpoint[],
-      withinMs: number,
-      { keepMs = IDLE_MS }: RoundOptions = {},
+      timeoutMs: number,
+      { keepMs = IDLE_TIMEOUT_MS }: RoundOptions = {},
     ): Promise<ReadonlyMap<string, A>> => {
-      const key = [withinMs, ...endpoints.map(({ pod, address }) => `${pod} ${address}`)].join();
-      return flights.join(key, () => round(question, endpoints, withinMs, keepMs));
+      const key = [timeoutMs, ...endpoints.map(({ pod, address }) => `${pod} ${address}`)].join();
+      return flights.join(key, () => runRound(query, endpoints, timeoutMs, keepMs));
     };
   }
 
   return {
-    ask: asking(askStatus),
-    prove: asking(askProof),
-    async moveLeader({ address, ...leader }, to, withinMs) {
+    ask: withSingleFlight(askStatus),
+    prove: withSingleFlight(askProof),
+    async moveLeader({ address, ...leader }, to, timeoutMs) {
       if (address === null) {
         throw new EtcdRequestError('unreachable', `MoveLeader: ${leader.pod} has no address yet`);
       }
       // `sinceMs: 0` disables the retry after a lost connection: the first request may have moved the leadership.
-      const window = { ...requestWindow(clock, clock.now() + withinMs), sinceMs: 0 };
+      const window = { ...createRequestWindow(clock, clock.now() + timeoutMs), sinceMs: 0 };
       // grpc-js enforces the deadline of the call, but the DNS look-up before it has none.
       const { promise: timeout, resolve } = Promise.withResolvers<Outcome<never>>();
-      const cancel = clock.after(withinMs, () => resolve({ ok: false, failure: TIMED_OUT }));
+      const cancel = clock.after(timeoutMs, () => resolve({ ok: false, failure: TIMED_OUT }));
       const request: MemberRequest<unknown> = {
         method: 'MoveLeader',
         send: (client, options) =>
-          client.maintenance.moveLeader({ targetID: memberIdToDecimal(to) }, options),
+          client.maintenance.moveLeader({ targetID: formatDecimalMemberId(to) }, options),
       };
-      const moving = connections.use({ ...leader, address }, IDLE_MS, (connection) =>
+      const moving = connections.use({ ...leader, address }, IDLE_TIMEOUT_MS, (connection) =>
         authentication.request(connection, request, window, () => undefined),
       );
       const outcome = await Promise.race([moving, timeout]).finally(cancel);
@@ -116,7 +118,7 @@ export function connectEtcd(
         failure.connection === 'lost' && clock.now() >= window.untilMs - ROUNDING_MS;
       const isTimeout = isCancelled || failure.message === TRANSFER_TIMED_OUT;
       const { kind, message } = isTimeout ? TIMED_OUT : failure;
-      const cause = kind === 'timeout' ? noAnswerWithin(withinMs) : message;
+      const cause = kind === 'timeout' ? describeTimeout(timeoutMs) : message;
       throw new EtcdRequestError(kind, `MoveLeader at ${leader.pod}: ${cause}`);
     },
     close: () => connections.close(),

@@ -1,9 +1,9 @@
 import { CONNECTION_REFUSED } from '../decision/situation.ts';
-import { shortLine } from '../text/plain.ts';
-import { messageOf } from '../text/error.ts';
+import { truncateLine } from '../text/plain.ts';
+import { getErrorMessage } from '../text/error.ts';
 
 /** The maximum length of an error text from a member. */
-const LONGEST = 200;
+const MAX_MESSAGE_LENGTH = 200;
 
 /** Describes why a request to a member failed. */
 export interface Failure {
@@ -19,7 +19,7 @@ export interface Failure {
 export type Outcome<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly failure: Failure };
 
-export function noAnswerWithin(ms: number): string {
+export function describeTimeout(ms: number): string {
   return `no answer within ${(ms / 1000).toFixed(1)} s`;
 }
 
@@ -58,37 +58,42 @@ const PROTOCOL: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Classifies an error from etcd3. Unknown errors count as answers, because silence can lead to an allow. */
-export function failureOf(error: unknown): Failure {
-  const { code, details } = grpcError(error);
-  const own = /^etcdserver: (?<message>.*)$/s.exec(details)?.groups?.['message'];
-  if (own !== undefined)
-    return { kind: 'refused', message: shortLine(own, LONGEST), connection: 'fine' };
+export function classifyError(error: unknown): Failure {
+  const { code, details } = parseGrpcError(error);
+  const etcdMessage = /^etcdserver: (?<message>.*)$/s.exec(details)?.groups?.['message'];
+  if (etcdMessage !== undefined)
+    return {
+      kind: 'refused',
+      message: truncateLine(etcdMessage, MAX_MESSAGE_LENGTH),
+      connection: 'fine',
+    };
   if (code === '4') return TIMED_OUT;
   if (NOT_TRIED.test(details)) {
     return { kind: 'refused', message: 'the request could not be sent', connection: 'not-tried' };
   }
-  return transportFailure(code, stripped(details));
+  return classifyTransportError(code, cleanDetails(details));
 }
 
-export function failureOfLookUp(error: unknown): Failure {
+export function classifyLookupError(error: unknown): Failure {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  if (code === 'ENOTFOUND' || code === 'ENODATA') return unresolved('name does not resolve');
-  if (code === 'EAI_AGAIN') return unresolved('name does not resolve (no name server answers)');
+  if (code === 'ENOTFOUND' || code === 'ENODATA') return buildDnsFailure('name does not resolve');
+  if (code === 'EAI_AGAIN')
+    return buildDnsFailure('name does not resolve (no name server answers)');
   return { kind: 'refused', message: `name look-up failed: ${code}`, connection: 'fine' };
 }
 
-function unresolved(message: string): Failure {
+function buildDnsFailure(message: string): Failure {
   return { kind: 'unreachable', message, connection: 'lost' };
 }
 
 /** Extracts the gRPC code and details from the message, which is all that etcd3 keeps of the error. */
-function grpcError(error: unknown): { readonly code: string; readonly details: string } {
-  const message = messageOf(error);
+function parseGrpcError(error: unknown): { readonly code: string; readonly details: string } {
+  const message = getErrorMessage(error);
   const groups = GRPC_ERROR.exec(message)?.groups;
   return { code: groups?.['code'] ?? '', details: groups?.['details'] ?? message };
 }
 
-function transportFailure(code: string, cause: string): Failure {
+function classifyTransportError(code: string, cause: string): Failure {
   // grpc-js reports a broken connection as 1 CANCELLED, 13 INTERNAL or 14 UNAVAILABLE.
   const connection = ['1', '13', '14'].includes(code) ? 'lost' : 'fine';
   if (connection === 'lost') {
@@ -106,12 +111,12 @@ function transportFailure(code: string, cause: string): Failure {
   return { kind: 'refused', message: tls ? `TLS: ${cause}` : cause, connection };
 }
 
-function stripped(details: string): string {
+function cleanDetails(details: string): string {
   const cause = details
     .replace(/^No connection established\. Last error: /, '')
     .replace(/\.? Resolution note:.*$/s, '')
     .replace(/; if the root CA is installed locally.*$/s, '')
     .replace(/^Error(?: \[[A-Z_]+\])?: /, '')
     .replace(/ \(\d{4}-\d\d-\d\dT[\d:.]+Z\)$/, '');
-  return shortLine(cause, LONGEST);
+  return truncateLine(cause, MAX_MESSAGE_LENGTH);
 }

@@ -1,10 +1,10 @@
 import type { IMember, IStatusResponse } from 'etcd3';
-import { memberIdFromDecimal, type MemberId } from '../decision/member-id.ts';
+import { parseDecimalMemberId, type MemberId } from '../decision/member-id.ts';
 import type { ListedMember, ProofAnswer, StatusAnswer } from '../decision/situation.ts';
 import type { Failure } from './failure.ts';
 
 /** The failure for a Status response without a member id. */
-export const WITHOUT_ID: Failure = {
+export const MISSING_MEMBER_ID: Failure = {
   kind: 'refused',
   message: 'it answers Status without a member id',
   connection: 'fine',
@@ -18,8 +18,8 @@ const MAX_ID = 2n ** 64n - 1n;
 const UNNAMED_CORRUPT_ALARM = /^(?:memberID:0)?\s*alarm:CORRUPT\b/;
 
 /** Parses a Status response, leaving `list` null. Returns null if the member id or cluster id is missing. */
-export function statusIn(status: IStatusResponse): StatusAnswer | null {
-  const identity = identityIn(status);
+export function parseStatus(status: IStatusResponse): StatusAnswer | null {
+  const identity = parseIdentity(status);
   if (identity === null) return null;
   const raftIndex = BigInt(status.raftIndex);
   return {
@@ -29,31 +29,31 @@ export function statusIn(status: IStatusResponse): StatusAnswer | null {
     term: BigInt(status.raftTerm),
     raftIndex,
     appliedIndex: reportsAppliedIndex(status.version) ? BigInt(status.raftAppliedIndex) : raftIndex,
-    corrupt: alarmed(status.errors, 'CORRUPT'),
+    corrupt: findAlarmedMembers(status.errors, 'CORRUPT'),
     ...(status.errors.some((error) => UNNAMED_CORRUPT_ALARM.test(error)) && {
       corruptUnnamed: true,
     }),
-    noSpace: alarmed(status.errors, 'NOSPACE'),
+    noSpace: findAlarmedMembers(status.errors, 'NOSPACE'),
   };
 }
 
 /** Returns the member, cluster and leader ids of a Status response, or null if one of the first two is missing. */
-export function identityIn(status: IStatusResponse): ProofAnswer['after'] {
+export function parseIdentity(status: IStatusResponse): ProofAnswer['after'] {
   // The type says that the header is always present, but a response can omit it.
   const header: IStatusResponse['header'] | null = status.header;
   if (header === null) return null;
-  const id = idOf(header.member_id);
-  const clusterId = idOf(header.cluster_id);
+  const id = parseId(header.member_id);
+  const clusterId = parseId(header.cluster_id);
   if (id === null || clusterId === null) return null;
-  return { id, clusterId, leader: idOf(status.leader) };
+  return { id, clusterId, leader: parseId(status.leader) };
 }
 
 /** Parses a member list. Returns null if an id is missing or duplicated, or if the list is implausibly long. */
-export function listIn(members: readonly IMember[]): readonly ListedMember[] | null {
+export function parseMemberList(members: readonly IMember[]): readonly ListedMember[] | null {
   if (members.length > MAX_MEMBERS) return null;
   const list = members.flatMap((member) => {
-    const id = idOf(member.ID);
-    return id === null ? [] : [listedMember(id, member)];
+    const id = parseId(member.ID);
+    return id === null ? [] : [toListedMember(id, member)];
   });
   // A member that is listed twice would count twice for the quorum.
   const ids = new Set(list.map(({ id }) => id));
@@ -61,17 +61,17 @@ export function listIn(members: readonly IMember[]): readonly ListedMember[] | n
 }
 
 /** Returns the members that have this alarm. Some etcd versions put two spaces between the fields of the text. */
-function alarmed(errors: readonly string[], alarm: string): readonly MemberId[] {
+function findAlarmedMembers(errors: readonly string[], alarm: string): readonly MemberId[] {
   return errors.flatMap((error) => {
     const match = /memberID:(?<id>\d{1,20})\s+alarm:(?<alarm>\w+)/.exec(error)?.groups;
-    const id = match?.['alarm'] === alarm ? idOf(match['id'] ?? '0') : null;
+    const id = match?.['alarm'] === alarm ? parseId(match['id'] ?? '0') : null;
     return id === null ? [] : [id];
   });
 }
 
 /** Parses a decimal id. Returns null if it is 0 or exceeds 64 bits, which an id in an alarm text can. */
-function idOf(decimal: string): MemberId | null {
-  return BigInt(decimal) > MAX_ID ? null : memberIdFromDecimal(decimal);
+function parseId(decimal: string): MemberId | null {
+  return BigInt(decimal) > MAX_ID ? null : parseDecimalMemberId(decimal);
 }
 
 /**
@@ -85,24 +85,24 @@ function reportsAppliedIndex(version: string): boolean {
 /** URLs that are safe in a suggested shell command. A valid host can contain quotes and dollar signs. */
 const PLAIN_URL = /^https?:\/\/[\w.:[\]-]+$/;
 
-function listedMember(id: MemberId, member: IMember): ListedMember {
-  const clientUrls = parsedUrls(member.clientURLs);
-  const peerUrls = parsedUrls(member.peerURLs);
+function toListedMember(id: MemberId, member: IMember): ListedMember {
+  const clientUrls = parseHttpUrls(member.clientURLs);
+  const peerUrls = parseHttpUrls(member.peerURLs);
   const urls = [...peerUrls, ...clientUrls];
   return {
     id,
     name: member.name,
     learner: member.isLearner,
     peerUrls: peerUrls
-      .map((url) => `${url.protocol}//${url.hostname}:${portOf(url)}`)
+      .map((url) => `${url.protocol}//${url.hostname}:${getPort(url)}`)
       .filter((url) => PLAIN_URL.test(url)),
-    clientAddresses: [...new Set(clientUrls.map((url) => `${url.hostname}:${portOf(url)}`))],
+    clientAddresses: [...new Set(clientUrls.map((url) => `${url.hostname}:${getPort(url)}`))],
     hosts: [...new Set(urls.map((url) => url.hostname.replace(/^\[(.*)\]$/, '$1')))],
   };
 }
 
 /** Returns the valid http and https URLs. Others, such as unix sockets, have no host. */
-function parsedUrls(urls: readonly string[]): readonly URL[] {
+function parseHttpUrls(urls: readonly string[]): readonly URL[] {
   return urls.flatMap((text) => {
     const url = URL.parse(text);
     return url?.protocol === 'http:' || url?.protocol === 'https:' ? [url] : [];
@@ -110,7 +110,7 @@ function parsedUrls(urls: readonly string[]): readonly URL[] {
 }
 
 /** Returns the port. `URL.port` is empty for the default port of the scheme. */
-function portOf(url: URL): string {
+function getPort(url: URL): string {
   if (url.port !== '') return url.port;
   return url.protocol === 'https:' ? '443' : '80';
 }

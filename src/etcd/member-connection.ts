@@ -2,10 +2,16 @@ import { isIP } from 'node:net';
 import { InterceptingCall } from '@grpc/grpc-js';
 import type { Etcd3 } from 'etcd3';
 import type { Clock } from '../sharing/clock.ts';
-import { failureOf, failureOfLookUp, TIMED_OUT, type Failure, type Outcome } from './failure.ts';
+import {
+  classifyError,
+  classifyLookupError,
+  TIMED_OUT,
+  type Failure,
+  type Outcome,
+} from './failure.ts';
 import type { EtcdMethod, EtcdRequestObserver, TlsSettings } from './port.ts';
-import { clientOptions, hostOf, Session, type MemberTarget } from './session.ts';
-import { messageOf } from '../text/error.ts';
+import { buildClientOptions, parseHost, Session, type MemberTarget } from './session.ts';
+import { getErrorMessage } from '../text/error.ts';
 
 /** The options of a grpc-js call. etcd3 does not export the type. */
 type CallOptions = NonNullable<Parameters<Etcd3['maintenance']['status']>[0]>;
@@ -26,7 +32,7 @@ export interface RequestWindow {
   readonly deadline: number;
 }
 
-export function requestWindow(clock: Clock, untilMs: number): RequestWindow {
+export function createRequestWindow(clock: Clock, untilMs: number): RequestWindow {
   const sinceMs = clock.now();
   return { sinceMs, untilMs, deadline: Date.now() + untilMs - sinceMs };
 }
@@ -40,7 +46,7 @@ export interface ConnectionContext {
 }
 
 // Allows for one lost connection, and for others that break while it is being replaced.
-const ATTEMPTS = 4;
+const MAX_ATTEMPTS = 4;
 const INVALID_TOKEN = 'invalid auth token';
 
 /**
@@ -94,13 +100,13 @@ export class MemberConnection {
     token: Interceptor | null,
   ): Promise<Outcome<T>> {
     for (let attempt = 1; ; attempt += 1) {
-      const opened = this.#session ?? (await this.#open());
-      if (!(opened instanceof Session)) return { ok: false, failure: opened };
-      const outcome = await this.#send(opened, request, window, token);
+      const session = this.#session ?? (await this.#open());
+      if (!(session instanceof Session)) return { ok: false, failure: session };
+      const outcome = await this.#send(session, request, window, token);
       if (outcome.ok || outcome.failure.connection === 'fine') return outcome;
-      const again = attempt < ATTEMPTS && worthAnother(outcome.failure, opened, window);
-      if (this.#session === opened) this.discard();
-      if (!again) return outcome;
+      const retry = attempt < MAX_ATTEMPTS && shouldRetry(outcome.failure, session, window);
+      if (this.#session === session) this.discard();
+      if (!retry) return outcome;
     }
   }
 
@@ -119,11 +125,11 @@ export class MemberConnection {
     try {
       outcome = { ok: true, value: await session.run((client) => request.send(client, options)) };
     } catch (error) {
-      outcome = { ok: false, failure: failureOf(error) };
+      outcome = { ok: false, failure: classifyError(error) };
     }
     if (request.method !== null) {
       const seconds = (clock.now() - startMs) / 1000;
-      observer.etcdRequest(request.method, observed(outcome), seconds, this.#target.address);
+      observer.etcdRequest(request.method, toOutcomeLabel(outcome), seconds, this.#target.address);
     }
     return outcome;
   }
@@ -133,9 +139,9 @@ export class MemberConnection {
    * hung look-up occupies only one libuv thread instead of another one in each round.
    */
   #open(): Promise<Session | Failure> {
-    const host = hostOf(this.#target.address);
+    const host = parseHost(this.#target.address);
     if (host === null) {
-      return Promise.resolve(refusal(`'${this.#target.address}' is not host:port`));
+      return Promise.resolve(buildRefusedFailure(`'${this.#target.address}' is not host:port`));
     }
     if (isIP(host) !== 0) return Promise.resolve(this.#connect());
     this.#opening ??= this.#lookUp(host).finally(() => {
@@ -148,7 +154,7 @@ export class MemberConnection {
     try {
       await this.#context.lookup(host);
     } catch (error) {
-      return failureOfLookUp(error);
+      return classifyLookupError(error);
     }
     return this.#session ?? this.#connect();
   }
@@ -156,10 +162,10 @@ export class MemberConnection {
   #connect(): Session | Failure {
     try {
       const { tls, clock } = this.#context;
-      this.#session = new Session(clientOptions(this.#target, tls), clock);
+      this.#session = new Session(buildClientOptions(this.#target, tls), clock);
       return this.#session;
     } catch (error) {
-      return refusal(`TLS settings that cannot be used: ${messageOf(error)}`);
+      return buildRefusedFailure(`TLS settings that cannot be used: ${getErrorMessage(error)}`);
     }
   }
 }
@@ -180,17 +186,17 @@ const reportInvalidToken: Interceptor = (options, nextCall) =>
     },
   });
 
-function worthAnother(failure: Failure, session: Session, window: RequestWindow): boolean {
+function shouldRetry(failure: Failure, session: Session, window: RequestWindow): boolean {
   // After a timeout there is no time left for a retry.
   if (failure.kind === 'timeout') return false;
   return failure.connection === 'not-tried' || session.openedAtMs < window.sinceMs;
 }
 
-function observed(outcome: Outcome<unknown>): 'ok' | 'error' | 'timeout' {
+function toOutcomeLabel(outcome: Outcome<unknown>): 'ok' | 'error' | 'timeout' {
   if (outcome.ok) return 'ok';
   return outcome.failure.kind === 'timeout' ? 'timeout' : 'error';
 }
 
-function refusal(message: string): Failure {
+function buildRefusedFailure(message: string): Failure {
   return { kind: 'refused', message, connection: 'fine' };
 }

@@ -2,7 +2,7 @@ import { MemberConnection, type ConnectionContext } from './member-connection.ts
 import type { MemberEndpoint } from './port.ts';
 import type { MemberTarget } from './session.ts';
 
-interface KeptConnection {
+interface PoolEntry {
   readonly connection: MemberConnection;
   readonly close: () => void;
   users: number;
@@ -12,7 +12,7 @@ interface KeptConnection {
 
 /** The idle connections of all clusters, least recently used first, and their maximum number. */
 export interface IdlePool {
-  readonly idle: Set<KeptConnection>;
+  readonly idle: Set<PoolEntry>;
   readonly most: number;
 }
 
@@ -20,7 +20,7 @@ export interface IdlePool {
 export class MemberConnections {
   readonly #context: ConnectionContext;
   readonly #pool: IdlePool;
-  readonly #kept = new Map<string, KeptConnection>();
+  readonly #entries = new Map<string, PoolEntry>();
   #closed = false;
 
   constructor(context: ConnectionContext, pool: IdlePool) {
@@ -36,49 +36,49 @@ export class MemberConnections {
   ): Promise<T> {
     const serverName = this.#context.tls?.serverName?.replaceAll('{pod}', pod) ?? null;
     const key = `${address} ${serverName ?? dnsNames[0] ?? ''}`;
-    const kept = this.#kept.get(key) ?? this.#add(key, { address, serverName, dnsNames });
-    kept.untilMs = Math.max(kept.untilMs, this.#context.clock.now() + keepMs);
-    kept.users += 1;
-    kept.cancelTimer();
-    this.#pool.idle.delete(kept);
+    const entry = this.#entries.get(key) ?? this.#add(key, { address, serverName, dnsNames });
+    entry.untilMs = Math.max(entry.untilMs, this.#context.clock.now() + keepMs);
+    entry.users += 1;
+    entry.cancelTimer();
+    this.#pool.idle.delete(entry);
     try {
-      return await work(kept.connection);
+      return await work(entry.connection);
     } finally {
-      kept.users -= 1;
-      if (kept.users === 0) this.#putBack(kept);
+      entry.users -= 1;
+      if (entry.users === 0) this.#release(entry);
     }
   }
 
   /** Closes the idle connections now, and the others when their work has ended. */
   close(): void {
     this.#closed = true;
-    for (const kept of this.#kept.values()) if (kept.users === 0) kept.close();
+    for (const entry of this.#entries.values()) if (entry.users === 0) entry.close();
   }
 
-  #add(key: string, target: MemberTarget): KeptConnection {
-    const kept: KeptConnection = {
+  #add(key: string, target: MemberTarget): PoolEntry {
+    const entry: PoolEntry = {
       connection: new MemberConnection(target, this.#context),
       users: 0,
       untilMs: 0,
       cancelTimer: () => undefined,
       close: () => {
-        kept.cancelTimer();
-        kept.connection.close();
-        this.#kept.delete(key);
-        this.#pool.idle.delete(kept);
+        entry.cancelTimer();
+        entry.connection.close();
+        this.#entries.delete(key);
+        this.#pool.idle.delete(entry);
       },
     };
-    this.#kept.set(key, kept);
-    return kept;
+    this.#entries.set(key, entry);
+    return entry;
   }
 
-  #putBack(kept: KeptConnection): void {
+  #release(entry: PoolEntry): void {
     const { clock } = this.#context;
     const { idle, most } = this.#pool;
-    const idleMs = kept.untilMs - clock.now();
-    if (this.#closed || idleMs <= 0) return kept.close();
-    kept.cancelTimer = clock.afterIdle(idleMs, kept.close);
-    const [oldest] = idle.add(kept);
+    const idleMs = entry.untilMs - clock.now();
+    if (this.#closed || idleMs <= 0) return entry.close();
+    entry.cancelTimer = clock.afterIdle(idleMs, entry.close);
+    const [oldest] = idle.add(entry);
     if (idle.size > most) oldest?.close();
   }
 }

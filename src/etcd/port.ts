@@ -40,30 +40,30 @@ export interface RoundOptions {
  * Keeps a connection open between two polls of a watched status: up to two seconds of waiting for a silent member, and
  * one second until the next poll.
  */
-export const UNTIL_NEXT_LOOK_MS = 3_500;
+export const UNTIL_NEXT_POLL_MS = 3_500;
 
 /** The client for one etcd cluster. `ask` and `prove` return a member's failure as its answer and do not reject. */
 export interface EtcdCluster {
   /**
    * Sends Status and MemberList to all endpoints concurrently. Calls that are waiting with the same endpoints share
    * one round, but a call never gets the result of a round that began before it. A member that has not answered
-   * `withinMs` after the round began is silent. The round may first have to wait for other rounds, so callers must
+   * `timeoutMs` after the round began is silent. The round may first have to wait for other rounds, so callers must
    * enforce their own deadlines.
    */
   ask(
     endpoints: readonly MemberEndpoint[],
-    withinMs: number,
+    timeoutMs: number,
     options?: RoundOptions,
   ): Promise<ReadonlyMap<string, Answer>>;
 
   /** Has each endpoint serve a linearizable read, and then asks for its Status. Rounds are shared as in `ask`. */
   prove(
     endpoints: readonly MemberEndpoint[],
-    withinMs: number,
+    timeoutMs: number,
   ): Promise<ReadonlyMap<string, ProofAnswer>>;
 
   /** Asks the leader to transfer the leadership. Rejects with an EtcdRequestError. */
-  moveLeader(leader: MemberEndpoint, to: MemberId, withinMs: number): Promise<void>;
+  moveLeader(leader: MemberEndpoint, to: MemberId, timeoutMs: number): Promise<void>;
 
   /** Closes all connections once the requests in flight have ended. */
   close(): void;

@@ -7,8 +7,8 @@ import type {
   ProofAnswer,
 } from '../decision/situation.ts';
 import type { Authentication } from './authentication.ts';
-import { noAnswerWithin, type Failure, type Outcome } from './failure.ts';
-import { identityIn, listIn, statusIn, WITHOUT_ID } from './member-answer.ts';
+import { describeTimeout, type Failure, type Outcome } from './failure.ts';
+import { parseIdentity, parseMemberList, parseStatus, MISSING_MEMBER_ID } from './member-answer.ts';
 import type { MemberRequest, MemberConnection, RequestWindow } from './member-connection.ts';
 
 /** The member answers Status locally, with or without a quorum. */
@@ -44,98 +44,112 @@ export interface RoundContext {
 }
 
 /** Queries one member. `connection` is null if the member has no address yet. */
-export type Question<A> = (connection: Connection | null, context: RoundContext) => Promise<A>;
+export type MemberQuery<A> = (connection: Connection | null, context: RoundContext) => Promise<A>;
 
 const NO_ADDRESS = 'no address yet';
 
 /** Resolves to true if the round times out before the requests have ended. */
-function isLate(saying: Promise<unknown>, { timeUp }: RoundContext): Promise<boolean> {
-  return Promise.race([saying.then(() => false), timeUp.then(() => true)]);
+function timesOut(requests: Promise<unknown>, { timeUp }: RoundContext): Promise<boolean> {
+  return Promise.race([requests.then(() => false), timeUp.then(() => true)]);
 }
 
 /** The responses of a member so far. */
-interface Said {
+interface Responses {
   /** The Status response, whose `list` is still null. */
   status?: Outcome<StatusAnswer>;
   list?: Outcome<readonly ListedMember[] | null>;
   /** Set if the member rejected a request that is now being retried. */
-  refusal?: Failure;
+  rejection?: Failure;
 }
 
 /** Sends Status and MemberList concurrently, and parses each response as soon as it arrives. */
-export const askStatus: Question<Answer> = async (connection, context) => {
+export const askStatus: MemberQuery<Answer> = async (connection, context) => {
   if (connection === null) return { kind: 'silent', cause: NO_ADDRESS };
   const { authentication, window, withinMs } = context;
-  const said: Said = {};
+  const responses: Responses = {};
   const send = <T>(request: MemberRequest<T>) =>
-    authentication.request(connection, request, window, (failure) => (said.refusal = failure));
-  const saying = Promise.all([
-    send(STATUS).then((outcome) => (said.status = statusFrom(outcome))),
+    authentication.request(
+      connection,
+      request,
+      window,
+      (failure) => (responses.rejection = failure),
+    );
+  const requests = Promise.all([
+    send(STATUS).then((outcome) => (responses.status = toStatusOutcome(outcome))),
     send(MEMBER_LIST).then(
-      (one) => (said.list = one.ok ? { ok: true, value: listIn(one.value) } : one),
+      (outcome) =>
+        (responses.list = outcome.ok
+          ? { ok: true, value: parseMemberList(outcome.value) }
+          : outcome),
     ),
   ]);
   // The requests time out now as well, but the next round must not reuse the hung connection.
-  if ((await isLate(saying, context)) && said.status === undefined) connection.discard();
-  return answerOf(said, connection, withinMs);
+  if ((await timesOut(requests, context)) && responses.status === undefined) connection.discard();
+  return buildAnswer(responses, connection, withinMs);
 };
 
 /** Builds the member's answer from the responses that arrived within the timeout. */
-function answerOf(said: Said, connection: Connection, withinMs: number): Answer {
-  const { status, list } = said;
+function buildAnswer(responses: Responses, connection: Connection, withinMs: number): Answer {
+  const { status, list } = responses;
   if (status?.ok) return { ...status.value, list: list?.ok ? list.value : null };
   if (status?.failure.kind === 'refused') return { kind: 'refused', cause: status.failure.message };
-  const silent = silence(connection, status?.failure, withinMs);
-  const heard = heardOtherwise(said);
-  return heard === null ? silent : { kind: 'refused', cause: `${heard}; then ${silent.cause}` };
+  const silent = buildSilentAnswer(connection, status?.failure, withinMs);
+  const otherResponse = describeOtherResponse(responses);
+  return otherResponse === null
+    ? silent
+    : { kind: 'refused', cause: `${otherResponse}; then ${silent.cause}` };
 }
 
-function statusFrom(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswer> {
+function toStatusOutcome(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswer> {
   if (!outcome.ok) return outcome;
-  const value = statusIn(outcome.value);
-  return value === null ? { ok: false, failure: WITHOUT_ID } : { ok: true, value };
+  const value = parseStatus(outcome.value);
+  return value === null ? { ok: false, failure: MISSING_MEMBER_ID } : { ok: true, value };
 }
 
 /** Describes any response other than a Status, or returns null. A member that responded at all is not silent. */
-function heardOtherwise({ refusal, list }: Said): string | null {
-  if (refusal !== undefined) return refusal.message;
+function describeOtherResponse({ rejection, list }: Responses): string | null {
+  if (rejection !== undefined) return rejection.message;
   if (list?.ok) return list.value === null ? null : 'it told its member list';
   return list?.failure.kind === 'refused' ? list.failure.message : null;
 }
 
-function silence(
+function buildSilentAnswer(
   { resolving }: Connection,
   failure: Failure | undefined,
   withinMs: number,
 ): SilentAnswer {
   if (failure?.kind === 'unreachable') return { kind: 'silent', cause: failure.message };
-  const message = noAnswerWithin(withinMs);
+  const message = describeTimeout(withinMs);
   const cause = resolving ? `name did not resolve: ${message}` : message;
   return { kind: 'silent', cause, timedOut: true };
 }
 
 /** Has the member serve a linearizable read itself, then asks for its Status. */
-export const askProof: Question<ProofAnswer> = async (connection, context) => {
+export const askProof: MemberQuery<ProofAnswer> = async (connection, context) => {
   if (connection === null) return { served: false, after: null, cause: NO_ADDRESS };
   const { authentication, window, withinMs } = context;
-  const said: { read?: Outcome<IRangeResponse>; status?: Outcome<IStatusResponse> } = {};
+  const responses: { read?: Outcome<IRangeResponse>; status?: Outcome<IStatusResponse> } = {};
   const prove = async (): Promise<void> => {
     // Sent without a token, so none can be rejected. etcd checks permissions only after it has confirmed the read
     // index.
-    said.read = await connection.request(LINEARIZABLE_READ, window, null);
-    if (!served(said.read)) return;
-    said.status = await authentication.request(connection, STATUS, window, () => undefined);
+    responses.read = await connection.request(LINEARIZABLE_READ, window, null);
+    if (!wasServed(responses.read)) return;
+    responses.status = await authentication.request(connection, STATUS, window, () => undefined);
   };
-  if ((await isLate(prove(), context)) && said.status === undefined) connection.discard();
-  const { read, status } = said;
-  if (read === undefined || !served(read)) {
-    return { served: false, after: null, cause: `linearizable read: ${causeOf(read, withinMs)}` };
+  if ((await timesOut(prove(), context)) && responses.status === undefined) connection.discard();
+  const { read, status } = responses;
+  if (read === undefined || !wasServed(read)) {
+    return {
+      served: false,
+      after: null,
+      cause: `linearizable read: ${describeFailure(read, withinMs)}`,
+    };
   }
   if (status?.ok !== true) {
-    return { served: true, after: null, cause: `Status: ${causeOf(status, withinMs)}` };
+    return { served: true, after: null, cause: `Status: ${describeFailure(status, withinMs)}` };
   }
-  const after = identityIn(status.value);
-  return { served: true, after, cause: after === null ? WITHOUT_ID.message : null };
+  const after = parseIdentity(status.value);
+  return { served: true, after, cause: after === null ? MISSING_MEMBER_ID.message : null };
 };
 
 // Errors that etcd returns only after it has confirmed the read index. Any other error may have come before that.
@@ -147,11 +161,11 @@ const AFTER_READ_INDEX: ReadonlySet<string> = new Set([
   'auth: revision in header is old',
 ]);
 
-function served(read: Outcome<IRangeResponse>): boolean {
+function wasServed(read: Outcome<IRangeResponse>): boolean {
   return read.ok || (read.failure.kind === 'refused' && AFTER_READ_INDEX.has(read.failure.message));
 }
 
-function causeOf(outcome: Outcome<unknown> | undefined, withinMs: number): string {
-  if (outcome?.ok !== false || outcome.failure.kind === 'timeout') return noAnswerWithin(withinMs);
+function describeFailure(outcome: Outcome<unknown> | undefined, withinMs: number): string {
+  if (outcome?.ok !== false || outcome.failure.kind === 'timeout') return describeTimeout(withinMs);
   return outcome.failure.message;
 }

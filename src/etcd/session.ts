@@ -25,20 +25,20 @@ import type { TlsSettings } from './port.ts';
 subscribe('http2.client.stream.created', (message) => {
   if (typeof message !== 'object' || message === null || !('stream' in message)) return;
   const { stream } = message;
-  if (stream instanceof Duplex) stream.on('close', release);
+  if (stream instanceof Duplex) stream.on('close', removeStreamListeners);
 });
 
 interface Sockets {
   readonly open: Set<Socket>;
   /** True once the session is closed. Sockets that open later are destroyed. */
-  over: boolean;
+  closed: boolean;
 }
 
 /** The sockets of the session that the current async context belongs to. */
-const socketsOfCurrent = new AsyncLocalStorage<Sockets>();
+const currentSockets = new AsyncLocalStorage<Sockets>();
 
 subscribe('net.client.socket', (message) => {
-  const sockets = socketsOfCurrent.getStore();
+  const sockets = currentSockets.getStore();
   if (sockets === undefined) return;
   if (typeof message !== 'object' || message === null || !('socket' in message)) return;
   const { socket } = message;
@@ -47,7 +47,7 @@ subscribe('net.client.socket', (message) => {
   socket.once('close', () => sockets.open.delete(socket));
   // A slow client may connect after it was closed. Wait one tick: connect() is called right after this event, and
   // would revive a destroyed socket.
-  if (sockets.over) process.nextTick(() => socket.destroy());
+  if (sockets.closed) process.nextTick(() => socket.destroy());
 });
 
 // Enough time for a graceful HTTP/2 shutdown with a responsive member.
@@ -61,7 +61,7 @@ export class Session {
   readonly openedAtMs: number;
   readonly #client: Etcd3;
   readonly #clock: Clock;
-  readonly #sockets: Sockets = { open: new Set(), over: false };
+  readonly #sockets: Sockets = { open: new Set(), closed: false };
   #requests = 0;
   #retired = false;
 
@@ -75,7 +75,7 @@ export class Session {
   async run<T>(send: (client: Etcd3) => Promise<T>): Promise<T> {
     this.#requests += 1;
     try {
-      return await socketsOfCurrent.run(this.#sockets, send, this.#client);
+      return await currentSockets.run(this.#sockets, send, this.#client);
     } finally {
       this.#requests -= 1;
       if (this.#retired && this.#requests === 0) this.#close();
@@ -94,14 +94,14 @@ export class Session {
     this.#client.close();
     // The callback must not capture `this`, which would keep a client of about 20 KB alive.
     this.#clock.afterIdle(GRACE_MS, () => {
-      sockets.over = true;
+      sockets.closed = true;
       for (const socket of sockets.open) socket.destroy();
     });
   }
 }
 
 /** Handles a stream's 'close' event. The other listeners of this event are still called. */
-function release(this: Duplex): void {
+function removeStreamListeners(this: Duplex): void {
   this.removeAllListeners();
   // Without a listener, a late error would crash the process.
   this.on('error', () => undefined);
@@ -117,14 +117,14 @@ export interface MemberTarget {
 }
 
 /** The TLS server name (SNI) for members that are addressed by IP. RFC 6066 allows only host names there. */
-const NO_NAME = 'etcd-guard.invalid';
+const PLACEHOLDER_SERVER_NAME = 'etcd-guard.invalid';
 
 /** Builds the options for a client of one member. All its gRPC services share one TCP connection. */
-export function clientOptions(target: MemberTarget, tls: TlsSettings | null): IOptions {
-  const names = namesOf(target);
-  const secure = tls === null ? null : secureChannel(names, tls);
+export function buildClientOptions(target: MemberTarget, tls: TlsSettings | null): IOptions {
+  const names = getCertificateNames(target);
+  const tlsCredentials = tls === null ? null : createTlsCredentials(names, tls);
   return {
-    hosts: grpcTarget(target.address),
+    hosts: toGrpcTarget(target.address),
     // By default etcd3 retries three times and then sends nothing for 5 s, but every round must reach the member.
     faultHandling: { host: () => noop, global: noop },
     grpcOptions: {
@@ -137,22 +137,27 @@ export function clientOptions(target: MemberTarget, tls: TlsSettings | null): IO
       'grpc.max_reconnect_backoff_ms': 500,
       'grpc.dns_min_time_between_resolutions_ms': 100,
       ...(target.serverName !== null && { 'grpc.default_authority': target.serverName }),
-      ...(secure !== null && {
-        'grpc.ssl_target_name_override': names.find((name) => isIP(name) === 0) ?? NO_NAME,
+      ...(tlsCredentials !== null && {
+        'grpc.ssl_target_name_override':
+          names.find((name) => isIP(name) === 0) ?? PLACEHOLDER_SERVER_NAME,
       }),
       // etcd3's own credentials can check the certificate only against the server name that is sent.
-      channelFactoryOverride: oneChannel(secure),
+      channelFactoryOverride: createSharedChannelFactory(tlsCredentials),
     },
   };
 }
 
 /** Returns the names that the member's certificate may have. A mismatch error mentions the last one. */
-function namesOf({ address, serverName, dnsNames = [] }: MemberTarget): readonly string[] {
-  return serverName === null ? [...dnsNames, hostOf(address) ?? address] : [serverName];
+function getCertificateNames({
+  address,
+  serverName,
+  dnsNames = [],
+}: MemberTarget): readonly string[] {
+  return serverName === null ? [...dnsNames, parseHost(address) ?? address] : [serverName];
 }
 
 /** Returns the host of `host:port`, without the brackets of an IPv6 address, or null if the address is malformed. */
-export function hostOf(address: string): string | null {
+export function parseHost(address: string): string | null {
   const groups = /^(?:\[(?<v6>[^\]]+)\]|(?<host>[^:[\]]+)):\d{1,5}$/.exec(address)?.groups;
   return groups?.['v6'] ?? groups?.['host'] ?? null;
 }
@@ -161,13 +166,13 @@ export function hostOf(address: string): string | null {
  * Adds the `ipv4:` or `ipv6:` scheme to an IP address. Without it grpc-js creates a DNS resolver for each client,
  * which is a fifth of the cost of connecting.
  */
-function grpcTarget(address: string): string {
-  const version = isIP(hostOf(address) ?? '');
+function toGrpcTarget(address: string): string {
+  const version = isIP(parseHost(address) ?? '');
   return version === 0 ? address : `ipv${version}:${address}`;
 }
 
 /** Creates TLS credentials. Throws if the settings are invalid. */
-function secureChannel(names: readonly string[], tls: TlsSettings): ChannelCredentials {
+function createTlsCredentials(names: readonly string[], tls: TlsSettings): ChannelCredentials {
   const { ca, key, cert, insecureSkipVerify = false } = tls;
   // Without a CA, the member's certificate is checked against Node's default trust store.
   return credentials.createSsl(ca, key, cert, {
@@ -188,11 +193,13 @@ type ChannelFactory = (
  * would share connections through a global pool, which it scans on every connect and close. With a thousand clusters
  * that costs more than connecting.
  */
-export function oneChannel(secure: ChannelCredentials | null): ChannelFactory {
+export function createSharedChannelFactory(
+  tlsCredentials: ChannelCredentials | null,
+): ChannelFactory {
   let channel: SessionChannel | null = null;
-  return (target, given, options) => {
+  return (target, defaultCredentials, options) => {
     if (channel === null || channel.closed) {
-      channel = new SessionChannel(target, secure ?? given, {
+      channel = new SessionChannel(target, tlsCredentials ?? defaultCredentials, {
         ...options,
         'grpc.use_local_subchannel_pool': 1,
       });

@@ -2,22 +2,22 @@ import type { Clock } from '../sharing/clock.ts';
 import type { Semaphore } from '../sharing/semaphore.ts';
 
 /** After this time a round is only waiting for a hung member, so it stops blocking other rounds. */
-const HOLD_MS = 250;
+const MAX_BLOCK_MS = 250;
 
 /**
  * Runs one round at a time for each key, limited by a semaphore. Callers that arrive during a round share the next
  * one, because the running round could show etcd as it was before they read the ledger.
  */
 export class SingleFlight<T> {
-  readonly #slots: Semaphore;
+  readonly #semaphore: Semaphore;
   readonly #clock: Clock;
   /** By key: resolves when the running round stops blocking the next one. */
   readonly #running = new Map<string, Promise<void>>();
   /** By key: the round that has not begun yet. */
   readonly #next = new Map<string, Promise<T>>();
 
-  constructor(slots: Semaphore, clock: Clock) {
-    this.#slots = slots;
+  constructor(semaphore: Semaphore, clock: Clock) {
+    this.#semaphore = semaphore;
     this.#clock = clock;
   }
 
@@ -30,20 +30,20 @@ export class SingleFlight<T> {
 
   async #runNext(key: string, round: () => Promise<T>): Promise<T> {
     await this.#running.get(key);
-    await this.#slots.acquire();
+    await this.#semaphore.acquire();
     this.#next.delete(key);
-    const { promise: madeWay, resolve: makeWay } = Promise.withResolvers<void>();
+    const { promise: unblocked, resolve: unblock } = Promise.withResolvers<void>();
     const release = (): void => {
       this.#running.delete(key);
-      this.#slots.release();
+      this.#semaphore.release();
     };
-    this.#running.set(key, madeWay.then(release));
-    const cancel = this.#clock.after(HOLD_MS, makeWay);
+    this.#running.set(key, unblocked.then(release));
+    const cancel = this.#clock.after(MAX_BLOCK_MS, unblock);
     try {
       return await round();
     } finally {
       cancel();
-      makeWay();
+      unblock();
     }
   }
 }

@@ -5,7 +5,7 @@ import type {
   V1PodSpec,
   V1Volume,
 } from '@kubernetes/client-node';
-import { fieldOf, recordOf } from '../text/json.ts';
+import { getField, toRecord } from '../text/json.ts';
 import { common } from './metadata.ts';
 import { buildParser, type Checked, type Shape } from './shape.ts';
 
@@ -131,6 +131,6 @@ const parseFields = buildParser<Pod>(pod);
  * A spec without a node would mean that the pod never ran, and such a pod may always be deleted.
  */
 export function parsePod(value: unknown): Pod {
-  const nodeName = fieldOf(fieldOf(value, 'spec'), 'nodeName') ?? '';
-  return parseFields(typeof nodeName === 'string' ? value : { ...recordOf(value), spec: null });
+  const nodeName = getField(getField(value, 'spec'), 'nodeName') ?? '';
+  return parseFields(typeof nodeName === 'string' ? value : { ...toRecord(value), spec: null });
 }

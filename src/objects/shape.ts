@@ -1,4 +1,4 @@
-import { asRecord, NOTHING, type Json } from '../text/json.ts';
+import { asRecord, EMPTY_OBJECT, type Json } from '../text/json.ts';
 
 /** A type of client-node as it is in JSON: read-only, with timestamps as strings. For objects that we build. */
 export type Wire<T> = T extends Date
@@ -83,7 +83,7 @@ type Check = (value: unknown) => unknown;
 export function buildParser<T>(shape: ObjectShape): (value: unknown) => T {
   const check = buildCheck(shape);
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- this is the check that makes it a T
-  return (value) => check(asRecord(value) ?? NOTHING) as T;
+  return (value) => check(asRecord(value) ?? EMPTY_OBJECT) as T;
 }
 
 function buildCheck(shape: AnyShape): Check {
@@ -108,7 +108,7 @@ function checkStrings(value: unknown): Json | undefined {
 /** A malformed item keeps its place, because JSON patches and command lines go by position. */
 function buildListCheck(itemShape: AnyShape): Check {
   const check = buildCheck(itemShape);
-  const emptyItem = check('') ?? check(NOTHING) ?? check(0);
+  const emptyItem = check('') ?? check(EMPTY_OBJECT) ?? check(0);
   return (value) => {
     if (!Array.isArray(value)) return undefined;
     const items = value.map((item) => check(item) ?? emptyItem);

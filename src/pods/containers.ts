@@ -1,7 +1,7 @@
 import type { Container, ContainerStatus, PodSpec, PodStatus } from '../objects/pod.ts';
 
 /** Returns the containers that run as long as the pod does, including native sidecars (restarted init containers). */
-export function lastingContainers({
+export function getLongRunningContainers({
   containers = [],
   initContainers = [],
 }: PodSpec = {}): readonly Container[] {
@@ -23,10 +23,11 @@ export function getCommandLine({ command = [], args = [] }: Container): readonly
 }
 
 /** Matches `etcd` as a word or at the end of a path or image name, and flags that only members have. */
-const MEMBER = /(^|[\s/])etcd(?=$|[\s:@])|--?(listen-client-urls|initial-advertise-peer-urls)\b/;
+const MEMBER_PATTERN =
+  /(^|[\s/])etcd(?=$|[\s:@])|--?(listen-client-urls|initial-advertise-peer-urls)\b/;
 
 /** True if the container appears to run an etcd member rather than a sidecar of one. */
 export function runsEtcd(container: Container): boolean {
   const words = [container.name, container.image ?? '', ...getCommandLine(container)];
-  return words.some((word) => MEMBER.test(word));
+  return words.some((word) => MEMBER_PATTERN.test(word));
 }

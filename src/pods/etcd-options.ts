@@ -3,7 +3,7 @@ import { getOwn, nonEmpty } from '../text/json.ts';
 import { getCommandLine } from './containers.ts';
 
 /** The etcd options that a container sets. */
-export interface ToldOptions {
+export interface OptionLookup {
   /** Returns an option's value, or null if it is not set. UNKNOWN_VALUE replaces parts that the pod does not show. */
   readonly text: (name: string) => string | null;
   /** True if a boolean option such as `client-cert-auth` is enabled. */
@@ -14,22 +14,22 @@ export interface ToldOptions {
 type Program = 'ETCD' | 'ETCDCTL';
 
 /** Looks up options such as `data-dir` as etcd does: first on the command line, then in the environment. */
-export function etcdOptionsOf(
+export function getEtcdOptions(
   container: Container,
   pod: Pod,
   program: Program = 'ETCD',
-): ToldOptions {
-  const environment = environmentOf(container, pod);
-  const variableOf = (name: string): string =>
+): OptionLookup {
+  const environment = buildEnvironment(container, pod);
+  const toVariableName = (name: string): string =>
     `${program}_${name.toUpperCase().replaceAll('-', '_')}`;
   const words = getCommandLine(container).map((word) => environment.expand(word));
   return {
     text: (name) =>
-      flagIn(words, name) ??
-      inScript(words, { name, variable: variableOf(name) }, environment) ??
-      nonEmpty(environment.value(variableOf(name))),
+      findFlag(words, name) ??
+      findInScript(words, { name, variable: toVariableName(name) }, environment) ??
+      nonEmpty(environment.value(toVariableName(name))),
     isOn: (name) =>
-      isSwitchedOn(words.join('\n'), { name, variable: variableOf(name) }, environment),
+      isSwitchedOn(words.join('\n'), { name, variable: toVariableName(name) }, environment),
   };
 }
 
@@ -46,31 +46,31 @@ function isSwitchedOn(
   environment: ContainerVariables,
 ): boolean {
   const flag = `(?<![\\w-])--?${name}(?![\\w-])(?:=["']?(?<value>\\w*))?`;
-  const found = [...words.matchAll(new RegExp(flag, 'g'))].at(-1);
-  if (found !== undefined) return isTrue(found.groups?.['value'] ?? 'true');
+  const match = [...words.matchAll(new RegExp(flag, 'g'))].at(-1);
+  if (match !== undefined) return parseBoolean(match.groups?.['value'] ?? 'true');
   const exported = new RegExp(`\\b${variable}=["']?(?<value>\\w*)`).exec(words);
-  return isTrue(exported?.groups?.['value'] ?? environment.value(variable) ?? '');
+  return parseBoolean(exported?.groups?.['value'] ?? environment.value(variable) ?? '');
 }
 
 /** Parses a boolean as Go does. */
-function isTrue(value: string): boolean {
+function parseBoolean(value: string): boolean {
   return /^(1|t|T|true|True|TRUE)$/.test(value);
 }
 
 /** Returns the value of the last `--name=value` or `--name value`, with one dash or two. */
-function flagIn(words: readonly string[], name: string): string | null {
-  let found: string | null = null;
-  for (const [at, word] of words.entries()) {
+function findFlag(words: readonly string[], name: string): string | null {
+  let value: string | null = null;
+  for (const [index, word] of words.entries()) {
     // Skip the regular expression where possible: this runs for every pod of every review.
     if (!word.includes(name)) continue;
     const flag = /^--?(?<flag>[\w-]+)(?:=(?<value>.*))?$/s.exec(word)?.groups;
-    if (flag?.['flag'] === name) found = flag['value'] ?? words[at + 1] ?? null;
+    if (flag?.['flag'] === name) value = flag['value'] ?? words[index + 1] ?? null;
   }
-  return nonEmpty(found);
+  return nonEmpty(value);
 }
 
 /** Finds the option, as a flag or a variable, inside a shell script that is passed as a single argument. */
-function inScript(
+function findInScript(
   words: readonly string[],
   { name, variable }: EtcdOption,
   environment: ContainerVariables,
@@ -79,10 +79,10 @@ function inScript(
   if (!/\s/.test(script)) return null;
   const before = `(?<![\\w-])(?:--?${name}(?:=|[\\s\\\\]+)|${variable}=)`;
   const value = `(?:"(?<double>[^"]*)"|'(?<single>[^']*)'|(?<bare>[^\\s"'\\\\;|&]+))`;
-  const found = [...script.matchAll(new RegExp(before + value, 'g'))].at(-1)?.groups;
-  if (found === undefined) return null;
-  const { double, single, bare } = found;
-  return nonEmpty(single ?? environment.inShell(double ?? bare ?? ''));
+  const groups = [...script.matchAll(new RegExp(before + value, 'g'))].at(-1)?.groups;
+  if (groups === undefined) return null;
+  const { double, single, bare } = groups;
+  return nonEmpty(single ?? environment.expandShell(double ?? bare ?? ''));
 }
 
 /** A placeholder for text that the pod object does not show, such as the value of a Secret key. */
@@ -94,56 +94,56 @@ interface ContainerVariables {
   /** Replaces `$(NAME)`, as the kubelet does in commands and variables. */
   expand(text: string): string;
   /** Replaces `$NAME` and `${NAME}`, as a shell does. */
-  inShell(text: string): string;
+  expandShell(text: string): string;
 }
 
 /** Limits expansion: thirty variables that each repeat the previous one twice would expand to gigabytes. */
-const MOST_INSERTED = 65_536;
+const MAX_EXPANDED_LENGTH = 65_536;
 
 /**
  * Returns a function that returns its argument until the total length exceeds the limit, and UNKNOWN_VALUE after
  * that.
  */
-function sparingly(): (value: string) => string {
-  let left = MOST_INSERTED;
+function createExpansionLimiter(): (value: string) => string {
+  let remaining = MAX_EXPANDED_LENGTH;
   return (value) => {
-    left -= value.length;
-    return left < 0 ? UNKNOWN_VALUE : value;
+    remaining -= value.length;
+    return remaining < 0 ? UNKNOWN_VALUE : value;
   };
 }
 
-function environmentOf(container: Container, pod: Pod): ContainerVariables {
+function buildEnvironment(container: Container, pod: Pod): ContainerVariables {
   const values = new Map<string, string>();
   // An envFrom source may define any variable.
-  const elsewhere = (container.envFrom ?? []).length > 0 ? UNKNOWN_VALUE : undefined;
-  const inserted = sparingly();
+  const fallback = (container.envFrom ?? []).length > 0 ? UNKNOWN_VALUE : undefined;
+  const limit = createExpansionLimiter();
   const expand = (text: string): string =>
     text.includes('$')
       ? text.replaceAll(/\$(?:\$|\(([^)]*)\))/g, (whole, name?: string) =>
-          name === undefined ? '$' : inserted(values.get(name) ?? elsewhere ?? whole),
+          name === undefined ? '$' : limit(values.get(name) ?? fallback ?? whole),
         )
       : text;
   for (const { name, value = '', valueFrom } of container.env ?? []) {
-    values.set(name, valueFrom === undefined ? expand(value) : fromPod(valueFrom, pod));
+    values.set(name, valueFrom === undefined ? expand(value) : resolveFieldRef(valueFrom, pod));
   }
-  const inShell = (name: string): string =>
-    values.get(name) ?? (name === 'HOSTNAME' ? hostnameOf(pod) : UNKNOWN_VALUE);
+  const getShellValue = (name: string): string =>
+    values.get(name) ?? (name === 'HOSTNAME' ? getHostname(pod) : UNKNOWN_VALUE);
   return {
     value: (name) => values.get(name),
     expand,
     // The result of a command substitution or of `${NAME:-default}` is unknown.
-    inShell: (text) => {
-      const insertedHere = sparingly();
+    expandShell: (text) => {
+      const limitShell = createExpansionLimiter();
       return text
         .replace(/(?:`|\$\(|\$\{\w*\W(?<!\})).*/s, UNKNOWN_VALUE)
         .replaceAll(/\$(?:\{(\w+)\}|(\w+))/g, (_whole, braced?: string, plain?: string) =>
-          insertedHere(inShell(braced ?? plain ?? '')),
+          limitShell(getShellValue(braced ?? plain ?? '')),
         );
     },
   };
 }
 
-function fromPod(
+function resolveFieldRef(
   { fieldRef }: NonNullable<EnvVar['valueFrom']>,
   { metadata = {}, spec = {} }: Pod,
 ): string {
@@ -157,6 +157,6 @@ function fromPod(
   return nonEmpty(getOwn(fields, fieldRef?.fieldPath ?? '')) ?? UNKNOWN_VALUE;
 }
 
-function hostnameOf({ metadata, spec }: Pod): string {
+function getHostname({ metadata, spec }: Pod): string {
   return nonEmpty(spec?.hostname) ?? metadata?.name ?? '';
 }

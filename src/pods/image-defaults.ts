@@ -12,16 +12,22 @@ const UNKNOWN: ImageDefaults = { workingDir: null, dataDir: null };
 const BITNAMI: ImageDefaults = { workingDir: '/opt/bitnami/etcd', dataDir: '/bitnami/etcd/data' };
 
 /** Matches the official etcd image, also when a mirror has flattened its path into one name. */
-const OFFICIAL = /(^|\/)([\w-]*(coreos|etcd-development)-)?etcd$/;
+const OFFICIAL_IMAGE = /(^|\/)([\w-]*(coreos|etcd-development)-)?etcd$/;
 
 /** Returns the image's defaults, judging by its name and tag, which mirrors preserve. */
-export function imageDefaultsOf({ image = '', command = [], args = [] }: Container): ImageDefaults {
+export function getImageDefaults({
+  image = '',
+  command = [],
+  args = [],
+}: Container): ImageDefaults {
   const { repository, tag } = parseImage(image);
   const words = [...command, ...args];
   // A script that calls `cd` may leave the image's working directory.
   if (words.some((word) => /(^|[\s;&])cd\s/.test(word))) return UNKNOWN;
   if (isBitnami(repository, tag)) return command.length === 0 ? BITNAMI : UNKNOWN;
-  return OFFICIAL.test(repository) ? { workingDir: workingDirFor(tag), dataDir: null } : UNKNOWN;
+  return OFFICIAL_IMAGE.test(repository)
+    ? { workingDir: getWorkingDir(tag), dataDir: null }
+    : UNKNOWN;
 }
 
 function parseImage(image: string): { repository: string; tag: string } {
@@ -31,7 +37,7 @@ function parseImage(image: string): { repository: string; tag: string } {
 }
 
 function isBitnami(repository: string, tag: string): boolean {
-  const isMirrored = OFFICIAL.test(repository) && /-debian-\d+-r\d+$/.test(tag);
+  const isMirrored = OFFICIAL_IMAGE.test(repository) && /-debian-\d+-r\d+$/.test(tag);
   return isMirrored || /\bbitnami\w*[/-]etcd$/.test(repository);
 }
 
@@ -39,7 +45,7 @@ function isBitnami(repository: string, tag: string): boolean {
  * Returns the image's working directory. etcd sets one since 3.4.24 and 3.5.7; Kubernetes' builds, such as
  * 3.5.6-0, use `/`.
  */
-function workingDirFor(tag: string): string | null {
+function getWorkingDir(tag: string): string | null {
   if (/^3\.\d+\.\d+-\d+$/.test(tag)) return '/';
   const [, minor, patch] = /^v3\.(\d+)\.(\d+)(-(amd64|arm64|ppc64le|s390x))?$/.exec(tag) ?? [];
   if (minor === undefined) return null;

@@ -1,5 +1,5 @@
 import type { Volume } from '../objects/pod.ts';
-import { mountAbove, type Mount } from './volumes.ts';
+import { findContainingMount, type Mount } from './volumes.ts';
 
 /** A key of a Secret or a ConfigMap. */
 export interface KeySource {
@@ -9,48 +9,54 @@ export interface KeySource {
 }
 
 /** Returns the Secret or ConfigMap key that a container sees at this path, or null if there is none. */
-export function sourceOfFile(
+export function findMountedKey(
   path: string,
   mounts: readonly Mount[],
   hasKey: (source: KeySource) => boolean = () => true,
 ): KeySource | null {
-  const found = sourcesOfFile(path, mounts);
-  return found.find(hasKey) ?? found[0] ?? null;
+  const sources = listFileSources(path, mounts);
+  return sources.find(hasKey) ?? sources[0] ?? null;
 }
 
 /** Returns every key that a file may come from. In a projected volume, any source without `items` may provide it. */
-export function sourcesOfFile(path: string, mounts: readonly Mount[]): readonly KeySource[] {
-  const mount = mountAbove(path, mounts);
+export function listFileSources(path: string, mounts: readonly Mount[]): readonly KeySource[] {
+  const mount = findContainingMount(path, mounts);
   if (mount === undefined) return [];
   const file = `${mount.subPath}${path.slice(mount.path.length)}`.replace(/^\//, '');
-  return filledFrom(mount.volume.definition).flatMap((one) => sourceIn(one, file));
+  return listVolumeSources(mount.volume.definition).flatMap((source) =>
+    findKeyForFile(source, file),
+  );
 }
 
-interface Filling {
+interface VolumeSource {
   readonly kind: KeySource['kind'];
   readonly name: string;
   readonly items: readonly { readonly key: string; readonly path: string }[];
 }
 
 /** Returns the Secrets and ConfigMaps that provide the files of a volume. */
-export function filledFrom({ secret, configMap, projected }: Volume): readonly Filling[] {
+export function listVolumeSources({
+  secret,
+  configMap,
+  projected,
+}: Volume): readonly VolumeSource[] {
   // A volume calls it `secretName`, a projected source `name`.
   const own = { configMap, secret: secret && { name: secret.secretName, items: secret.items } };
   return [own, ...(projected?.sources ?? [])].flatMap((source) => [
-    ...fillingOf('Secret', source.secret?.name, source.secret?.items),
-    ...fillingOf('ConfigMap', source.configMap?.name, source.configMap?.items),
+    ...toVolumeSources('Secret', source.secret?.name, source.secret?.items),
+    ...toVolumeSources('ConfigMap', source.configMap?.name, source.configMap?.items),
   ]);
 }
 
-function fillingOf(
+function toVolumeSources(
   kind: KeySource['kind'],
   name = '',
-  items: Filling['items'] = [],
-): readonly Filling[] {
+  items: VolumeSource['items'] = [],
+): readonly VolumeSource[] {
   return name === '' ? [] : [{ kind, name, items }];
 }
 
-function sourceIn({ kind, name, items }: Filling, file: string): readonly KeySource[] {
+function findKeyForFile({ kind, name, items }: VolumeSource, file: string): readonly KeySource[] {
   if (items.length === 0) return [{ kind, name, key: file }];
   const item = items.find(({ path }) => path === file);
   return item === undefined ? [] : [{ kind, name, key: item.key }];

@@ -1,11 +1,11 @@
 import type { Metadata } from '../objects/metadata.ts';
 import { parsePod, type Container, type ContainerStatus, type Pod } from '../objects/pod.ts';
-import { nonEmpty, stringsOf } from '../text/json.ts';
-import { lastingContainers, listContainerStatuses } from './containers.ts';
-import { etcdOptionsOf } from './etcd-options.ts';
-import { imageDefaultsOf } from './image-defaults.ts';
+import { nonEmpty, toStringMap } from '../text/json.ts';
+import { getLongRunningContainers, listContainerStatuses } from './containers.ts';
+import { getEtcdOptions } from './etcd-options.ts';
+import { getImageDefaults } from './image-defaults.ts';
 import { hasSignOfEtcd } from './signs.ts';
-import { mountsIn, type Mount } from './volumes.ts';
+import { getMounts, type Mount } from './volumes.ts';
 
 /** The parts of a container that a guard needs. Ports without a number are left out. */
 export interface ContainerSnapshot {
@@ -60,7 +60,7 @@ export interface PodSnapshot {
 export const MIRROR_ANNOTATION = 'kubernetes.io/config.mirror';
 
 /** Parses a pod and returns its snapshot. Returns null if it has no name or no namespace. */
-export function decodePod(value: unknown, defaultNamespace = ''): PodSnapshot | null {
+export function parsePodSnapshot(value: unknown, defaultNamespace = ''): PodSnapshot | null {
   return toPodSnapshot(parsePod(value), defaultNamespace);
 }
 
@@ -70,22 +70,24 @@ export function toPodSnapshot(pod: Pod, defaultNamespace = ''): PodSnapshot | nu
   const { name } = metadata;
   const namespace = metadata.namespace || defaultNamespace;
   if (!name || !namespace) return null;
-  const annotations = stringsOf(metadata.annotations);
+  const annotations = toStringMap(metadata.annotations);
   const nodeName = nonEmpty(spec?.nodeName);
   return {
     namespace,
     name,
     uid: nonEmpty(metadata.uid),
-    labels: stringsOf(metadata.labels),
+    labels: toStringMap(metadata.labels),
     annotations,
-    owner: ownerIn(metadata),
+    owner: findController(metadata),
     terminating: nonEmpty(metadata.deletionTimestamp) !== null,
     mirror: annotations[MIRROR_ANNOTATION] !== undefined,
     nodeName,
     neverScheduled: spec !== undefined && nodeName === null,
     phase: nonEmpty(pod.status?.phase),
-    containers: lastingContainers(spec).map((container) => containerOf(container, pod)),
-    containerStatuses: listContainerStatuses(pod.status).map(containerStatusOf),
+    containers: getLongRunningContainers(spec).map((container) =>
+      toContainerSnapshot(container, pod),
+    ),
+    containerStatuses: listContainerStatuses(pod.status).map(toStatusSnapshot),
   };
 }
 
@@ -94,16 +96,16 @@ export function isFinished({ phase }: { readonly phase?: string | null | undefin
   return phase === 'Succeeded' || phase === 'Failed';
 }
 
-function ownerIn({ ownerReferences = [] }: Metadata): PodSnapshot['owner'] {
+function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'] {
   const owner = ownerReferences.find(({ controller }) => controller);
   if (owner === undefined) return null;
   const { apiVersion, kind, name, uid } = owner;
   return { apiVersion, kind, name, uid };
 }
 
-function containerOf(container: Container, pod: Pod): ContainerSnapshot {
-  const { text } = etcdOptionsOf(container, pod);
-  const image = imageDefaultsOf(container);
+function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot {
+  const { text } = getEtcdOptions(container, pod);
+  const image = getImageDefaults(container);
   return {
     name: container.name,
     ports: (container.ports ?? []).flatMap(({ containerPort }) => containerPort ?? []),
@@ -115,13 +117,13 @@ function containerOf(container: Container, pod: Pod): ContainerSnapshot {
       configFile: text('config-file'),
       workingDir: nonEmpty(container.workingDir) ?? image.workingDir,
     },
-    mounts: mountsIn(container, pod),
+    mounts: getMounts(container, pod),
   };
 }
 
 /** `running` comes first, so that a status with two states does not make a member look dead. */
 const STATES = ['running', 'waiting', 'terminated'] as const;
 
-function containerStatusOf({ name, state }: ContainerStatus): ContainerStatusSnapshot {
+function toStatusSnapshot({ name, state }: ContainerStatus): ContainerStatusSnapshot {
   return { name, state: STATES.find((key) => state?.[key] !== undefined) ?? 'unknown' };
 }

@@ -1,6 +1,6 @@
 import type { Container, Pod, PodSpec } from '../objects/pod.ts';
 import { getOwn } from '../text/json.ts';
-import { lastingContainers, runsEtcd } from './containers.ts';
+import { getLongRunningContainers, runsEtcd } from './containers.ts';
 
 /*
  * The effects of a pod update on a running etcd. The API server allows few updates: images, resources,
@@ -13,31 +13,32 @@ import { lastingContainers, runsEtcd } from './containers.ts';
  */
 export function restartsEtcd(before: Pod, after: Pod): boolean {
   const updated = new Map(
-    lastingContainers(after.spec).map((container) => [container.name, container]),
+    getLongRunningContainers(after.spec).map((container) => [container.name, container]),
   );
-  const containers = lastingContainers(before.spec);
+  const containers = getLongRunningContainers(before.spec);
   const members = containers.filter(runsEtcd);
   return (members.length > 0 ? members : containers).some((container) => {
     const changed = updated.get(container.name);
     if (changed === undefined) return false;
     return (
       container.image !== changed.image ||
-      restartingResources(container).some(
-        (name) => amounts(name, container, before.spec) !== amounts(name, changed, after.spec),
+      listRestartingResources(container).some(
+        (name) =>
+          formatAmounts(name, container, before.spec) !== formatAmounts(name, changed, after.spec),
       )
     );
   });
 }
 
 /** Returns the resources whose change restarts the container. */
-function restartingResources({ resizePolicy = [] }: Container): readonly string[] {
+function listRestartingResources({ resizePolicy = [] }: Container): readonly string[] {
   return resizePolicy
     .filter(({ restartPolicy }) => restartPolicy === 'RestartContainer')
     .map(({ resourceName }) => resourceName);
 }
 
 /** Formats a container's request and limit of a resource for comparison. The limit defaults to the pod's. */
-function amounts(name: string, { resources }: Container, spec: PodSpec | undefined): string {
+function formatAmounts(name: string, { resources }: Container, spec: PodSpec | undefined): string {
   const limit = getOwn(resources?.limits, name) ?? getOwn(spec?.resources?.limits, name);
   return JSON.stringify([getOwn(resources?.requests, name), limit]);
 }
@@ -46,7 +47,7 @@ function amounts(name: string, { resources }: Container, spec: PodSpec | undefin
  * Returns when the kubelet will stop the pod because of a new `activeDeadlineSeconds`, in milliseconds since the
  * epoch. Returns null if the update sets none, and Infinity if the pod has not started yet.
  */
-export function newEndOf(before: Pod, after: Pod): number | null {
+export function getNewDeadlineMs(before: Pod, after: Pod): number | null {
   const seconds = after.spec?.activeDeadlineSeconds;
   if (seconds === undefined || seconds === before.spec?.activeDeadlineSeconds) return null;
   const startedMs = Date.parse(before.status?.startTime ?? '');

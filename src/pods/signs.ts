@@ -15,7 +15,7 @@ const PORTS: ReadonlySet<number | undefined> = new Set([2379, 2380]);
  * would also match the API server's `--etcd-servers`. A regular expression would exceed the API server's CEL cost
  * limit on a long script.
  */
-const IN_COMMANDS: readonly string[] = ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'];
+const COMMAND_SIGNS: readonly string[] = ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'];
 
 /** The fields of a PodSnapshot that can show a sign of etcd. */
 interface PodSigns {
@@ -41,12 +41,12 @@ export function hasSignOfEtcd(container: Container): boolean {
   const { name, image = '', env = [], ports = [] } = container;
   return (
     [name, image].some((text) => text.includes('etcd')) ||
-    getCommandLine(container).some(isOfMember) ||
+    getCommandLine(container).some(hasCommandSign) ||
     env.some((variable) => variable.name.startsWith('ETCD_')) ||
     ports.some(({ containerPort }) => PORTS.has(containerPort))
   );
 }
 
-function isOfMember(word: string): boolean {
-  return word.endsWith('etcd') || IN_COMMANDS.some((part) => word.includes(part));
+function hasCommandSign(word: string): boolean {
+  return word.endsWith('etcd') || COMMAND_SIGNS.some((part) => word.includes(part));
 }

@@ -21,14 +21,14 @@ export interface Mount {
 }
 
 /** Volume types that outlive the pod. Most are in-tree types that Kubernetes has migrated or removed. */
-const LASTING: ReadonlySet<string> = new Set(
+const PERSISTENT_TYPES: ReadonlySet<string> = new Set(
   `persistentVolumeClaim hostPath nfs iscsi awsElasticBlockStore azureDisk azureFile cephfs cinder fc
   flexVolume flocker gcePersistentDisk glusterfs photonPersistentDisk portworxVolume quobyte rbd scaleIO
   storageos vsphereVolume`.split(/\s+/),
 );
 
 /** Volume types that are deleted with the pod, with their names for messages. The last five are read-only. */
-const PASSING: Readonly<Record<string, string>> = {
+const EPHEMERAL_TYPES: Readonly<Record<string, string>> = {
   emptyDir: 'an emptyDir',
   ephemeral: 'an ephemeral volume',
   csi: 'an ephemeral volume',
@@ -41,26 +41,26 @@ const PASSING: Readonly<Record<string, string>> = {
 };
 
 /** Returns the volume mounts of a container. */
-export function mountsIn({ volumeMounts = [] }: Container, { spec }: Pod): readonly Mount[] {
+export function getMounts({ volumeMounts = [] }: Container, { spec }: Pod): readonly Mount[] {
   return volumeMounts.map(({ name, mountPath, subPath = '' }) => ({
     path: mountPath.replace(/\/+$/, ''),
     subPath,
-    volume: volumeOf(spec?.volumes?.findLast((volume) => volume.name === name) ?? { name }),
+    volume: toVolumeSnapshot(spec?.volumes?.findLast((volume) => volume.name === name) ?? { name }),
   }));
 }
 
 /** Returns the deepest mount that contains the path. */
-export function mountAbove(path: string, mounts: readonly Mount[]): Mount | undefined {
+export function findContainingMount(path: string, mounts: readonly Mount[]): Mount | undefined {
   return mounts
     .filter((mount) => `${path}/`.startsWith(`${mount.path}/`))
     .toSorted((a, b) => b.path.length - a.path.length)[0];
 }
 
-function volumeOf(definition: Volume): VolumeSnapshot {
+function toVolumeSnapshot(definition: Volume): VolumeSnapshot {
   const type = Object.keys(definition).find((key) => key !== 'name') ?? 'unknown';
   const { name } = definition;
-  if (LASTING.has(type)) return { name, outlivesPod: true, type, definition };
-  const words = getOwn(PASSING, type);
-  if (words !== undefined) return { name, outlivesPod: false, type: words, definition };
+  if (PERSISTENT_TYPES.has(type)) return { name, outlivesPod: true, type, definition };
+  const description = getOwn(EPHEMERAL_TYPES, type);
+  if (description !== undefined) return { name, outlivesPod: false, type: description, definition };
   return { name, outlivesPod: null, type: `a volume of type ${type}`, definition };
 }

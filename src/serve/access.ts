@@ -1,27 +1,27 @@
 import type { ServeConfig } from '../cli/options.ts';
-import { openBearerToken } from '../webhook/server/bearer-token.ts';
-import { openCertificate, secureContextOf } from '../webhook/server/certificate.ts';
-import { openClientAuthority } from '../webhook/server/client-authority.ts';
+import { loadBearerToken } from '../webhook/server/bearer-token.ts';
+import { loadCertificate, buildSecureContextOptions } from '../webhook/server/certificate.ts';
+import { loadClientAuthority } from '../webhook/server/client-authority.ts';
 import type { ServerSetup } from '../webhook/server/lifecycle.ts';
-import type { Repeating } from '../sharing/repeat.ts';
+import type { Poller } from '../sharing/repeat.ts';
 import type { Observers } from './observers.ts';
 
 type AccessObservers = Pick<Observers, 'metrics' | 'log'>;
 
 /** Access control for the webhook and the metrics port, loaded from the configured files. */
-export type Access = Awaited<ReturnType<typeof accessOf>>;
+export type Access = Awaited<ReturnType<typeof loadAccess>>;
 
 /**
  * Loads the client CA and the metrics port's certificate and token. Throws a ServerError if a file is
  * unusable.
  */
-export async function accessOf(
+export async function loadAccess(
   { clients, metricsTls, metricsTokenFile }: ServeConfig,
-  telling: AccessObservers,
+  observers: AccessObservers,
 ) {
-  const authority = clients && (await openClientAuthority(clients.caFile));
-  const certificate = metricsTls && (await openCertificate(metricsTls));
-  const token = metricsTokenFile === null ? null : await openBearerToken(metricsTokenFile);
+  const authority = clients && (await loadClientAuthority(clients.caFile));
+  const certificate = metricsTls && (await loadCertificate(metricsTls));
+  const token = metricsTokenFile === null ? null : await loadBearerToken(metricsTokenFile);
   let admits = token?.value;
   return {
     /** Null if all clients are accepted. */
@@ -29,23 +29,25 @@ export async function accessOf(
     /** Options for the metrics server. By default it uses plain HTTP and accepts all clients. */
     metricsPort: {
       ...(certificate && { certificate: certificate.value }),
-      admits: (given: string | undefined) => admits?.(given) ?? true,
+      admits: (authorization: string | undefined) => admits?.(authorization) ?? true,
     },
     /** Polls the files and applies new versions to the servers. */
-    follow({ webhook, observability }: Pick<ServerSetup, 'webhook' | 'observability'>): Repeating {
+    watch({ webhook, observability }: Pick<ServerSetup, 'webhook' | 'observability'>): Poller {
       const watches = [
-        authority?.follow(
-          told('authority of clients', telling, (ca) => webhook.useClientAuthority(ca)),
+        authority?.watch(
+          buildReloadEvents('authority of clients', observers, (ca) =>
+            webhook.useClientAuthority(ca),
+          ),
         ),
-        certificate?.follow(
-          told('certificate of the metrics port', telling, (next) => {
+        certificate?.watch(
+          buildReloadEvents('certificate of the metrics port', observers, (next) => {
             if ('setSecureContext' in observability) {
-              observability.setSecureContext(secureContextOf(next));
+              observability.setSecureContext(buildSecureContextOptions(next));
             }
           }),
         ),
-        token?.follow(
-          told('token of the metrics port', telling, (next) => {
+        token?.watch(
+          buildReloadEvents('token of the metrics port', observers, (next) => {
             admits = next;
           }),
         ),
@@ -56,15 +58,19 @@ export async function accessOf(
 }
 
 /** Builds reload callbacks that apply a new version of a file and log the outcome. */
-function told<T>(what: string, { metrics, log }: AccessObservers, use: (value: T) => void) {
+function buildReloadEvents<T>(
+  description: string,
+  { metrics, log }: AccessObservers,
+  apply: (value: T) => void,
+) {
   return {
     onReloaded(value: T) {
-      use(value);
-      log.info(`the new ${what} is in force`);
+      apply(value);
+      log.info(`the new ${description} is in force`);
     },
     onReloadFailed(error: Error) {
-      metrics.reloadFailed('access');
-      log.error({ err: error }, `the new ${what} is unusable: keeping the old one`);
+      metrics.recordReloadFailure('access');
+      log.error({ err: error }, `the new ${description} is unusable: keeping the old one`);
     },
   };
 }

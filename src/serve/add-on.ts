@@ -5,14 +5,14 @@ import type { ServeConfig } from '../cli/options.ts';
 import type { KubernetesApi } from '../cluster/api/api.ts';
 import type { ResourceDiscovery } from '../cluster/api/discovery.ts';
 import type { ClusterReader } from '../cluster/guards/cluster-reader.ts';
-import type { RecordEvent, Decided } from '../webhook/admission/events.ts';
+import type { RecordEvent, DecisionRecord } from '../webhook/admission/events.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
-import type { Advise } from '../webhook/admission/advice.ts';
-import type { FollowerContext, LookFollower } from '../status/look-follower.ts';
+import type { Adviser } from '../webhook/admission/advice.ts';
+import type { WriteContext, ReconcileHook } from '../status/look-follower.ts';
 import type { StatusSource } from '../status/observation.ts';
 import type { Backend } from './backend.ts';
 import type { Observers } from './observers.ts';
-import type { Registration } from './certificates/context.ts';
+import type { WebhookRegistration } from './certificates/context.ts';
 import type { MetricDescription } from '../telemetry/metric-definitions.ts';
 
 /** An add-on is a set of hooks. Each hook is loaded only by the command that calls it. */
@@ -52,10 +52,10 @@ export interface RunningAddOn {
   readonly path?: string;
   readonly handle?: ReviewHandler;
   /** The add-on's own webhook configuration, whose caBundle must trust the serving certificate. */
-  readonly registration?: Registration;
-  readonly advise?: Advise;
+  readonly registration?: WebhookRegistration;
+  readonly advise?: Adviser;
   /** Creates a listener that acts on the result each time a guard's status is reconciled. */
-  followerOf?(context: FollowerContext): LookFollower;
+  createFollower?(context: WriteContext): ReconcileHook;
   /** Called when this replica acquires the Lease; alternates with `onStoppedLeading`. */
   onStartedLeading?(): void;
   onStoppedLeading?(): void;
@@ -76,6 +76,6 @@ export interface PageContext {
 export interface RunningPage {
   readonly routes: Handler;
   /** Called for each answered review of a guarded pod. */
-  onDecided(decided: Decided): void;
+  onDecided(decided: DecisionRecord): void;
   stop(): void;
 }

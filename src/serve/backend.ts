@@ -2,17 +2,17 @@ import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { StatusSource } from '../status/observation.ts';
-import type { CertificateCluster } from './serving-certificate.ts';
+import type { CertificateStorage } from './serving-certificate.ts';
 
 /** The source of guards for `serve`: Kubernetes or files. */
 export interface Backend {
   readonly source: GuardSource;
   readonly recordEvent: RecordEvent;
   /** Handlers other than `/validate`, by path. */
-  readonly others?: ReadonlyMap<string, ReviewHandler>;
+  readonly extraHandlers?: ReadonlyMap<string, ReviewHandler>;
   readonly status: StatusSource;
   /** Where the serving certificate can be stored. Absent if guards come from files. */
-  readonly certificates?: CertificateCluster;
+  readonly certificates?: CertificateStorage;
   /** Starts background work. Called once the servers are listening. */
   start(): void;
   /** Finishes within a few seconds, even if the API server or etcd does not respond. */

@@ -4,16 +4,16 @@ import { StatusReconciler } from '../status/status-reconciler.ts';
 import { watchGuards } from '../status/watched-guards.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
-import { guardKey } from '../cluster/guards/guard-name.ts';
+import { toGuardKey } from '../cluster/guards/guard-name.ts';
 import type { ApiError } from '../cluster/api/api.ts';
-import { Lease, type LeaseClaim } from '../cluster/api/lease.ts';
+import { Lease, type LeaseConfig } from '../cluster/api/lease.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
 import { Warnings } from '../telemetry/warnings.ts';
-import type { Surroundings } from '../cli/surroundings.ts';
+import type { CommandContext } from '../cli/surroundings.ts';
 import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
 interface ControllersContext
-  extends Omit<AddOnContext, 'mayWrite' | 'isRecordedVolume'>, Pick<Surroundings, 'environment'> {
+  extends Omit<AddOnContext, 'mayWrite' | 'isRecordedVolume'>, Pick<CommandContext, 'environment'> {
   /** The namespace of this pod and of the Lease, or null outside a pod. */
   readonly namespace: string | null;
   readonly running: readonly RunningAddOn[];
@@ -32,24 +32,24 @@ export function createControllers(context: ControllersContext) {
   const { roleLabels, capabilities } = context.config;
   const warnings = new Warnings(log);
   /** Gauge values of each guard that this replica has reconciled. Only the Lease holder exports them. */
-  const looked = new Map<string, GuardRow>();
-  metrics.readAtScrape(() => looked.values());
+  const gaugeRows = new Map<string, GuardRow>();
+  metrics.collectGuardRows(() => gaugeRows.values());
   const guards = watchGuards(api, {
     onChanged(guard, before) {
       if (before === null) metrics.addGuard(guard);
-      reconciler.guardChanged(guard, before);
+      reconciler.onGuardChanged(guard, before);
     },
-    onGone(guard) {
-      reconciler.guardGone(guard);
-      looked.delete(guardKey(guard));
+    onDeleted(guard) {
+      reconciler.onGuardDeleted(guard);
+      gaugeRows.delete(toGuardKey(guard));
       metrics.removeGuard(guard);
-      warnings.over(guardKey(guard));
+      warnings.reset(toGuardKey(guard));
     },
     onFailed: (error) => warnings.warn('EtcdGuards', "can't follow the EtcdGuards", error),
   });
   const mayWrite = (): boolean => lease.held;
-  const onFailed = (about: string, error: ApiError): void =>
-    warnings.warn(about, "can't keep the status", error);
+  const onFailed = (subject: string, error: ApiError): void =>
+    warnings.warn(subject, "can't keep the status", error);
   const reconciler = new StatusReconciler({
     api,
     reader,
@@ -57,31 +57,31 @@ export function createControllers(context: ControllersContext) {
     webhookConfiguration,
     mayWrite,
     roleLabels,
-    injects: capabilities.includes('injection'),
-    followers: running.flatMap((one) => one.followerOf?.({ api, mayWrite, onFailed }) ?? []),
-    onLooked({ namespace, name }, { view, voters, ...row }) {
+    isInjectionInstalled: capabilities.includes('injection'),
+    hooks: running.flatMap((addOn) => addOn.createFollower?.({ api, mayWrite, onFailed }) ?? []),
+    onObserved({ namespace, name }, { view, voters, ...row }) {
       if (!lease.held) return;
-      looked.set(guardKey({ namespace, name }), { namespace, name, ...row });
-      metrics.cluster({ namespace, name }, view, voters);
+      gaugeRows.set(toGuardKey({ namespace, name }), { namespace, name, ...row });
+      metrics.recordCluster({ namespace, name }, view, voters);
     },
     onFailed,
   });
-  metrics.unguardedAtScrape(() => reconciler.unguardedPods);
-  const lease = new Lease(api, claimOf(context), {
+  metrics.collectUnguardedPods(() => reconciler.unguardedPods);
+  const lease = new Lease(api, buildLeaseConfig(context), {
     onStartedLeading() {
-      warnings.over('Lease');
+      warnings.reset('Lease');
       log.info({ lease: LEASE_NAME }, 'keeping the status of EtcdGuards');
-      metrics.keepsStatus(true);
+      metrics.setKeepsStatus(true);
       reconciler.start();
-      for (const one of running) one.onStartedLeading?.();
+      for (const addOn of running) addOn.onStartedLeading?.();
     },
     onStoppedLeading() {
       log.info({ lease: LEASE_NAME }, 'no longer keeping the status of EtcdGuards');
-      metrics.keepsStatus(false);
+      metrics.setKeepsStatus(false);
       reconciler.stop();
-      for (const one of running) one.onStoppedLeading?.();
+      for (const addOn of running) addOn.onStoppedLeading?.();
       metrics.forgetClusters();
-      looked.clear();
+      gaugeRows.clear();
     },
     onFailed: (error) =>
       warnings.warn('Lease', "can't get the Lease: status is not kept by this replica", error),
@@ -92,12 +92,12 @@ export function createControllers(context: ControllersContext) {
       lease.start();
     },
     /** Passes the cluster view from a review to the reconciler. */
-    reviewed: (guard: Guard, view: ClusterView) => reconciler.reviewed(guard, view),
+    recordReview: (guard: Guard, view: ClusterView) => reconciler.onReviewed(guard, view),
     mayWrite,
     isRecordedVolume: (namespace: string, uid: string) =>
-      guards.in(namespace).some(({ volumeUids }) => volumeUids.includes(uid)),
+      guards.listInNamespace(namespace).some(({ volumeUids }) => volumeUids.includes(uid)),
     /** Returns all guards, whether or not this replica holds the Lease. */
-    known: () => guards.all,
+    listGuards: () => guards.all,
     /** Stops the controllers and releases the Lease, within a few seconds. */
     async stop() {
       guards.stop();
@@ -106,7 +106,7 @@ export function createControllers(context: ControllersContext) {
   };
 }
 
-function claimOf({ namespace, environment }: ControllersContext): LeaseClaim {
+function buildLeaseConfig({ namespace, environment }: ControllersContext): LeaseConfig {
   return {
     namespace: namespace ?? DEFAULT_NAMESPACE,
     name: LEASE_NAME,

@@ -1,10 +1,10 @@
 import type { Streams } from '../cli/streams.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import { LogOutput, type LogStream } from '../telemetry/log-output.ts';
-import { createLogger, prettyLine, type Logger } from '../telemetry/logger.ts';
+import { createLogger, formatPrettyLine, type Logger } from '../telemetry/logger.ts';
 import type { Metrics } from '../telemetry/metrics.ts';
 
-const LAST_LINES_MS = 1_500;
+const FLUSH_TIMEOUT_MS = 1_500;
 
 /**
  * Creates the logger. While stdout is being read, a decision is logged before its response is sent. `close`
@@ -18,14 +18,14 @@ export function openLog(
 ): { readonly log: Logger; readonly close: () => Promise<void> } {
   const isPretty = (config.logFormat ?? (terminal === null ? 'json' : 'pretty')) === 'pretty';
   const color = terminal?.color ?? false;
-  const print = isPretty ? (line: string) => prettyLine(line, color) : undefined;
+  const print = isPretty ? (line: string) => formatPrettyLine(line, color) : undefined;
   const output = new LogOutput(stdout, {
-    notice: (dropped) => noticeOf(dropped, print),
+    notice: (dropped) => formatDroppedNotice(dropped, print),
     onDropped: (lines) => metrics.logLinesDropped(lines),
   });
   return {
     log: createLogger(config.logLevel, output, print),
-    close: () => output.end(LAST_LINES_MS),
+    close: () => output.end(FLUSH_TIMEOUT_MS),
   };
 }
 
@@ -33,7 +33,7 @@ export function openLog(
  * Formats the warning about dropped lines. It ignores the log level, since nothing else in the log shows the
  * gap.
  */
-function noticeOf(dropped: number, print?: (line: string) => string): string {
+function formatDroppedNotice(dropped: number, print?: (line: string) => string): string {
   let text = '';
   const log = createLogger('warn', { write: (line) => void (text = line) }, print);
   log.warn({ dropped }, 'lines are missing here: stdout was not read in time');

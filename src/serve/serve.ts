@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { hostname } from 'node:os';
-import { podReviewHandler } from '../webhook/admission/admit.ts';
+import { createPodReviewHandler } from '../webhook/admission/admit.ts';
 import { PATHS } from '../webhook/admission/review-handler.ts';
-import type { Surroundings } from '../cli/surroundings.ts';
-import { exitFor } from '../cli/command.ts';
+import type { CommandContext } from '../cli/surroundings.ts';
+import { reportCommandError } from '../cli/command.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import { startServers, type RunningServers } from '../webhook/server/lifecycle.ts';
 import { parseListenAddress } from '../webhook/server/listen.ts';
@@ -12,18 +12,18 @@ import { WebhookServer } from '../webhook/server/webhook-server.ts';
 import type { LogStream } from '../telemetry/log-output.ts';
 import { Metrics } from '../telemetry/metrics.ts';
 import { requireHook, loadHooks } from '../cli/hooks.ts';
-import type { Decided } from '../webhook/admission/events.ts';
-import { accessOf, type Access } from './access.ts';
+import type { DecisionRecord } from '../webhook/admission/events.ts';
+import { loadAccess, type Access } from './access.ts';
 import type { Backend } from './backend.ts';
 import type { Observers } from './observers.ts';
 import { openTraces } from './traces.ts';
 import { openLog } from './open-log.ts';
-import { RefusedRequests } from './refused-requests.ts';
-import { followCertificate } from './serving-certificate.ts';
+import { RejectionLog } from './refused-requests.ts';
+import { manageCertificate } from './serving-certificate.ts';
 import type { AddOn } from './add-on.ts';
 
 /** The inputs of `serve` besides its command line. */
-interface ServeSurroundings extends Surroundings {
+interface ServeSurroundings extends CommandContext {
   readonly version: string;
   readonly stdout: LogStream;
   readonly addOns: readonly AddOn[];
@@ -38,41 +38,41 @@ export async function serve(
   const { log, close } = openLog(config, stdout, streams.terminal, metrics);
   try {
     const traces = await openTraces(environment, { version, log });
-    const around = { streams, version, environment, addOns, metrics, log, traces };
-    await run(config, await openBackend(config, around), around);
+    const context = { streams, version, environment, addOns, metrics, log, traces };
+    await run(config, await openBackend(config, context), context);
     return 0;
   } catch (error) {
-    return exitFor(error, streams);
+    return reportCommandError(error, streams);
   } finally {
     await close();
   }
 }
 
-async function openBackend(config: ServeConfig, around: ServeContext): Promise<Backend> {
+async function openBackend(config: ServeConfig, context: ServeContext): Promise<Backend> {
   const { guards } = config;
   if (guards.kind === 'files') {
-    return (await requireHook(around.addOns, 'serveFiles', '--guards'))(guards.files, around);
+    return (await requireHook(context.addOns, 'serveFiles', '--guards'))(guards.files, context);
   }
   // Imported lazily: loading client-node costs 0.4 s and 40 MiB.
-  const { openCluster } = await import('./serve-cluster.ts');
-  return openCluster(guards.kubeconfig, { ...around, config });
+  const { openKubernetesBackend } = await import('./serve-cluster.ts');
+  return openKubernetesBackend(guards.kubeconfig, { ...context, config });
 }
 
 type ServeContext = Observers & Omit<ServeSurroundings, 'stdout'>;
 
-async function run(config: ServeConfig, backend: Backend, around: ServeContext): Promise<void> {
-  const { streams, version, environment, metrics, log } = around;
-  const access = await accessOf(config, around);
-  const [servePage] = config.statusPage ? await loadHooks(around.addOns, 'servePage') : [];
-  const refused = new RefusedRequests(log);
-  const onDecided = (decided: Decided): void => page?.onDecided(decided);
-  const webhook = webhookServer(backend, onDecided, refused, { ...around, ...access });
-  const certificate = await followCertificate(config, backend.certificates ?? null, {
-    ...around,
+async function run(config: ServeConfig, backend: Backend, context: ServeContext): Promise<void> {
+  const { streams, version, environment, metrics, log } = context;
+  const access = await loadAccess(config, context);
+  const [servePage] = config.statusPage ? await loadHooks(context.addOns, 'servePage') : [];
+  const rejectionLog = new RejectionLog(log);
+  const onDecided = (decided: DecisionRecord): void => page?.onDecided(decided);
+  const webhook = createWebhookServer(backend, onDecided, rejectionLog, { ...context, ...access });
+  const certificate = await manageCertificate(config, backend.certificates ?? null, {
+    ...context,
     webhook,
   });
-  const unready = (): string | null => webhook.unready;
-  metrics.readyAtScrape(() => unready() === null);
+  const unready = (): string | null => webhook.unreadyReason;
+  metrics.collectReadiness(() => unready() === null);
   const replica = environment['POD_NAME'] || hostname();
   const page = servePage?.({ source: backend.status, version, replica, unready });
   const observability = createObservabilityServer({
@@ -85,8 +85,8 @@ async function run(config: ServeConfig, backend: Backend, around: ServeContext):
   });
   const { listen, metricsListen } = config;
   const servers = await startServers({ webhook, observability, listen, metricsListen });
-  await listenForService(servers, config, around);
-  const files = access.follow({ webhook, observability });
+  await listenForService(servers, config, context);
+  const files = access.watch({ webhook, observability });
   backend.start();
   const stopped = streams.stop.aborted ? null : once(streams.stop, 'abort');
   await Promise.race([certificate.served, stopped]);
@@ -98,10 +98,10 @@ async function run(config: ServeConfig, backend: Backend, around: ServeContext):
   certificate.stop();
   files.stop();
   await servers.shutdown(config.shutdownDelayMs);
-  refused.close();
+  rejectionLog.close();
   page?.stop();
   await backend.close();
-  await around.traces.close();
+  await context.traces.close();
   log.info('stopped');
 }
 
@@ -117,19 +117,19 @@ async function listenForService(
   const address = parseListenAddress(environment['SERVICE_LISTEN'] ?? '');
   if (address === null || address.port === listen.port) return;
   try {
-    await servers.listenAlso(address);
+    await servers.addListener(address);
   } catch (error) {
     log.warn({ err: error }, 'reviews are taken at the address of --listen alone');
   }
 }
 
-function webhookServer(
-  { source, recordEvent, others }: Backend,
-  keepDecision: (decided: Decided) => void,
-  refused: RefusedRequests,
+function createWebhookServer(
+  { source, recordEvent, extraHandlers }: Backend,
+  keepDecision: (decided: DecisionRecord) => void,
+  rejectionLog: RejectionLog,
   { metrics, log, traces, clients }: ServeContext & Pick<Access, 'clients'>,
 ): WebhookServer {
-  const handle = podReviewHandler({
+  const handle = createPodReviewHandler({
     guards: source,
     metrics,
     log,
@@ -138,14 +138,14 @@ function webhookServer(
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),
   });
-  const handlers = new Map([[PATHS.reviews, handle], ...(others ?? [])]);
+  const handlers = new Map([[PATHS.reviews, handle], ...(extraHandlers ?? [])]);
   return new WebhookServer({
     clients,
-    handlers: new Map([...handlers].map(([path, one]) => [path, traces.reviews(one)])),
+    handlers: new Map([...handlers].map(([path, handler]) => [path, traces.wrapHandler(handler)])),
     events: {
       onBadRequest(kind) {
-        metrics.badRequest();
-        refused.note(kind);
+        metrics.recordBadRequest();
+        rejectionLog.record(kind);
       },
       onHandlerFailed: (error) => log.error({ err: error }, 'could not answer a review'),
     },

@@ -1,23 +1,23 @@
-import type { CertificatePlace } from './certificates/context.ts';
+import type { CertificateLocation } from './certificates/context.ts';
 import { CertificateRotator } from './certificates/rotator.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import type { KubernetesApi } from '../cluster/api/api.ts';
 import {
-  openCertificate,
+  loadCertificate,
   type CertificateFiles,
   type ServingCertificate,
 } from '../webhook/server/certificate.ts';
-import { selfSignedCertificate } from './certificates/issue.ts';
-import { registrationsOf, watchRegistrations } from './certificates/registration-watch.ts';
+import { createSelfSignedCertificate } from './certificates/issue.ts';
+import { listRegistrations, watchRegistrations } from './certificates/registration-watch.ts';
 import type { WebhookServer } from '../webhook/server/webhook-server.ts';
 import { WorkQueue } from '../sharing/work-queue.ts';
 import type { Observers } from './observers.ts';
 
-export interface CertificateCluster extends Pick<CertificatePlace, 'namespace' | 'others'> {
+export interface CertificateStorage extends Pick<CertificateLocation, 'namespace' | 'others'> {
   readonly api: KubernetesApi;
 }
 
-interface FollowedCertificate {
+interface ManagedCertificate {
   /** Resolves once the first certificate is being served. */
   readonly served: Promise<void>;
   stop(): void;
@@ -29,7 +29,7 @@ interface CertificateSink extends Pick<Observers, 'metrics' | 'log'> {
 
 const monotonicMs = (): number => performance.now();
 
-const AFTER_FAULT_MS = 5_000;
+const RETRY_DELAY_MS = 5_000;
 /** The minimum time between reconciles triggered by changes, which include our own writes. */
 const SPACING_MS = 500;
 
@@ -37,59 +37,59 @@ const SPACING_MS = 500;
  * Provides the webhook's certificate and keeps it up to date: from files if configured, otherwise from a
  * Secret, or self-signed when there is no Kubernetes API. Throws a ServerError if the files are unusable.
  */
-export function followCertificate(
+export function manageCertificate(
   { tls, certificate }: ServeConfig,
-  cluster: CertificateCluster | null,
+  storage: CertificateStorage | null,
   { webhook, metrics, log }: Omit<CertificateSink, 'serve'> & { readonly webhook: WebhookServer },
-): Promise<FollowedCertificate> {
+): Promise<ManagedCertificate> {
   const serve = (next: ServingCertificate): void => {
     webhook.useCertificate(next);
-    metrics.certificateExpires(next.leaf.validToDate);
+    metrics.setCertificateExpiry(next.leaf.validToDate);
   };
-  const serving = { serve, metrics, log };
-  if (tls !== null) return fromFiles(tls, serving);
-  if (cluster === null) return madeHere(serving);
-  const { api, ...there } = cluster;
-  const namespace = certificate.namespace ?? there.namespace;
-  const place = { ...there, ...certificate, namespace };
-  return keptInCluster(api, place, serving);
+  const sink = { serve, metrics, log };
+  if (tls !== null) return serveFromFiles(tls, sink);
+  if (storage === null) return serveSelfSigned(sink);
+  const { api, ...defaults } = storage;
+  const namespace = certificate.namespace ?? defaults.namespace;
+  const place = { ...defaults, ...certificate, namespace };
+  return serveFromSecret(api, place, sink);
 }
 
-async function fromFiles(
+async function serveFromFiles(
   files: CertificateFiles,
   { serve, metrics, log }: CertificateSink,
-): Promise<FollowedCertificate> {
-  const opened = await openCertificate(files);
-  serve(opened.value);
-  const watch = opened.follow({
+): Promise<ManagedCertificate> {
+  const loadedFiles = await loadCertificate(files);
+  serve(loadedFiles.value);
+  const watch = loadedFiles.watch({
     onReloaded(certificate) {
       serve(certificate);
       log.info({ notAfter: certificate.leaf.validToDate }, 'serving a new certificate');
     },
     onReloadFailed(error) {
-      metrics.reloadFailed('certificate');
+      metrics.recordReloadFailure('certificate');
       log.error({ err: error }, 'the new certificate is unusable: keeping the old one');
     },
   });
   return { served: Promise.resolve(), stop: () => watch.stop() };
 }
 
-async function madeHere({ serve, log }: CertificateSink): Promise<FollowedCertificate> {
-  const first = await selfSignedCertificate(new Date());
-  const caBundle = Buffer.from(first.cert).toString('base64');
+async function serveSelfSigned({ serve, log }: CertificateSink): Promise<ManagedCertificate> {
+  const selfSigned = await createSelfSignedCertificate(new Date());
+  const caBundle = Buffer.from(selfSigned.cert).toString('base64');
   log.info(
-    { caBundle, notAfter: first.leaf.validToDate },
+    { caBundle, notAfter: selfSigned.leaf.validToDate },
     'no --tls-cert: serving a self-signed certificate',
   );
-  serve(first);
+  serve(selfSigned);
   return { served: Promise.resolve(), stop: () => undefined };
 }
 
-async function keptInCluster(
+async function serveFromSecret(
   api: KubernetesApi,
-  place: CertificatePlace,
+  place: CertificateLocation,
   { serve, metrics, log }: CertificateSink,
-): Promise<FollowedCertificate> {
+): Promise<ManagedCertificate> {
   const { promise: served, resolve } = Promise.withResolvers<void>();
   const rotator = new CertificateRotator({
     api,
@@ -99,26 +99,26 @@ async function keptInCluster(
       serve(certificate);
       resolve();
     },
-    onUnusable: () => metrics.reloadFailed('certificate'),
+    onUnusable: () => metrics.recordReloadFailure('certificate'),
     nowMs: () => Date.now(),
     monotonicMs,
   });
-  const looks = new WorkQueue(
+  const queue = new WorkQueue(
     () =>
-      rotator.look().catch((error: unknown) => {
+      rotator.reconcile().catch((error: unknown) => {
         log.error({ err: error }, 'could not look after the certificate');
-        return AFTER_FAULT_MS;
+        return RETRY_DELAY_MS;
       }),
-    { spacingMs: SPACING_MS },
+    { minIntervalMs: SPACING_MS },
   );
-  const onChanged = (): void => looks.changed('certificate');
+  const onChanged = (): void => queue.markChanged('certificate');
   onChanged();
-  const watch = watchRegistrations(api, registrationsOf(place), { onChanged, monotonicMs });
+  const watch = watchRegistrations(api, listRegistrations(place), { onChanged, monotonicMs });
   return {
     served,
     stop() {
       watch.stop();
-      looks.clear();
+      queue.clear();
     },
   };
 }

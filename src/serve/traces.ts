@@ -2,20 +2,20 @@ import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import { connectEtcd } from '../etcd/connect.ts';
 import type { ConnectionSettings, EtcdCluster, EtcdRequestObserver } from '../etcd/port.ts';
 import type { Logger } from '../telemetry/logger.ts';
-import { tracedEtcd, tracedRequests, tracedReviews } from '../webhook/admission/traced.ts';
-import { wantedTraces } from '../telemetry/tracing/wanted.ts';
+import { traceEtcd, traceEtcdRequests, traceReviews } from '../webhook/admission/traced.ts';
+import { parseTraceSettings } from '../telemetry/tracing/wanted.ts';
 
 /** Wraps etcd connections and review handlers with tracing, or passes them through if tracing is off. */
 export interface Traces {
   connect(settings: ConnectionSettings, observer: EtcdRequestObserver): EtcdCluster;
-  reviews(handle: ReviewHandler): ReviewHandler;
+  wrapHandler(handle: ReviewHandler): ReviewHandler;
   /** Flushes pending spans, within a few seconds. */
   close(): Promise<void>;
 }
 
-const OFF: Traces = {
+const NO_TRACING: Traces = {
   connect: connectEtcd,
-  reviews: (handle) => handle,
+  wrapHandler: (handle) => handle,
   close: () => Promise.resolve(),
 };
 
@@ -24,16 +24,16 @@ export async function openTraces(
   environment: Readonly<Record<string, string | undefined>>,
   { version, log }: { readonly version: string; readonly log: Logger },
 ): Promise<Traces> {
-  const { on, share, problems } = wantedTraces(environment);
+  const { enabled, sampleRatio, problems } = parseTraceSettings(environment);
   for (const problem of problems) log.warn({ problem }, 'traces');
-  if (!on) return OFF;
+  if (!enabled) return NO_TRACING;
   const { Tracing } = await import('../telemetry/tracing/open-telemetry.ts');
   const onFailed = (problem: string): void => log.warn({ problem }, 'could not send traces');
-  const tracing = new Tracing({ version, share, onFailed });
+  const tracing = new Tracing({ version, sampleRatio, onFailed });
   return {
     connect: (settings, observer) =>
-      tracedEtcd(connectEtcd(settings, tracedRequests(observer, tracing)), tracing),
-    reviews: (handle) => tracedReviews(handle, tracing),
+      traceEtcd(connectEtcd(settings, traceEtcdRequests(observer, tracing)), tracing),
+    wrapHandler: (handle) => traceReviews(handle, tracing),
     close: () => tracing.close(),
   };
 }

@@ -5,27 +5,27 @@
  */
 export function onAbort(
   signals: readonly AbortSignal[],
-  run: (reason: unknown) => void,
+  callback: (reason: unknown) => void,
 ): () => void {
   const listener = (event: Event): void => {
-    forget();
-    run(event.target instanceof AbortSignal ? event.target.reason : undefined);
+    unsubscribe();
+    callback(event.target instanceof AbortSignal ? event.target.reason : undefined);
   };
-  const forget = (): void => {
+  const unsubscribe = (): void => {
     for (const signal of signals) signal.removeEventListener('abort', listener);
   };
   const aborted = signals.find((signal) => signal.aborted);
   if (aborted === undefined) {
     for (const signal of signals) signal.addEventListener('abort', listener);
   } else {
-    run(aborted.reason);
+    callback(aborted.reason);
   }
-  return forget;
+  return unsubscribe;
 }
 
 /** Settles like the promise, or rejects with the abort reason if the signal aborts first. */
-export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+export function raceWithSignal<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   const { promise: aborted, reject } = Promise.withResolvers<never>();
-  const forget = onAbort([signal], reject);
-  return Promise.race([promise, aborted]).finally(forget);
+  const unsubscribe = onAbort([signal], reject);
+  return Promise.race([promise, aborted]).finally(unsubscribe);
 }

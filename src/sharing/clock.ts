@@ -3,19 +3,19 @@ export interface Clock {
   /** Returns monotonic milliseconds. Only differences are meaningful. */
   now(): number;
   /** Calls the callback once after the delay. Returns a function that cancels the timer. */
-  after(ms: number, run: () => void): () => void;
+  after(ms: number, callback: () => void): () => void;
   /** Like `after`, but does not keep the process alive. */
-  afterIdle(ms: number, run: () => void): () => void;
+  afterIdle(ms: number, callback: () => void): () => void;
 }
 
 export const systemClock: Clock = {
   now: () => performance.now(),
-  after(ms, run) {
-    const timer = setTimeout(run, ms);
+  after(ms, callback) {
+    const timer = setTimeout(callback, ms);
     return () => clearTimeout(timer);
   },
-  afterIdle(ms, run) {
-    const timer = setTimeout(run, ms).unref();
+  afterIdle(ms, callback) {
+    const timer = setTimeout(callback, ms).unref();
     return () => clearTimeout(timer);
   },
 };
@@ -25,4 +25,4 @@ export const systemClock: Clock = {
  */
 export type ActiveMs = () => number;
 
-export const activeOfThisProcess: ActiveMs = () => performance.eventLoopUtilization().active;
+export const getProcessActiveMs: ActiveMs = () => performance.eventLoopUtilization().active;

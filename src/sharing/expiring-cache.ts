@@ -1,20 +1,20 @@
 /** A cache whose entries expire a fixed time after they were created. */
 export class ExpiringCache<T> {
-  readonly #forMs: number;
+  readonly #ttlMs: number;
   /** Ordered by creation time, oldest first. */
-  readonly #entries = new Map<string, { readonly at: number; readonly value: T }>();
+  readonly #entries = new Map<string, { readonly createdAtMs: number; readonly value: T }>();
 
-  constructor(forMs: number) {
-    this.#forMs = forMs;
+  constructor(ttlMs: number) {
+    this.#ttlMs = ttlMs;
   }
 
-  get(key: string, make: () => T): T {
+  get(key: string, create: () => T): T {
     const now = performance.now();
-    for (const [old, { at }] of this.#entries) {
-      if (now - at < this.#forMs) break;
-      this.#entries.delete(old);
+    for (const [oldKey, { createdAtMs }] of this.#entries) {
+      if (now - createdAtMs < this.#ttlMs) break;
+      this.#entries.delete(oldKey);
     }
-    const entry = this.#entries.get(key) ?? { at: now, value: make() };
+    const entry = this.#entries.get(key) ?? { createdAtMs: now, value: create() };
     this.#entries.set(key, entry);
     return entry.value;
   }

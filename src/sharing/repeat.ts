@@ -1,4 +1,4 @@
-export interface Repeating {
+export interface Poller {
   stop(): void;
 }
 
@@ -6,12 +6,12 @@ export interface Repeating {
  * Calls `poll` until stopped, sleeping before each call. The timer does not keep the process alive.
  * `poll` must not reject.
  */
-export function repeatedly(look: () => Promise<void>, pauseMs: number): Repeating {
+export function startPolling(poll: () => Promise<void>, intervalMs: number): Poller {
   let timer: NodeJS.Timeout | undefined;
   let stopped = false;
   function schedule(): void {
     if (stopped) return;
-    timer = setTimeout(() => void look().then(schedule), pauseMs);
+    timer = setTimeout(() => void poll().then(schedule), intervalMs);
     timer.unref();
   }
   schedule();

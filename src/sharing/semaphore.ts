@@ -2,11 +2,11 @@ import { onAbort } from './abort.ts';
 
 /** A counting semaphore. Waiters are served in FIFO order. */
 export class Semaphore {
-  #free: number;
-  readonly #waiting = new Set<() => void>();
+  #permits: number;
+  readonly #waiters = new Set<() => void>();
 
   constructor(count: number) {
-    this.#free = count;
+    this.#permits = count;
   }
 
   /** Runs `work` while holding a permit. */
@@ -24,25 +24,25 @@ export class Semaphore {
    */
   async acquire(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
-    if (this.#free > 0) {
-      this.#free -= 1;
+    if (this.#permits > 0) {
+      this.#permits -= 1;
       return;
     }
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    this.#waiting.add(resolve);
-    const forget = onAbort(signal === undefined ? [] : [signal], (reason) => {
+    this.#waiters.add(resolve);
+    const unsubscribe = onAbort(signal === undefined ? [] : [signal], (reason) => {
       // A waiter that already got its permit has left the set and must not be rejected.
-      if (this.#waiting.delete(resolve)) reject(reason);
+      if (this.#waiters.delete(resolve)) reject(reason);
     });
-    await promise.finally(forget);
+    await promise.finally(unsubscribe);
   }
 
   release(): void {
-    const [next] = this.#waiting;
+    const [next] = this.#waiters;
     if (next === undefined) {
-      this.#free += 1;
+      this.#permits += 1;
     } else {
-      this.#waiting.delete(next);
+      this.#waiters.delete(next);
       next();
     }
   }

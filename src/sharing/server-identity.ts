@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate, createSecureContext } from 'node:tls';
 
-const IP_NAME = 'IP Address:';
+const IP_PREFIX = 'IP Address:';
 
 /**
  * Like Node's `checkServerIdentity`, but lets OpenSSL match IP addresses: some releases of Node 22,
@@ -12,7 +12,9 @@ export function checkIdentity(name: string, certificate: PeerCertificate): Error
   if (isIP(name) === 0) return checkServerIdentity(name, certificate);
   if (new X509Certificate(certificate.raw).checkIP(name) !== undefined) return undefined;
   const names = certificate.subjectaltname?.split(', ') ?? [];
-  const ips = names.filter((one) => one.startsWith(IP_NAME)).map((ip) => ip.slice(IP_NAME.length));
+  const ips = names
+    .filter((altName) => altName.startsWith(IP_PREFIX))
+    .map((ip) => ip.slice(IP_PREFIX.length));
   return new Error(
     `Hostname/IP does not match certificate's altnames: IP: ${name} is not in the cert's list: ${ips.join(', ')}`,
   );
@@ -26,15 +28,15 @@ export function checkIdentities(
   names: readonly string[],
   certificate: PeerCertificate,
 ): Error | undefined {
-  const faults = names.map((name) => checkIdentity(name, certificate));
-  return faults.includes(undefined) ? undefined : faults.at(-1);
+  const errors = names.map((name) => checkIdentity(name, certificate));
+  return errors.includes(undefined) ? undefined : errors.at(-1);
 }
 
 /**
  * Throws unless every certificate in the PEM bundle parses. OpenSSL would silently skip a broken
  * one and then trust nothing.
  */
-export function checkAuthorities(ca: string): void {
+export function validateCaBundle(ca: string): void {
   const blocks = ca.match(
     /-----BEGIN (?:(?:TRUSTED|X509) )?CERTIFICATE-----.*?-----END [^-]*-----/gs,
   );

@@ -3,12 +3,12 @@ import { Semaphore } from './semaphore.ts';
 /** Timing and concurrency limits of a WorkQueue. */
 export interface QueueTiming {
   /** The delay after a change, so that a burst of changes causes one run. */
-  readonly settleMs: number;
+  readonly debounceMs: number;
   /**
    * The minimum time between the start of a run and the next run that a change causes for the same
    * key.
    */
-  readonly spacingMs: number;
+  readonly minIntervalMs: number;
   /** The maximum number of concurrent runs across all keys. */
   readonly concurrency: number;
 }
@@ -31,32 +31,35 @@ export class WorkQueue {
   readonly #work: (key: string) => Promise<number>;
   readonly #timing: QueueTiming;
   readonly #entries = new Map<string, WorkItem>();
-  readonly #slots: Semaphore;
+  readonly #semaphore: Semaphore;
   /** The number of items that are queued or running. */
-  #busy = 0;
+  #activeCount = 0;
   #closing = false;
   #onIdle: () => void = () => undefined;
 
   /** `work` must not reject. It resolves with the milliseconds until its key is due again. */
   constructor(
     work: (key: string) => Promise<number>,
-    { settleMs = 0, spacingMs = 0, concurrency = 1 }: Partial<QueueTiming> = {},
+    { debounceMs = 0, minIntervalMs = 0, concurrency = 1 }: Partial<QueueTiming> = {},
   ) {
     this.#work = work;
-    this.#timing = { settleMs, spacingMs, concurrency };
-    this.#slots = new Semaphore(concurrency);
+    this.#timing = { debounceMs, minIntervalMs, concurrency };
+    this.#semaphore = new Semaphore(concurrency);
   }
 
   /** Schedules the key, unless the queue already has it. */
   add(key: string): void {
-    if (!this.#entries.has(key)) this.changed(key);
+    if (!this.#entries.has(key)) this.markChanged(key);
   }
 
   /** Schedules a run for the key soon, because its object has changed. */
-  changed(key: string): void {
-    const entry = this.#entries.get(key) ?? this.#added(key);
-    const { settleMs, spacingMs } = this.#timing;
-    this.#schedule(entry, Math.max(performance.now() + settleMs, entry.startedAt + spacingMs));
+  markChanged(key: string): void {
+    const entry = this.#entries.get(key) ?? this.#createEntry(key);
+    const { debounceMs, minIntervalMs } = this.#timing;
+    this.#schedule(
+      entry,
+      Math.max(performance.now() + debounceMs, entry.startedAt + minIntervalMs),
+    );
   }
 
   /** Removes the key. A run in progress is allowed to finish. */
@@ -70,45 +73,45 @@ export class WorkQueue {
   }
 
   /** Runs all waiting items immediately. Resolves when the queue is idle or the timeout expires. */
-  async close(withinMs: number): Promise<void> {
+  async close(timeoutMs: number): Promise<void> {
     this.#closing = true;
     for (const entry of this.#entries.values()) {
       if (entry.state === 'waiting') this.#enqueue(entry);
     }
-    if (this.#busy === 0) return;
+    if (this.#activeCount === 0) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#onIdle = resolve;
-    const timer = setTimeout(resolve, withinMs);
+    const timer = setTimeout(resolve, timeoutMs);
     await promise;
     clearTimeout(timer);
   }
 
-  #added(key: string): WorkItem {
+  #createEntry(key: string): WorkItem {
     const entry: WorkItem = { key, dueAt: Infinity, startedAt: -Infinity, state: 'waiting' };
     this.#entries.set(key, entry);
     return entry;
   }
 
   /** Schedules the item for the given time, unless it is already due earlier. */
-  #schedule(entry: WorkItem, at: number): void {
-    if (entry.state === 'queued' || at >= entry.dueAt) return;
-    entry.dueAt = at;
+  #schedule(entry: WorkItem, dueAt: number): void {
+    if (entry.state === 'queued' || dueAt >= entry.dueAt) return;
+    entry.dueAt = dueAt;
     if (entry.state === 'running') return;
     if (this.#closing) return this.#enqueue(entry);
     clearTimeout(entry.timer);
-    const ms = Math.max(0, at - performance.now());
-    entry.timer = setTimeout(() => this.#enqueue(entry), ms).unref();
+    const delayMs = Math.max(0, dueAt - performance.now());
+    entry.timer = setTimeout(() => this.#enqueue(entry), delayMs).unref();
   }
 
   #enqueue(entry: WorkItem): void {
     clearTimeout(entry.timer);
     entry.state = 'queued';
-    this.#busy += 1;
-    void this.#slots
+    this.#activeCount += 1;
+    void this.#semaphore
       .run(() => this.#run(entry))
       .finally(() => {
-        this.#busy -= 1;
-        if (this.#busy === 0) this.#onIdle();
+        this.#activeCount -= 1;
+        if (this.#activeCount === 0) this.#onIdle();
       });
   }
 
@@ -120,9 +123,9 @@ export class WorkQueue {
     entry.startedAt = performance.now();
     const nextMs = await this.#work(entry.key);
     if (isForgotten()) return;
-    const at = Math.min(entry.dueAt, performance.now() + nextMs);
+    const dueAt = Math.min(entry.dueAt, performance.now() + nextMs);
     entry.state = 'waiting';
     entry.dueAt = Infinity;
-    this.#schedule(entry, at);
+    this.#schedule(entry, dueAt);
   }
 }

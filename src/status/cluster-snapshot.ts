@@ -1,32 +1,32 @@
-import { showsQuorum } from '../decision/cluster-view.ts';
-import { selectorText } from '../cluster/guards/label-selector.ts';
+import { hasQuorum } from '../decision/cluster-view.ts';
+import { formatSelector } from '../cluster/guards/label-selector.ts';
 import { hasInjectSpec, type MemberStatus } from '../cluster/guards/guard-resource.ts';
-import { byName } from '../text/by-name.ts';
+import { compareNames } from '../text/by-name.ts';
 import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
-import { type ConditionState, isFalse } from '../cluster/api/metav1.ts';
-import { NOTHING_INJECTED } from '../webhook/admission/components.ts';
+import { type ConditionState, buildFalseCondition } from '../cluster/api/metav1.ts';
+import { INJECTION_MISSING_WARNING } from '../webhook/admission/components.ts';
 import {
-  clusterStatus,
-  withTimes,
-  UNSEEN,
+  buildClusterStatus,
+  withTransitionTimes,
+  UNKNOWN_MEMBER,
   type ClusterStatus,
   type ObservedMember,
 } from './cluster-status.ts';
-import { inForce } from './in-force.ts';
+import { buildInForceCondition } from './in-force.ts';
 import type { GuardSnapshot } from './observation.ts';
-import type { Answered } from './cluster-status.ts';
-import { acceptance, type ReadEtcdGuard } from './spec-acceptance.ts';
+import type { RoundResult } from './cluster-status.ts';
+import { buildAcceptedCondition, type GuardWithContext } from './spec-acceptance.ts';
 
 /** Builds the snapshot of an EtcdGuard. Its status is computed as the reconciler computes it. */
-export function clusterSnapshot(read: ReadEtcdGuard): GuardSnapshot {
-  const { object, cluster, reading, unprotected } = read;
+export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
+  const { object, cluster, reading, unprotected } = resolved;
   return {
     object,
     cluster,
-    pods: (reading?.live ?? []).toSorted((a, b) => byName(a.name, b.name)),
+    pods: (reading?.livePods ?? []).toSorted((a, b) => compareNames(a.name, b.name)),
     unprotected,
-    accepted: acceptance(read),
-    buildStatus: (answered, now) => guardStatus(read, answered, now),
+    accepted: buildAcceptedCondition(resolved),
+    buildStatus: (roundResult, now) => buildGuardStatus(resolved, roundResult, now),
   };
 }
 
@@ -34,35 +34,42 @@ export function clusterSnapshot(read: ReadEtcdGuard): GuardSnapshot {
  * Builds the status of an EtcdGuard from etcd's answers (null if etcd was not asked) and the stored
  * status.
  */
-export function guardStatus(
-  read: ReadEtcdGuard,
-  answered: Answered | null,
+export function buildGuardStatus(
+  resolved: GuardWithContext,
+  roundResult: RoundResult | null,
   now: string,
 ): ClusterStatus {
-  const { guard, pods, fault = 'its pods are not known' } = read.cluster;
-  const selector = read.reading && selectorText(read.reading.guard.spec.selector);
-  const seen = answered === null ? { fault, pods } : { ...answered, pods, selector };
-  const quorumSeenTime = seenSince(read, answered !== null && showsQuorum(answered.view), now);
-  const isSeen = quorumSeenTime !== null;
-  const InForce = inForce(guard.policy, isSeen, seen);
-  const besides = { InForce, Injects: injectsNothing(read), isSeen };
-  const known = withLastKnown(clusterStatus(seen, acceptance(read), now, besides), read);
-  return { ...withTimes(known, read.recorded.conditions ?? []), quorumSeenTime };
+  const { guard, pods, failure = 'its pods are not known' } = resolved.cluster;
+  const selector = resolved.reading && formatSelector(resolved.reading.guard.spec.selector);
+  const cluster = roundResult === null ? { failure, pods } : { ...roundResult, pods, selector };
+  const quorumSeenTime = getQuorumSeenTime(
+    resolved,
+    roundResult !== null && hasQuorum(roundResult.view),
+    now,
+  );
+  const hasSeenQuorum = quorumSeenTime !== null;
+  const InForce = buildInForceCondition(guard.policy, hasSeenQuorum, cluster);
+  const extraConditions = { InForce, Injects: buildInjectsCondition(resolved), hasSeenQuorum };
+  const status = withLastKnown(
+    buildClusterStatus(cluster, buildAcceptedCondition(resolved), now, extraConditions),
+    resolved,
+  );
+  return { ...withTransitionTimes(status, resolved.recorded.conditions ?? []), quorumSeenTime };
 }
 
 /**
  * Returns when a quorum of the cluster was first seen, or null if none ever was. Earlier versions
  * stored no such time, only the number of voters.
  */
-function seenSince(
+function getQuorumSeenTime(
   { guard, recorded }: ResolvedGuard,
-  isSeen: boolean,
+  hasSeenQuorum: boolean,
   now: string,
 ): string | null {
   const { quorumSeenTime, voters, lastCheckTime = now } = recorded;
   if (quorumSeenTime !== undefined) return quorumSeenTime;
   if (voters !== undefined) return lastCheckTime;
-  return isSeen || guard?.seen === true ? now : null;
+  return hasSeenQuorum || guard?.hasSeenQuorum === true ? now : null;
 }
 
 /**
@@ -70,46 +77,51 @@ function seenSince(
  * The healthy count is 0 if the members were asked, and unknown otherwise. These values are for
  * display and metrics only; no decision reads them.
  */
-function withLastKnown(status: ClusterStatus, read: ReadEtcdGuard): ClusterStatus {
-  const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = read.recorded;
-  if (status.voters !== null || voters === 0 || !isSameCluster(read)) return status;
-  const former = members.filter(({ id }) => id !== undefined).map(silent);
-  const names = new Set(former.map(({ pod }) => pod));
+function withLastKnown(status: ClusterStatus, resolved: GuardWithContext): ClusterStatus {
+  const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = resolved.recorded;
+  if (status.voters !== null || voters === 0 || !isSameCluster(resolved)) return status;
+  const formerMembers = members.filter(({ id }) => id !== undefined).map(toUnknownMember);
+  const formerPods = new Set(formerMembers.map(({ pod }) => pod));
   return {
     ...status,
     voters,
     expectedVoters,
     quorum,
-    ...(wasAsked(status, read) && { healthyVoters: 0, health: `0/${voters}` }),
-    members: [...former, ...status.members.filter(({ pod }) => !names.has(pod))],
+    ...(wasAsked(status, resolved) && { healthyVoters: 0, health: `0/${voters}` }),
+    members: [...formerMembers, ...status.members.filter(({ pod }) => !formerPods.has(pod))],
   };
 }
 
 /**
  * True if etcd was asked. A guard that is unusable or selects no pod says nothing about its health.
  */
-function wasAsked({ conditions }: ClusterStatus, { reading }: ReadEtcdGuard): boolean {
-  const hasPods = reading !== null && reading.live.length > 0;
+function wasAsked({ conditions }: ClusterStatus, { reading }: GuardWithContext): boolean {
+  const hasPods = reading !== null && reading.livePods.length > 0;
   return hasPods && !conditions.some(({ reason }) => reason === 'NotAsked');
 }
 
 /** False if the selector has been changed to other pods, so that the stored voters don't apply. */
-function isSameCluster({ object, recorded, reading }: ReadEtcdGuard): boolean {
+function isSameCluster({ object, recorded, reading }: GuardWithContext): boolean {
   const { observedGeneration, members = [] } = recorded;
   if (observedGeneration === (object.metadata.generation ?? 0) || reading === null) return true;
-  return members.some(({ pod }) => reading.live.some(({ name }) => name === pod));
+  return members.some(({ pod }) => reading.livePods.some(({ name }) => name === pod));
 }
 
-function silent({ pod, name, id }: MemberStatus): ObservedMember {
-  return { ...UNSEEN, pod: pod ?? null, name: name ?? null, id: id ?? null };
+function toUnknownMember({ pod, name, id }: MemberStatus): ObservedMember {
+  return { ...UNKNOWN_MEMBER, pod: pod ?? null, name: name ?? null, id: id ?? null };
 }
 
 /**
  * Returns the Injects=False condition if `spec.inject` is set but the injection component is not
  * installed, and null otherwise.
  */
-function injectsNothing({ object, recorded, injects }: ReadEtcdGuard): ConditionState | null {
-  const isInstalled = injects ?? !recorded.conditions?.some(({ type }) => type === 'Injects');
+function buildInjectsCondition({
+  object,
+  recorded,
+  isInjectionInstalled,
+}: GuardWithContext): ConditionState | null {
+  const isInstalled =
+    isInjectionInstalled ?? !recorded.conditions?.some(({ type }) => type === 'Injects');
   if (isInstalled || !hasInjectSpec(object)) return null;
-  return isFalse('InjectionNotInstalled', NOTHING_INJECTED);
+  return buildFalseCondition('InjectionNotInstalled', INJECTION_MISSING_WARNING);
 }

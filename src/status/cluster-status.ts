@@ -1,21 +1,26 @@
-import { byName } from '../text/by-name.ts';
+import { compareNames } from '../text/by-name.ts';
 import {
-  disruptionsAllowed,
-  leads,
-  memberName,
+  countAllowedDisruptions,
+  isLeader,
+  getMemberName,
   type ClusterView,
   type MemberView,
 } from '../decision/cluster-view.ts';
 import type { Answer, PodFacts } from '../decision/situation.ts';
-import { whyNoList } from '../decision/words/wording.ts';
-import { isFalse, isTrue, isUnknown, type ConditionState } from '../cluster/api/metav1.ts';
+import { describeMissingMemberList } from '../decision/words/wording.ts';
+import {
+  buildFalseCondition,
+  buildTrueCondition,
+  buildUnknownCondition,
+  type ConditionState,
+} from '../cluster/api/metav1.ts';
 import type { EtcdGuard, MemberStatus } from '../cluster/guards/guard-resource.ts';
 import { STATUS_COLUMNS } from '../cluster/guards/guard-resource-schema.ts';
-import { dataKept } from './losing.ts';
-import { nothingSelected, type Acceptance } from './spec-acceptance.ts';
-import { weaknessesOf } from './weaknesses.ts';
+import { buildDataKeptCondition } from './losing.ts';
+import { describeNoPodSelected, type AcceptedCondition } from './spec-acceptance.ts';
+import { findWeaknesses } from './weaknesses.ts';
 
-export interface Answered {
+export interface RoundResult {
   readonly view: ClusterView;
   readonly answers: ReadonlyMap<string, Answer>;
 }
@@ -29,7 +34,7 @@ type NullWhereUnknown<T> = {
 export type ObservedMember = NullWhereUnknown<MemberStatus>;
 
 /** The condition types in stored order. Clients may rely on the positions of the first three. */
-const CONDITIONS = [
+const CONDITION_TYPES = [
   'Reachable',
   'Healthy',
   'Accepted',
@@ -41,12 +46,12 @@ const CONDITIONS = [
 
 /** metav1.Condition. */
 interface ObservedCondition extends ConditionState {
-  readonly type: (typeof CONDITIONS)[number];
+  readonly type: (typeof CONDITION_TYPES)[number];
   readonly lastTransitionTime: string;
 }
 
 /** The status fields that every observation has a value for. */
-interface AlwaysKnown {
+interface RequiredStatusFields {
   readonly disruptionsAllowed: number;
   readonly members: readonly ObservedMember[];
   readonly conditions: readonly ObservedCondition[];
@@ -54,114 +59,136 @@ interface AlwaysKnown {
 }
 
 /** The `status` of an EtcdGuard, as far as one observation of the cluster determines it. */
-export type ClusterStatus = AlwaysKnown &
-  NullWhereUnknown<Omit<EtcdGuard['status'], 'observedGeneration' | keyof AlwaysKnown>>;
+export type ClusterStatus = RequiredStatusFields &
+  NullWhereUnknown<Omit<EtcdGuard['status'], 'observedGeneration' | keyof RequiredStatusFields>>;
 
 /** A freshly computed status or a stored one. */
-export type ShownStatus = Partial<ClusterStatus> | EtcdGuard['status'];
+export type DisplayedStatus = Partial<ClusterStatus> | EtcdGuard['status'];
 
 /**
  * Returns the title and value of each status column, with `?` for an unknown value. `leaderless`
  * means that members answer but report no leader.
  */
-export function figuresOf(
-  status: ShownStatus,
+export function formatStatusColumns(
+  status: DisplayedStatus,
   leaderless: boolean,
 ): readonly (readonly [title: string, figure: string])[] {
   const { leader } = status;
-  const shown = {
+  const values = {
     ...status,
     leader: leader ?? (leaderless ? 'none' : null),
-    health: healthOf(status),
+    health: formatHealthyVoters(status),
   };
-  return STATUS_COLUMNS.map(({ title, field }) => [title, `${shown[field] ?? '?'}`]);
+  return STATUS_COLUMNS.map(({ title, field }) => [title, `${values[field] ?? '?'}`]);
 }
 
 /** Formats healthy and total voters as `3/3`, with `?` for what is unknown. */
-export function healthOf({ voters, healthyVoters }: ShownStatus): string {
+export function formatHealthyVoters({ voters, healthyVoters }: DisplayedStatus): string {
   if (voters === null || voters === undefined) return '?';
   return `${healthyVoters ?? '?'}/${voters}`;
 }
 
 /** The answers of a cluster, and the pods that were asked. */
-interface HeardCluster extends Answered {
-  readonly pods: readonly Pick<PodFacts, 'name' | 'losing'>[];
+interface ObservedCluster extends RoundResult {
+  readonly pods: readonly Pick<PodFacts, 'name' | 'dataLossReason'>[];
   /** The guard's selector in `kubectl get -l` syntax, if it has one. */
   readonly selector?: string | null;
 }
 
 /** Conditions that apply only to some guards, and are null for the others. */
-interface Besides {
+interface ExtraConditions {
   readonly InForce: ConditionState | null;
   readonly Injects: ConditionState | null;
   /** True if a quorum of the cluster has ever been seen. */
-  readonly isSeen: boolean;
+  readonly hasSeenQuorum: boolean;
 }
 
 /** A cluster that could not be asked, and the reason. */
-interface UnaskedCluster {
-  readonly fault: string;
-  readonly pods?: HeardCluster['pods'];
+interface UnobservedCluster {
+  readonly failure: string;
+  readonly pods?: ObservedCluster['pods'];
 }
 
 /**
  * Builds the status from etcd's answers, or from the reason why it was not asked. `now` is RFC
  * 3339.
  */
-export function clusterStatus(
-  seen: HeardCluster | UnaskedCluster,
-  acceptance: Acceptance,
+export function buildClusterStatus(
+  cluster: ObservedCluster | UnobservedCluster,
+  acceptance: AcceptedCondition,
   now: string,
-  { isSeen, ...besides }: Besides = { InForce: null, Injects: null, isSeen: true },
+  { hasSeenQuorum, ...extraConditions }: ExtraConditions = {
+    InForce: null,
+    Injects: null,
+    hasSeenQuorum: true,
+  },
 ): ClusterStatus {
-  const conditions = conditionsOf(seen, { Accepted: acceptance, ...besides }, now);
-  const reason = gravest(conditions, isSeen);
+  const conditions = buildConditions(cluster, { Accepted: acceptance, ...extraConditions }, now);
+  const reason = findMostSevereReason(conditions, hasSeenQuorum);
   const common = { conditions, reason, lastCheckTime: now, quorumSeenTime: null };
-  if ('fault' in seen) {
-    return { leader: null, ...NOT_COUNTED, disruptionsAllowed: 0, members: [], ...common };
+  if ('failure' in cluster) {
+    return { leader: null, ...UNKNOWN_COUNTS, disruptionsAllowed: 0, members: [], ...common };
   }
-  const { view } = seen;
-  const leader = view.members.find(({ id }) => leads(view, id));
+  const { view } = cluster;
+  const leader = view.members.find(({ id }) => isLeader(view, id));
   return {
-    leader: leader === undefined ? null : memberName(leader),
-    ...(view.list === 'agreed' ? counts(view) : NOT_COUNTED),
-    disruptionsAllowed: acceptance.refusesAll === true ? 0 : disruptionsAllowed(view),
+    leader: leader === undefined ? null : getMemberName(leader),
+    ...(view.list === 'agreed' ? getCounts(view) : UNKNOWN_COUNTS),
+    disruptionsAllowed: acceptance.deniesAll === true ? 0 : countAllowedDisruptions(view),
     members: [
-      ...view.members.map((member) => memberStatus(member, member === leader)),
-      ...noMembers(seen),
-    ].sort(byPodName),
+      ...view.members.map((member) => toMemberStatus(member, member === leader)),
+      ...listPodsWithoutMember(cluster),
+    ].sort(compareByPodName),
     ...common,
   };
 }
 
-function conditionsOf(
-  seen: HeardCluster | UnaskedCluster,
-  { Accepted, ...besides }: Omit<Besides, 'isSeen'> & { readonly Accepted: Acceptance },
+function buildConditions(
+  cluster: ObservedCluster | UnobservedCluster,
+  {
+    Accepted,
+    ...extraConditions
+  }: Omit<ExtraConditions, 'hasSeenQuorum'> & { readonly Accepted: AcceptedCondition },
   now: string,
 ): readonly ObservedCondition[] {
   const { status, reason, message } = Accepted;
-  const found: Readonly<Record<ObservedCondition['type'], ConditionState | null>> = {
-    DataKept: dataKept(seen.pods ?? []),
-    ...besides,
+  const statesByType: Readonly<Record<ObservedCondition['type'], ConditionState | null>> = {
+    DataKept: buildDataKeptCondition(cluster.pods ?? []),
+    ...extraConditions,
     Accepted: { status, reason, message },
-    ...('fault' in seen
-      ? { Reachable: isFalse('NotAsked', seen.fault), Healthy: NOT_KNOWN, Resilient: NOT_KNOWN }
-      : { Reachable: reachable(seen), Healthy: healthy(seen.view), Resilient: resilient(seen) }),
+    ...('failure' in cluster
+      ? {
+          Reachable: buildFalseCondition('NotAsked', cluster.failure),
+          Healthy: UNKNOWN_CONDITION,
+          Resilient: UNKNOWN_CONDITION,
+        }
+      : {
+          Reachable: buildReachableCondition(cluster),
+          Healthy: buildHealthyCondition(cluster.view),
+          Resilient: buildResilientCondition(cluster),
+        }),
   };
-  return CONDITIONS.flatMap((type) => {
-    const state = found[type];
+  return CONDITION_TYPES.flatMap((type) => {
+    const state = statesByType[type];
     return state === null ? [] : [{ type, ...state, lastTransitionTime: now }];
   });
 }
 
 /** The fields of a condition that tell since when it has had its status. */
-export type Since = Readonly<Record<'type' | 'status' | 'lastTransitionTime', string>>;
+export type ConditionTransition = Readonly<
+  Record<'type' | 'status' | 'lastTransitionTime', string>
+>;
 
 /** Carries over `lastTransitionTime` for each condition whose status has not changed. */
-export function withTimes(status: ClusterStatus, before: readonly Since[]): ClusterStatus {
-  const timed = status.conditions.map((condition) => {
-    const times = before
-      .filter((one) => one.type === condition.type && one.status === condition.status)
+export function withTransitionTimes(
+  status: ClusterStatus,
+  previousConditions: readonly ConditionTransition[],
+): ClusterStatus {
+  const conditions = status.conditions.map((condition) => {
+    const times = previousConditions
+      .filter(
+        (candidate) => candidate.type === condition.type && candidate.status === condition.status,
+      )
       .map(({ lastTransitionTime }) => lastTransitionTime);
     // Compare parsed times, because only some have fractional seconds.
     const [lastTransitionTime = ''] = [...times, condition.lastTransitionTime].sort(
@@ -169,14 +196,14 @@ export function withTimes(status: ClusterStatus, before: readonly Since[]): Clus
     );
     return { ...condition, lastTransitionTime };
   });
-  return { ...status, conditions: timed };
+  return { ...status, conditions: conditions };
 }
 
 /**
  * Condition types, most severe first. Imminent data loss is the worst. A guard that is not accepted
  * or not in force may protect nothing, and the health of an unreachable cluster is unknown.
  */
-const GRAVEST_FIRST: readonly ObservedCondition['type'][] = [
+const SEVERITY_ORDER: readonly ObservedCondition['type'][] = [
   'DataKept',
   'Accepted',
   'InForce',
@@ -186,18 +213,24 @@ const GRAVEST_FIRST: readonly ObservedCondition['type'][] = [
   'Injects',
 ];
 /** The order for a guard that has never seen a quorum, which may exist only for injection. */
-const GRAVEST_OF_UNSEEN = GRAVEST_FIRST.toSpliced(3, 0, 'Injects');
+const SEVERITY_ORDER_BEFORE_QUORUM = SEVERITY_ORDER.toSpliced(3, 0, 'Injects');
 
-function gravest(all: readonly ObservedCondition[], isSeen: boolean): string | null {
-  const wrong = all.filter(({ status }) => status !== 'True');
-  const order = isSeen ? GRAVEST_FIRST : GRAVEST_OF_UNSEEN;
-  const [first] = order.flatMap((type) => wrong.filter((one) => one.type === type));
+function findMostSevereReason(
+  conditions: readonly ObservedCondition[],
+  hasSeenQuorum: boolean,
+): string | null {
+  const failing = conditions.filter(({ status }) => status !== 'True');
+  const order = hasSeenQuorum ? SEVERITY_ORDER : SEVERITY_ORDER_BEFORE_QUORUM;
+  const [first] = order.flatMap((type) => failing.filter((candidate) => candidate.type === type));
   return first?.reason ?? null;
 }
 
-const NOT_KNOWN = isUnknown('NotReachable', 'not known while Reachable is not True');
+const UNKNOWN_CONDITION = buildUnknownCondition(
+  'NotReachable',
+  'not known while Reachable is not True',
+);
 
-const NOT_COUNTED = {
+const UNKNOWN_COUNTS = {
   voters: null,
   expectedVoters: null,
   healthyVoters: null,
@@ -205,27 +238,27 @@ const NOT_COUNTED = {
   quorum: null,
 };
 
-function counts({ voters, expectedVoters, healthyVoters, quorum }: ClusterView) {
+function getCounts({ voters, expectedVoters, healthyVoters, quorum }: ClusterView) {
   const health = `${healthyVoters}/${voters}`;
   const expected = expectedVoters > voters ? expectedVoters : null;
   return { voters, expectedVoters: expected, healthyVoters, health, quorum };
 }
 
-function memberStatus(member: MemberView, isLeader: boolean): ObservedMember {
-  const follows = member.learner ? 'Learner' : 'Follower';
+function toMemberStatus(member: MemberView, isLeading: boolean): ObservedMember {
+  const nonLeaderRole = member.learner ? 'Learner' : 'Follower';
   return {
     pod: member.pods[0] ?? null,
     // A member that never started has no name, and some API servers reject an empty string here.
     name: member.name || null,
     id: member.id,
-    role: isLeader ? 'Leader' : follows,
+    role: isLeading ? 'Leader' : nonLeaderRole,
     health: member.health,
     lag: member.lag === null ? null : Number(member.lag),
   };
 }
 
 /** A `status.members` entry in which everything is unknown. */
-export const UNSEEN: ObservedMember = {
+export const UNKNOWN_MEMBER: ObservedMember = {
   pod: null,
   name: null,
   id: null,
@@ -234,43 +267,57 @@ export const UNSEEN: ObservedMember = {
   lag: null,
 };
 
-function noMembers({ view: { members }, pods }: HeardCluster): readonly ObservedMember[] {
-  const known = new Set(members.flatMap((member) => member.pods));
-  return pods.filter(({ name }) => !known.has(name)).map(({ name }) => ({ ...UNSEEN, pod: name }));
+function listPodsWithoutMember({
+  view: { members },
+  pods,
+}: ObservedCluster): readonly ObservedMember[] {
+  const memberPods = new Set(members.flatMap((member) => member.pods));
+  return pods
+    .filter(({ name }) => !memberPods.has(name))
+    .map(({ name }) => ({ ...UNKNOWN_MEMBER, pod: name }));
 }
 
-function byPodName(a: ObservedMember, b: ObservedMember): number {
-  const nameOf = ({ pod, name }: ObservedMember): string => pod ?? name ?? '';
-  return byName(nameOf(a), nameOf(b));
+function compareByPodName(a: ObservedMember, b: ObservedMember): number {
+  const getName = ({ pod, name }: ObservedMember): string => pod ?? name ?? '';
+  return compareNames(getName(a), getName(b));
 }
 
-function resilient({ view, pods }: HeardCluster): ConditionState {
-  if (view.list !== 'agreed') return NOT_KNOWN;
-  const weak = weaknessesOf(
+function buildResilientCondition({ view, pods }: ObservedCluster): ConditionState {
+  if (view.list !== 'agreed') return UNKNOWN_CONDITION;
+  const weaknesses = findWeaknesses(
     view,
     pods.map(({ name }) => name),
   );
-  const [gravestOne] = weak;
-  if (gravestOne === undefined) {
-    return isTrue('LossTolerated', 'there are enough voters to lose one, and no learner is behind');
+  const [mostSevere] = weaknesses;
+  if (mostSevere === undefined) {
+    return buildTrueCondition(
+      'LossTolerated',
+      'there are enough voters to lose one, and no learner is behind',
+    );
   }
-  return isFalse(gravestOne.reason, weak.map(({ sentence }) => sentence).join('; '));
+  return buildFalseCondition(
+    mostSevere.reason,
+    weaknesses.map(({ sentence }) => sentence).join('; '),
+  );
 }
 
-function reachable(asked: HeardCluster): ConditionState {
-  const { list } = asked.view;
-  const noList = whyNoList(list);
-  if (noList === null) {
-    return isTrue('QuorumAnswers', 'a quorum of voters agrees on the member list');
+function buildReachableCondition(cluster: ObservedCluster): ConditionState {
+  const { list } = cluster.view;
+  const noListMessage = describeMissingMemberList(list);
+  if (noListMessage === null) {
+    return buildTrueCondition('QuorumAnswers', 'a quorum of voters agrees on the member list');
   }
-  if (list === 'several') return isFalse('SeveralMemberLists', noList);
-  if (asked.pods.length === 0) {
-    return isFalse('NoPodSelected', nothingSelected(asked.selector ?? null));
+  if (list === 'several') return buildFalseCondition('SeveralMemberLists', noListMessage);
+  if (cluster.pods.length === 0) {
+    return buildFalseCondition('NoPodSelected', describeNoPodSelected(cluster.selector ?? null));
   }
-  return isFalse('NoAgreedMemberList', [noList, ...silences(asked)].join('; '));
+  return buildFalseCondition(
+    'NoAgreedMemberList',
+    [noListMessage, ...describeFailedAnswers(cluster)].join('; '),
+  );
 }
 
-function silences({ pods, answers }: HeardCluster): readonly string[] {
+function describeFailedAnswers({ pods, answers }: ObservedCluster): readonly string[] {
   return pods.flatMap(({ name }) => {
     const answer = answers.get(name);
     return answer === undefined || answer.kind === 'status' ? [] : `${name}: ${answer.cause}`;
@@ -278,7 +325,7 @@ function silences({ pods, answers }: HeardCluster): readonly string[] {
 }
 
 /** The reason and message of the Healthy condition for each state of the leader. */
-const WRONG = {
+const LEADER_PROBLEMS = {
   confirmed: null,
   leaderless: { reason: 'NoLeader', message: 'voters answer, but none reports a leader' },
   unclear: { reason: 'LeaderUnclear', message: 'no quorum of voters agrees on a leader' },
@@ -290,25 +337,32 @@ const UNNAMED_CORRUPT_ALARM = {
     "etcd has a CORRUPT alarm that names no member: writes are refused, no voter's data may be deleted, and leadership is not handed off",
 };
 
-function healthy(view: ClusterView): ConditionState {
-  if (view.list !== 'agreed') return NOT_KNOWN;
-  const wrong = WRONG[view.leader.kind] ?? (view.corruptUnnamed ? UNNAMED_CORRUPT_ALARM : null);
-  const sick = view.members.filter(({ learner, health }) => !learner && health !== 'Healthy');
-  const full = outOfSpace(view);
-  if (wrong === null && sick.length === 0) {
-    const well = 'a leader is confirmed and all voters are healthy';
-    return isTrue('AllVotersHealthy', [well, ...full].join('; '));
+function buildHealthyCondition(view: ClusterView): ConditionState {
+  if (view.list !== 'agreed') return UNKNOWN_CONDITION;
+  const leaderProblem =
+    LEADER_PROBLEMS[view.leader.kind] ?? (view.corruptUnnamed ? UNNAMED_CORRUPT_ALARM : null);
+  const unhealthyVoters = view.members.filter(
+    ({ learner, health }) => !learner && health !== 'Healthy',
+  );
+  const noSpaceMessages = describeNoSpaceAlarms(view);
+  if (leaderProblem === null && unhealthyVoters.length === 0) {
+    const healthyMessage = 'a leader is confirmed and all voters are healthy';
+    return buildTrueCondition('AllVotersHealthy', [healthyMessage, ...noSpaceMessages].join('; '));
   }
-  const faults = sick.map((member) => `${memberName(member)}: ${member.why}`);
-  const message = [...(wrong === null ? [] : [wrong.message]), ...faults, ...full].join('; ');
-  return isFalse(wrong?.reason ?? 'NotAllVotersHealthy', message);
+  const voterMessages = unhealthyVoters.map((member) => `${getMemberName(member)}: ${member.why}`);
+  const message = [
+    ...(leaderProblem === null ? [] : [leaderProblem.message]),
+    ...voterMessages,
+    ...noSpaceMessages,
+  ].join('; ');
+  return buildFalseCondition(leaderProblem?.reason ?? 'NotAllVotersHealthy', message);
 }
 
 /** Describes NOSPACE alarms. They block writes but not the quorum, so they don't affect health. */
-function outOfSpace({ members, noSpace }: ClusterView): readonly string[] {
+function describeNoSpaceAlarms({ members, noSpace }: ClusterView): readonly string[] {
   return noSpace.map((id) => {
     const member = members.find((candidate) => candidate.id === id);
-    const name = member === undefined ? `member ${id}, which was removed,` : memberName(member);
+    const name = member === undefined ? `member ${id}, which was removed,` : getMemberName(member);
     return `${name} has a NOSPACE alarm, so that writes are refused`;
   });
 }

@@ -3,33 +3,35 @@ import type { PodSnapshot } from '../pods/pod.ts';
 import type { Reservation } from '../decision/situation.ts';
 
 /** True for static and DaemonSet pods, which a drain leaves on the node. */
-export function outlastsDrain({ mirror, owner }: PodSnapshot): boolean {
+export function isSkippedByDrain({ mirror, owner }: PodSnapshot): boolean {
   return mirror || owner?.kind === 'DaemonSet';
 }
 
 /** Wraps a guard source so that it behaves as if these pods' deletion had just been allowed. */
-export function assumingGone(
+export function withAssumedDeletions(
   source: GuardSource,
-  gone: readonly Pick<PodSnapshot, 'namespace' | 'name'>[],
+  deletedPods: readonly Pick<PodSnapshot, 'namespace' | 'name'>[],
 ): GuardSource {
   return {
-    async read(...asked) {
-      const found = await source.read(...asked);
-      const { namespace, name } = found.target;
-      const others = gone.filter((pod) => pod.namespace === namespace && pod.name !== name);
-      const assumed = others.map((pod): Reservation => ({
+    async read(...args) {
+      const result = await source.read(...args);
+      const { namespace, name } = result.target;
+      const otherPods = deletedPods.filter(
+        (pod) => pod.namespace === namespace && pod.name !== name,
+      );
+      const assumedReservations = otherPods.map((pod): Reservation => ({
         pod: pod.name,
         own: false,
         ageMs: 0,
         reason: 'Spared',
         handOffTo: null,
-        supposed: true,
+        hypothetical: true,
       }));
-      const clusters = found.clusters.map((cluster) => ({
+      const clusters = result.clusters.map((cluster) => ({
         ...cluster,
-        reservations: [...cluster.reservations, ...assumed],
+        reservations: [...cluster.reservations, ...assumedReservations],
       }));
-      return { ...found, clusters };
+      return { ...result, clusters };
     },
   };
 }
@@ -39,21 +41,21 @@ export function assumingGone(
  * once the members of the previous one are healthy again. Nodes that host a leader come last, so
  * that leadership moves to a node that is already drained.
  */
-export async function drainRounds<Node extends { readonly leads: boolean }>(
+export async function planDrainRounds<Node extends { readonly leads: boolean }>(
   nodes: readonly Node[],
-  fits: (node: Node, besides: readonly Node[]) => Promise<boolean>,
+  canDrainTogether: (node: Node, otherNodes: readonly Node[]) => Promise<boolean>,
 ): Promise<readonly (readonly Node[])[]> {
   const rounds: Node[][] = [];
   for (const node of nodes.toSorted((a, b) => Number(a.leads) - Number(b.leads))) {
-    const open = node.leads ? rounds.slice(-1) : rounds;
-    let place: Node[] | undefined;
-    for (const round of open) {
-      if (!(await fits(node, round))) continue;
-      place = round;
+    const candidateRounds = node.leads ? rounds.slice(-1) : rounds;
+    let chosenRound: Node[] | undefined;
+    for (const round of candidateRounds) {
+      if (!(await canDrainTogether(node, round))) continue;
+      chosenRound = round;
       break;
     }
-    if (place === undefined) rounds.push([node]);
-    else place.push(node);
+    if (chosenRound === undefined) rounds.push([node]);
+    else chosenRound.push(node);
   }
   return rounds;
 }

@@ -1,15 +1,15 @@
-import { deadlineFor } from '../webhook/admission/deadline.ts';
+import { createDeadline } from '../webhook/admission/deadline.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
-import { reviewRequest } from '../webhook/admission/review.ts';
-import { decodePod, type PodSnapshot } from '../pods/pod.ts';
+import { reviewPodRequest } from '../webhook/admission/review.ts';
+import { parsePodSnapshot, type PodSnapshot } from '../pods/pod.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard, Reason, Operation } from '../decision/situation.ts';
 import type { DryRunAnswer } from '../cluster/api/dry-run.ts';
-import type { Unprotected } from '../cluster/guards/protection.ts';
-import { sentence } from '../text/sentence.ts';
+import type { ProtectionGap } from '../cluster/guards/protection.ts';
+import { toSentence } from '../text/sentence.ts';
 
 /** The result of a dry run, evaluated locally or through the API server. */
-export interface DryRun {
+export interface DryRunResult {
   readonly decision: 'allow' | 'deny';
   /** Null if the API server allowed or denied the request without a reason from etcd-guard. */
   readonly reason: Reason | null;
@@ -25,23 +25,23 @@ export interface DryRun {
   readonly successor?: string;
 }
 
-const NOT_ASKED =
+const WEBHOOK_NOT_CALLED_HINT =
   'its webhook is not registered, does not run and is registered to fail open, or is older than this program.';
 
 /**
- * Converts the API server's answer to a dry run into a result. `mustBeJudged` means that a guard
+ * Converts the API server's answer to a dry run into a result. `mustBeReviewed` means that a guard
  * selects the pod or might, so an allow without a reason from etcd-guard is reported as
  * Unverifiable.
  */
-export function answered(
+export function toDryRunResult(
   answer: Exclude<DryRunAnswer, { kind: 'gone' }>,
   pod: string,
-  { guard, mustBeJudged }: { readonly guard: Guard | null; readonly mustBeJudged: boolean },
-): DryRun {
+  { guard, mustBeReviewed }: { readonly guard: Guard | null; readonly mustBeReviewed: boolean },
+): DryRunResult {
   const warnings = answer.kind === 'unanswered' ? [] : answer.warnings;
   const common = { guard, view: null, via: 'webhook', warnings } as const;
   if (answer.kind === 'unanswered') {
-    const message = withAdvice(answer.message);
+    const message = appendAdvice(answer.message);
     return { ...common, decision: 'deny', reason: 'Unverifiable', message };
   }
   const { reason } = answer;
@@ -49,38 +49,39 @@ export function answered(
     return { ...common, decision: 'deny', reason, message: answer.message };
   }
   const message = `The API server and its webhooks would let ${pod} go.`;
-  if (reason !== null || !mustBeJudged) return { ...common, decision: 'allow', reason, message };
-  const nobody = `${message} But no etcd-guard has judged it: ${NOT_ASKED}`;
-  return { ...common, decision: 'allow', reason: 'Unverifiable', message: nobody };
+  if (reason !== null || !mustBeReviewed) return { ...common, decision: 'allow', reason, message };
+  const unreviewedMessage = `${message} But no etcd-guard has judged it: ${WEBHOOK_NOT_CALLED_HINT}`;
+  return { ...common, decision: 'allow', reason: 'Unverifiable', message: unreviewedMessage };
 }
 
-const SERVICE = /https:\/\/(?<name>[-a-z0-9]+)\.(?<namespace>[-a-z0-9]+)\.svc\b/;
+const SERVICE_URL_PATTERN = /https:\/\/(?<name>[-a-z0-9]+)\.(?<namespace>[-a-z0-9]+)\.svc\b/;
 
 /** Appends troubleshooting advice to the API server's message about a failed webhook call. */
-function withAdvice(message: string): string {
-  const { name = 'etcd-guard', namespace = 'etcd-guard' } = SERVICE.exec(message)?.groups ?? {};
-  const said = message.replace(/\.?$/, '.');
+function appendAdvice(message: string): string {
+  const { name = 'etcd-guard', namespace = 'etcd-guard' } =
+    SERVICE_URL_PATTERN.exec(message)?.groups ?? {};
+  const terminatedMessage = message.replace(/\.?$/, '.');
   if (/x509|certificate/.test(message)) {
-    return `${said} Its certificate is not trusted: docs/operating.md, "Trouble with certificates", tells what to do.`;
+    return `${terminatedMessage} Its certificate is not trusted: docs/operating.md, "Trouble with certificates", tells what to do.`;
   }
-  const look = [
+  const commands = [
     `kubectl -n ${namespace} get pods`,
     `kubectl -n ${namespace} describe service ${name}`,
     `kubectl -n ${namespace} logs deploy/${name} --tail=50`,
   ];
-  return `${said} What to look at: ${look.join('; ')}.`;
+  return `${terminatedMessage} What to look at: ${commands.join('; ')}.`;
 }
 
 /**
  * True if the result can be relied on. If no member answered, they may just be unreachable from
  * here.
  */
-export function isConclusive({ reason, view }: DryRun): boolean {
-  return reason !== 'Unverifiable' && !(view !== null && heardNobody(view));
+export function isConclusive({ reason, view }: DryRunResult): boolean {
+  return reason !== 'Unverifiable' && !(view !== null && hasNoAnswers(view));
 }
 
 /** True if no voter answered. */
-export function heardNobody(view: ClusterView): boolean {
+export function hasNoAnswers(view: ClusterView): boolean {
   return view.term === null;
 }
 
@@ -89,51 +90,51 @@ export function heardNobody(view: ClusterView): boolean {
  * result that came from the webhook is returned unchanged, because it proves that the webhook is
  * called.
  */
-export function unlessUnprotected(
-  finding: DryRun,
+export function overrideIfUnprotected(
+  result: DryRunResult,
   pod: string,
-  unprotected: Unprotected | null,
-): DryRun {
-  const { guard, via, reason, decision, message } = finding;
-  if (unprotected === null || guard === null || !isOf(pod, unprotected)) return finding;
-  if (via === 'webhook' && reason !== null && reason !== 'Unverifiable') return finding;
-  const because = sentence(unprotected.message);
+  unprotected: ProtectionGap | null,
+): DryRunResult {
+  const { guard, via, reason, decision, message } = result;
+  if (unprotected === null || guard === null || !isAffected(pod, unprotected)) return result;
+  if (via === 'webhook' && reason !== null && reason !== 'Unverifiable') return result;
+  const explanation = toSentence(unprotected.message);
   // Something else denies the request, or the pod is already terminating: the guard has no effect.
   if (reason === null || reason === 'AlreadyGoing') {
-    return { ...finding, warnings: [...finding.warnings, because] };
+    return { ...result, warnings: [...result.warnings, explanation] };
   }
-  const asked =
+  const hypotheticalVerdict =
     reason === 'Unverifiable'
       ? []
       : [`The guard, if it were asked, would ${decision} it (${reason}): ${message}`];
-  const nobody = `${pod} is not protected, so it would be deleted. ${because}`;
+  const unprotectedMessage = `${pod} is not protected, so it would be deleted. ${explanation}`;
   return {
-    ...finding,
+    ...result,
     decision: 'allow',
     reason: 'Unverifiable',
-    message: [nobody, ...asked].join(' '),
+    message: [unprotectedMessage, ...hypotheticalVerdict].join(' '),
   };
 }
 
-function isOf(pod: string, { pods }: Unprotected): boolean {
+function isAffected(pod: string, { pods }: ProtectionGap): boolean {
   return pods === undefined || pods.includes(pod);
 }
 
 /** The API server's default timeout for a webhook call. */
-export const REVIEW_MS = 10_000;
+export const DEFAULT_REVIEW_TIMEOUT_MS = 10_000;
 
 /** Where a dry run reads guards from, and the timeout of the review that it simulates. */
-export interface Judges {
+export interface DryRunOptions {
   readonly source: GuardSource;
   readonly timeoutMs?: number | undefined;
 }
 
 /** Runs the webhook's review of a delete or eviction locally, as a dry run without a user. */
-export async function judgePod(
+export async function reviewLocally(
   pod: PodSnapshot,
   operation: Operation,
-  { source: guards, timeoutMs = REVIEW_MS }: Judges,
-): Promise<DryRun & { readonly reason: Reason }> {
+  { source: guards, timeoutMs = DEFAULT_REVIEW_TIMEOUT_MS }: DryRunOptions,
+): Promise<DryRunResult & { readonly reason: Reason }> {
   const { namespace, name } = pod;
   const request = {
     uid: '',
@@ -146,18 +147,18 @@ export async function judgePod(
     preconditionUid: null,
     gracePeriodSeconds: null,
   };
-  const deadline = deadlineFor(timeoutMs, performance.now(), () => performance.now());
+  const deadline = createDeadline(timeoutMs, performance.now(), () => performance.now());
   const context = { guards, nowMs: () => Date.now() };
-  const { verdict, guard, view } = await reviewRequest(request, context, deadline);
+  const { verdict, guard, view } = await reviewPodRequest(request, context, deadline);
   const { kind: decision, reason, message, warnings } = verdict;
   const successor = verdict.kind === 'allow' && verdict.successor;
-  const found = { decision, reason, message, warnings, guard, view, via: 'direct' } as const;
-  return { ...found, ...(successor && { successor }) };
+  const result = { decision, reason, message, warnings, guard, view, via: 'direct' } as const;
+  return { ...result, ...(successor && { successor }) };
 }
 
 /** Builds a pod snapshot from a name alone. All other fields are empty. */
-export function namedPod(namespace: string, name: string): PodSnapshot {
-  const pod = decodePod({ metadata: { name } }, namespace);
+export function buildPodFromName(namespace: string, name: string): PodSnapshot {
+  const pod = parsePodSnapshot({ metadata: { name } }, namespace);
   if (pod === null) throw new Error('a pod has a name and a namespace');
   return pod;
 }

@@ -3,26 +3,26 @@ import type { ApiError, KubernetesApi } from '../cluster/api/api.ts';
 import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 
 /** Lets an add-on act on the result of each reconcile. Runs only on the Lease holder. */
-export interface LookFollower {
+export interface ReconcileHook {
   /**
    * Called after each reconcile. Returns true if work is pending and another should follow soon.
    */
-  follow(
-    guard: string,
-    read: ResolvedGuard,
+  onReconciled(
+    key: string,
+    resolved: ResolvedGuard,
     answers: ReadonlyMap<string, Answer>,
   ): Promise<boolean>;
   /** Called when the guard has been deleted. */
-  forget(guard: string): void;
+  forget(key: string): void;
   /** Called when this replica stops holding the Lease. */
   clear(): void;
 }
 
 /** What the Lease holder needs to write to the API server. */
-export interface FollowerContext {
+export interface WriteContext {
   readonly api: KubernetesApi;
   /** Checked immediately before each write. */
   readonly mayWrite: () => boolean;
   /** Reports a failure. `subject` names what could not be written. */
-  readonly onFailed: (about: string, error: ApiError) => void;
+  readonly onFailed: (subject: string, error: ApiError) => void;
 }

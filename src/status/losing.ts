@@ -1,19 +1,19 @@
 import type { PodFacts } from '../decision/situation.ts';
-import { guardCommand } from '../decision/words/guard-command.ts';
-import { names } from '../decision/words/wording.ts';
-import { isFalse, type ConditionState } from '../cluster/api/metav1.ts';
+import { formatGuardCommand } from '../decision/words/guard-command.ts';
+import { formatNames } from '../decision/words/wording.ts';
+import { buildFalseCondition, type ConditionState } from '../cluster/api/metav1.ts';
 
 /**
  * Returns the DataKept=False condition if any member would lose its data with its pod, and null
  * otherwise.
  */
-export function dataKept(
-  pods: readonly Pick<PodFacts, 'name' | 'losing'>[],
+export function buildDataKeptCondition(
+  pods: readonly Pick<PodFacts, 'name' | 'dataLossReason'>[],
 ): ConditionState | null {
-  const found = pods.flatMap(({ name, losing }) =>
-    losing === undefined ? [] : `${name} (${losing})`,
+  const affectedPods = pods.flatMap(({ name, dataLossReason }) =>
+    dataLossReason === undefined ? [] : `${name} (${dataLossReason})`,
   );
-  if (found.length === 0) return null;
-  const message = `data is lost with the next end of these pods: ${names(found)}. Save a snapshot, then replace them one by one: ${guardCommand('explain ClaimTerminating')}`;
-  return isFalse('ClaimTerminating', message);
+  if (affectedPods.length === 0) return null;
+  const message = `data is lost with the next end of these pods: ${formatNames(affectedPods)}. Save a snapshot, then replace them one by one: ${formatGuardCommand('explain ClaimTerminating')}`;
+  return buildFalseCondition('ClaimTerminating', message);
 }

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../text/json.ts';
 import type { KubernetesObject } from '../cluster/api/api.ts';
-import { activeReservations, type LedgerReading } from '../cluster/guards/resource-ledger.ts';
+import { getActiveEntries, type LedgerReading } from '../cluster/guards/resource-ledger.ts';
 import {
   getRawLedger,
   getRawStatus,
-  isShown,
-  shownIn,
+  isKnownStatusField,
+  parseGuardStatus,
   type Condition,
   type GuardStatus,
   type MemberStatus,
@@ -14,8 +14,8 @@ import {
 import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
 import type { VolumeRecords } from '../cluster/guards/volume-records.ts';
 import type { ClusterStatus } from './cluster-status.ts';
-import { oneLine, shortLine } from '../text/plain.ts';
-import { isOld } from './intervals.ts';
+import { toSingleLine, truncateLine } from '../text/plain.ts';
+import { needsRenewal } from './intervals.ts';
 
 interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
   /** The guard and pods that show which reservations have ended. If null, all are kept. */
@@ -24,7 +24,7 @@ interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
   /** Written along with the status. They never cause a write, since the raft index changes all the time. */
   readonly volumes: VolumeRecords;
   /** If true, a change in condition messages alone does not cause a write. */
-  readonly holdWords: boolean;
+  readonly ignoreMessages: boolean;
   /** The maximum age of `lastCheckTime` while nothing else changes. */
   readonly renewAfterMs: number;
 }
@@ -32,100 +32,107 @@ interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
 interface StatusWrite {
   readonly object: KubernetesObject;
   /** True if more than `lastCheckTime` has changed. */
-  readonly news: boolean;
+  readonly hasChanges: boolean;
 }
 
 /** A stored lag is updated only if it changes tenfold and the larger value is at least this. */
-const NOTABLE_LAG = 1_000;
+const MIN_SIGNIFICANT_LAG = 1_000;
 
 /**
  * Returns the object to write, or null if nothing significant has changed. Lags and ages differ on
  * every reconcile, so they keep their stored values. `lastCheckTime` causes a write only when the
  * stored one needs renewing.
  */
-export function withStatus(seen: StatusUpdate): StatusWrite | null {
-  const { object, recorded: before } = seen;
-  const shown = likeBefore(shownStatus(seen), before);
+export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
+  const { object, recorded: previous } = update;
+  const next = keepStableValues(toStoredStatus(update), previous);
   const entries = getRawLedger(object);
-  const kept = keptEntries(entries, seen);
+  const activeEntries = filterActiveEntries(entries, update);
   const unchanged =
-    isDeepStrictEqual(newsIn(before, seen), newsIn(shown, seen)) &&
-    Object.keys(kept).length === Object.keys(entries).length;
-  const nowMs = Date.parse(seen.status.lastCheckTime);
-  if (unchanged && !isOld(before.lastCheckTime, nowMs, seen.renewAfterMs)) return null;
-  const ledger = Object.keys(kept).length === 0 ? {} : { disruptedPods: kept };
-  const volumes = Object.keys(seen.volumes).length === 0 ? {} : { volumes: seen.volumes };
-  const status = { ...unknownIn(object), ...shown, ...ledger, ...volumes };
-  return { object: { ...object, status }, news: !unchanged };
+    isDeepStrictEqual(toComparable(previous, update), toComparable(next, update)) &&
+    Object.keys(activeEntries).length === Object.keys(entries).length;
+  const nowMs = Date.parse(update.status.lastCheckTime);
+  if (unchanged && !needsRenewal(previous.lastCheckTime, nowMs, update.renewAfterMs)) return null;
+  const ledger = Object.keys(activeEntries).length === 0 ? {} : { disruptedPods: activeEntries };
+  const volumes = Object.keys(update.volumes).length === 0 ? {} : { volumes: update.volumes };
+  const status = { ...getUnknownFields(object), ...next, ...ledger, ...volumes };
+  return { object: { ...object, status }, hasChanges: !unchanged };
 }
 
 /** Returns the part of a status whose changes cause a write. */
-function newsIn({ conditions = [], ...rest }: GuardStatus, { holdWords }: StatusUpdate): unknown {
-  const said = conditions.map((one) => (holdWords ? { ...one, message: '' } : one));
+function toComparable(
+  { conditions = [], ...rest }: GuardStatus,
+  { ignoreMessages }: StatusUpdate,
+): unknown {
+  const comparedConditions = conditions.map((condition) =>
+    ignoreMessages ? { ...condition, message: '' } : condition,
+  );
   // `quorumSeenTime` can be ignored: the first quorum changes other fields too.
-  return { ...rest, conditions: said, lastCheckTime: null, quorumSeenTime: null };
+  return { ...rest, conditions: comparedConditions, lastCheckTime: null, quorumSeenTime: null };
 }
 
 /** Returns the status fields that only a newer version knows. Its replicas may rely on them. */
-function unknownIn(object: KubernetesObject): Json {
+function getUnknownFields(object: KubernetesObject): Json {
   return Object.fromEntries(
-    Object.entries(getRawStatus(object)).filter(([field]) => !isShown(field)),
+    Object.entries(getRawStatus(object)).filter(([field]) => !isKnownStatusField(field)),
   );
 }
 
-const LONGEST_MESSAGE = 1_024;
+const MAX_MESSAGE_LENGTH = 1_024;
 
 /** Converts a status to its stored form, which omits unknown values. */
-function shownStatus({ object, status }: StatusUpdate): GuardStatus {
+function toStoredStatus({ object, status }: StatusUpdate): GuardStatus {
   const { generation: observedGeneration = 0 } = object.metadata;
   const conditions = status.conditions.map((condition) => ({
     ...condition,
-    message: shortLine(condition.message, LONGEST_MESSAGE),
+    message: truncateLine(condition.message, MAX_MESSAGE_LENGTH),
     observedGeneration,
   }));
   const text = JSON.stringify({ ...status, observedGeneration, conditions }, (_field, value) => {
     if (value === null) return undefined;
-    return typeof value === 'string' ? oneLine(value) : value;
+    return typeof value === 'string' ? toSingleLine(value) : value;
   });
-  return shownIn({ status: JSON.parse(text) });
+  return parseGuardStatus({ status: JSON.parse(text) });
 }
 
 /** Keeps the previous lags, transition times and messages where the change is insignificant. */
-function likeBefore(next: GuardStatus, before: GuardStatus): GuardStatus {
+function keepStableValues(next: GuardStatus, previous: GuardStatus): GuardStatus {
   return {
     ...next,
-    members: (next.members ?? []).map((member) => likeMember(member, before.members ?? [])),
-    conditions: (next.conditions ?? []).map((one) => likeCondition(one, before.conditions ?? [])),
+    members: (next.members ?? []).map((member) => keepStableLag(member, previous.members ?? [])),
+    conditions: (next.conditions ?? []).map((condition) =>
+      keepStableCondition(condition, previous.conditions ?? []),
+    ),
   };
 }
 
-function likeMember(next: MemberStatus, all: readonly MemberStatus[]): MemberStatus {
-  const before = all.find(({ id }) => id === next.id)?.lag;
-  if (before === undefined || next.lag === undefined) return next;
-  return hasMoved(before, next.lag) ? next : { ...next, lag: before };
+function keepStableLag(next: MemberStatus, previousMembers: readonly MemberStatus[]): MemberStatus {
+  const previousLag = previousMembers.find(({ id }) => id === next.id)?.lag;
+  if (previousLag === undefined || next.lag === undefined) return next;
+  return hasLagChanged(previousLag, next.lag) ? next : { ...next, lag: previousLag };
 }
 
-function hasMoved(before: number, now: number): boolean {
-  const more = Math.max(before, now);
-  return more >= NOTABLE_LAG && more >= 10 * Math.min(before, now);
+function hasLagChanged(previous: number, current: number): boolean {
+  const larger = Math.max(previous, current);
+  return larger >= MIN_SIGNIFICANT_LAG && larger >= 10 * Math.min(previous, current);
 }
 
-function likeCondition(next: Condition, all: readonly Condition[]): Condition {
-  const before = all.find(({ type }) => type === next.type);
-  if (before === undefined || before.status !== next.status) return next;
-  const same = before.reason === next.reason && ageless(before) === ageless(next);
-  const { lastTransitionTime, message } = before;
-  return { ...next, lastTransitionTime, ...(same && { message }) };
+function keepStableCondition(next: Condition, previousConditions: readonly Condition[]): Condition {
+  const previous = previousConditions.find(({ type }) => type === next.type);
+  if (previous === undefined || previous.status !== next.status) return next;
+  const isSame = previous.reason === next.reason && maskNumbers(previous) === maskNumbers(next);
+  const { lastTransitionTime, message } = previous;
+  return { ...next, lastTransitionTime, ...(isSame && { message }) };
 }
 
 /** Masks the numbers in messages such as "is 1200 entries behind" or "no answer within 2000 ms". */
-function ageless({ message }: Condition): string {
+function maskNumbers({ message }: Condition): string {
   return message.replaceAll(/\d+(?= (s|ms|entries)\b)/g, '#');
 }
 
 /** Returns the active ledger entries unparsed, which preserves fields added by other versions. */
-function keptEntries(entries: Json, { reading }: StatusUpdate): Json {
+function filterActiveEntries(entries: Json, { reading }: StatusUpdate): Json {
   if (reading === null) return entries;
-  const active = activeReservations(reading.guard.ledger, reading.pods, reading.readAtMs);
+  const active = getActiveEntries(reading.guard.ledger, reading.pods, reading.readAtMs);
   return Object.fromEntries(Object.entries(entries).filter(([uid]) => Object.hasOwn(active, uid)));
 }

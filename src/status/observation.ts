@@ -1,18 +1,24 @@
-import { deadlineFor } from '../webhook/admission/deadline.ts';
-import { currentView } from '../webhook/admission/expected-voters.ts';
+import { createDeadline } from '../webhook/admission/deadline.ts';
+import { readCurrentView } from '../webhook/admission/expected-voters.ts';
 import type { RoundOptions } from '../etcd/port.ts';
 import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Answer, Guard, Operation, Reason } from '../decision/situation.ts';
 import type { ObjectMeta } from '../cluster/api/api.ts';
-import type { Unprotected } from '../cluster/guards/protection.ts';
+import type { ProtectionGap } from '../cluster/guards/protection.ts';
 import type { GuardName } from '../cluster/guards/guard-name.ts';
-import type { Answered, ClusterStatus } from './cluster-status.ts';
-import { outlastsDrain } from './drain.ts';
-import { isConclusive, judgePod, REVIEW_MS, type Judges, unlessUnprotected } from './dry-run.ts';
-import type { Acceptance } from './spec-acceptance.ts';
-import type { Standing } from './weaknesses.ts';
+import type { RoundResult, ClusterStatus } from './cluster-status.ts';
+import { isSkippedByDrain } from './drain.ts';
+import {
+  isConclusive,
+  reviewLocally,
+  DEFAULT_REVIEW_TIMEOUT_MS,
+  type DryRunOptions,
+  overrideIfUnprotected,
+} from './dry-run.ts';
+import type { AcceptedCondition } from './spec-acceptance.ts';
+import type { OverallHealth } from './weaknesses.ts';
 
 /** A guard object from the API server or from a file. One from a file has no status. */
 export interface StoredObject {
@@ -28,10 +34,10 @@ export interface GuardSnapshot {
   /** The pods that the guard selects. */
   readonly pods: readonly PodSnapshot[];
   /** Null if the API server calls the webhook for these pods, as far as is known. */
-  readonly unprotected: Unprotected | null;
-  readonly accepted: Acceptance;
+  readonly unprotected: ProtectionGap | null;
+  readonly accepted: AcceptedCondition;
   /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
-  readonly buildStatus: (answered: Answered | null, now: string) => ClusterStatus;
+  readonly buildStatus: (roundResult: RoundResult | null, now: string) => ClusterStatus;
 }
 
 /** The verdict that deleting or evicting a pod would get. */
@@ -73,19 +79,22 @@ export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'b
  * everything again. A member counts as not answering if a review with `timeoutMs` would not have
  * waited for it.
  */
-export async function observe(snapshot: GuardSnapshot, judges: Judges): Promise<Observation> {
-  const { cluster, buildStatus, pods: selected, ...rest } = snapshot;
-  const [answered, pods] = await Promise.all([
-    cluster.fault === undefined ? askMembers(cluster, judges.timeoutMs) : null,
-    Promise.all(selected.map((pod) => verdictOn(pod, snapshot, judges))),
+export async function observe(
+  snapshot: GuardSnapshot,
+  dryRunOptions: DryRunOptions,
+): Promise<Observation> {
+  const { cluster, buildStatus, pods: selectedPods, ...rest } = snapshot;
+  const [roundResult, pods] = await Promise.all([
+    cluster.failure === undefined ? askMembers(cluster, dryRunOptions.timeoutMs) : null,
+    Promise.all(selectedPods.map((pod) => dryRunVerdicts(pod, snapshot, dryRunOptions))),
   ]);
   return {
     ...rest,
     guard: cluster.guard,
-    fault: cluster.fault ?? null,
-    status: buildStatus(answered, new Date().toISOString()),
-    view: answered?.view ?? null,
-    answers: answered?.answers ?? new Map(),
+    fault: cluster.failure ?? null,
+    status: buildStatus(roundResult, new Date().toISOString()),
+    view: roundResult?.view ?? null,
+    answers: roundResult?.answers ?? new Map(),
     pods,
   };
 }
@@ -93,72 +102,80 @@ export async function observe(snapshot: GuardSnapshot, judges: Judges): Promise<
 /** Asks all members once, with the per-member timeout of a review that has `timeoutMs`. */
 export async function askMembers(
   cluster: GuardedCluster,
-  timeoutMs = REVIEW_MS,
+  timeoutMs = DEFAULT_REVIEW_TIMEOUT_MS,
   options: RoundOptions = {},
-): Promise<Answered> {
-  const { fullMemberMs } = deadlineFor(timeoutMs, 0, () => 0);
-  const answers = await cluster.etcd.ask(cluster.endpoints, fullMemberMs, options);
+): Promise<RoundResult> {
+  const { memberTimeoutMs } = createDeadline(timeoutMs, 0, () => 0);
+  const answers = await cluster.etcd.ask(cluster.endpoints, memberTimeoutMs, options);
   // Only the status stores the former voter count, so one failed read must not erase it.
-  const view = await currentView(cluster, answers, fullMemberMs, cluster.formerVoters?.count);
+  const view = await readCurrentView(
+    cluster,
+    answers,
+    memberTimeoutMs,
+    cluster.formerVoters?.count,
+  );
   return { answers, view };
 }
 
-async function verdictOn(
+async function dryRunVerdicts(
   pod: PodSnapshot,
   { cluster: { reservations }, unprotected }: GuardSnapshot,
-  judges: Judges,
+  dryRunOptions: DryRunOptions,
 ): Promise<PodVerdict> {
   const { name, nodeName, terminating } = pod;
-  const judge = async (operation: Operation) => {
-    const finding = await judgePod(pod, operation, judges);
-    const isAsked = operation === 'eviction' && unprotected?.pods !== undefined;
-    const { decision, reason, message } = isAsked
-      ? finding
-      : unlessUnprotected(finding, name, unprotected);
-    return { finding, verdict: { decision, reason: reason ?? finding.reason, message } };
+  const dryRun = async (operation: Operation) => {
+    const result = await reviewLocally(pod, operation, dryRunOptions);
+    const isReviewed = operation === 'eviction' && unprotected?.pods !== undefined;
+    const { decision, reason, message } = isReviewed
+      ? result
+      : overrideIfUnprotected(result, name, unprotected);
+    return { finding: result, verdict: { decision, reason: reason ?? result.reason, message } };
   };
-  const { finding, verdict } = await judge('delete');
+  const { finding: result, verdict } = await dryRun('delete');
   // These are the only cases in which a delete and an eviction get different verdicts.
-  const differs = finding.reason === 'LeaderProtected' || unprotected?.pods?.includes(name);
-  const evicted = differs && nodeName !== null ? (await judge('eviction')).verdict : verdict;
+  const mayDiffer = result.reason === 'LeaderProtected' || unprotected?.pods?.includes(name);
+  const evictionVerdict =
+    mayDiffer && nodeName !== null ? (await dryRun('eviction')).verdict : verdict;
   return {
     pod: name,
     node: nodeName,
-    drain: outlastsDrain(pod) ? null : evicted,
+    drain: isSkippedByDrain(pod) ? null : evictionVerdict,
     ...verdict,
     terminating,
-    reserved: reservations.some((one) => one.pod === name),
-    conclusive: isConclusive(finding),
+    reserved: reservations.some((reservation) => reservation.pod === name),
+    conclusive: isConclusive(result),
   };
 }
 
 /** Describes a member's answer in a few words. */
-export function answerWords(answer: Answer | undefined): string {
+export function describeAnswer(answer: Answer | undefined): string {
   if (answer === undefined) return 'no answer';
   if (answer.kind !== 'status') return answer.cause;
   return answer.leader === null ? 'names no leader' : `names ${answer.leader} leader`;
 }
 
 /** Builds the message that no member answered, with the causes for the first three. */
-export function unheardWords(answers: ReadonlyMap<string, Answer>): string {
-  const causes = [...answers].slice(0, 3).map(([pod, answer]) => `${pod}: ${answerWords(answer)}`);
+export function describeNoAnswers(answers: ReadonlyMap<string, Answer>): string {
+  const causes = [...answers]
+    .slice(0, 3)
+    .map(([pod, answer]) => `${pod}: ${describeAnswer(answer)}`);
   return `no member answers from here (${causes.join(', ')})`;
 }
 
 /** A guard's name and last known health, which are available without asking etcd. */
 export interface ListedGuard extends GuardName {
-  readonly standing: Standing;
+  readonly overallHealth: OverallHealth;
 }
 
 /** Provides guards and their observations, from Kubernetes or from files. */
 export interface StatusSource {
   /** The maximum number of observations started per second, across all clients. */
-  readonly looksPerSecond: number;
+  readonly observationsPerSecond: number;
   /** Lists the cached guards, in no particular order. */
-  known(): readonly ListedGuard[];
+  listGuards(): readonly ListedGuard[];
   /**
    * Asks etcd and dry-runs the deletion of each pod. Returns null if the guard does not exist.
    * Rejects with a message meant for users.
    */
-  look(guard: GuardName): Promise<Observation | null>;
+  observe(guard: GuardName): Promise<Observation | null>;
 }

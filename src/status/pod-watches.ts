@@ -8,21 +8,21 @@ import type { ProtectedNamespaces } from './protected-namespaces.ts';
 import { type WatchedGuards, maySelect } from './watched-guards.ts';
 import { podsIn } from '../cluster/api/resources.ts';
 
-export interface KnownPod extends Pick<PodSnapshot, 'namespace' | 'labels' | 'uid'> {
+export interface CachedPod extends Pick<PodSnapshot, 'namespace' | 'labels' | 'uid'> {
   /** True if the pod is neither terminating nor finished. */
-  readonly runs: boolean;
+  readonly isRunning: boolean;
 }
 
 interface PodEvents {
   /** Also called for a deleted pod, with its last known state. */
-  readonly onChanged: (pod: KnownPod) => void;
+  readonly onChanged: (pod: CachedPod) => void;
   readonly onFailed: (error: ApiError) => void;
 }
 
-type PodWatch = Informer<KnownPod, Stored<Pod>>;
+type PodWatch = Informer<CachedPod, Stored<Pod>>;
 
 /** The usual labels of etcd pods. Each needs its own watch, because a selector can't express OR. */
-const LIKE_ETCD = [
+const ETCD_LABELS = [
   ['app', 'etcd'],
   ['app.kubernetes.io/name', 'etcd'],
 ] as const;
@@ -31,7 +31,7 @@ const LIKE_ETCD = [
  * The limit on per-namespace watches. Each costs a connection and memory, and their initial lists
  * all run at once and delay reviews.
  */
-const MOST_WATCHES = 100;
+const MAX_NAMESPACE_WATCHES = 100;
 
 /**
  * Watches the pods that guards select. Two watches across all namespaces cover pods with the usual
@@ -41,8 +41,8 @@ export class PodWatches {
   readonly #api: Pick<KubernetesApi, 'watch'>;
   readonly #events: PodEvents;
   /** The watches of single namespaces, by namespace. */
-  readonly #own = new Map<string, PodWatch>();
-  #likeEtcd: readonly PodWatch[] = [];
+  readonly #namespaceWatches = new Map<string, PodWatch>();
+  #etcdLabelWatches: readonly PodWatch[] = [];
 
   constructor(api: Pick<KubernetesApi, 'watch'>, events: PodEvents) {
     this.#api = api;
@@ -50,35 +50,35 @@ export class PodWatches {
   }
 
   start(): void {
-    this.#likeEtcd = LIKE_ETCD.map(([key, value]) =>
+    this.#etcdLabelWatches = ETCD_LABELS.map(([key, value]) =>
       this.#watch(podsIn(null), { labelSelector: `${key}=${value}` }),
     );
   }
 
   stop(): void {
-    for (const watch of this.#likeEtcd) watch.stop();
-    for (const watch of this.#own.values()) watch.stop();
-    this.#likeEtcd = [];
-    this.#own.clear();
+    for (const watch of this.#etcdLabelWatches) watch.stop();
+    for (const watch of this.#namespaceWatches.values()) watch.stop();
+    this.#etcdLabelWatches = [];
+    this.#namespaceWatches.clear();
   }
 
   /** All pods with an etcd label, guarded or not, by uid. */
-  get likeEtcd(): ReadonlyMap<string | null, KnownPod> {
-    return new Map(this.#likeEtcd.flatMap(({ all }) => all.map((pod) => [pod.uid, pod])));
+  get etcdLabelledPods(): ReadonlyMap<string | null, CachedPod> {
+    return new Map(this.#etcdLabelWatches.flatMap(({ all }) => all.map((pod) => [pod.uid, pod])));
   }
 
   /**
    * Starts or stops a namespace's own watch, as its guards' selectors require. Null stands for an
    * invalid selector.
    */
-  follow(namespace: string, selectors: readonly (LabelSelector | null)[]): void {
-    const watch = this.#own.get(namespace);
-    if (selectors.every(isLikeEtcd)) {
+  syncNamespace(namespace: string, selectors: readonly (LabelSelector | null)[]): void {
+    const watch = this.#namespaceWatches.get(namespace);
+    if (selectors.every(requiresEtcdLabel)) {
       watch?.stop();
-      this.#own.delete(namespace);
-    } else if (watch === undefined && this.#own.size < MOST_WATCHES) {
+      this.#namespaceWatches.delete(namespace);
+    } else if (watch === undefined && this.#namespaceWatches.size < MAX_NAMESPACE_WATCHES) {
       // A watch takes only one selector and more guards may be added, so watch all pods.
-      this.#own.set(namespace, this.#watch(podsIn(namespace), {}));
+      this.#namespaceWatches.set(namespace, this.#watch(podsIn(namespace), {}));
     }
   }
 
@@ -86,14 +86,14 @@ export class PodWatches {
     const { onChanged, onFailed } = this.#events;
     const watch = new Informer(
       this.#api,
-      { resource, options: { ...options, narrowed }, read: knownPod },
+      { resource, options: { ...options, transform: trimPod }, read: toCachedPod },
       {
-        onChanged(pod, before) {
+        onChanged(pod, oldPod) {
           // The old labels may have matched other guards.
-          if (before !== null && !isDeepStrictEqual(before.labels, pod.labels)) onChanged(before);
+          if (oldPod !== null && !isDeepStrictEqual(oldPod.labels, pod.labels)) onChanged(oldPod);
           onChanged(pod);
         },
-        onGone: (last) => onChanged({ ...last, runs: false }),
+        onDeleted: (deletedPod) => onChanged({ ...deletedPod, isRunning: false }),
         onFailed,
       },
     );
@@ -102,14 +102,14 @@ export class PodWatches {
   }
 }
 
-function knownPod({ metadata, status }: Stored<Pod>): KnownPod {
+function toCachedPod({ metadata, status }: Stored<Pod>): CachedPod {
   const { uid, namespace = '', labels = {}, deletionTimestamp } = metadata;
-  const runs = deletionTimestamp === undefined && !isFinished({ phase: status?.phase });
-  return { uid, namespace, labels, runs };
+  const isRunning = deletionTimestamp === undefined && !isFinished({ phase: status?.phase });
+  return { uid, namespace, labels, isRunning };
 }
 
 /** Strips a pod down to the fields needed here, to save memory during a paginated list. */
-function narrowed({ metadata, status }: Stored<Pod>): Stored<Pod> {
+function trimPod({ metadata, status }: Stored<Pod>): Stored<Pod> {
   const { name, namespace = '', uid, resourceVersion, labels = {}, deletionTimestamp } = metadata;
   const terminating = deletionTimestamp !== undefined && { deletionTimestamp };
   return {
@@ -119,21 +119,21 @@ function narrowed({ metadata, status }: Stored<Pod>): Stored<Pod> {
 }
 
 /** True if the selector requires one of the usual etcd labels. */
-function isLikeEtcd(selector: LabelSelector | null): boolean {
-  return LIKE_ETCD.some(([key, value]) => selector?.matchLabels?.[key] === value);
+function requiresEtcdLabel(selector: LabelSelector | null): boolean {
+  return ETCD_LABELS.some(([key, value]) => selector?.matchLabels?.[key] === value);
 }
 
 /** Counts, for each protected namespace, the running pods that look like etcd and that no guard selects. */
-export function unguardedPods(
+export function countUnguardedPods(
   guards: WatchedGuards,
-  pods: Pick<PodWatches, 'likeEtcd'>,
+  pods: Pick<PodWatches, 'etcdLabelledPods'>,
   namespaces: Pick<ProtectedNamespaces, 'isProtected'>,
 ): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   if (!guards.complete) return counts;
-  for (const { namespace, labels, runs } of pods.likeEtcd.values()) {
-    const isGuarded = guards.in(namespace).some((guard) => maySelect(guard, labels));
-    if (!runs || isGuarded || !namespaces.isProtected(namespace)) continue;
+  for (const { namespace, labels, isRunning } of pods.etcdLabelledPods.values()) {
+    const isGuarded = guards.listInNamespace(namespace).some((guard) => maySelect(guard, labels));
+    if (!isRunning || isGuarded || !namespaces.isProtected(namespace)) continue;
     counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
   }
   return counts;

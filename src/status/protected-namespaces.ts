@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
-  reportable,
+  toApiError,
   type ApiError,
   type KubernetesApi,
   type KubernetesObject,
 } from '../cluster/api/api.ts';
 import { Informer } from '../cluster/api/informer.ts';
 import {
-  readScope,
-  unprotectedIn,
+  readWebhookScope,
+  findNamespaceGap,
   type NamespaceLabels,
-  type Scope,
-  type Unprotected,
+  type WebhookScope,
+  type ProtectionGap,
 } from '../cluster/guards/protection.ts';
-import { unprotectedAmong } from '../cluster/guards/unprotected-pods.ts';
+import { findProtectionGap } from '../cluster/guards/unprotected-pods.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import { WorkQueue } from '../sharing/work-queue.ts';
 import { NAMESPACES } from '../cluster/api/resources.ts';
@@ -25,11 +25,11 @@ interface NamespaceEvents {
 }
 
 /** How often the webhook configuration is polled. Not every installation's role may watch it. */
-const CONFIGURATION_MS = 30_000;
+const POLL_INTERVAL_MS = 30_000;
 /** The poll interval while the configuration is missing, as it is during installation. */
-const MISSING_MS = 2_000;
+const MISSING_POLL_INTERVAL_MS = 2_000;
 /** The maximum wait for the initial reads. */
-const SETTLE_MS = 5_000;
+const SYNC_TIMEOUT_MS = 5_000;
 
 /**
  * Tracks the namespaces in which the API server calls the webhook. It uses one watch of all
@@ -37,102 +37,102 @@ const SETTLE_MS = 5_000;
  */
 export class ProtectedNamespaces {
   readonly #api: KubernetesApi;
-  readonly #configuration: string;
+  readonly #configurationName: string;
   readonly #events: NamespaceEvents;
-  readonly #namespaces: Informer<KnownNamespace>;
-  readonly #queue = new WorkQueue(() => this.#readScope());
-  #scope: Scope | null = null;
-  #settling = Promise.withResolvers<void>();
+  readonly #namespaces: Informer<CachedNamespace>;
+  readonly #queue = new WorkQueue(() => this.#pollScope());
+  #scope: WebhookScope | null = null;
+  #synced = Promise.withResolvers<void>();
 
-  constructor(api: KubernetesApi, configuration: string, events: NamespaceEvents) {
+  constructor(api: KubernetesApi, configurationName: string, events: NamespaceEvents) {
     this.#api = api;
-    this.#configuration = configuration;
+    this.#configurationName = configurationName;
     this.#events = events;
-    this.#namespaces = new Informer<KnownNamespace>(
+    this.#namespaces = new Informer<CachedNamespace>(
       api,
-      { resource: NAMESPACES, options: { metadataOnly: true }, read: knownNamespace },
+      { resource: NAMESPACES, options: { metadataOnly: true }, read: toCachedNamespace },
       {
-        onListed: () => this.#settleIfKnown(),
-        onChanged: (now, before) => {
-          if (!isDeepStrictEqual(now, before)) events.onChanged(now.name);
+        onListed: () => this.#resolveIfSynced(),
+        onChanged: (newNamespace, oldNamespace) => {
+          if (!isDeepStrictEqual(newNamespace, oldNamespace)) events.onChanged(newNamespace.name);
         },
-        onGone: ({ name }) => events.onChanged(name),
-        onFailed: (error) => this.#failed(error),
+        onDeleted: ({ name }) => events.onChanged(name),
+        onFailed: (error) => this.#handleError(error),
       },
     );
   }
 
   start(): void {
     this.#scope = null;
-    this.#settling = Promise.withResolvers<void>();
-    setTimeout(this.#settling.resolve, SETTLE_MS).unref();
+    this.#synced = Promise.withResolvers<void>();
+    setTimeout(this.#synced.resolve, SYNC_TIMEOUT_MS).unref();
     this.#namespaces.start();
-    this.#queue.changed('configuration');
+    this.#queue.markChanged('configuration');
   }
 
   stop(): void {
     this.#queue.clear();
     this.#namespaces.stop();
-    this.#settling.resolve();
+    this.#synced.resolve();
   }
 
   /**
    * Resolves once the initial reads have finished, failed or timed out. Never rejects. A missing
    * configuration is read again, because it may have been applied just before the guard.
    */
-  async settled(): Promise<void> {
-    await this.#settling.promise;
-    if (this.#isMissing) await this.#readScope();
+  async waitForSync(): Promise<void> {
+    await this.#synced.promise;
+    if (this.#isConfigurationMissing) await this.#pollScope();
   }
 
   /** Returns why deletions of these pods are not reviewed, or null if they are or it is unknown. */
-  unprotected(name: string, pods: readonly PodSnapshot[]): Unprotected | null {
+  findProtectionGap(name: string, pods: readonly PodSnapshot[]): ProtectionGap | null {
     if (this.#scope === null || !this.#namespaces.complete) return null;
     const namespace = this.#namespaces.get({ name }) ?? { name, labels: {} };
-    return unprotectedAmong(this.#scope, namespace, pods);
+    return findProtectionGap(this.#scope, namespace, pods);
   }
 
   /** True if deletions in the namespace are known to be reviewed and it is not terminating. */
   isProtected(name: string): boolean {
     const namespace = this.#namespaces.get({ name });
     if (this.#scope === null || namespace === null || namespace.terminating) return false;
-    return unprotectedIn(this.#scope, namespace) === null;
+    return findNamespaceGap(this.#scope, namespace) === null;
   }
 
-  get #isMissing(): boolean {
+  get #isConfigurationMissing(): boolean {
     return this.#scope?.webhooks.length === 0;
   }
 
   /** Reads the webhook configuration and returns the delay until the next poll. */
-  async #readScope(): Promise<number> {
+  async #pollScope(): Promise<number> {
     try {
-      const scope = await readScope(this.#api, this.#configuration);
+      const scope = await readWebhookScope(this.#api, this.#configurationName);
       if (!isDeepStrictEqual(scope, this.#scope)) {
         this.#scope = scope;
         this.#events.onChanged(null);
-        this.#settleIfKnown();
+        this.#resolveIfSynced();
       }
     } catch (error) {
-      this.#failed(reportable(error, 'the configuration of the webhook could not be used'));
+      this.#handleError(toApiError(error, 'the configuration of the webhook could not be used'));
     }
-    return this.#isMissing ? MISSING_MS : CONFIGURATION_MS;
+    return this.#isConfigurationMissing ? MISSING_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
   }
 
-  #failed(error: ApiError): void {
-    this.#settling.resolve();
+  #handleError(error: ApiError): void {
+    this.#synced.resolve();
     this.#events.onFailed(error);
   }
 
-  #settleIfKnown(): void {
-    if (this.#scope !== null && this.#namespaces.complete) this.#settling.resolve();
+  #resolveIfSynced(): void {
+    if (this.#scope !== null && this.#namespaces.complete) this.#synced.resolve();
   }
 }
 
-interface KnownNamespace extends NamespaceLabels {
+interface CachedNamespace extends NamespaceLabels {
   readonly terminating: boolean;
 }
 
-function knownNamespace({ metadata }: KubernetesObject): KnownNamespace {
+function toCachedNamespace({ metadata }: KubernetesObject): CachedNamespace {
   const { name, labels = {}, deletionTimestamp } = metadata;
   return { name, labels, terminating: deletionTimestamp !== undefined };
 }

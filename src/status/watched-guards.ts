@@ -1,4 +1,4 @@
-import type { Standing } from './weaknesses.ts';
+import type { OverallHealth } from './weaknesses.ts';
 import type { GuardName } from '../cluster/guards/guard-name.ts';
 import { isAutoMade, isEstablished } from '../cluster/guards/auto-made.ts';
 import { type LabelSelector, matchesLabels } from '../cluster/guards/label-selector.ts';
@@ -6,14 +6,14 @@ import { parseVolumeRecords } from '../cluster/guards/volume-records.ts';
 import type { KubernetesApi, KubernetesObject } from '../cluster/api/api.ts';
 import { Informer, type InformerEvents } from '../cluster/api/informer.ts';
 import {
-  decodeGuard,
+  parseGuard,
   guardsIn,
-  shownIn,
+  parseGuardStatus,
   type GuardStatus,
 } from '../cluster/guards/guard-resource.ts';
 
 /** The cached part of a guard. It is kept small because there may be thousands. */
-export interface KnownGuard extends GuardName {
+export interface CachedGuard extends GuardName {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation: number;
@@ -25,49 +25,55 @@ export interface KnownGuard extends GuardName {
   /** The keys of `status.volumes`. */
   readonly volumeUids: readonly string[];
   /** The cluster's health according to the stored status. A guard that is not accepted counts as `trouble`. */
-  readonly standing: Standing;
+  readonly overallHealth: OverallHealth;
 }
 
 /** The informer cache of all guards. It tells which guards exist; decisions never read it. */
-export type WatchedGuards = Informer<KnownGuard>;
+export type WatchedGuards = Informer<CachedGuard>;
 
-export function watchGuards(api: KubernetesApi, events: InformerEvents<KnownGuard>): WatchedGuards {
+export function watchGuards(
+  api: KubernetesApi,
+  events: InformerEvents<CachedGuard>,
+): WatchedGuards {
   return new Informer(
     api,
     {
       resource: guardsIn(null),
       // A terminating guard no longer protects anything.
-      read: (one) => (one.metadata.deletionTimestamp === undefined ? knownGuard(one) : null),
+      read: (object) =>
+        object.metadata.deletionTimestamp === undefined ? toCachedGuard(object) : null,
     },
     events,
   );
 }
 
-export function knownGuard(object: KubernetesObject): KnownGuard {
+export function toCachedGuard(object: KubernetesObject): CachedGuard {
   const { namespace = '', name, uid, resourceVersion, generation = 0 } = object.metadata;
-  const { selector, guard } = decodeGuard(object);
-  const standing = standingIn(guard?.status ?? shownIn(object));
+  const { selector, guard } = parseGuard(object);
+  const overallHealth = getStoredHealth(guard?.status ?? parseGuardStatus(object));
   const autoMade = isAutoMade(object.metadata);
   const established = isEstablished({ object });
   const identity = { namespace, name, uid, resourceVersion, generation };
   const volumeUids = Object.keys(parseVolumeRecords(object));
-  return { ...identity, selector, autoMade, established, volumeUids, standing };
+  return { ...identity, selector, autoMade, established, volumeUids, overallHealth };
 }
 
 /** True if the guard selects a pod with these labels, or might because its selector is invalid. */
 export function maySelect(
-  { selector }: KnownGuard,
+  { selector }: CachedGuard,
   labels: Readonly<Record<string, string>>,
 ): boolean {
   return selector === null || matchesLabels(selector, labels);
 }
 
-const UNSAFE: ReadonlySet<string> = new Set(['Accepted', 'Resilient', 'DataKept']);
+const SAFETY_CONDITIONS: ReadonlySet<string> = new Set(['Accepted', 'Resilient', 'DataKept']);
 
 /** Derives the overall health from a stored status. Healthy=Unknown counts as `trouble`. */
-function standingIn({ conditions = [] }: GuardStatus): Standing {
-  const isWrong = conditions.some(({ type, status }) => status === 'False' && UNSAFE.has(type));
-  if (isWrong) return 'trouble';
+function getStoredHealth({ conditions = [] }: GuardStatus): OverallHealth {
+  const isUnsafe = conditions.some(
+    ({ type, status }) => status === 'False' && SAFETY_CONDITIONS.has(type),
+  );
+  if (isUnsafe) return 'trouble';
   const healthy = conditions.find(({ type }) => type === 'Healthy');
   if (healthy === undefined) return 'unknown';
   return healthy.status === 'True' ? 'fine' : 'trouble';

@@ -5,21 +5,21 @@ import { Gauge, type Registry } from 'prom-client';
  * The sampling interval. Each sample wakes the process: prom-client's 10 ms took a third of an idle guard's
  * CPU time.
  */
-const EVERY_MS = 100;
+const SAMPLE_INTERVAL_MS = 100;
 
-const FIGURES: Readonly<Record<string, (delays: Histogram) => number>> = {
-  min: ({ min }) => late(min),
-  max: ({ max }) => late(max),
-  mean: ({ mean }) => late(mean),
+const STATISTICS: Readonly<Record<string, (delays: Histogram) => number>> = {
+  min: ({ min }) => toLagSeconds(min),
+  max: ({ max }) => toLagSeconds(max),
+  mean: ({ mean }) => toLagSeconds(mean),
   stddev: ({ stddev }) => stddev / 1e9,
-  p50: (delays) => late(delays.percentile(50)),
-  p90: (delays) => late(delays.percentile(90)),
-  p99: (delays) => late(delays.percentile(99)),
+  p50: (delays) => toLagSeconds(delays.percentile(50)),
+  p90: (delays) => toLagSeconds(delays.percentile(90)),
+  p99: (delays) => toLagSeconds(delays.percentile(99)),
 };
 
 /** Starts sampling the time between timer ticks, in nanoseconds. */
-function delaysOfTimers(): Histogram {
-  const delays = monitorEventLoopDelay({ resolution: EVERY_MS });
+function startDelayMonitor(): Histogram {
+  const delays = monitorEventLoopDelay({ resolution: SAMPLE_INTERVAL_MS });
   delays.enable();
   return delays;
 }
@@ -28,10 +28,10 @@ function delaysOfTimers(): Histogram {
  * Replaces prom-client's event loop gauges with ones that show timer lag since the last scrape. Returns the
  * function that updates them.
  */
-export function measureEventLoopLag(registry: Registry, delays = delaysOfTimers()): () => void {
-  const gauges = Object.entries(FIGURES).map(([figure, read]) => {
-    const name = `nodejs_eventloop_lag_${figure}_seconds`;
-    const help = `How late timers were since the last scrape, looked at ten times a second: ${figure}.`;
+export function measureEventLoopLag(registry: Registry, delays = startDelayMonitor()): () => void {
+  const gauges = Object.entries(STATISTICS).map(([statistic, read]) => {
+    const name = `nodejs_eventloop_lag_${statistic}_seconds`;
+    const help = `How late timers were since the last scrape, looked at ten times a second: ${statistic}.`;
     registry.removeSingleMetric(name);
     return { gauge: new Gauge({ name, help, registers: [registry] }), read };
   });
@@ -42,6 +42,6 @@ export function measureEventLoopLag(registry: Registry, delays = delaysOfTimers(
   };
 }
 
-function late(nanoseconds: number): number {
-  return Math.max(0, nanoseconds / 1e9 - EVERY_MS / 1000);
+function toLagSeconds(nanoseconds: number): number {
+  return Math.max(0, nanoseconds / 1e9 - SAMPLE_INTERVAL_MS / 1000);
 }

@@ -10,35 +10,37 @@ export const OPEN_METRICS = 'application/openmetrics-text; version=1.0.0; charse
  * Returns `text`, which is in the Prometheus format, converted to OpenMetrics if the Accept header prefers
  * that.
  */
-export function expositionFor(accept: string, text: string): Exposition {
+export function buildExposition(accept: string, text: string): Exposition {
   return prefersOpenMetrics(accept)
-    ? { contentType: OPEN_METRICS, body: openMetrics(text) }
+    ? { contentType: OPEN_METRICS, body: toOpenMetrics(text) }
     : { contentType: TEXT, body: text };
 }
 
 /** True if the header names OpenMetrics and ranks it no lower than text. Wildcards, as from curl, don't count. */
 function prefersOpenMetrics(accept: string): boolean {
-  const ranges = accept.toLowerCase().replaceAll(/[\s"]/g, '').split(',').map(rangeOf);
-  const qualityOf = (wanted: (range: ReturnType<typeof rangeOf>) => boolean): number =>
-    Math.max(0, ...ranges.filter(wanted).map(({ quality }) => quality));
-  const open = qualityOf(
+  const ranges = accept.toLowerCase().replaceAll(/[\s"]/g, '').split(',').map(parseMediaRange);
+  const getQuality = (matches: (range: ReturnType<typeof parseMediaRange>) => boolean): number =>
+    Math.max(0, ...ranges.filter(matches).map(({ quality }) => quality));
+  const openMetricsQuality = getQuality(
     ({ type, version }) => type === 'application/openmetrics-text' && version === '1.0.0',
   );
-  return open > 0 && open >= qualityOf(({ type }) => type === 'text/plain');
+  return (
+    openMetricsQuality > 0 && openMetricsQuality >= getQuality(({ type }) => type === 'text/plain')
+  );
 }
 
-function rangeOf(text: string) {
+function parseMediaRange(text: string) {
   const [type = '', ...parameters] = text.split(';');
-  const given = new URLSearchParams(parameters.join('&'));
-  const quality = Number(given.get('q') ?? 1);
-  return { type, version: given.get('version') ?? '1.0.0', quality: quality > 0 ? quality : 0 };
+  const values = new URLSearchParams(parameters.join('&'));
+  const quality = Number(values.get('q') ?? 1);
+  return { type, version: values.get('version') ?? '1.0.0', quality: quality > 0 ? quality : 0 };
 }
 
 /**
  * Converts to OpenMetrics. prom-client can't serve both formats, as it permanently renames a registry's
  * counters.
  */
-function openMetrics(text: string): string {
+function toOpenMetrics(text: string): string {
   const lines: string[] = [];
   const families = text.matchAll(/^# HELP (\S+) (.*)\n# TYPE \S+ (\w+)\n((?:[^#\n].*\n)*)/gm);
   for (const [, name = '', help = '', type = '', samples = ''] of families) {

@@ -10,39 +10,39 @@ interface LogOutputOptions {
   readonly notice: (dropped: number) => string;
   readonly onDropped: (lines: number) => void;
   /** The most bytes to buffer while the stream is full. */
-  readonly keptBytes?: number;
+  readonly maxBufferBytes?: number;
 }
 
 /** Enough for ten seconds at 1,000 decisions per second. Lines are stored as Buffers, outside the heap. */
-const KEPT_BYTES = 4 * 1024 * 1024;
+const MAX_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /**
  * Writes log lines to a stream that may stall, for example when a node's disk hangs. It buffers up to a limit
  * and then drops the oldest lines; the stream's own buffer would grow until the heap is full.
  */
 export class LogOutput {
-  readonly #to: LogStream;
+  readonly #stream: LogStream;
   readonly #options: LogOutputOptions;
-  readonly #keptBytes: number;
+  readonly #maxBufferBytes: number;
   /** Lines not yet written, oldest first. */
-  readonly #kept: Buffer[] = [];
+  readonly #buffer: Buffer[] = [];
   #bytes = 0;
   /** The number of lines dropped since the last notice. */
-  #missing = 0;
+  #droppedLines = 0;
   #blocked = false;
   #onEmpty: (() => void) | null = null;
 
-  constructor(to: LogStream, options: LogOutputOptions) {
-    this.#to = to;
+  constructor(stream: LogStream, options: LogOutputOptions) {
+    this.#stream = stream;
     this.#options = options;
-    this.#keptBytes = options.keptBytes ?? KEPT_BYTES;
-    to.on('drain', () => {
+    this.#maxBufferBytes = options.maxBufferBytes ?? MAX_BUFFER_BYTES;
+    stream.on('drain', () => {
       this.#blocked = false;
       this.#flush();
     });
     // The reader has closed the pipe, so 'drain' won't come. A new reader may appear, so try again with the
     // next line.
-    to.on('error', () => {
+    stream.on('error', () => {
       this.#blocked = false;
     });
   }
@@ -51,54 +51,54 @@ export class LogOutput {
   write(line: string): void {
     const bytes = Buffer.from(line);
     // A line larger than the buffer would evict all others and then be dropped itself.
-    if (this.#blocked && bytes.length > this.#keptBytes) return this.#drop();
-    this.#kept.push(bytes);
+    if (this.#blocked && bytes.length > this.#maxBufferBytes) return this.#drop();
+    this.#buffer.push(bytes);
     this.#bytes += bytes.length;
     this.#flush();
-    while (this.#bytes > this.#keptBytes) {
+    while (this.#bytes > this.#maxBufferBytes) {
       this.#takeOldest();
       this.#drop();
     }
   }
 
   /** Resolves when all lines are written or the timeout expires. */
-  async end(withinMs: number): Promise<void> {
+  async end(timeoutMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = setTimeout(resolve, withinMs);
-    this.#onEmpty = () => this.#to.write('', () => resolve());
+    const timer = setTimeout(resolve, timeoutMs);
+    this.#onEmpty = () => this.#stream.write('', () => resolve());
     this.#flush();
     await promise;
     clearTimeout(timer);
   }
 
   #flush(): void {
-    if (!this.#blocked && this.#missing > 0) this.#notify();
-    while (!this.#blocked && this.#kept.length > 0) {
-      this.#blocked = !this.#to.write(this.#takeOldest(), (error) => {
+    if (!this.#blocked && this.#droppedLines > 0) this.#writeNotice();
+    while (!this.#blocked && this.#buffer.length > 0) {
+      this.#blocked = !this.#stream.write(this.#takeOldest(), (error) => {
         if (error) this.#drop();
       });
     }
-    if (this.#kept.length > 0) return;
+    if (this.#buffer.length > 0) return;
     this.#onEmpty?.();
     this.#onEmpty = null;
   }
 
-  #notify(): void {
-    const missing = this.#missing;
-    this.#missing = 0;
-    this.#blocked = !this.#to.write(this.#options.notice(missing), (error) => {
-      if (error) this.#missing += missing;
+  #writeNotice(): void {
+    const missing = this.#droppedLines;
+    this.#droppedLines = 0;
+    this.#blocked = !this.#stream.write(this.#options.notice(missing), (error) => {
+      if (error) this.#droppedLines += missing;
     });
   }
 
   #takeOldest(): Buffer {
-    const bytes = this.#kept.shift() ?? Buffer.alloc(0);
+    const bytes = this.#buffer.shift() ?? Buffer.alloc(0);
     this.#bytes -= bytes.length;
     return bytes;
   }
 
   #drop(): void {
-    this.#missing += 1;
+    this.#droppedLines += 1;
     this.#options.onDropped(1);
   }
 }

@@ -1,6 +1,6 @@
 import { pino, type DestinationStream, type Logger } from 'pino';
-import { recordOf } from '../text/json.ts';
-import { printableJson, oneLine } from '../text/plain.ts';
+import { toRecord } from '../text/json.ts';
+import { escapeJsonControls, toSingleLine } from '../text/plain.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
@@ -13,21 +13,21 @@ type LogLevel = (typeof LOG_LEVELS)[number];
  */
 export function createLogger(
   level: LogLevel,
-  to: DestinationStream,
-  print = printableJson,
+  destination: DestinationStream,
+  print = escapeJsonControls,
 ): Logger {
   const options = {
     level,
     base: null,
     timestamp: () => `,"time":"${new Date().toISOString()}"`,
     formatters: { level: (label: string) => ({ level: label }) },
-    serializers: { err: describeError },
+    serializers: { err: serializeError },
     hooks: { streamWrite: print },
   };
-  return pino(options, to);
+  return pino(options, destination);
 }
 
-function describeError(error: unknown): unknown {
+function serializeError(error: unknown): unknown {
   if (!(error instanceof Error)) return String(error);
   const code = 'code' in error ? { code: String(error.code) } : {};
   return { name: error.name, message: error.message, ...code };
@@ -44,21 +44,21 @@ const COLORS: Readonly<Record<string, string>> = {
 };
 
 /** Formats a JSON log line for humans, with fields as `name=value`. */
-export function prettyLine(line: string, color: boolean): string {
+export function formatPrettyLine(line: string, color: boolean): string {
   const { level, time, msg, ...rest } = {
     level: '',
     time: '',
     msg: '',
-    ...recordOf(JSON.parse(line)),
+    ...toRecord(JSON.parse(line)),
   };
   const name = level.toUpperCase().padEnd(5);
-  const shown = color ? `${COLORS[level] ?? ''}${name}${RESET}` : name;
-  const more = Object.entries(rest).map(([field, value]) => `${field}=${valueText(value)}`);
-  return `${[time.slice(11, 23), shown, oneLine(msg), ...more].join(' ').trimEnd()}\n`;
+  const label = color ? `${COLORS[level] ?? ''}${name}${RESET}` : name;
+  const fields = Object.entries(rest).map(([field, value]) => `${field}=${formatValue(value)}`);
+  return `${[time.slice(11, 23), label, toSingleLine(msg), ...fields].join(' ').trimEnd()}\n`;
 }
 
 /** Formats a value, without quotes if that is unambiguous. */
-function valueText(value: unknown): string {
+function formatValue(value: unknown): string {
   if (typeof value === 'string' && /^[^\s"=\p{Cc}\p{Cf}]+$/u.test(value)) return value;
-  return printableJson(JSON.stringify(value) ?? '');
+  return escapeJsonControls(JSON.stringify(value) ?? '');
 }

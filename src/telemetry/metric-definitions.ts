@@ -16,7 +16,7 @@ export interface MetricDescription {
 
 export const OPERATIONS: readonly Operation[] = ['delete', 'eviction'];
 export const DECISIONS = ['allow', 'deny', 'error'] as const;
-const DENYING: readonly Reason[] = [
+const DENIAL_REASONS: readonly Reason[] = [
   'AmbiguousGuard',
   'Unverifiable',
   'LeaderProtected',
@@ -29,12 +29,12 @@ const METHODS: readonly EtcdMethod[] = ['Status', 'MemberList', 'Range', 'MoveLe
 export const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 /** The labels that identify a guard. */
-export const GUARD = {
+export const GUARD_LABELS = {
   namespace: 'that of the EtcdGuard; empty where there is none',
   guard: 'name of the EtcdGuard; empty where there is none',
 } as const;
-const KEEPER = 'the replica that keeps the status' as const;
-const NOT_LOOKED_AT = 'Absent until the cluster was checked, and on other replicas.';
+const STATUS_REPLICA = 'the replica that keeps the status' as const;
+const ABSENT_UNTIL_CHECKED = 'Absent until the cluster was checked, and on other replicas.';
 
 /** All core metrics. Add-ons define their own. */
 export const METRICS = {
@@ -47,7 +47,7 @@ export const METRICS = {
       operation: [...OPERATIONS, ''],
       decision: DECISIONS,
       reason: [...REASONS, 'BadRequest', 'InternalError'],
-      ...GUARD,
+      ...GUARD_LABELS,
       dry_run: ['true', 'false'],
     },
   },
@@ -56,7 +56,7 @@ export const METRICS = {
     type: 'counter',
     what: 'Reviews of deletions and evictions of guarded pods that were refused; dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
-    labels: { operation: OPERATIONS, reason: DENYING, ...GUARD },
+    labels: { operation: OPERATIONS, reason: DENIAL_REASONS, ...GUARD_LABELS },
   },
   duration: {
     name: 'etcdguard_admission_duration_seconds',
@@ -81,54 +81,54 @@ export const METRICS = {
     type: 'counter',
     what: 'Reviews for which leadership had to be moved first: moved, failed, or refused because etcd could not spare the member even as a follower. Dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
-    labels: { ...GUARD, outcome: ['moved', 'failed', 'refused'] },
+    labels: { ...GUARD_LABELS, outcome: ['moved', 'failed', 'refused'] },
   },
   breakGlass: {
     name: 'etcdguard_break_glass_total',
     type: 'counter',
     what: 'Reviews that were allowed without a check because of a break-glass annotation; dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
-    labels: GUARD,
+    labels: GUARD_LABELS,
   },
   reservations: {
     name: 'etcdguard_reservations',
     type: 'gauge',
     what: 'Pods whose deletion was allowed, but that are still there; each counts as gone for the other members.',
-    absent: NOT_LOOKED_AT,
-    labels: GUARD,
-    from: KEEPER,
+    absent: ABSENT_UNTIL_CHECKED,
+    labels: GUARD_LABELS,
+    from: STATUS_REPLICA,
   },
   guardedPods: {
     name: 'etcdguard_guarded_pods',
     type: 'gauge',
     what: 'Pods that the EtcdGuard selects.',
-    absent: NOT_LOOKED_AT,
-    labels: GUARD,
-    from: KEEPER,
+    absent: ABSENT_UNTIL_CHECKED,
+    labels: GUARD_LABELS,
+    from: STATUS_REPLICA,
   },
   losing: {
     name: 'etcdguard_members_losing_data',
     type: 'gauge',
     what: 'Pods that lose their data when they end, as the claim of their volume is being deleted, is lost or is gone.',
-    absent: NOT_LOOKED_AT,
-    labels: GUARD,
-    from: KEEPER,
+    absent: ABSENT_UNTIL_CHECKED,
+    labels: GUARD_LABELS,
+    from: STATUS_REPLICA,
   },
   suspended: {
     name: 'etcdguard_suspended',
     type: 'gauge',
     what: '1 while spec.suspend of the EtcdGuard lets each of its pods go, else 0.',
-    absent: NOT_LOOKED_AT,
-    labels: GUARD,
-    from: KEEPER,
+    absent: ABSENT_UNTIL_CHECKED,
+    labels: GUARD_LABELS,
+    from: STATUS_REPLICA,
   },
   inForce: {
     name: 'etcdguard_in_force',
     type: 'gauge',
     what: '0 while the EtcdGuard lets go what it can not judge, because it has never seen a quorum of its etcd (policy.unknown AllowUntilSeen), else 1.',
-    absent: NOT_LOOKED_AT,
-    labels: GUARD,
-    from: KEEPER,
+    absent: ABSENT_UNTIL_CHECKED,
+    labels: GUARD_LABELS,
+    from: STATUS_REPLICA,
   },
   unguardedPods: {
     name: 'etcdguard_unguarded_pods',
@@ -139,31 +139,34 @@ export const METRICS = {
       namespace: 'namespaces that have such pods',
       reason: 'why auto-protect leaves them out; absent otherwise',
     },
-    from: KEEPER,
+    from: STATUS_REPLICA,
   },
   voters: {
     name: 'etcdguard_cluster_voters',
     type: 'gauge',
     what: 'Voting members in the member list, by health as last seen. Learners are not counted. While no quorum gives a member list, those of the last one are unknown.',
-    absent: NOT_LOOKED_AT,
-    labels: { ...GUARD, health: ['healthy', 'unhealthy', 'unknown'] },
-    from: KEEPER,
+    absent: ABSENT_UNTIL_CHECKED,
+    labels: { ...GUARD_LABELS, health: ['healthy', 'unhealthy', 'unknown'] },
+    from: STATUS_REPLICA,
   },
   learnerInSync: {
     name: 'etcdguard_cluster_learner_in_sync',
     type: 'gauge',
     what: '1 if the learner had caught up with the leader when last asked, 0 if it was behind or did not answer. A learner has no vote until it is promoted.',
     absent: 'Absent without a learner, until the cluster was checked, and on other replicas.',
-    labels: { ...GUARD, member: "the learner's pod, or its id in etcd where no pod is known" },
-    from: KEEPER,
+    labels: {
+      ...GUARD_LABELS,
+      member: "the learner's pod, or its id in etcd where no pod is known",
+    },
+    from: STATUS_REPLICA,
   },
   hasLeader: {
     name: 'etcdguard_cluster_has_leader',
     type: 'gauge',
     what: '1 if a quorum of voters agreed on a leader when last asked, else 0.',
-    absent: NOT_LOOKED_AT,
-    labels: GUARD,
-    from: KEEPER,
+    absent: ABSENT_UNTIL_CHECKED,
+    labels: GUARD_LABELS,
+    from: STATUS_REPLICA,
   },
   leaderChanges: {
     name: 'etcdguard_cluster_leader_changes_total',
@@ -171,16 +174,16 @@ export const METRICS = {
     what: 'Changes of the leader. Several between two checks count as one.',
     absent:
       'Absent until the cluster was checked. Stays on a replica that no longer keeps the status.',
-    labels: GUARD,
-    from: KEEPER,
+    labels: GUARD_LABELS,
+    from: STATUS_REPLICA,
   },
   disruptionsAllowed: {
     name: 'etcdguard_cluster_disruptions_allowed',
     type: 'gauge',
     what: 'Healthy voters beyond the quorum when last asked; 0 while no leader is confirmed.',
-    absent: NOT_LOOKED_AT,
-    labels: GUARD,
-    from: KEEPER,
+    absent: ABSENT_UNTIL_CHECKED,
+    labels: GUARD_LABELS,
+    from: STATUS_REPLICA,
   },
   keepsStatus: {
     name: 'etcdguard_keeps_status',
@@ -222,7 +225,7 @@ export const METRICS = {
 } as const satisfies Readonly<Record<string, MetricDescription>>;
 
 /** Returns the text of `# HELP`. */
-export function helpOf({ what, absent }: MetricDescription): string {
+export function formatHelp({ what, absent }: MetricDescription): string {
   return absent === undefined ? what : `${what} ${absent}`;
 }
 
@@ -230,14 +233,14 @@ export function helpOf({ what, absent }: MetricDescription): string {
  * Lists the label sets of all series of a metric. Labels without a fixed list of values take theirs from the
  * second argument.
  */
-export function seriesOf(
+export function listSeries(
   { labels }: MetricDescription,
-  given: Readonly<Record<string, string>> = {},
+  fixedValues: Readonly<Record<string, string>> = {},
 ): readonly Readonly<Record<string, string>>[] {
   let series = [{}];
-  for (const [label, listed] of Object.entries(labels)) {
-    const values = typeof listed === 'string' ? [given[label] ?? ''] : listed;
-    series = series.flatMap((one) => values.map((value) => ({ ...one, [label]: value })));
+  for (const [label, allowedValues] of Object.entries(labels)) {
+    const values = typeof allowedValues === 'string' ? [fixedValues[label] ?? ''] : allowedValues;
+    series = series.flatMap((labelSet) => values.map((value) => ({ ...labelSet, [label]: value })));
   }
   return series;
 }

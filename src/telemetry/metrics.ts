@@ -1,27 +1,27 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
-import { disruptionsAllowed, type ClusterView } from '../decision/cluster-view.ts';
+import { countAllowedDisruptions, type ClusterView } from '../decision/cluster-view.ts';
 import { REASONS, type Guard, type Operation, type Reason } from '../decision/situation.ts';
 import type { EtcdMethod, EtcdRequestObserver } from '../etcd/port.ts';
 import { measureEventLoopLag } from './event-loop-lag.ts';
-import { expositionFor, type Exposition } from './exposition.ts';
+import { buildExposition, type Exposition } from './exposition.ts';
 import {
   BUCKETS,
-  helpOf,
+  formatHelp,
   METRICS,
   OPERATIONS,
-  seriesOf,
+  listSeries,
   type MetricDescription,
 } from './metric-definitions.ts';
 
 /** The namespace and name of a guard. */
-type Named = Pick<Guard, 'namespace' | 'name'>;
+type GuardRef = Pick<Guard, 'namespace' | 'name'>;
 
 /** One answered review. */
 interface AdmissionRecord {
   readonly operation: Operation;
   readonly decision: 'allow' | 'deny' | 'error';
   readonly reason: Reason | 'InternalError';
-  readonly guard: Named | null;
+  readonly guard: GuardRef | null;
   readonly dryRun: boolean;
   readonly seconds: number;
 }
@@ -39,7 +39,7 @@ const MISNAMED = [
   'nodejs_active_resources_total',
 ];
 
-export interface GuardRow extends Named {
+export interface GuardRow extends GuardRef {
   readonly reservations: number;
   readonly pods: number;
   readonly suspended: boolean;
@@ -53,30 +53,30 @@ export interface GuardRow extends Named {
 interface ClusterGauges extends Pick<ClusterView, 'members'> {
   readonly labels: typeof NO_GUARD;
   /** While no member list is agreed on, the number of voters in the last agreed list; otherwise 0. */
-  readonly former: number;
+  readonly formerVoters: number;
   readonly disruptionsAllowed: number;
   readonly hasLeader: boolean;
   /** The id of the last confirmed leader, or null if there has been none. */
   readonly leader: string | null;
   /** The number of voters in the last agreed member list, or null if there has been none. */
-  readonly listed: number | null;
+  readonly lastAgreedVoters: number | null;
 }
 
-const UNSEEN = { leader: null, listed: null };
+const UNSEEN = { leader: null, lastAgreedVoters: null };
 
 /** Records and exposes the metrics defined in METRICS. */
 export class Metrics implements EtcdRequestObserver {
   readonly #registry = new Registry();
-  readonly #metrics: MetricsOf<typeof METRICS>;
+  readonly #metrics: MetricsFor<typeof METRICS>;
   /** The counters that have a `guard` label. */
-  readonly #countersOfGuards: Counter<'namespace' | 'guard'>[] = [];
+  readonly #guardCounters: Counter<'namespace' | 'guard'>[] = [];
   /** Callbacks that update metrics before each scrape. */
   readonly #beforeScrape: (() => void | Promise<void>)[] = [];
   readonly #monotonicMs: () => number;
   /** The last observed cluster state, by guard key. */
-  readonly #seen = new Map<string, ClusterGauges>();
+  readonly #clusters = new Map<string, ClusterGauges>();
   /** When each deleted guard was removed, as long as its counters are kept. */
-  readonly #removed = new Map<string, number>();
+  readonly #removedAtMs = new Map<string, number>();
 
   constructor(version: string, monotonicMs: () => number = () => performance.now()) {
     this.#monotonicMs = monotonicMs;
@@ -87,7 +87,7 @@ export class Metrics implements EtcdRequestObserver {
     this.#beforeScrape.push(
       measureEventLoopLag(this.#registry),
       () => this.#forgetRemoved(),
-      () => this.#showClusters(),
+      () => this.#updateClusterGauges(),
     );
     this.#metrics.buildInfo.set({ version, node: process.version }, 1);
     // A value of zero would look like a certificate that expired in 1970.
@@ -96,41 +96,41 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Registers the described metrics and returns them, typed with their label names. */
-  add<const D extends MetricDescriptions>(described: D): MetricsOf<D>;
-  add(described: MetricDescriptions): MetricsOf<MetricDescriptions> {
-    const all = Object.entries(described).map(([key, description]) => {
+  add<const D extends MetricDescriptions>(descriptions: D): MetricsFor<D>;
+  add(descriptions: MetricDescriptions): MetricsFor<MetricDescriptions> {
+    const entries = Object.entries(descriptions).map(([key, description]) => {
       const { name, type, labels } = description;
-      const help = helpOf(description);
+      const help = formatHelp(description);
       const options = { name, help, labelNames: Object.keys(labels), registers: [this.#registry] };
       if (type === 'histogram') {
         return [key, new Histogram({ ...options, buckets: BUCKETS })] as const;
       }
       if (type === 'gauge') return [key, new Gauge(options)] as const;
       const counter = new Counter(options);
-      if ('guard' in labels) this.#countersOfGuards.push(counter);
+      if ('guard' in labels) this.#guardCounters.push(counter);
       return [key, counter] as const;
     });
-    return Object.fromEntries(all);
+    return Object.fromEntries(entries);
   }
 
   /** Registers a callback that runs before each scrape. */
-  atScrape(update: () => void): void {
+  onScrape(update: () => void): void {
     this.#beforeScrape.push(update);
   }
 
   /** Renders the response of `/metrics` for this Accept header. */
   async exposition(accept: string): Promise<Exposition> {
     for (const update of this.#beforeScrape) await update();
-    return expositionFor(accept, await this.#registry.metrics());
+    return buildExposition(accept, await this.#registry.metrics());
   }
 
   /** Sets the per-guard gauges from `rows` at each scrape. */
-  readAtScrape(rows: () => Iterable<GuardRow>): void {
+  collectGuardRows(rows: () => Iterable<GuardRow>): void {
     const { reservations, guardedPods, suspended, inForce, losing } = this.#metrics;
     this.#beforeScrape.push(() => {
       for (const gauge of [reservations, guardedPods, suspended, inForce, losing]) gauge.reset();
       for (const row of rows()) {
-        const labels = labelsOf(row);
+        const labels = getGuardLabels(row);
         reservations.set(labels, row.reservations);
         guardedPods.set(labels, row.pods);
         suspended.set(labels, row.suspended ? 1 : 0);
@@ -141,7 +141,7 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Adds to the gauge of unguarded etcd pods at each scrape. Several sources may be registered. */
-  unguardedAtScrape(
+  collectUnguardedPods(
     pods: () => Iterable<readonly [namespace: string, pods: number, reason?: string]>,
   ): void {
     const { unguardedPods } = this.#metrics;
@@ -155,17 +155,17 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Sets the readiness gauge from `ready` at each scrape. */
-  readyAtScrape(ready: () => boolean): void {
+  collectReadiness(ready: () => boolean): void {
     this.#beforeScrape.push(() => this.#metrics.ready.set(ready() ? 1 : 0));
   }
 
   /** Creates a guard's series at zero, so that its first denial shows as an increase. */
-  addGuard(guard: Named): void {
-    this.#removed.delete(keyOf(guard));
-    const labels = labelsOf(guard);
+  addGuard(guard: GuardRef): void {
+    this.#removedAtMs.delete(getGuardKey(guard));
+    const labels = getGuardLabels(guard);
     const { denials, requests, handOffs, breakGlass } = this.#metrics;
-    for (const one of seriesOf(METRICS.denials, labels)) denials.inc(one, 0);
-    for (const one of seriesOf(METRICS.handOffs, labels)) handOffs.inc(one, 0);
+    for (const series of listSeries(METRICS.denials, labels)) denials.inc(series, 0);
+    for (const series of listSeries(METRICS.handOffs, labels)) handOffs.inc(series, 0);
     breakGlass.inc(labels, 0);
     for (const operation of OPERATIONS) {
       for (const decision of ['allow', 'deny']) {
@@ -176,18 +176,18 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Drops a deleted guard's cluster gauges now, and its counters an hour later. */
-  removeGuard(guard: Named): void {
-    this.#seen.delete(keyOf(guard));
-    this.#removed.set(keyOf(guard), this.#monotonicMs());
+  removeGuard(guard: GuardRef): void {
+    this.#clusters.delete(getGuardKey(guard));
+    this.#removedAtMs.set(getGuardKey(guard), this.#monotonicMs());
   }
 
   /** Drops all cluster gauges, because another replica now exports them. */
   forgetClusters(): void {
-    this.#seen.clear();
+    this.#clusters.clear();
   }
 
   /** Records whether this replica is the one that maintains the status of guards. */
-  keepsStatus(keeps: boolean): void {
+  setKeepsStatus(keeps: boolean): void {
     this.#metrics.keepsStatus.set(keeps ? 1 : 0);
   }
 
@@ -197,7 +197,7 @@ export class Metrics implements EtcdRequestObserver {
 
   reviewEnded({ operation, decision, reason, dryRun, ...record }: AdmissionRecord): void {
     const { inFlight, duration, requests, denials, breakGlass } = this.#metrics;
-    const guard = labelsOf(record.guard);
+    const guard = getGuardLabels(record.guard);
     inFlight.dec();
     duration.observe({ operation, decision }, record.seconds);
     requests.inc({ operation, decision, reason, ...guard, dry_run: `${dryRun}` });
@@ -207,12 +207,12 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Counts a request that was rejected before review, for example as not JSON, too large or too slow. */
-  badRequest(): void {
+  recordBadRequest(): void {
     this.#metrics.requests.inc(BAD_REQUEST);
   }
 
-  handOff(guard: Named | null, outcome: HandOffOutcome): void {
-    this.#metrics.handOffs.inc({ ...labelsOf(guard), outcome });
+  recordHandOff(guard: GuardRef | null, outcome: HandOffOutcome): void {
+    this.#metrics.handOffs.inc({ ...getGuardLabels(guard), outcome });
   }
 
   etcdRequest(
@@ -227,30 +227,30 @@ export class Metrics implements EtcdRequestObserver {
    * Records a cluster view. `lastKnown` is the number of voters in the last agreed member list; it defaults to
    * the number that this replica last saw.
    */
-  cluster(guard: Named, view: ClusterView, lastKnown?: number | null): void {
-    const labels = labelsOf(guard);
-    const before = this.#seen.get(keyOf(guard)) ?? UNSEEN;
+  recordCluster(guard: GuardRef, view: ClusterView, lastKnown?: number | null): void {
+    const labels = getGuardLabels(guard);
+    const before = this.#clusters.get(getGuardKey(guard)) ?? UNSEEN;
     const leader = view.leader.kind === 'confirmed' ? view.leader.id : null;
-    this.#metrics.leaderChanges.inc(labels, changes(before.leader, leader));
+    this.#metrics.leaderChanges.inc(labels, countLeaderChange(before.leader, leader));
     const isAgreed = view.list === 'agreed';
-    const listed = isAgreed ? view.voters : before.listed;
-    this.#seen.set(keyOf(guard), {
+    const lastAgreedVoters = isAgreed ? view.voters : before.lastAgreedVoters;
+    this.#clusters.set(getGuardKey(guard), {
       labels,
       members: view.members,
-      former: isAgreed ? 0 : ((lastKnown === undefined ? listed : lastKnown) ?? 0),
-      disruptionsAllowed: disruptionsAllowed(view),
+      formerVoters: isAgreed ? 0 : ((lastKnown === undefined ? lastAgreedVoters : lastKnown) ?? 0),
+      disruptionsAllowed: countAllowedDisruptions(view),
       hasLeader: leader !== null,
       leader: leader ?? before.leader,
-      listed,
+      lastAgreedVoters,
     });
   }
 
-  #showClusters(): void {
+  #updateClusterGauges(): void {
     const { voters, learnerInSync, hasLeader, disruptionsAllowed: allowed } = this.#metrics;
     for (const gauge of [voters, learnerInSync, hasLeader, allowed]) gauge.reset();
-    for (const { labels, members, former, ...seen } of this.#seen.values()) {
+    for (const { labels, members, formerVoters, ...seen } of this.#clusters.values()) {
       for (const health of METRICS.voters.labels.health) {
-        voters.set({ ...labels, health }, health === 'unknown' ? former : 0);
+        voters.set({ ...labels, health }, health === 'unknown' ? formerVoters : 0);
       }
       for (const { pods, id, learner, health } of members) {
         const member = pods[0] ?? id;
@@ -262,11 +262,11 @@ export class Metrics implements EtcdRequestObserver {
     }
   }
 
-  certificateExpires(at: Date): void {
-    this.#metrics.certificateExpiry.set(at.getTime() / 1000);
+  setCertificateExpiry(time: Date): void {
+    this.#metrics.certificateExpiry.set(time.getTime() / 1000);
   }
 
-  reloadFailed(file: (typeof METRICS.reloadFailures.labels.file)[number]): void {
+  recordReloadFailure(file: (typeof METRICS.reloadFailures.labels.file)[number]): void {
     this.#metrics.reloadFailures.inc({ file });
   }
 
@@ -276,9 +276,9 @@ export class Metrics implements EtcdRequestObserver {
 
   #createKnownSeries(): void {
     const { requests, duration, etcdDuration, reloadFailures } = this.#metrics;
-    for (const one of seriesOf(METRICS.duration)) duration.zero(one);
-    for (const one of seriesOf(METRICS.etcdDuration)) etcdDuration.zero(one);
-    for (const one of seriesOf(METRICS.reloadFailures)) reloadFailures.inc(one, 0);
+    for (const series of listSeries(METRICS.duration)) duration.zero(series);
+    for (const series of listSeries(METRICS.etcdDuration)) etcdDuration.zero(series);
+    for (const series of listSeries(METRICS.reloadFailures)) reloadFailures.inc(series, 0);
     const none = { ...NO_GUARD, dry_run: 'false' };
     for (const operation of OPERATIONS) {
       requests.inc({ ...none, operation, decision: 'allow', reason: REASONS[0] }, 0);
@@ -292,13 +292,13 @@ export class Metrics implements EtcdRequestObserver {
    * forever.
    */
   async #forgetRemoved(): Promise<void> {
-    const over = this.#monotonicMs() - KEPT_AFTER_REMOVAL_MS;
+    const cutoffMs = this.#monotonicMs() - KEPT_AFTER_REMOVAL_MS;
     const forgotten = new Set(
-      [...this.#removed].filter(([, at]) => at <= over).map(([key]) => key),
+      [...this.#removedAtMs].filter(([, time]) => time <= cutoffMs).map(([key]) => key),
     );
     if (forgotten.size === 0) return;
-    for (const key of forgotten) this.#removed.delete(key);
-    for (const counter of this.#countersOfGuards) {
+    for (const key of forgotten) this.#removedAtMs.delete(key);
+    for (const counter of this.#guardCounters) {
       for (const { labels } of (await counter.get()).values) {
         if (forgotten.has(`${labels.namespace}/${labels.guard}`)) counter.remove(labels);
       }
@@ -315,7 +315,7 @@ interface Kinds<Label extends string> {
 }
 
 /** The prom-client metric for each description, typed with its label names. */
-export type MetricsOf<D extends MetricDescriptions> = {
+export type MetricsFor<D extends MetricDescriptions> = {
   readonly [Name in keyof D]: Kinds<keyof D[Name]['labels'] & string>[D[Name]['type']];
 };
 
@@ -329,15 +329,15 @@ const BAD_REQUEST = {
 };
 
 /** Returns the label values that identify a guard. */
-export function labelsOf(guard: Named | null): typeof NO_GUARD {
+export function getGuardLabels(guard: GuardRef | null): typeof NO_GUARD {
   return guard === null ? NO_GUARD : { namespace: guard.namespace, guard: guard.name };
 }
 
-function keyOf({ namespace, name }: Named): string {
+function getGuardKey({ namespace, name }: GuardRef): string {
   return `${namespace}/${name}`;
 }
 
 /** Returns 1 if both leaders are known and differ, otherwise 0. */
-function changes(before: string | null, now: string | null): 0 | 1 {
+function countLeaderChange(before: string | null, now: string | null): 0 | 1 {
   return before !== null && now !== null && now !== before ? 1 : 0;
 }

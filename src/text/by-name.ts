@@ -2,7 +2,7 @@
 let collator: Intl.Collator | undefined;
 
 /** Compares names in natural order: etcd-9 sorts before etcd-10. */
-export function byName(a: string, b: string): number {
+export function compareNames(a: string, b: string): number {
   collator ??= new Intl.Collator('en', { numeric: true });
   return collator.compare(a, b);
 }

@@ -15,7 +15,7 @@ const ENCODINGS: readonly (readonly [RegExp, string])[] = [
  * Converts text to UTF-8 without a byte-order mark. PowerShell's `>` and Windows editors write
  * UTF-16, or UTF-8 with a mark.
  */
-export function utf8(content: Buffer): Buffer {
+export function toUtf8(content: Buffer): Buffer {
   const start = content.toString('hex', 0, 3);
   const encoding = ENCODINGS.find(([pattern]) => pattern.test(start))?.[1];
   // TextDecoder strips the byte-order mark.
@@ -24,7 +24,7 @@ export function utf8(content: Buffer): Buffer {
 
 /** Reads a text file in UTF-8 or UTF-16. Rejects like `fs.readFile`. */
 export async function readText(file: string): Promise<string> {
-  const text = utf8(await readFile(file)).toString();
+  const text = toUtf8(await readFile(file)).toString();
   // YAML and kubectl treat a lone carriage return as a line break, but the `yaml` package does not.
   return text.replaceAll(/\r(?!\n)/g, '\n');
 }

@@ -2,7 +2,7 @@
 export type Json = Readonly<Record<string, unknown>>;
 
 /** An empty object. */
-export const NOTHING: Json = Object.freeze({});
+export const EMPTY_OBJECT: Json = Object.freeze({});
 
 /** Returns the value if it is a JSON object, and otherwise null. */
 export function asRecord(value: unknown): Json | null {
@@ -10,23 +10,23 @@ export function asRecord(value: unknown): Json | null {
 }
 
 /** Returns the value if it is a JSON object, and otherwise an empty object. */
-export function recordOf(value: unknown): Json {
-  return isRecord(value) ? value : NOTHING;
+export function toRecord(value: unknown): Json {
+  return isRecord(value) ? value : EMPTY_OBJECT;
 }
 
 /** Returns an own property of the value, or undefined if the value is not an object. */
-export function fieldOf(value: unknown, name: string): unknown {
+export function getField(value: unknown, name: string): unknown {
   if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return undefined;
   return Reflect.get(value, name);
 }
 
 /** Returns the value if it is an array, and otherwise an empty array. */
-export function listOf(value: unknown): readonly unknown[] {
+export function toList(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
 /** Returns the value if it is a string, and otherwise an empty string. */
-export function stringOf(value: unknown): string {
+export function toText(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
@@ -36,12 +36,12 @@ export function nonEmpty(value: unknown): string | null {
 }
 
 /** An empty prototype. V8 stores an object without any prototype as a hash table of 1 KB. */
-const NO_KEYS: object = Object.freeze(Object.create(null));
+const EMPTY_PROTOTYPE: object = Object.freeze(Object.create(null));
 
 /** Copies the string values of an object. The copy inherits no keys, so `__proto__` is an ordinary label. */
-export function stringsOf(value: unknown): Readonly<Record<string, string>> {
-  const source = recordOf(value);
-  const strings: Record<string, string> = Object.create(NO_KEYS);
+export function toStringMap(value: unknown): Readonly<Record<string, string>> {
+  const source = toRecord(value);
+  const strings: Record<string, string> = Object.create(EMPTY_PROTOTYPE);
   for (const key of Object.keys(source)) {
     const text = source[key];
     if (typeof text === 'string') strings[key] = text;

@@ -3,7 +3,11 @@ import { YAMLParseError } from 'yaml';
 /**
  * Characters that end up in text copied from a web page or document, with the advice to fix each.
  */
-const KINDS: readonly { readonly pattern: RegExp; readonly name: string; readonly do: string }[] = [
+const PASTE_ARTIFACTS: readonly {
+  readonly pattern: RegExp;
+  readonly name: string;
+  readonly do: string;
+}[] = [
   { pattern: /[\u00A0\u202F]/g, name: 'a no-break space', do: 'type a plain one' },
   {
     pattern: /[\u1680\u2000-\u200A\u205F\u3000]/g,
@@ -23,58 +27,66 @@ const KINDS: readonly { readonly pattern: RegExp; readonly name: string; readonl
 ];
 
 /** Matches comments and quoted strings, where any character is allowed. */
-const FREE = /"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?<!\S)#.*/g;
+const COMMENTS_AND_STRINGS = /"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?<!\S)#.*/g;
 
 /** A problem in a text, and its offset. */
-export interface Pasted {
-  readonly at: number;
+export interface TextProblem {
+  readonly offset: number;
   /** `a typographic quote (“, U+201C): type "` */
-  readonly what: string;
+  readonly description: string;
 }
 
 /**
  * Returns the first occurrence of each kind of paste artifact outside comments and quoted strings.
  */
-export function pastedIn(text: string): readonly Pasted[] {
-  if (KINDS.every(({ pattern }) => text.search(pattern) === -1)) return [];
-  const typed = text.replaceAll(FREE, (free) => ' '.repeat(free.length));
-  return KINDS.flatMap(({ pattern, name, do: help }) => {
-    const [first, ...others] = typed.matchAll(pattern);
+export function findPasteArtifacts(text: string): readonly TextProblem[] {
+  if (PASTE_ARTIFACTS.every(({ pattern }) => text.search(pattern) === -1)) return [];
+  const maskedText = text.replaceAll(COMMENTS_AND_STRINGS, (match) => ' '.repeat(match.length));
+  return PASTE_ARTIFACTS.flatMap(({ pattern, name, do: help }) => {
+    const [first, ...others] = maskedText.matchAll(pattern);
     if (first === undefined) return [];
-    const more = others.length === 0 ? '' : ` (the first of ${others.length + 1})`;
-    return [{ at: first.index, what: `${name}${shown(first[0])}: ${help}${more}` }];
+    const countSuffix = others.length === 0 ? '' : ` (the first of ${others.length + 1})`;
+    return [
+      {
+        offset: first.index,
+        description: `${name}${formatCharacter(first[0])}: ${help}${countSuffix}`,
+      },
+    ];
   });
 }
 
 /** The error codes that the YAML parser reports for a line indented with a tab. */
-const BY_TABS: ReadonlySet<string> = new Set(['TAB_AS_INDENT', 'BAD_INDENT']);
+const TAB_ERROR_CODES: ReadonlySet<string> = new Set(['TAB_AS_INDENT', 'BAD_INDENT']);
 
 /** Returns the tab that caused a YAML syntax error, or null if the error has another cause. */
-export function tabBehind(
+export function findIndentationTab(
   text: string,
-  { code, pos: [at] }: Pick<YAMLParseError, 'code' | 'pos'>,
-): Pasted | null {
-  const start = text.lastIndexOf('\n', at - 1) + 1;
-  const [blanks] = /^ *\t?/.exec(text.slice(start)) ?? [''];
-  if (!BY_TABS.has(code) || !blanks.endsWith('\t')) return null;
-  return { at: start + blanks.length - 1, what: 'a tab as indentation: type spaces' };
+  { code, pos: [offset] }: Pick<YAMLParseError, 'code' | 'pos'>,
+): TextProblem | null {
+  const start = text.lastIndexOf('\n', offset - 1) + 1;
+  const [indentation] = /^ *\t?/.exec(text.slice(start)) ?? [''];
+  if (!TAB_ERROR_CODES.has(code) || !indentation.endsWith('\t')) return null;
+  return {
+    offset: start + indentation.length - 1,
+    description: 'a tab as indentation: type spaces',
+  };
 }
 
 /**
  * Appends the likely cause (a tab or a paste artifact) and its position to a message about a YAML
  * text. `error` is the parser's error, if any.
  */
-export function withCause(why: string, text: string, error?: unknown): string {
-  const tab = error instanceof YAMLParseError ? tabBehind(text, error) : null;
-  const [cause] = tab === null ? pastedIn(text) : [tab];
-  if (cause === undefined) return why;
-  const lines = text.slice(0, cause.at).split('\n');
+export function appendLikelyCause(message: string, text: string, error?: unknown): string {
+  const tab = error instanceof YAMLParseError ? findIndentationTab(text, error) : null;
+  const [cause] = tab === null ? findPasteArtifacts(text) : [tab];
+  if (cause === undefined) return message;
+  const lines = text.slice(0, cause.offset).split('\n');
   const column = (lines.at(-1) ?? '').length + 1;
-  return `${why}; line ${lines.length}, column ${column}: ${cause.what}`;
+  return `${message}; line ${lines.length}, column ${column}: ${cause.description}`;
 }
 
 /** Formats a character for a message. An invisible character is shown by its code point only. */
-function shown(character: string): string {
+function formatCharacter(character: string): string {
   if (character.endsWith('`')) return '';
   const code = `U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}`;
   return /[\p{Z}\p{C}]/u.test(character) ? ` (${code})` : ` (${character}, ${code})`;

@@ -1,8 +1,8 @@
-export function upperFirst(text: string): string {
+export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 /** Capitalizes the text and appends a full stop. */
-export function sentence(words: string): string {
-  return `${upperFirst(words)}.`;
+export function toSentence(text: string): string {
+  return `${capitalize(text)}.`;
 }

@@ -7,7 +7,7 @@ import { createLogger } from '../../src/telemetry/logger.ts';
 import { ClusterReader } from '../../src/cluster/guards/cluster-reader.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { openTraces } from '../../src/serve/traces.ts';
-import { serveAdvice } from '../../src/webhook/admission/advice.ts';
+import { createAdviceWebhook } from '../../src/webhook/admission/advice.ts';
 
 /** The warnings for who writes this object, with one add-on and these arguments of `serve`. */
 export async function adviceOn(
@@ -17,7 +17,7 @@ export async function adviceOn(
 ): Promise<unknown> {
   const config = parseConfig(['serve', ...args]);
   if (config.command !== 'serve') throw new Error('wrong arguments');
-  const api = Object.assign(new FakeKubernetes(), { served: async () => new Map() });
+  const api = Object.assign(new FakeKubernetes(), { listResources: async () => new Map() });
   const log = createLogger('error', { write: () => undefined });
   const running = serve({
     config,
@@ -27,7 +27,7 @@ export async function adviceOn(
       api,
       connect: () => new FakeEtcd([]),
       nowMs: () => 0,
-      viewed: () => undefined,
+      onView: () => undefined,
     }),
     metrics: new Metrics('test', () => 0),
     traces: await openTraces({}, { version: 'test', log }),
@@ -39,7 +39,7 @@ export async function adviceOn(
   await running.close?.();
   const request = { uid: 'one', operation: 'CREATE', object };
   const review = { apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', request };
-  const { handle } = serveAdvice(running.advise ? [running.advise] : []);
+  const { handle } = createAdviceWebhook(running.advise ? [running.advise] : []);
   const { body } = await handle(review, { timeoutMs: 2_000, arrivedAtMs: 0 });
   expect(body).toMatchObject({ response: { uid: 'one', allowed: true } });
   return Object(body).response.warnings;

@@ -1,6 +1,6 @@
 import { Etcd3 } from 'etcd3';
 import { execa } from 'execa';
-import { clientOptions } from '../../src/etcd/session.ts';
+import { buildClientOptions } from '../../src/etcd/session.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import type { Dice } from './dice.ts';
 import type { History } from './history.ts';
@@ -12,7 +12,7 @@ const PAGE = 1_000;
 const PREFIX = 'chaos/';
 
 function connectTo(address: Member['address']): Etcd3 {
-  return new Etcd3(clientOptions({ address, serverName: null }, null));
+  return new Etcd3(buildClientOptions({ address, serverName: null }, null));
 }
 
 /** Clients of etcd, one connection a member. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { askedOnceMore } from '../../src/cli/connect.ts';
+import { withRetryWhenBusy } from '../../src/cli/connect.ts';
 import type { MemberEndpoint } from '../../src/etcd/port.ts';
 import { addressOf, FakeEtcd, type FakeCall } from '../fakes/etcd.ts';
 
@@ -17,7 +17,7 @@ function slowAtFirst(kind: 'ask' | 'prove', busyMs: number) {
     if (etcd.calls.length === 1) activeMs += busyMs;
     etcd.member('etcd-1').reach = 'answers';
   };
-  return { etcd, asked: askedOnceMore(etcd, () => activeMs) };
+  return { etcd, asked: withRetryWhenBusy(etcd, () => activeMs) };
 }
 
 describe('a member that is silent', () => {
@@ -44,7 +44,7 @@ describe('a member that is silent', () => {
       etcd.member('etcd-2').reach = 'hangs';
     };
     let activeMs = 0;
-    const asked = askedOnceMore(etcd, () => (activeMs += WITHIN_MS));
+    const asked = withRetryWhenBusy(etcd, () => (activeMs += WITHIN_MS));
     const answers = await asked.ask(ENDPOINTS, WITHIN_MS);
     expect([...answers.values()].map(({ kind }) => kind)).toEqual(['status', 'status', 'status']);
     expect(etcd.calls).toEqual(['ask', 'ask']);
@@ -54,7 +54,7 @@ describe('a member that is silent', () => {
     const etcd = new FakeEtcd(PODS);
     etcd.member('etcd-1').reach = 'hangs';
     let activeMs = 0;
-    const asked = askedOnceMore(etcd, () => (activeMs += WITHIN_MS));
+    const asked = withRetryWhenBusy(etcd, () => (activeMs += WITHIN_MS));
     expect((await asked.ask(ENDPOINTS, WITHIN_MS)).get('etcd-1')?.kind).toBe('silent');
     expect(etcd.calls).toEqual(['ask', 'ask']);
   });
@@ -70,7 +70,7 @@ describe('a member that is silent', () => {
 it('where everybody answers, nobody is asked again, however busy this process was', async () => {
   const etcd = new FakeEtcd(PODS);
   let activeMs = 0;
-  const asked = askedOnceMore(etcd, () => (activeMs += WITHIN_MS));
+  const asked = withRetryWhenBusy(etcd, () => (activeMs += WITHIN_MS));
   await asked.ask(ENDPOINTS, WITHIN_MS);
   await asked.prove(ENDPOINTS, WITHIN_MS);
   expect(etcd.calls).toEqual(['ask', 'prove']);

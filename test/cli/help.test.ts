@@ -1,10 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
-import { helpText } from '../../src/cli/help.ts';
+import { formatHelp } from '../../src/cli/help.ts';
 import { COMMANDS, type Option } from '../../src/cli/options.ts';
 
 describe.each([...COMMANDS])('help of %s', (name, { options }) => {
-  const text = helpText(name);
+  const text = formatHelp(name);
 
   it('has each option in a line of its own', () => {
     for (const { flags } of options) expect(text).toContain(`\n  ${flags}`);
@@ -18,13 +18,13 @@ describe.each([...COMMANDS])('help of %s', (name, { options }) => {
 
   it('is told apart from the overview, which names it', () => {
     expect(text).toMatch(new RegExp(`^Usage: etcd-guard ${name}\\b`));
-    expect(helpText(null)).toMatch(new RegExp(`^  etcd-guard ${name}\\b`, 'm'));
+    expect(formatHelp(null)).toMatch(new RegExp(`^  etcd-guard ${name}\\b`, 'm'));
   });
 });
 
 it.each([null, ...COMMANDS.keys()])('of %s fits a hundred columns', (topic) => {
   expect(
-    helpText(topic)
+    formatHelp(topic)
       .split('\n')
       .filter((line) => line.length > 100),
   ).toEqual([]);

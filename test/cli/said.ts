@@ -12,7 +12,7 @@ export function said(columns: number | null = null) {
     err: (text) => {
       written.err += text;
     },
-    unread: () => pipe.unread,
+    isBackedUp: () => pipe.unread,
     terminal:
       columns === null
         ? null

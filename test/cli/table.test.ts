@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { table, wrap, type Column } from '../../src/cli/table.ts';
+import { formatTable, wrap, type Column } from '../../src/cli/table.ts';
 
 const COLUMNS: readonly Column[] = [
   { title: 'GUARD', wraps: true },
@@ -13,20 +13,20 @@ function widest(text: string): number {
 
 describe('a table', () => {
   it('is as wide as its cells', () => {
-    expect(table(COLUMNS, [['default/etcd', '3/3', '1']])).toBe(
+    expect(formatTable(COLUMNS, [['default/etcd', '3/3', '1']])).toBe(
       'GUARD         HEALTHY  DISRUPTIONS ALLOWED\ndefault/etcd  3/3      1\n',
     );
   });
 
   it('first shortens its titles', () => {
-    expect(table(COLUMNS, [['default/etcd', '3/3', '1']], 40)).toBe(
+    expect(formatTable(COLUMNS, [['default/etcd', '3/3', '1']], 40)).toBe(
       'GUARD         HEALTHY  DISRUPTIONS\ndefault/etcd  3/3      1\n',
     );
   });
 
   it('then wraps names, behind their hyphens and slashes', () => {
     const rows = [['observability/etcd-of-the-metrics', '3/3', '1']];
-    expect(table(COLUMNS, rows, 44)).toBe(
+    expect(formatTable(COLUMNS, rows, 44)).toBe(
       [
         'GUARD                   HEALTHY  DISRUPTIONS',
         'observability/etcd-of-  3/3      1',
@@ -41,7 +41,7 @@ describe('a table', () => {
       ['default/etcd', '3/3', '1'],
       ['default/other', '1/3', '0'],
     ];
-    expect(table(COLUMNS, rows, 34)).toBe(
+    expect(formatTable(COLUMNS, rows, 34)).toBe(
       [
         'GUARD                default/etcd',
         'HEALTHY              3/3',
@@ -66,7 +66,7 @@ describe('a table', () => {
         { title: 'ROLE' },
         { title: 'LEADER', wraps: true },
       ];
-      const text = table(wide, [[name, 'Follower', name]], width);
+      const text = formatTable(wide, [[name, 'Follower', name]], width);
       expect(widest(text)).toBeLessThanOrEqual(width);
       // One more is the e of Follower.
       expect(text.replaceAll(/[^a-i-]/g, '').length).toBe(2 * name.length + 1);

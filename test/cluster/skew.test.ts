@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { withStatus } from '../../src/status/next-status.ts';
-import { memberId } from '../../src/decision/member-id.ts';
-import { reservationsOf, ResourceLedger } from '../../src/cluster/guards/resource-ledger.ts';
-import { decodeGuard } from '../../src/cluster/guards/guard-resource.ts';
+import { buildStatusWrite } from '../../src/status/next-status.ts';
+import { parseMemberId } from '../../src/decision/member-id.ts';
+import { toReservations, ResourceLedger } from '../../src/cluster/guards/resource-ledger.ts';
+import { parseGuard } from '../../src/cluster/guards/guard-resource.ts';
 import type { ClusterStatus } from '../../src/status/cluster-status.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import { guardObject } from '../fakes/kubernetes-objects.ts';
@@ -38,7 +38,7 @@ beforeEach(() => {
 
 function read() {
   const object = api.at('EtcdGuard', 'etcd');
-  const { guard, problems } = decodeGuard(object);
+  const { guard, problems } = parseGuard(object);
   if (guard === undefined) throw new Error(JSON.stringify(problems));
   return { object, guard, pods: PODS, readAtMs: NOW_MS };
 }
@@ -49,7 +49,7 @@ function entries(): unknown {
 
 describe('beside replicas of another version', () => {
   test('their entries count, whatever else they say', () => {
-    expect(reservationsOf(read().guard.ledger, 'a', NOW_MS)).toMatchObject([
+    expect(toReservations(read().guard.ledger, 'a', NOW_MS)).toMatchObject([
       { pod: 'etcd-1', own: false, ageMs: 7_089, reason: 'Spared', handOffTo: null },
       { pod: 'etcd-2', own: false, ageMs: 6_089, reason: 'Spared', handOffTo: null },
     ]);
@@ -64,7 +64,7 @@ describe('beside replicas of another version', () => {
   });
 
   test('one that is taken back puts their entry back whole', async () => {
-    const handOff = { ...RESERVATION, handOffTo: memberId('a2') };
+    const handOff = { ...RESERVATION, handOffTo: parseMemberId('a2') };
     const held = await ledger.reserve(read(), { uid: 'b', name: 'etcd-1' }, handOff);
     if (held === 'conflict') throw new Error('a conflict');
     expect(entries()).toMatchObject({ b: { by: 'ann' }, c: OLDER });
@@ -102,11 +102,11 @@ describe('beside replicas of another version', () => {
       status,
       recorded: ledgerRead.guard.status,
       reading: ledgerRead,
-      holdWords: false,
+      ignoreMessages: false,
       renewAfterMs: 60_000,
       volumes: {},
     };
-    expect(withStatus(seen)?.object).toMatchObject({
+    expect(buildStatusWrite(seen)?.object).toMatchObject({
       status: { leader: 'etcd-1', promises: { x: 1 }, disruptedPods: { b: NEWER, c: OLDER } },
     });
   });
@@ -119,8 +119,8 @@ describe('an EtcdGuard of another version', () => {
     [{ members: { tls: { certificate: 'etcd' } } }, ['spec.members.tls.certificate']],
     [{ rollouts: [] }, ['spec.rollouts']],
   ])('with fields that only it knows guards, and says what is not heeded: %j', (spec, ignored) => {
-    const { guard } = decodeGuard(guardOf(spec));
-    expect(guard?.ignored).toEqual(ignored);
+    const { guard } = parseGuard(guardOf(spec));
+    expect(guard?.ignoredFields).toEqual(ignored);
     expect(guard?.spec.selector).toEqual({ matchLabels: { app: 'etcd' } });
   });
 
@@ -129,14 +129,14 @@ describe('an EtcdGuard of another version', () => {
     [{ policy: { unknown: 'AllowOnce' } }, 'spec.policy.unknown'],
     [{ members: { auth: { vault: 'etcd' } } }, 'spec.members.auth'],
   ])('with values that only it knows refuses for its pods: %j', (spec, path) => {
-    const decoded = decodeGuard(guardOf(spec));
+    const decoded = parseGuard(guardOf(spec));
     expect(decoded.problems?.map((problem) => problem.path)).toContain(path);
     expect(decoded).toMatchObject({ selector: { matchLabels: { app: 'etcd' } } });
   });
 
   test('with a selector that can’t be read whole selects what nobody knows', () => {
     const spec = { selector: { matchLabels: { app: 'etcd' }, matchFields: { node: 'a' } } };
-    expect(decodeGuard(guardOf(spec))).toMatchObject({ selector: null });
+    expect(parseGuard(guardOf(spec))).toMatchObject({ selector: null });
   });
 });
 

@@ -1,8 +1,8 @@
-import { memberId, type MemberId } from '../../src/decision/member-id.ts';
+import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import { REASONS } from '../../src/decision/situation.ts';
 import type {
   Answer,
-  DataPlace,
+  DataLocation,
   DataRecord,
   DownCause,
   ListedMember,
@@ -29,7 +29,7 @@ const CLUSTER = 'c1d2';
 
 /** The id of the member with that letter: a is a0, b is b0. */
 export function idOf(letter: string): MemberId {
-  return memberId(`${(letter.charCodeAt(0) - 87).toString(16)}0`);
+  return parseMemberId(`${(letter.charCodeAt(0) - 87).toString(16)}0`);
 }
 
 /** The cluster that a description describes; throws an Error about what does not fit. */
@@ -190,7 +190,7 @@ function downCause(words: Words): DownCause | null {
   return words.has('containersDown') ? 'ContainersEnded' : null;
 }
 
-function dataOf(words: Words): DataPlace {
+function dataOf(words: Words): DataLocation {
   const on = 'on claim data, which';
   if (words.has('claimGoes'))
     return { kind: 'goes', where: `${on} is being deleted`, byClaim: true };
@@ -229,7 +229,7 @@ function podOf(words: Words, name: string): PodFacts {
     terminating: words.lists('terminating', name),
     cordoned: words.lists('cordoned', name),
     ...(words.lists('pending', name) && { pending: true as const }),
-    ...(words.lists('losing', name) && { losing: 'on its claim, which is being deleted' }),
+    ...(words.lists('losing', name) && { dataLossReason: 'on its claim, which is being deleted' }),
     ...(words.lists('ready', name) && { ready: true as const }),
     ...(words.lists('recorded', name) && { recorded: buildRecord(words, name) }),
   };
@@ -255,7 +255,7 @@ function reservationsOf(words: Words, target: string): readonly Reservation[] {
       .map(({ name, value }) => ({ ...entry, pod: name, handOffTo: idOf(value ?? '') })),
     ...(own === null ? [] : [{ ...entry, ...ownOf(words, own), pod: target, own: true }]),
   ];
-  return all.map((one) => ({ ...one, endsInMs: Math.max(0, 120_000 - one.ageMs) }));
+  return all.map((one) => ({ ...one, expiresInMs: Math.max(0, 120_000 - one.ageMs) }));
 }
 
 function ownOf(words: Words, age: string): Pick<Reservation, 'ageMs' | 'reason' | 'handOffTo'> {
@@ -343,7 +343,7 @@ function proofOf(words: Words, pod: string, now: MemberId | null): ProofAnswer |
     unserved: { served: false, after, cause: 'etcdserver: request timed out' },
     noStatus: { served: true, after: null, cause: 'connection reset' },
     leaderless: { ...good, after: { ...after, leader: null } },
-    renamed: { ...good, after: { ...after, id: memberId('bad') } },
+    renamed: { ...good, after: { ...after, id: parseMemberId('bad') } },
     otherCluster: { ...good, after: { ...after, clusterId: 'dead' } },
     late: null,
   };

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../src/decision/decide.ts';
-import { memberId, type MemberId } from '../../src/decision/member-id.ts';
+import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import type { Answer, ListedMember, Situation } from '../../src/decision/situation.ts';
 import type { Verdict } from '../../src/decision/verdict.ts';
 
 const IDS: readonly MemberId[] = ['8211f1d0f64f3269', '91bc3c398fb3c146', '2943212f5e2cf73'].map(
-  memberId,
+  parseMemberId,
 );
-const LEADER = memberId('2943212f5e2cf73');
+const LEADER = parseMemberId('2943212f5e2cf73');
 
 const MEMBERS: readonly ListedMember[] = IDS.map((id, i) => ({
   id,

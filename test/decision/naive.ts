@@ -330,7 +330,7 @@ interface After {
 
 function afterwards(w: World, id: Reading): After {
   const voters = votersOf(w.list ?? []);
-  const mayForget = w.s.pods.filter(({ losing }) => losing !== undefined);
+  const mayForget = w.s.pods.filter(({ dataLossReason }) => dataLossReason !== undefined);
   const others = voters.filter(
     (voter) => voter !== id && !mayForget.some((pod) => claims(w, pod).includes(voter)),
   );

@@ -1,4 +1,4 @@
-import { decide, viewIn } from '../../src/decision/decide.ts';
+import { decide, getClusterView } from '../../src/decision/decide.ts';
 import type { MemberId } from '../../src/decision/member-id.ts';
 import type { Situation } from '../../src/decision/situation.ts';
 import type { Decision, Verdict } from '../../src/decision/verdict.ts';
@@ -119,7 +119,7 @@ function report(
   { situation, verdict }: { readonly situation: Situation; readonly verdict: Verdict },
   steps: readonly string[],
 ): string {
-  const view = viewIn(situation);
+  const view = getClusterView(situation);
   const healthy = (view?.members ?? []).filter(
     ({ id, learner, health }) => !learner && health === 'Healthy' && id !== verdict.member,
   );

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { choosesSuccessor, decide, viewIn } from '../../src/decision/decide.ts';
+import { needsSuccessor, decide, getClusterView } from '../../src/decision/decide.ts';
 import type { MemberId } from '../../src/decision/member-id.ts';
-import { memberId } from '../../src/decision/member-id.ts';
+import { parseMemberId } from '../../src/decision/member-id.ts';
 import type {
   Answer,
   ListedMember,
@@ -99,7 +99,7 @@ describe('who is on a cordoned node', () => {
       for (const at of [situation, asked, { ...asked, proof }]) {
         const decision = decide(at);
         counted[decision.kind === 'handOff' ? 'handOff' : 'other'] += 1;
-        if (choosesSuccessor(at)) continue;
+        if (needsSuccessor(at)) continue;
         expect(decision.kind).not.toBe('handOff');
         const pods = at.pods.map((pod) => ({ ...pod, cordoned: !pod.cordoned }));
         expect(decide({ ...at, pods })).toEqual(decision);
@@ -132,7 +132,7 @@ function newName(pod: string): string {
 }
 
 function newId(id: MemberId): MemberId {
-  return memberId(`7${id}`);
+  return parseMemberId(`7${id}`);
 }
 
 function newText(text: string): string {
@@ -210,9 +210,9 @@ function isTargetNamed({ situation: { target }, answers, proof }: Scene): boolea
 function mayBeTargetsMember(pod: string, { situation, answers }: Scene): boolean {
   const { target } = situation;
   if (pod === target.name) return true;
-  const view = viewIn({ ...situation, answers });
-  const ids = new Set(view?.readingsOf(target.name).filter((id) => id !== null));
-  return view?.readingsOf(pod).some((id) => id !== null && ids.has(id)) ?? false;
+  const view = getClusterView({ ...situation, answers });
+  const ids = new Set(view?.candidateMemberIds(target.name).filter((id) => id !== null));
+  return view?.candidateMemberIds(pod).some((id) => id !== null && ids.has(id)) ?? false;
 }
 
 describe('monotony', () => {

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { memberId, type MemberId } from '../../src/decision/member-id.ts';
+import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import type {
   Answer,
   Caller,
@@ -263,7 +263,7 @@ function podName(i: number): string {
 }
 
 function idOf(i: number): MemberId {
-  return memberId(`${(i + 10).toString(16)}1`);
+  return parseMemberId(`${(i + 10).toString(16)}1`);
 }
 
 function pod(sketch: SceneSketch, i: number): PodSketch {
@@ -296,7 +296,7 @@ function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
     terminating,
     cordoned,
     ...(sketch.standIns && pending && { pending: true as const }),
-    ...(losing && { losing: 'on claim data' }),
+    ...(losing && { dataLossReason: 'on claim data' }),
     ...(ready && { ready: true as const }),
     ...(record !== 'none' && { recorded: { member: idOf(i), ...RECORDS[record] } }),
   };
@@ -387,7 +387,7 @@ function proofOf({ sketch, leader }: Numbered, i: number): ProofAnswer | null {
     case 'target':
       return { served: true, after: { ...after, leader: idOf(sketch.target) }, cause: null };
     case 'id':
-      return { served: true, after: { ...after, id: memberId('dead') }, cause: null };
+      return { served: true, after: { ...after, id: parseMemberId('dead') }, cause: null };
     case 'cluster':
       return { served: true, after: { ...after, clusterId: 'f00' }, cause: null };
     case 'absent':

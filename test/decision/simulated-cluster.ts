@@ -1,4 +1,4 @@
-import { memberId, type MemberId } from '../../src/decision/member-id.ts';
+import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import type { ListedMember, PodFacts, ProofAnswer } from '../../src/decision/situation.ts';
 import type { Answer } from '../../src/decision/situation.ts';
 
@@ -79,7 +79,7 @@ export class SimulatedCluster {
     this.quorum = Math.floor(voters / 2) + 1;
     this.members = Array.from({ length: voters }, (_, index) => ({
       index,
-      id: memberId(`${(index + 10).toString(16)}0`),
+      id: parseMemberId(`${(index + 10).toString(16)}0`),
       pod: `etcd-${index}`,
       uid: this.#uid(),
       terminating: false,

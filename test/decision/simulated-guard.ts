@@ -1,5 +1,5 @@
-import { showsQuorum } from '../../src/decision/cluster-view.ts';
-import { decide, viewIn } from '../../src/decision/decide.ts';
+import { hasQuorum } from '../../src/decision/cluster-view.ts';
+import { decide, getClusterView } from '../../src/decision/decide.ts';
 import type { MemberId } from '../../src/decision/member-id.ts';
 import type {
   Answer,
@@ -11,7 +11,7 @@ import type {
   Reservation,
   Situation,
 } from '../../src/decision/situation.ts';
-import type { Allow, HandOff } from '../../src/decision/verdict.ts';
+import type { Allow, HandOffStep } from '../../src/decision/verdict.ts';
 import type { Dice, Member, SimulatedCluster } from './simulated-cluster.ts';
 
 /** What the API server would hold in `status.disruptedPods`. */
@@ -242,9 +242,8 @@ export class SimulatedGuard {
 
   /** True: it is written down before anything is decided by it. */
   *#sawFirstQuorum(situation: Situation): Generator<void, boolean> {
-    const view = viewIn(situation);
-    if (situation.guards[0]?.neverSeen !== true || view === null || !showsQuorum(view))
-      return false;
+    const view = getClusterView(situation);
+    if (situation.guards[0]?.neverSeen !== true || view === null || !hasQuorum(view)) return false;
     yield* this.#pause();
     const world = this.#world;
     if (world.version === this.#version) {
@@ -347,7 +346,7 @@ export class SimulatedGuard {
   }
 
   /** True: read everything anew. */
-  *#move({ from, to, reason }: HandOff): Generator<void, boolean> {
+  *#move({ from, to, reason }: HandOffStep): Generator<void, boolean> {
     const other = this.#otherHandOff();
     yield* this.#pause();
     if (other !== null && this.#ageMs(other.atMs) < ABANDONED_MS) return true;
@@ -367,7 +366,7 @@ export class SimulatedGuard {
   }
 
   /** Asks for the move at some moment, and waits for a while until another leads. */
-  *#isMoved(from: HandOff['from'], to: HandOff['to']): Generator<void, boolean> {
+  *#isMoved(from: HandOffStep['from'], to: HandOffStep['to']): Generator<void, boolean> {
     const { cluster, dice } = this.#world;
     const late = dice.below(4);
     for (let wait = 0; wait < 6; wait += 1) {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decide, viewIn } from '../../src/decision/decide.ts';
+import { decide, getClusterView } from '../../src/decision/decide.ts';
 import { allMembersAnswer } from '../../src/decision/cluster-view.ts';
 import type { Situation } from '../../src/decision/situation.ts';
 import { decideNaively } from './naive.ts';
@@ -40,7 +40,7 @@ function verdictByNamed(scene: Scene): 'allow' | 'deny' | null {
   let { situation } = scene;
   for (let step = 0; step < STEPS; step += 1) {
     const decision = decide(situation);
-    const view = viewIn(situation);
+    const view = getClusterView(situation);
     if (view !== null && !allMembersAnswer(view, scene.answers.get(situation.target.name)))
       return null;
     if (decision.kind === 'allow' || decision.kind === 'deny') return decision.kind;

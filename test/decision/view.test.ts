@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { viewIn } from '../../src/decision/decide.ts';
+import { getClusterView } from '../../src/decision/decide.ts';
 import { clusterOf } from './described-cluster.ts';
 import { parse } from './dsl.ts';
 
 function healthIn(text: string): readonly string[] {
   const cluster = clusterOf(parse(text));
-  const view = viewIn({ ...cluster.situation, answers: cluster.answers(cluster.leader) });
+  const view = getClusterView({ ...cluster.situation, answers: cluster.answers(cluster.leader) });
   return (view?.members ?? []).map(({ name, health, why }) => `${name} ${health} ${why}`.trim());
 }
 
@@ -31,17 +31,19 @@ test('a member that no pod is known to run is Unknown', () => {
 test('the view of a round is made once, and anew whenever it would look different', () => {
   const cluster = clusterOf(parse('delete voters=(a*,b,c) target=b'));
   const situation = { ...cluster.situation, answers: cluster.answers(cluster.leader) };
-  const view = viewIn(situation);
-  expect(viewIn({ ...situation, reservations: [], obstacle: { kind: 'OutOfTime' } })).toBe(view);
+  const view = getClusterView(situation);
+  expect(getClusterView({ ...situation, reservations: [], obstacle: { kind: 'OutOfTime' } })).toBe(
+    view,
+  );
 
   const reservations = [
     { pod: 'c', own: false, ageMs: 1000, reason: 'Spared', handOffTo: null } as const,
   ];
-  const reserved = viewIn({ ...situation, reservations });
+  const reserved = getClusterView({ ...situation, reservations });
   expect(reserved?.healthyVoters).toBe(2);
-  expect(viewIn({ ...situation, reservations: [...reservations] })).not.toBe(reserved);
-  expect(viewIn({ ...situation, pods: [...situation.pods] })).not.toBe(view);
-  expect(viewIn({ ...situation, proof: new Map() })).not.toBe(view);
-  expect(viewIn({ ...situation, answers: new Map(situation.answers) })).not.toBe(view);
-  expect(viewIn(situation)).toEqual({ ...view, readingsOf: expect.any(Function) });
+  expect(getClusterView({ ...situation, reservations: [...reservations] })).not.toBe(reserved);
+  expect(getClusterView({ ...situation, pods: [...situation.pods] })).not.toBe(view);
+  expect(getClusterView({ ...situation, proof: new Map() })).not.toBe(view);
+  expect(getClusterView({ ...situation, answers: new Map(situation.answers) })).not.toBe(view);
+  expect(getClusterView(situation)).toEqual({ ...view, candidateMemberIds: expect.any(Function) });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { quorumOf } from '../../src/decision/cluster-view.ts';
+import { getQuorumSize } from '../../src/decision/cluster-view.ts';
 import { parse } from './dsl.ts';
 import { play } from './play.ts';
 
@@ -18,7 +18,7 @@ function wornDown(voters: number, expected: string): number {
 
 test.each([3, 4, 5, 6, 7, 9])('of %i voters a quorum stays, however many are removed', (voters) => {
   // The one that was refused is healthy, too, where a quorum and one more are left.
-  expect(wornDown(voters, `expected=${voters}`)).toBe(quorumOf(voters));
+  expect(wornDown(voters, `expected=${voters}`)).toBe(getQuorumSize(voters));
   // Without the expected number etcd ends with two.
   expect(wornDown(voters, '')).toBe(2);
 });

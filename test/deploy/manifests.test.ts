@@ -6,7 +6,7 @@ import { parse as parseYaml } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
 import { PATHS } from '../../src/webhook/admission/review-handler.ts';
-import { scopeOf, unprotectedIn } from '../../src/cluster/guards/protection.ts';
+import { parseWebhookScope, findNamespaceGap } from '../../src/cluster/guards/protection.ts';
 import { parseConfig } from '../../src/cli/options.ts';
 import { PROTECTED, webhookConfiguration, WEBHOOK } from '../harness/admission-webhook.ts';
 import { containerEnvironment } from '../harness/container-environment.ts';
@@ -307,7 +307,10 @@ describe('the webhook configuration', () => {
       metadata: { name: 'etcd-guard', uid: '', resourceVersion: '' },
     };
     const labels = { 'etcd-guard.io/protect': value };
-    const found = unprotectedIn(scopeOf(object, 'etcd-guard'), { name: 'shop', labels });
+    const found = findNamespaceGap(parseWebhookScope(object, 'etcd-guard'), {
+      name: 'shop',
+      labels,
+    });
     expect(found?.message.split(': ').at(-1) ?? null).toBe(command);
   });
 

@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import type { KubernetesObject } from '../../src/cluster/api/api.ts';
-import { decodeGuard, type GuardStatus } from '../../src/cluster/guards/guard-resource.ts';
-import { memberId } from '../../src/decision/member-id.ts';
+import { parseGuard, type GuardStatus } from '../../src/cluster/guards/guard-resource.ts';
+import { parseMemberId } from '../../src/decision/member-id.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
@@ -130,12 +130,12 @@ describe('EtcdGuards on a real API server', () => {
   it('keep every field', async () => {
     const full = await api.admin.create(GUARDS, guard('full', FULL_SPEC));
     expect(full.spec).toEqual(FULL_SPEC);
-    expect(decodeGuard(asRead(full)).guard?.spec).toEqual(FULL_SPEC);
+    expect(parseGuard(asRead(full)).guard?.spec).toEqual(FULL_SPEC);
   });
 
   it('are as the program understands them', async () => {
     const { metadata } = await api.admin.create(GUARDS, guard('understood'));
-    const { guard: read } = decodeGuard(asRead(await api.admin.get(`${GUARDS}/understood`)));
+    const { guard: read } = parseGuard(asRead(await api.admin.get(`${GUARDS}/understood`)));
     expect(read).toEqual({
       name: 'understood',
       namespace: 'default',
@@ -145,9 +145,9 @@ describe('EtcdGuards on a real API server', () => {
       terminating: false,
       spec: { selector, ...DEFAULT_SPEC },
       ledger: {},
-      seen: false,
+      hasSeenQuorum: false,
       status: {},
-      ignored: [],
+      ignoredFields: [],
     });
   });
 
@@ -232,7 +232,7 @@ describe('EtcdGuards on a real API server', () => {
         {
           pod: 'etcd-0',
           name: 'etcd-0',
-          id: memberId('2943212f5e2cf73'),
+          id: parseMemberId('2943212f5e2cf73'),
           role: 'Leader',
           health: 'Healthy',
           lag: 0,
@@ -244,7 +244,7 @@ describe('EtcdGuards on a real API server', () => {
           pod: 'etcd-2',
           time: '2026-03-04T05:06:07.089123Z',
           by: 'kate',
-          handOffTo: memberId('f1a2'),
+          handOffTo: parseMemberId('f1a2'),
           reason: 'Spared',
         },
       },
@@ -271,7 +271,7 @@ describe('EtcdGuards on a real API server', () => {
         status: { leader: 'nobody' },
       });
       expect(changed.status).toEqual(status);
-      const decoded = decodeGuard(asRead(changed)).guard;
+      const decoded = parseGuard(asRead(changed)).guard;
       const { disruptedPods, ...shown } = status;
       expect(decoded).toMatchObject({ generation: 2, ledger: disruptedPods, status: shown });
     });

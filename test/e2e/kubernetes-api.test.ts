@@ -10,11 +10,11 @@ import {
   type KubernetesConnection,
 } from '../../src/cluster/api/client-node-api.ts';
 import type { ClusterAccess } from '../../src/cluster/api/kube-config.ts';
-import { boundAddress } from '../../src/webhook/server/listen.ts';
+import { getBoundAddress } from '../../src/webhook/server/listen.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
-import { decodeGuard } from '../../src/cluster/guards/guard-resource.ts';
+import { parseGuard } from '../../src/cluster/guards/guard-resource.ts';
 import { ResourceLedger } from '../../src/cluster/guards/resource-ledger.ts';
 import { newerCrd } from '../harness/newer-crd.ts';
 import { untypedResource } from '../../src/cluster/api/resources.ts';
@@ -66,7 +66,7 @@ async function forwarder(server: string): Promise<{
   listener.listen(0, '127.0.0.1');
   await once(listener, 'listening');
   return {
-    port: boundAddress(listener).port,
+    port: getBoundAddress(listener).port,
     connections: () => connections,
     close: () => {
       listener.close();
@@ -105,26 +105,31 @@ describe('a real API server', () => {
       code: 'exists',
       message: 'can\'t create configmaps in namespace default: configmaps "a" already exists',
     });
-    const first = await api.replace(MAPS, { ...created, data: { by: 'first' } }, { withinMs: MS });
-    const second = api.replace(MAPS, { ...created, data: { by: 'second' } }, { withinMs: MS });
+    const first = await api.replace(MAPS, { ...created, data: { by: 'first' } }, { timeoutMs: MS });
+    const second = api.replace(MAPS, { ...created, data: { by: 'second' } }, { timeoutMs: MS });
     expect((await failureOf(second)).code).toBe('conflict');
     expect(await api.get(MAPS, 'a', MS)).toEqual(first);
-    const patched = await api.patch(MAPS, 'a', { data: { by: null, more: 'x' } }, { withinMs: MS });
+    const patched = await api.patch(
+      MAPS,
+      'a',
+      { data: { by: null, more: 'x' } },
+      { timeoutMs: MS },
+    );
     expect(patched).toMatchObject({ data: { more: 'x' } });
     // It rests on a version, and so on a life: another object of that name is none of its business.
     await server.admin.delete('/api/v1/namespaces/default/configmaps/a');
     expect(await api.get(MAPS, 'a', MS)).toBe(null);
-    const gone = await failureOf(api.replace(MAPS, patched, { withinMs: MS }));
+    const gone = await failureOf(api.replace(MAPS, patched, { timeoutMs: MS }));
     expect(['conflict', 'not-found']).toContain(gone.code);
     await api.create(MAPS, configMap('a'), MS);
-    expect((await failureOf(api.replace(MAPS, patched, { withinMs: MS }))).code).toBe('conflict');
+    expect((await failureOf(api.replace(MAPS, patched, { timeoutMs: MS }))).code).toBe('conflict');
   });
 
   it('swaps the status of a guard', async () => {
     const spec = { selector: { matchLabels: { app: 'etcd' } }, members: { port: 2379 } };
     const own = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard' };
     const created = await api.create(GUARDS, { ...own, metadata: { name: 'etcd' }, spec }, MS);
-    const swap = { subresource: 'status', withinMs: MS } as const;
+    const swap = { subresource: 'status', timeoutMs: MS } as const;
     const next = { ...created, spec: {}, status: { leader: 'etcd-0' } };
     const swapped = await api.replace(GUARDS, next, swap);
     expect(swapped).toMatchObject({ spec, status: { leader: 'etcd-0' } });
@@ -136,7 +141,7 @@ describe('a real API server', () => {
   async function read() {
     const object = await api.get(GUARDS, 'newer', MS);
     if (object === null) throw new Error('the guard is gone');
-    const { guard, problems } = decodeGuard(object);
+    const { guard, problems } = parseGuard(object);
     if (guard === undefined) throw new Error(JSON.stringify(problems));
     return { object, guard, pods: PODS, readAtMs: Date.now() };
   }
@@ -160,7 +165,7 @@ describe('a real API server', () => {
     await server.admin.request('PUT', `${path}/newer/status`, { ...made, status });
 
     const before = await read();
-    expect(before.guard.ignored).toEqual(['spec.policy.drain']);
+    expect(before.guard.ignoredFields).toEqual(['spec.policy.drain']);
     expect(before.object).toMatchObject({ status });
     const ledger = new ResourceLedger(api, () => Date.now(), MS);
     const held = await ledger.reserve(before, { uid: 'a', name: 'etcd-0' }, RESERVATION);
@@ -218,7 +223,7 @@ describe('a real API server', () => {
       {
         onListed: () => failures.push('listed'),
         onChanged: () => failures.push('changed'),
-        onGone: () => failures.push('gone'),
+        onDeleted: () => failures.push('gone'),
         onFailed: ({ code, message }) => failures.push(`${code}: ${message}`),
       },
     );
@@ -232,7 +237,7 @@ describe('a real API server', () => {
       kind: 'EtcdGuard',
       metadata: { name: 'etcd', namespace: 'default', uid: '1', resourceVersion: '1' },
     };
-    const update = restricted.replace(GUARDS, guard, { subresource: 'status', withinMs: MS });
+    const update = restricted.replace(GUARDS, guard, { subresource: 'status', timeoutMs: MS });
     expect((await failureOf(update)).message).toMatch(
       /^missing permission "update" on "etcdguards\/status" of API group etcd-guard.io in namespace default: /,
     );
@@ -288,7 +293,7 @@ describe('a real API server', () => {
           objects.forEach(note);
         },
         onChanged: note,
-        onGone: ({ metadata }) => seen.delete(metadata.name),
+        onDeleted: ({ metadata }) => seen.delete(metadata.name),
         onFailed: (failure) => failures.push(failure),
       },
     );
@@ -301,7 +306,7 @@ describe('a real API server', () => {
     };
     await api.create(MAPS, configMap('a'), MS);
     await api.create(MAPS, configMap('b'), MS);
-    await api.patch(MAPS, 'a', { data: { x: 'y' } }, { withinMs: MS });
+    await api.patch(MAPS, 'a', { data: { x: 'y' } }, { timeoutMs: MS });
     await until('it sees all', async () => seen.size === 2 && (await seesAll()));
 
     server.process.pause();

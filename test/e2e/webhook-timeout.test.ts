@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { deadlineFor } from '../../src/webhook/admission/deadline.ts';
-import { denied, malformedReply } from '../../src/webhook/admission/response.ts';
+import { createDeadline } from '../../src/webhook/admission/deadline.ts';
+import { denied, buildMalformedReply } from '../../src/webhook/admission/response.ts';
 import { checkCertificate } from '../../src/webhook/server/certificate.ts';
 import type { ReviewHandler } from '../../src/webhook/admission/review-handler.ts';
 import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
@@ -16,8 +16,8 @@ import { startWebhook } from '../webhook/server/client.ts';
 /** Refuses at the last moment that it is given. */
 const refuseAtLast: ReviewHandler = async (review, { timeoutMs, arrivedAtMs }) => {
   const decoded = decodeReview(review);
-  if (decoded.kind !== 'request') return malformedReply('not a request');
-  await pause(deadlineFor(timeoutMs, arrivedAtMs, () => performance.now()).remainingMs());
+  if (decoded.kind !== 'request') return buildMalformedReply('not a request');
+  await pause(createDeadline(timeoutMs, arrivedAtMs, () => performance.now()).remainingMs());
   return {
     status: 200,
     body: denied(decoded.asked, { operation: 'eviction', message: 'at the last moment' }),

@@ -6,7 +6,7 @@ import type { Requester } from '../../src/etcd/authentication.ts';
 import { systemClock } from '../../src/sharing/clock.ts';
 import type { Failure, Outcome } from '../../src/etcd/failure.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
-import { requestWindow } from '../../src/etcd/member-connection.ts';
+import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import { STATUS } from '../../src/etcd/questions.ts';
 
 const CREDENTIALS = { username: 'guard', password: 'secret' };
@@ -57,7 +57,7 @@ function ask(
   member: FakeMember,
   onRefusal: (failure: Failure) => void = () => undefined,
 ): Promise<Outcome<unknown>> {
-  const window = requestWindow(systemClock, systemClock.now() + 1000);
+  const window = createRequestWindow(systemClock, systemClock.now() + 1000);
   return authentication.request(member, STATUS, window, onRefusal);
 }
 

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 
-import { clientOptions } from '../../src/etcd/session.ts';
+import { buildClientOptions } from '../../src/etcd/session.ts';
 
 it.each([
   ['10.0.0.1:2379', 'ipv4:10.0.0.1:2379'],
   ['[fd00::1]:2379', 'ipv6:[fd00::1]:2379'],
   ['etcd-0.etcd:2379', 'etcd-0.etcd:2379'],
 ])('has a name resolver made for names alone: %s', (address, hosts) => {
-  expect(clientOptions({ address, serverName: null }, null).hosts).toBe(hosts);
+  expect(buildClientOptions({ address, serverName: null }, null).hosts).toBe(hosts);
 });

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 
-import { failureOf, failureOfLookUp } from '../../src/etcd/failure.ts';
+import { classifyError, classifyLookupError } from '../../src/etcd/failure.ts';
 
 const NO_CONNECTION = '14 UNAVAILABLE: No connection established. Last error: ';
 
 describe('failureOf', () => {
   it('leaves nothing in a stranger’s words that a terminal would act on', () => {
     const said = '2 UNKNOWN: etcdserver: \u001b[2Jgone\r\n\u202etxt\ud800';
-    expect(failureOf(new Error(said)).message).toBe('[2Jgone txt\ufffd');
-    expect(failureOf(new Error(`2 UNKNOWN: ${'x'.repeat(1e6)}`)).message).toHaveLength(200);
+    expect(classifyError(new Error(said)).message).toBe('[2Jgone txt\ufffd');
+    expect(classifyError(new Error(`2 UNKNOWN: ${'x'.repeat(1e6)}`)).message).toHaveLength(200);
   });
 
   // As etcd3 1.1.2 on grpc-js 1.14 words them.
@@ -111,16 +111,16 @@ describe('failureOf', () => {
     ['refused', 'Call cancelled', 'lost', '1 CANCELLED: Call cancelled'],
     ['refused', 'something new', 'fine', 'something new'],
   ])('%s: %s (%s)', (kind, message, connection, thrown) => {
-    expect(failureOf(new Error(thrown))).toEqual({ kind, message, connection });
+    expect(classifyError(new Error(thrown))).toEqual({ kind, message, connection });
   });
 
   it('takes whatever is thrown', () => {
-    expect(failureOf('x')).toEqual({ kind: 'refused', message: 'x', connection: 'fine' });
+    expect(classifyError('x')).toEqual({ kind: 'refused', message: 'x', connection: 'fine' });
   });
 
   it('does not mistake an answer that mentions a broken connection for silence', () => {
     const answer = new Error('2 UNKNOWN: proxy: connect ECONNREFUSED');
-    expect(failureOf(answer)).toMatchObject({ kind: 'refused' });
+    expect(classifyError(answer)).toMatchObject({ kind: 'refused' });
   });
 });
 
@@ -131,6 +131,6 @@ describe('failureOfLookUp', () => {
     ['refused', 'EMFILE', 'name look-up failed: EMFILE'],
   ])('%s: %s', (kind, code, message) => {
     const error = Object.assign(new Error('getaddrinfo'), { code });
-    expect(failureOfLookUp(error)).toMatchObject({ kind, message });
+    expect(classifyLookupError(error)).toMatchObject({ kind, message });
   });
 });

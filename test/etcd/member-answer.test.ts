@@ -1,7 +1,7 @@
 import type { IMember, IStatusResponse } from 'etcd3';
 import { describe, expect, it } from 'vitest';
 
-import { identityIn, listIn, statusIn } from '../../src/etcd/member-answer.ts';
+import { parseIdentity, parseMemberList, parseStatus } from '../../src/etcd/member-answer.ts';
 
 const STATUS: IStatusResponse = {
   header: {
@@ -34,7 +34,7 @@ function member(changes: Partial<IMember> = {}): IMember {
 
 describe('statusIn', () => {
   it('keeps 64 bits', () => {
-    expect(statusIn(STATUS)).toEqual({
+    expect(parseStatus(STATUS)).toEqual({
       kind: 'status',
       id: '995ca',
       clusterId: 'ffffffffffffffff',
@@ -50,7 +50,7 @@ describe('statusIn', () => {
 
   it('has no leader where etcd names 0', () => {
     const status = { ...STATUS, leader: '0', errors: ['etcdserver: no leader'] };
-    expect(statusIn(status)?.leader).toBeNull();
+    expect(parseStatus(status)?.leader).toBeNull();
   });
 
   it('reads alarms in the spellings that etcd had', () => {
@@ -60,7 +60,7 @@ describe('statusIn', () => {
       'memberID:1 alarm:NEW',
       'etcdserver: no leader',
     ];
-    expect(statusIn({ ...STATUS, errors })).toMatchObject({
+    expect(parseStatus({ ...STATUS, errors })).toMatchObject({
       noSpace: ['11'],
       corrupt: ['ff'],
     });
@@ -72,7 +72,7 @@ describe('statusIn', () => {
     ['memberID:255 alarm:CORRUPT ', undefined],
     ['alarm:NOSPACE ', undefined],
   ])('tells from %j whether a CORRUPT alarm names no member', (error, isUnnamed) => {
-    expect(statusIn({ ...STATUS, errors: [error] })?.corruptUnnamed).toBe(isUnnamed);
+    expect(parseStatus({ ...STATUS, errors: [error] })?.corruptUnnamed).toBe(isUnnamed);
   });
 
   it.each([
@@ -82,7 +82,7 @@ describe('statusIn', () => {
     ['4.0.0', 0n],
   ])('an applied index of 0 from %s is %s', (version, appliedIndex) => {
     const status = { ...STATUS, version, raftAppliedIndex: '0' };
-    expect(statusIn(status)?.appliedIndex).toBe(appliedIndex);
+    expect(parseStatus(status)?.appliedIndex).toBe(appliedIndex);
   });
 
   it.each([
@@ -90,15 +90,15 @@ describe('statusIn', () => {
     ['has no header at all', null],
   ])('does not take what %s for a member', (_what, header) => {
     const status: IStatusResponse = JSON.parse(JSON.stringify({ ...STATUS, header }));
-    expect(statusIn(status)).toBeNull();
-    expect(identityIn(status)).toBeNull();
+    expect(parseStatus(status)).toBeNull();
+    expect(parseIdentity(status)).toBeNull();
   });
 
   it('passes over an alarm of what can be no member', () => {
     const errors = ['20', '40', '0'].map(
       (digits) => `memberID:${'9'.repeat(Number(digits))} alarm:CORRUPT`,
     );
-    const read = statusIn({
+    const read = parseStatus({
       ...STATUS,
       errors: [...errors, 'memberID:17 alarm:CORRUPT'],
     });
@@ -112,7 +112,7 @@ describe('listIn', () => {
       peerURLs: ['https://ETCD-0.etcd.default.svc:2380', 'http://[FE80::1]:2380', 'nonsense'],
       clientURLs: ['https://10.0.0.1', 'http://[fe80::1]:2379', 'http://h', 'unix://sock:1', ''],
     };
-    expect(listIn([member({ ...urls, isLearner: true })])).toEqual([
+    expect(parseMemberList([member({ ...urls, isLearner: true })])).toEqual([
       {
         id: '11',
         name: 'etcd-0',
@@ -126,7 +126,7 @@ describe('listIn', () => {
 
   it('repeats no URL that a shell would take for a command', () => {
     const peerURLs = ['http://$(reboot):2380', 'http://a;b:2380', "http://a'b:2380", 'http://a:1'];
-    const [listed] = listIn([member({ peerURLs })]) ?? [];
+    const [listed] = parseMemberList([member({ peerURLs })]) ?? [];
     expect(listed?.peerUrls).toEqual(['http://a:1']);
   });
 
@@ -138,6 +138,6 @@ describe('listIn', () => {
       Array.from({ length: 101 }, (_, nth) => member({ ID: String(nth + 1) })),
     ],
   ])('gives no list that %s', (_what, list) => {
-    expect(listIn(list)).toBeNull();
+    expect(parseMemberList(list)).toBeNull();
   });
 });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
 
-import { requestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
+import { createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
 import { MemberConnections, type IdlePool } from '../../src/etcd/member-connections.ts';
 import { silentListener } from '../harness/loopback.ts';
 import { FakeClock } from '../sharing/fake-clock.ts';
@@ -82,7 +82,7 @@ describe('a connection to a member', () => {
       },
     };
     const closed = await use(0);
-    await closed.request(request, requestWindow(clock, clock.now() + 1000), null);
+    await closed.request(request, createRequestWindow(clock, clock.now() + 1000), null);
     await clock.advance(1000);
     expect(sockets.map(({ destroyed }) => destroyed)).toEqual([true]);
     await listener.close();

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Http2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import { memberId } from '../../src/decision/member-id.ts';
+import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { Observations } from './asking.ts';
 
@@ -24,7 +24,9 @@ async function moved(words: string): Promise<unknown> {
   const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
   try {
     const leader = { pod: 'etcd-0', address: `127.0.0.1:${port}` };
-    return await etcd.moveLeader(leader, memberId('2'), 5_000).catch((error: unknown) => error);
+    return await etcd
+      .moveLeader(leader, parseMemberId('2'), 5_000)
+      .catch((error: unknown) => error);
   } finally {
     etcd.close();
   }

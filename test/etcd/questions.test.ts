@@ -2,9 +2,9 @@ import { Etcd3 } from 'etcd3';
 import { describe, expect, it } from 'vitest';
 
 import { Authentication } from '../../src/etcd/authentication.ts';
-import { failureOf } from '../../src/etcd/failure.ts';
+import { classifyError } from '../../src/etcd/failure.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
-import { requestWindow } from '../../src/etcd/member-connection.ts';
+import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
 import { askProof } from '../../src/etcd/questions.ts';
 import { systemClock } from '../../src/sharing/clock.ts';
@@ -22,14 +22,14 @@ function member(error: string) {
     discard: () => undefined,
     request: async <T>(request: MemberRequest<T>): Promise<Outcome<T>> =>
       request.method === 'Range'
-        ? { ok: false, failure: failureOf(new Error(error)) }
+        ? { ok: false, failure: classifyError(new Error(error)) }
         : { ok: true, value: await request.send(CLIENT, {}) },
   };
 }
 
 async function served(message: string): Promise<boolean | undefined> {
   const authentication = new Authentication(null, systemClock);
-  const window = requestWindow(systemClock, systemClock.now() + 1000);
+  const window = createRequestWindow(systemClock, systemClock.now() + 1000);
   const { promise: timeUp } = Promise.withResolvers<void>();
   const context = { authentication, window, withinMs: 1000, timeUp };
   return (await askProof(member(message), context)).served;

@@ -1,10 +1,10 @@
 import { connectivityState, credentials } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 
-import { oneChannel } from '../../src/etcd/session.ts';
+import { createSharedChannelFactory } from '../../src/etcd/session.ts';
 
 it('is one for all services of a client, each of which may close it, and another after that', () => {
-  const factory = oneChannel(null);
+  const factory = createSharedChannelFactory(null);
   const make = () => factory('ipv4:127.0.0.1:1', credentials.createInsecure(), {});
   const first = make();
   expect(make()).toBe(first);

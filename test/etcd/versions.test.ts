@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { deadlineFor } from '../../src/webhook/admission/deadline.ts';
-import { reviewRequest } from '../../src/webhook/admission/review.ts';
+import { createDeadline } from '../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest } from '../../src/webhook/admission/review.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { deletion } from '../fakes/requests.ts';
 import { bytes, number, RogueMember } from '../fuzz/rogue-member.ts';
@@ -209,8 +209,12 @@ describe('a cluster in the middle of its own upgrade', () => {
     const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
     const source = sourceOf(etcd, loadedGuard({ addresses }));
     const judge = async (pod: string): Promise<string> => {
-      const deadline = deadlineFor(10_000, nowMs(), nowMs);
-      const { verdict } = await reviewRequest(deletion(pod), { guards: source, nowMs }, deadline);
+      const deadline = createDeadline(10_000, nowMs(), nowMs);
+      const { verdict } = await reviewPodRequest(
+        deletion(pod),
+        { guards: source, nowMs },
+        deadline,
+      );
       return `${verdict.kind} ${verdict.reason}`;
     };
     expect(await judge('etcd-1')).toBe('deny LeaderProtected');

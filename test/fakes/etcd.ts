@@ -1,5 +1,5 @@
-import { memberId, type MemberId } from '../../src/decision/member-id.ts';
-import { quorumOf } from '../../src/decision/cluster-view.ts';
+import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
+import { getQuorumSize } from '../../src/decision/cluster-view.ts';
 import type { Answer, ListedMember, ProofAnswer } from '../../src/decision/situation.ts';
 import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/port.ts';
 
@@ -56,7 +56,7 @@ export class FakeEtcd implements EtcdCluster {
   constructor(pods: readonly string[], learners: readonly string[] = []) {
     this.members = [...pods, ...learners].map((pod, index) => ({
       pod,
-      id: memberId((0xa1 + index).toString(16)),
+      id: parseMemberId((0xa1 + index).toString(16)),
       learner: learners.includes(pod),
       running: true,
       reach: 'answers',
@@ -91,7 +91,7 @@ export class FakeEtcd implements EtcdCluster {
   /** Voters whose process runs are enough for a quorum. */
   hasQuorum(): boolean {
     const voters = this.members.filter(({ learner }) => !learner);
-    return voters.filter(({ running }) => running).length >= quorumOf(voters.length);
+    return voters.filter(({ running }) => running).length >= getQuorumSize(voters.length);
   }
 
   async ask(

@@ -7,7 +7,7 @@ import {
   type ObjectMeta,
   type Resource,
   type WatchEvents,
-  type WriteAs,
+  type WriteParameters,
   type WriteOptions,
 } from '../../src/cluster/api/api.ts';
 import { parseStored } from '../../src/cluster/api/objects.ts';
@@ -163,7 +163,7 @@ export class FakeKubernetes implements KubernetesApi {
     resource: Resource<T>,
     object: unknown,
     withinMs: number,
-    { dryRun = false }: WriteAs = {},
+    { dryRun = false }: WriteParameters = {},
   ): Promise<T> {
     const created = asObject(object);
     const { plural } = resource;
@@ -203,12 +203,12 @@ export class FakeKubernetes implements KubernetesApi {
   async replace<T extends KubernetesObject>(
     resource: Resource<T>,
     object: T,
-    { subresource, withinMs }: WriteOptions,
+    { subresource, timeoutMs }: WriteOptions,
   ): Promise<T> {
     const given = structuredClone(object);
     const { plural } = resource;
     const { name, uid, resourceVersion } = given.metadata;
-    return this.#serve({ verb: 'replace', plural, name }, withinMs, () => {
+    return this.#serve({ verb: 'replace', plural, name }, timeoutMs, () => {
       const key = keyOf(resource, name);
       const before = this.#objects.get(key);
       if (before === undefined) throw new ApiError('not-found', `there is no ${plural} ${name}`);
@@ -235,11 +235,11 @@ export class FakeKubernetes implements KubernetesApi {
     resource: Resource<T>,
     name: string,
     patch: unknown,
-    { subresource, withinMs }: WriteOptions,
+    { subresource, timeoutMs }: WriteOptions,
   ): Promise<T> {
     const { plural } = resource;
     const part = subresource === undefined ? {} : { subresource };
-    return this.#serve({ verb: 'patch', plural, name, ...part }, withinMs, () => {
+    return this.#serve({ verb: 'patch', plural, name, ...part }, timeoutMs, () => {
       const key = keyOf(resource, name);
       const before = this.#objects.get(key);
       if (before === undefined) throw new ApiError('not-found', `there is no ${plural} ${name}`);
@@ -255,7 +255,7 @@ export class FakeKubernetes implements KubernetesApi {
 
   watch<T extends KubernetesObject>(
     resource: Resource<T>,
-    { labelSelector = '', narrowed = (object) => object }: ListOptions<T>,
+    { labelSelector = '', transform = (object) => object }: ListOptions<T>,
     events: WatchEvents<T>,
   ): { stop(): void } {
     const prefix = keyOf(resource, '');
@@ -272,7 +272,7 @@ export class FakeKubernetes implements KubernetesApi {
       if (gone || !concerns(object)) {
         if (!known) return;
         shown.delete(uid);
-        events.onGone(deliver(resource, object));
+        events.onDeleted(deliver(resource, object));
       } else {
         shown.add(uid);
         events.onChanged(deliver(resource, object));
@@ -282,7 +282,7 @@ export class FakeKubernetes implements KubernetesApi {
     const all = [...this.#objects].filter(([key]) => key.startsWith(prefix));
     const listed = all.map(([, object]) => deliver(resource, object)).filter(concerns);
     for (const { metadata } of listed) shown.add(metadata.uid);
-    events.onListed(listed.map(narrowed));
+    events.onListed(listed.map(transform));
     return { stop: () => void this.#watches.delete(listener) };
   }
 

@@ -1,18 +1,18 @@
 import { matchesLabels, type LabelSelector } from '../../src/cluster/guards/label-selector.ts';
 import { policy as policySchema } from '../../src/cluster/guards/schema.ts';
-import { factsOfName, factsOfPod } from '../../src/cluster/members/pod-facts.ts';
+import { getFactsByName, getTargetFacts } from '../../src/cluster/members/pod-facts.ts';
 import type { Guard, PodFacts, Policy } from '../../src/decision/situation.ts';
 import type { EtcdCluster } from '../../src/etcd/port.ts';
-import { clusterStatus } from '../../src/status/cluster-status.ts';
-import { namedPod } from '../../src/status/dry-run.ts';
+import { buildClusterStatus } from '../../src/status/cluster-status.ts';
+import { buildPodFromName } from '../../src/status/dry-run.ts';
 import type { GuardSnapshot } from '../../src/status/observation.ts';
-import { accepted } from '../../src/status/spec-acceptance.ts';
+import { buildGuardingCondition } from '../../src/status/spec-acceptance.ts';
 import type {
   GuardedCluster,
   GuardSource,
   NewReservation,
 } from '../../src/webhook/admission/guard-source.ts';
-import type { Subject } from '../../src/webhook/admission/request.ts';
+import type { TargetPod } from '../../src/webhook/admission/request.ts';
 import { addressOf } from './etcd.ts';
 import { FakeLedger } from './ledger.ts';
 
@@ -53,10 +53,10 @@ export function sourceOf(etcd: EtcdCluster, ...loaded: readonly LoadedGuard[]) {
   const guards = loaded.map((one) => fakeGuard(one, etcd));
   return {
     guards,
-    async read(subject: Subject) {
+    async read(subject: TargetPod) {
       const { namespace, name, pod } = subject;
       return {
-        target: pod === null ? factsOfName(namespace, name) : factsOfPod(pod, 2379),
+        target: pod === null ? getFactsByName(namespace, name) : getTargetFacts(pod, 2379),
         clusters: guards.filter((one) => one.selects(subject)).map((one) => one.clusterFor(name)),
       };
     },
@@ -77,7 +77,7 @@ function fakeGuard({ guard, selector, pods }: LoadedGuard, etcd: EtcdCluster) {
   return {
     ledger,
     clusterFor,
-    selects({ name, pod, namespace: place }: Subject): boolean {
+    selects({ name, pod, namespace: place }: TargetPod): boolean {
       const isLabelled =
         pod !== null && selector !== undefined && matchesLabels(selector, pod.labels);
       return place === namespace && (isLabelled || pods.some((one) => one.name === name));
@@ -85,12 +85,12 @@ function fakeGuard({ guard, selector, pods }: LoadedGuard, etcd: EtcdCluster) {
     snapshot: (): GuardSnapshot => ({
       object: { metadata: { namespace, name: guard.name }, spec: { selector } },
       cluster: clusterFor(''),
-      pods: pods.map(({ name }) => namedPod(namespace, name)),
+      pods: pods.map(({ name }) => buildPodFromName(namespace, name)),
       unprotected: null,
-      accepted: accepted(pods.length),
+      accepted: buildGuardingCondition(pods.length),
       buildStatus(answered, now) {
-        const found = answered === null ? { fault: 'it was not asked' } : { ...answered, pods };
-        return clusterStatus(found, accepted(pods.length), now);
+        const found = answered === null ? { failure: 'it was not asked' } : { ...answered, pods };
+        return buildClusterStatus(found, buildGuardingCondition(pods.length), now);
       },
     }),
   };

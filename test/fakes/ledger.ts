@@ -35,7 +35,7 @@ export class FakeLedger {
         handOffTo,
         own: pod === target,
         ageMs: performance.now() - madeAtMs,
-        endsInMs: endsAtMs - performance.now(),
+        expiresInMs: endsAtMs - performance.now(),
       })),
       reserve: async (entry) => (this.#entries === version ? this.#add(target, entry) : 'conflict'),
       confirmReservation: async () => {

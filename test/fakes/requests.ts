@@ -1,5 +1,5 @@
 import type { GuardedRequest } from '../../src/webhook/admission/request.ts';
-import { decodePod } from '../../src/pods/pod.ts';
+import { parsePodSnapshot } from '../../src/pods/pod.ts';
 
 /** What a request for a test differs in. */
 export type RequestOptions = Partial<Omit<GuardedRequest, 'operation' | 'pod'>> & {
@@ -13,7 +13,9 @@ let serial = 0;
 export function deletion(name: string, options: RequestOptions = {}): GuardedRequest {
   const { metadata, ...rest } = options;
   const namespace = options.namespace ?? 'default';
-  const pod = decodePod({ metadata: { name, namespace, uid: `uid-of-${name}`, ...metadata } });
+  const pod = parsePodSnapshot({
+    metadata: { name, namespace, uid: `uid-of-${name}`, ...metadata },
+  });
   if (pod === null) throw new Error('a pod needs a name and a namespace');
   return { ...common(namespace, name), ...rest, operation: 'delete', pod };
 }

@@ -2,9 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { deadlineFor } from '../../src/webhook/admission/deadline.ts';
-import { reviewRequest, type ReviewResult } from '../../src/webhook/admission/review.ts';
-import { quorumOf } from '../../src/decision/cluster-view.ts';
+import { createDeadline } from '../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest, type ReviewResult } from '../../src/webhook/admission/review.ts';
+import { getQuorumSize } from '../../src/decision/cluster-view.ts';
 import { loadedGuard, sourceOf } from '../fakes/guards.ts';
 import { deletion, eviction } from '../fakes/requests.ts';
 import { LyingEtcd, type MadeMember } from './lying-etcd.ts';
@@ -51,10 +51,10 @@ async function judged(seed: number): Promise<Made> {
   const [request, timeoutMs] = random.oneIn(40)
     ? [eviction(target.pod), 60]
     : [deletion(target.pod), 10_000];
-  const result = await reviewRequest(
+  const result = await reviewPodRequest(
     request,
     { guards: source, nowMs },
-    deadlineFor(timeoutMs, nowMs(), nowMs),
+    createDeadline(timeoutMs, nowMs(), nowMs),
   );
   return { etcd, target, result };
 }
@@ -69,7 +69,7 @@ function check({ etcd, target, result: { verdict } }: Made): string {
   must(hasOwnLinesOnly(verdict.message), `a message with control characters: ${verdict.message}`);
   must(verdict.message.length < 2_000, 'a message of more than 2,000 characters');
   const { voters } = etcd;
-  const quorum = quorumOf(voters.length);
+  const quorum = getQuorumSize(voters.length);
   const honest = voters.filter(({ kind }) => kind === 'honest');
   if (verdict.kind === 'deny') return `refused ${verdict.reason}`;
   const isWarned = verdict.reason === 'QuorumAtRisk';

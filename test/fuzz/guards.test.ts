@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { KubernetesObject } from '../../src/cluster/api/api.ts';
-import { decodeGuard, type EtcdGuard } from '../../src/cluster/guards/guard-resource.ts';
+import { parseGuard, type EtcdGuard } from '../../src/cluster/guards/guard-resource.ts';
 import { junk, mutate, type Json } from './mutate.ts';
 import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
 import { checkMeaning, checkProblem, FIXED, specOf, WORDS } from './guard-meaning.ts';
@@ -47,7 +47,7 @@ const OBJECT: Json = {
 
 function checkObject(object: Json): string {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- whatever an API server could hand on
-  const decoded = decodeGuard(object as unknown as KubernetesObject);
+  const decoded = parseGuard(object as unknown as KubernetesObject);
   if (decoded.guard === undefined) {
     must(decoded.problems.length > 0, 'neither a guard nor problems');
     for (const { path, message } of decoded.problems) checkProblem(path, message);
@@ -55,7 +55,9 @@ function checkObject(object: Json): string {
     return 'objects with problems';
   }
   checkMeaning(specOf(object), decoded.guard.spec, ignoredPaths(decoded.guard));
-  return decoded.guard.ignored.length > 0 ? 'objects with unknown fields' : 'objects with a guard';
+  return decoded.guard.ignoredFields.length > 0
+    ? 'objects with unknown fields'
+    : 'objects with a guard';
 }
 
 function checkSelector(object: Json, selector: unknown): void {
@@ -66,8 +68,8 @@ function checkSelector(object: Json, selector: unknown): void {
 }
 
 /** `spec.policy["x y"]` as `/policy/x y` */
-function ignoredPaths({ ignored }: EtcdGuard): readonly string[] {
-  return ignored.map((path) =>
+function ignoredPaths({ ignoredFields }: EtcdGuard): readonly string[] {
+  return ignoredFields.map((path) =>
     [...path.matchAll(/\[("(?:[^"\\]|\\.)*"|\d+)\]|([\w-]+)/g)]
       .slice(1)
       .map(([, quoted, plain]) => `/${quoted === undefined ? plain : String(JSON.parse(quoted))}`)

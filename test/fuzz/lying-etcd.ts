@@ -1,9 +1,14 @@
 import type { IMember, IStatusResponse } from 'etcd3';
-import { quorumOf } from '../../src/decision/cluster-view.ts';
-import { askProof, askStatus, type Question, type RoundContext } from '../../src/etcd/questions.ts';
+import { getQuorumSize } from '../../src/decision/cluster-view.ts';
+import {
+  askProof,
+  askStatus,
+  type MemberQuery,
+  type RoundContext,
+} from '../../src/etcd/questions.ts';
 import { Authentication } from '../../src/etcd/authentication.ts';
-import { failureOf, type Outcome } from '../../src/etcd/failure.ts';
-import { requestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
+import { classifyError, type Outcome } from '../../src/etcd/failure.ts';
+import { createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
 import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/port.ts';
 import { systemClock } from '../../src/sharing/clock.ts';
 import { addressOf } from '../fakes/etcd.ts';
@@ -71,7 +76,11 @@ export class LyingEtcd implements EtcdCluster {
     return this.#round(askProof, endpoints, withinMs);
   }
 
-  async #round<A>(question: Question<A>, endpoints: readonly MemberEndpoint[], withinMs: number) {
+  async #round<A>(
+    question: MemberQuery<A>,
+    endpoints: readonly MemberEndpoint[],
+    withinMs: number,
+  ) {
     const { promise: timeUp } = Promise.withResolvers<void>();
     const context = { ...this.#context, window: this.#window(withinMs), withinMs, timeUp };
     const answers = this.#asked(endpoints).map(
@@ -92,7 +101,7 @@ export class LyingEtcd implements EtcdCluster {
   close(): void {}
 
   #window(withinMs: number) {
-    return requestWindow(systemClock, systemClock.now() + withinMs);
+    return createRequestWindow(systemClock, systemClock.now() + withinMs);
   }
 
   #member(pod: string): MadeMember {
@@ -118,9 +127,10 @@ export class LyingEtcd implements EtcdCluster {
 
   #outcome(member: MadeMember, method: string | null): Outcome<unknown> {
     const random = this.#random;
-    if (member.kind === 'silent') return { ok: false, failure: failureOf(new Error(ERRORS[1])) };
+    if (member.kind === 'silent')
+      return { ok: false, failure: classifyError(new Error(ERRORS[1])) };
     if (member.kind === 'liar' && random.oneIn(12)) {
-      return { ok: false, failure: failureOf(new Error(random.pick(ERRORS))) };
+      return { ok: false, failure: classifyError(new Error(random.pick(ERRORS))) };
     }
     const lies = member.kind === 'liar';
     switch (method) {
@@ -138,13 +148,13 @@ export class LyingEtcd implements EtcdCluster {
   /** A read index takes a quorum of processes that are really there. */
   #read(lies: boolean): Outcome<unknown> {
     const there = this.voters.filter(({ kind }) => kind === 'honest').length;
-    if (lies || there >= quorumOf(this.voters.length)) return { ok: true, value: {} };
-    return { ok: false, failure: failureOf(new Error(ERRORS[0])) };
+    if (lies || there >= getQuorumSize(this.voters.length)) return { ok: true, value: {} };
+    return { ok: false, failure: classifyError(new Error(ERRORS[0])) };
   }
 
   #status({ id }: MadeMember): IStatusResponse {
     const there = this.voters.filter(({ kind }) => kind === 'honest').length;
-    const quorate = there >= quorumOf(this.voters.length);
+    const quorate = there >= getQuorumSize(this.voters.length);
     return {
       header: { cluster_id: CLUSTER_ID, member_id: id, revision: '1', raft_term: '2' },
       version: '3.5.17',

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { podReviewHandler } from '../../src/webhook/admission/admit.ts';
+import { createPodReviewHandler } from '../../src/webhook/admission/admit.ts';
 import type { Reply } from '../../src/webhook/admission/response.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
@@ -64,7 +64,7 @@ const WORDS: readonly Json[] = [
  * Two guards of clusters of two, which can spare nobody: whatever would take their pods has to be
  * refused. In the namespace `other` leadership is handed over first, for whom the policy names.
  */
-function handler(): ReturnType<typeof podReviewHandler> {
+function handler(): ReturnType<typeof createPodReviewHandler> {
   const two = ['etcd-0', 'etcd-1'];
   const etcd = new FakeEtcd(two);
   const selector = { matchLabels: { app: 'etcd' } };
@@ -73,7 +73,7 @@ function handler(): ReturnType<typeof podReviewHandler> {
     loadedGuard({ pods: two, selector }),
     loadedGuard({ namespace: 'other', pods: two, policy: { leader: 'HandOff' } }),
   );
-  return podReviewHandler({
+  return createPodReviewHandler({
     guards: source,
     metrics: new Metrics('0'),
     log: createLogger('debug', { write: (line) => void JSON.parse(line) }),

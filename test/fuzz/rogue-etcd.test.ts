@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { deadlineFor } from '../../src/webhook/admission/deadline.ts';
-import { reviewRequest } from '../../src/webhook/admission/review.ts';
+import { createDeadline } from '../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest } from '../../src/webhook/admission/review.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { Observations } from '../etcd/asking.ts';
 import { deletion } from '../fakes/requests.ts';
@@ -47,10 +47,10 @@ async function play({ rogues, source }: Place, seed: number): Promise<string> {
   });
   const target = random.below(3);
   const begunMs = nowMs();
-  const { verdict } = await reviewRequest(
+  const { verdict } = await reviewPodRequest(
     deletion(`etcd-${target}`),
     { guards: source, nowMs },
-    deadlineFor(TIMEOUT_MS, begunMs, nowMs),
+    createDeadline(TIMEOUT_MS, begunMs, nowMs),
   );
   must(nowMs() - begunMs < TIMEOUT_MS + LATE_MS, `answered after ${nowMs() - begunMs} ms`);
   must(hasOwnLinesOnly(verdict.message), `a message with control characters`);

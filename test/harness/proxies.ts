@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { connect, createServer as createTcpServer, type Server, type Socket } from 'node:net';
-import { boundAddress } from '../../src/webhook/server/listen.ts';
+import { getBoundAddress } from '../../src/webhook/server/listen.ts';
 
 /** A proxy on loopback; it alone knows where the names lead to that it is given. */
 export interface Proxy {
@@ -82,7 +82,7 @@ async function listening(server: Server, asked: readonly string[]): Promise<Prox
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   return {
-    address: `127.0.0.1:${boundAddress(server).port}`,
+    address: `127.0.0.1:${getBoundAddress(server).port}`,
     asked,
     close: () => void server.close(),
   };

@@ -5,7 +5,7 @@ import { Authentication } from '../../src/etcd/authentication.ts';
 import { systemClock } from '../../src/sharing/clock.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
-import { requestWindow } from '../../src/etcd/member-connection.ts';
+import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { ConnectionSettings } from '../../src/etcd/port.ts';
 import { LINEARIZABLE_READ } from '../../src/etcd/questions.ts';
@@ -38,7 +38,7 @@ function reader(auth: ConnectionSettings['auth']) {
   return {
     async read(name: string): Promise<Outcome<unknown>> {
       const endpoint = { pod: name, address: cluster.member(name).address };
-      const window = requestWindow(systemClock, systemClock.now() + 5000);
+      const window = createRequestWindow(systemClock, systemClock.now() + 5000);
       return connections.use(endpoint, 60_000, (connection) =>
         authentication.request(connection, LINEARIZABLE_READ, window, () => undefined),
       );

@@ -2,12 +2,12 @@ import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { memberId } from '../../src/decision/member-id.ts';
+import { parseMemberId } from '../../src/decision/member-id.ts';
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
-import { requestWindow } from '../../src/etcd/member-connection.ts';
+import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
 import type { ConnectionSettings, TlsSettings } from '../../src/etcd/port.ts';
 import { systemClock } from '../../src/sharing/clock.ts';
@@ -39,7 +39,7 @@ async function ask(
   const context = { tls, clock: systemClock, observer: new Observations(), lookup };
   const connections = new MemberConnections(context, { idle: new Set(), most: 10 });
   const authentication = new Authentication(auth, systemClock);
-  const window = requestWindow(systemClock, systemClock.now() + 5000);
+  const window = createRequestWindow(systemClock, systemClock.now() + 5000);
   try {
     const outcomes = members.map(async ({ name: pod, address }) => {
       return [
@@ -105,7 +105,7 @@ describe('a client certificate whose common name is no user', () => {
     for (const answer of (await etcd.prove(endpoints, 5000)).values()) {
       expect(answer).toMatchObject({ served: true, after: { leader: leader.id } });
     }
-    await etcd.moveLeader(at, memberId(follower.id), 5000);
+    await etcd.moveLeader(at, parseMemberId(follower.id), 5000);
     expect((await cluster.leader()).name).toBe(follower.name);
     etcd.close();
   });

@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
-import { memberId } from '../../src/decision/member-id.ts';
+import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { ConnectOptions } from '../../src/etcd/connect.ts';
-import { UNTIL_NEXT_LOOK_MS, type EtcdCluster as EtcdPort } from '../../src/etcd/port.ts';
+import { UNTIL_NEXT_POLL_MS, type EtcdCluster as EtcdPort } from '../../src/etcd/port.ts';
 import { endpointsOf, Forwarder, kindsOf, Observations, statusOf, timed } from '../etcd/asking.ts';
 import { FakeClock } from '../sharing/fake-clock.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
@@ -127,7 +127,7 @@ describe('a plain cluster', () => {
     await clock.advance(299_000);
     expect(forwarder.open).toBe(1);
     // A refresh of the status is no review.
-    await etcd.ask(endpoints, 5000, { keepMs: UNTIL_NEXT_LOOK_MS });
+    await etcd.ask(endpoints, 5000, { keepMs: UNTIL_NEXT_POLL_MS });
     expect(forwarder.accepted).toBe(1);
     await clock.advance(10_000);
     await until('the connection closed', () => forwarder.open === 0);
@@ -154,7 +154,7 @@ describe('a plain cluster', () => {
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
     const look = async () =>
-      kindsOf(await etcd.ask(endpoints, 2000, { keepMs: UNTIL_NEXT_LOOK_MS }));
+      kindsOf(await etcd.ask(endpoints, 2000, { keepMs: UNTIL_NEXT_POLL_MS }));
     expect(await look()).toEqual({ 'etcd-0': 'status' });
     await clock.advance(3_499);
     expect(await look()).toEqual({ 'etcd-0': 'status' });
@@ -185,7 +185,7 @@ describe('moving the leadership', () => {
     const [target] = await cluster.followers();
     const [endpoint] = endpointsOf([leader]);
     if (target === undefined || endpoint === undefined) throw new Error('no follower');
-    await etcd.moveLeader(endpoint, memberId(target.id), 5000);
+    await etcd.moveLeader(endpoint, parseMemberId(target.id), 5000);
     const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
     expect(statusOf(answers, target.name).leader).toBe(target.id);
   });
@@ -196,23 +196,25 @@ describe('moving the leadership', () => {
     if (follower === undefined) throw new Error('no follower');
     const at = (name: string) => ({ pod: name, address: cluster.member(name).address });
     await expect(
-      etcd.moveLeader(at(follower.name), memberId(leader.id), 5000),
+      etcd.moveLeader(at(follower.name), parseMemberId(leader.id), 5000),
     ).rejects.toMatchObject({
       name: 'EtcdRequestError',
       code: 'refused',
       message: `MoveLeader at ${follower.name}: not leader`,
     });
-    await expect(etcd.moveLeader(at(leader.name), memberId('abc'), 5000)).rejects.toMatchObject({
+    await expect(
+      etcd.moveLeader(at(leader.name), parseMemberId('abc'), 5000),
+    ).rejects.toMatchObject({
       code: 'refused',
       message: `MoveLeader at ${leader.name}: bad leader transferee`,
     });
     await expect(
-      etcd.moveLeader({ pod: 'etcd-9', address: null }, memberId('abc'), 5000),
+      etcd.moveLeader({ pod: 'etcd-9', address: null }, parseMemberId('abc'), 5000),
     ).rejects.toMatchObject({ code: 'unreachable' });
     await expect(
       etcd.moveLeader(
         { pod: 'etcd-9', address: `127.0.0.1:${await freePort()}` },
-        memberId('abc'),
+        parseMemberId('abc'),
         5000,
       ),
     ).rejects.toMatchObject({
@@ -230,7 +232,8 @@ describe('moving the leadership', () => {
       const { result, ms } = await until('an answer of who leads', async () => {
         const at = endpointsOf([await cluster.leader()])[0];
         if (at === undefined) return false;
-        const moving = () => etcd.moveLeader(at, memberId(target.id), 700).catch((e: unknown) => e);
+        const moving = () =>
+          etcd.moveLeader(at, parseMemberId(target.id), 700).catch((e: unknown) => e);
         const outcome = await timed(moving);
         return String(outcome.result).includes('not leader') ? false : outcome;
       });

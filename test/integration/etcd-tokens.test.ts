@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { memberId } from '../../src/decision/member-id.ts';
+import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { endpointsOf, kindsOf, Observations, statusOf } from '../etcd/asking.ts';
 import { startEtcdCluster, type EtcdClusterOptions } from '../harness/etcd-cluster.ts';
@@ -80,7 +80,7 @@ describe('a rejected token leads to a new login', { timeout: 120_000 }, () => {
     await cluster.restartMember(name);
     const { address } = await cluster.moveLeader(name);
     const { id = '' } = (await cluster.followers())[0] ?? {};
-    await etcd.moveLeader({ pod: name, address }, memberId(id), TIMEOUT_MS);
+    await etcd.moveLeader({ pod: name, address }, parseMemberId(id), TIMEOUT_MS);
     expect((await cluster.leader()).id).toBe(id);
   });
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { parsePod } from '../../src/objects/pod.ts';
-import { newEndOf, restartsEtcd } from '../../src/pods/running-pod-updates.ts';
+import { getNewDeadlineMs, restartsEtcd } from '../../src/pods/running-pod-updates.ts';
 
 const ETCD = {
   name: 'etcd',
@@ -57,12 +57,12 @@ it.each<[string, object, object, string | null]>([
   ['that stays', until(600), until(600), null],
   ['of which there is none', until(), until(), null],
 ])('a deadline %s ends the pod at that time after its start', (_, before, after, expected) => {
-  const endMs = newEndOf(parsePod(before), parsePod(after));
+  const endMs = getNewDeadlineMs(parsePod(before), parsePod(after));
   expect(endMs === null ? null : new Date(endMs).toISOString()).toBe(expected);
 });
 
 it('a deadline of a pod that has not started ends it later than anybody knows', () => {
-  expect(newEndOf(parsePod({ spec: {} }), parsePod(until(1)))).toBe(Infinity);
+  expect(getNewDeadlineMs(parsePod({ spec: {} }), parsePod(until(1)))).toBe(Infinity);
 });
 
 it('where no container is known to run etcd each may be the one', () => {
@@ -75,7 +75,7 @@ it.each([[undefined], [null], [[]], [{ spec: 7 }], [{ spec: { containers: ['etcd
   'of what is no pod nothing restarts: %j',
   (value) => {
     expect(restartsEtcd(parsePod(value), parsePod(value))).toBe(false);
-    expect(newEndOf(parsePod(value), parsePod(value))).toBeNull();
+    expect(getNewDeadlineMs(parsePod(value), parsePod(value))).toBeNull();
     expect(restartsEtcd(parsePod(podOf(ETCD)), parsePod(value))).toBe(false);
   },
 );

@@ -1,8 +1,8 @@
 import { evaluate } from '@marcbachmann/cel-js';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { isOfJob } from '../../src/cluster/members/pod-facts.ts';
-import { decodePod } from '../../src/pods/pod.ts';
+import { isJobPod } from '../../src/cluster/members/pod-facts.ts';
+import { parsePodSnapshot } from '../../src/pods/pod.ts';
 import { looksLikeMember } from '../../src/pods/signs.ts';
 import { matchConditions } from '../harness/match-conditions.ts';
 import { MEMBERS, OTHERS, podOf } from './shapes.ts';
@@ -19,7 +19,7 @@ function inCel(value: unknown): unknown {
 }
 
 function guardTakesItForEtcd(pod: unknown): boolean {
-  const decoded = decodePod(pod);
+  const decoded = parsePodSnapshot(pod);
   if (decoded === null) throw new Error('a pod needs a name and a namespace');
   return looksLikeMember(decoded);
 }
@@ -90,8 +90,8 @@ test.each([
   [[], true],
 ])('a pod of %j is asked about: %s', (ownerReferences, expected) => {
   const pod = { metadata: { name: 'kv-0', namespace: 'default', ownerReferences } };
-  const decoded = decodePod(pod);
-  expect(decoded !== null && !isOfJob(decoded)).toBe(expected);
+  const decoded = parsePodSnapshot(pod);
+  expect(decoded !== null && !isJobPod(decoded)).toBe(expected);
   expect(apiServerAsks(pod, 'of-no-job')).toBe(expected);
 });
 

@@ -25,12 +25,12 @@ test('a status that can’t be written is warned of every ten minutes', async ()
   const log = createLogger('warn', { write: (line) => void lines.push(JSON.parse(line)) });
   const controllers = createControllers({
     config,
-    api: Object.assign(api, { served: async () => null }),
+    api: Object.assign(api, { listResources: async () => null }),
     reader: new ClusterReader({
       api,
       connect: () => new FakeEtcd([]),
       nowMs: () => Date.now(),
-      viewed: () => undefined,
+      onView: () => undefined,
     }),
     log,
     metrics: new Metrics('test'),

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { RefusedRequests } from '../../src/serve/refused-requests.ts';
+import { RejectionLog } from '../../src/serve/refused-requests.ts';
 import type { BadRequestKind } from '../../src/webhook/server/refusal.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { fakeTimers } from '../sharing/fake-timers.ts';
@@ -8,7 +8,7 @@ const MINUTE_MS = 60_000;
 
 let clock: ReturnType<typeof fakeTimers>;
 let lines: unknown[];
-let refused: RefusedRequests;
+let refused: RejectionLog;
 
 beforeEach(() => {
   clock = fakeTimers();
@@ -17,7 +17,7 @@ beforeEach(() => {
     const { time: _time, ...rest } = Object(JSON.parse(line));
     lines.push(rest);
   };
-  refused = new RefusedRequests(createLogger('info', { write }));
+  refused = new RejectionLog(createLogger('info', { write }));
 });
 
 afterEach(() => {
@@ -25,7 +25,7 @@ afterEach(() => {
 });
 
 function flood(kind: BadRequestKind, times: number): void {
-  for (let nth = 0; nth < times; nth += 1) refused.note(kind);
+  for (let nth = 0; nth < times; nth += 1) refused.record(kind);
 }
 
 function said(kind: BadRequestKind, times = 1): readonly unknown[] {

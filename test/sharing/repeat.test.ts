@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { repeatedly } from '../../src/sharing/repeat.ts';
+import { startPolling } from '../../src/sharing/repeat.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -7,7 +7,7 @@ afterEach(() => void vi.useRealTimers());
 /** Counts looks, each of which takes that long. */
 function looking(lookMs: number) {
   const seen = { looks: 0 };
-  const repeating = repeatedly(async () => {
+  const repeating = startPolling(async () => {
     seen.looks += 1;
     await new Promise((resolve) => void setTimeout(resolve, lookMs));
   }, 1_000);

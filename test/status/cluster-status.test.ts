@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import { viewOf } from '../../src/decision/cluster-view.ts';
-import { memberId } from '../../src/decision/member-id.ts';
+import { buildClusterView } from '../../src/decision/cluster-view.ts';
+import { parseMemberId } from '../../src/decision/member-id.ts';
 import type { Answer } from '../../src/decision/situation.ts';
-import { whyNoList } from '../../src/decision/words/wording.ts';
+import { describeMissingMemberList } from '../../src/decision/words/wording.ts';
 import { policy } from '../../src/cluster/guards/schema.ts';
-import { clusterStatus } from '../../src/status/cluster-status.ts';
-import { accepted } from '../../src/status/spec-acceptance.ts';
+import { buildClusterStatus } from '../../src/status/cluster-status.ts';
+import { buildGuardingCondition } from '../../src/status/spec-acceptance.ts';
 
 /** A cluster of one, with one id for the member and the cluster. */
 function alone(id: string): Answer {
-  const member = memberId(id);
+  const member = parseMemberId(id);
   return {
     kind: 'status',
     id: member,
@@ -34,10 +34,10 @@ function reachableOf(answers: Readonly<Record<string, Answer>>) {
   }));
   const answered = { pods, answers: new Map(Object.entries(answers)) };
   const guard = { namespace: 'default', name: 'etcd', policy: policy.parse({}) };
-  const view = viewOf({ guard, pods, reservations: [] }, answered.answers);
-  const status = clusterStatus(
+  const view = buildClusterView({ guard, pods, reservations: [] }, answered.answers);
+  const status = buildClusterStatus(
     { view, ...answered },
-    accepted(pods.length),
+    buildGuardingCondition(pods.length),
     '2030-01-31T12:00:00Z',
   );
   return status.conditions[0];
@@ -56,29 +56,33 @@ test('Reachable says why there is no member list in the words that refusals have
   expect(reachableOf({ 'etcd-0': alone('a1'), 'etcd-1': alone('a2') })).toMatchObject({
     status: 'False',
     reason: 'SeveralMemberLists',
-    message: whyNoList('several'),
+    message: describeMissingMemberList('several'),
   });
   const silent: Answer = { kind: 'silent', cause: 'connection refused' };
   expect(reachableOf({ 'etcd-0': silent })).toMatchObject({
     status: 'False',
     reason: 'NoAgreedMemberList',
-    message: `${whyNoList('none')}; etcd-0: connection refused`,
+    message: `${describeMissingMemberList('none')}; etcd-0: connection refused`,
   });
 });
 
 test('a member whose claim goes is told of first, also of an etcd that is being shut down', () => {
   const losing = 'on claim data-etcd-0, which is being deleted';
-  const pods = [{ name: 'etcd-0', losing }, { name: 'etcd-1' }];
+  const pods = [{ name: 'etcd-0', dataLossReason: losing }, { name: 'etcd-1' }];
   const suspended = { status: 'False', reason: 'Suspended', message: '' } as const;
   const now = '2030-01-31T12:00:00Z';
-  const { reason, conditions } = clusterStatus({ fault: 'not asked', pods }, suspended, now);
+  const { reason, conditions } = buildClusterStatus({ failure: 'not asked', pods }, suspended, now);
   expect(reason).toBe('ClaimTerminating');
   expect(conditions.find(({ type }) => type === 'DataKept')).toMatchObject({
     status: 'False',
     message: expect.stringContaining(`etcd-0 (${losing})`),
   });
   const [, well] = pods;
-  const kept = clusterStatus({ fault: 'not asked', pods: well ? [well] : [] }, suspended, now);
+  const kept = buildClusterStatus(
+    { failure: 'not asked', pods: well ? [well] : [] },
+    suspended,
+    now,
+  );
   expect(kept.reason).toBe('Suspended');
   expect(kept.conditions.map(({ type }) => type)).not.toContain('DataKept');
 });

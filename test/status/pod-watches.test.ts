@@ -53,7 +53,8 @@ class Watched extends FakeKubernetes {
 function followed(api: FakeKubernetes): { readonly watches: PodWatches; readonly told: string[] } {
   const told: string[] = [];
   const watches = new PodWatches(api, {
-    onChanged: ({ labels, runs }) => told.push(`${labels['name']}${runs ? '' : ' is gone'}`),
+    onChanged: ({ labels, isRunning }) =>
+      told.push(`${labels['name']}${isRunning ? '' : ' is gone'}`),
     onFailed: () => undefined,
   });
   watches.start();
@@ -67,12 +68,12 @@ function pod(name: string, app: string, options: PodOptions = {}) {
 test('pods that a guard may select are followed, until it has gone', () => {
   const api = new Watched(pod('db-0', 'db'));
   const { watches, told } = followed(api);
-  watches.follow('default', [SELECTOR]);
+  watches.syncNamespace('default', [SELECTOR]);
   expect(told).toEqual(['db-0']);
   api.put(pod('db-1', 'db'));
   api.remove('Pod', 'db-0');
   expect(told.splice(0)).toEqual(['db-0', 'db-1', 'db-0 is gone']);
-  watches.follow('default', []);
+  watches.syncNamespace('default', []);
   api.put(pod('db-2', 'db'));
   expect(told).toEqual([]);
 });
@@ -81,19 +82,19 @@ test('pods that are labelled as etcd are followed everywhere, without a watch fo
   const api = new Watched(pod('etcd-0', 'etcd'));
   const { watches, told } = followed(api);
   const narrower = { matchLabels: { 'app.kubernetes.io/name': 'etcd', instance: 'a' } };
-  for (const selector of [ETCD, narrower]) watches.follow('default', [selector]);
+  for (const selector of [ETCD, narrower]) watches.syncNamespace('default', [selector]);
   expect(api.namespaces.size).toBe(0);
   api.put(pod('etcd-1', 'etcd'));
   expect(told).toEqual(['etcd-0', 'etcd-1']);
-  expect([...watches.likeEtcd.values()].map(({ labels }) => labels['name'])).toEqual([
+  expect([...watches.etcdLabelledPods.values()].map(({ labels }) => labels['name'])).toEqual([
     'etcd-0',
     'etcd-1',
   ]);
   // Beside one that selects others, both ways are needed.
-  watches.follow('default', [ETCD, SELECTOR]);
+  watches.syncNamespace('default', [ETCD, SELECTOR]);
   expect([...api.namespaces]).toEqual(['default']);
   watches.stop();
-  expect(watches.likeEtcd.size).toBe(0);
+  expect(watches.etcdLabelledPods.size).toBe(0);
 });
 
 test('a pod that a new list does not have any more is gone, though no event said so', () => {
@@ -110,13 +111,13 @@ test('of thousands of namespaces with guards of other pods a hundred are followe
   const api = new Watched();
   const { watches } = followed(api);
   const names = Array.from({ length: 3_000 }, (_, at) => `namespace-${at}`);
-  for (const name of names) watches.follow(name, [SELECTOR]);
+  for (const name of names) watches.syncNamespace(name, [SELECTOR]);
   expect([...api.namespaces]).toEqual(names.slice(0, 100));
   // One that is followed stays so when its guard changes, and one that goes makes room.
-  watches.follow('namespace-7', [{ matchLabels: { app: 'web' } }]);
+  watches.syncNamespace('namespace-7', [{ matchLabels: { app: 'web' } }]);
   expect(api.namespaces).toContain('namespace-7');
-  watches.follow('namespace-7', []);
-  watches.follow('namespace-200', [SELECTOR]);
+  watches.syncNamespace('namespace-7', []);
+  watches.syncNamespace('namespace-200', [SELECTOR]);
   expect(api.namespaces).toContain('namespace-200');
   watches.stop();
   expect(api.namespaces.size).toBe(0);

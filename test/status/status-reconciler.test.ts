@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { StatusReconciler, type ClusterFigures } from '../../src/status/status-reconciler.ts';
+import { StatusReconciler, type ClusterMetrics } from '../../src/status/status-reconciler.ts';
 import { watchGuards } from '../../src/status/watched-guards.ts';
-import { viewOf } from '../../src/decision/cluster-view.ts';
+import { buildClusterView } from '../../src/decision/cluster-view.ts';
 import { policy } from '../../src/cluster/guards/schema.ts';
 import {
   ApiError,
@@ -26,7 +26,7 @@ import {
   webhookObject,
 } from '../fakes/kubernetes-objects.ts';
 import { randomNumbers } from '../fakes/random-numbers.ts';
-import type { LookFollower } from '../../src/status/look-follower.ts';
+import type { ReconcileHook } from '../../src/status/look-follower.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 /** What has the API server ask about pods of the namespace default. */
@@ -39,7 +39,7 @@ let etcd: FakeEtcd;
 let api: FakeKubernetes;
 let reader: ClusterReader;
 let reconciler: StatusReconciler;
-let looked: ClusterFigures[];
+let looked: ClusterMetrics[];
 let failures: string[];
 let changes: ('news' | 'looked')[];
 let holding: boolean;
@@ -63,7 +63,7 @@ async function start({
   injects = false,
   followers = [],
 }: {
-  readonly followers?: readonly LookFollower[];
+  readonly followers?: readonly ReconcileHook[];
   readonly roleLabels?: boolean;
   readonly injects?: boolean;
 } = {}) {
@@ -74,11 +74,11 @@ async function start({
     api,
     connect: () => etcd,
     nowMs: () => Date.now(),
-    viewed: () => undefined,
+    onView: () => undefined,
   });
   const guards = watchGuards(api, {
-    onChanged: (guard, before) => reconciler.guardChanged(guard, before),
-    onGone: (guard) => reconciler.guardGone(guard),
+    onChanged: (guard, before) => reconciler.onGuardChanged(guard, before),
+    onDeleted: (guard) => reconciler.onGuardDeleted(guard),
     onFailed: () => undefined,
   });
   const onFailed = (about: string, { code }: ApiError): void =>
@@ -90,9 +90,9 @@ async function start({
     webhookConfiguration: 'etcd-guard',
     mayWrite,
     roleLabels,
-    injects,
-    followers,
-    onLooked: (_guard, what) => looked.push(what),
+    isInjectionInstalled: injects,
+    hooks: followers,
+    onObserved: (_guard, what) => looked.push(what),
     onFailed,
   });
   guards.start();
@@ -162,7 +162,7 @@ function noteChanges(): void {
         changes.push(said.get(one.metadata.uid) === now ? 'looked' : 'news');
         said.set(one.metadata.uid, now);
       },
-      onGone: () => undefined,
+      onDeleted: () => undefined,
       onFailed: () => undefined,
     },
   );
@@ -178,7 +178,7 @@ async function reserve(pod: string): Promise<unknown> {
   if (object === null) throw new Error('no guard');
   const { reading } = await reader.resolve(object, () => 1_000);
   if (reading === null) throw new Error('not read');
-  const cluster = reader.cluster(reading, { uid: `uid-of-${pod}`, name: pod });
+  const cluster = reader.buildCluster(reading, { uid: `uid-of-${pod}`, name: pod });
   return cluster.reserve({
     reason: 'Spared',
     by: 'alice',
@@ -440,8 +440,8 @@ describe('the status of a guard', () => {
     await advance(60_000);
     etcd.lead('etcd-2');
     const guard = { namespace: 'default', name: 'etcd', policy: policy.parse({}) };
-    const view = viewOf({ guard, pods: [], reservations: [] }, new Map());
-    reconciler.reviewed(guard, view);
+    const view = buildClusterView({ guard, pods: [], reservations: [] }, new Map());
+    reconciler.onReviewed(guard, view);
     await advance(1_000);
     expect(statusOf()).toMatchObject({ leader: 'etcd-2' });
   });
@@ -1316,8 +1316,8 @@ describe('a follower of looks that waits', () => {
   beforeEach(async () => {
     waits = true;
     forgotten = [];
-    const follower: LookFollower = {
-      follow: async () => waits,
+    const follower: ReconcileHook = {
+      onReconciled: async () => waits,
       forget: (guard) => void forgotten.push(guard),
       clear: () => void forgotten.push('all'),
     };

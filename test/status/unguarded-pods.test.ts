@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { PodWatches, unguardedPods } from '../../src/status/pod-watches.ts';
+import { PodWatches, countUnguardedPods } from '../../src/status/pod-watches.ts';
 import { ProtectedNamespaces } from '../../src/status/protected-namespaces.ts';
 import { watchGuards, type WatchedGuards } from '../../src/status/watched-guards.ts';
 import { ApiError } from '../../src/cluster/api/api.ts';
@@ -17,7 +17,11 @@ let pods: PodWatches;
 
 beforeEach(() => {
   vi.useFakeTimers();
-  const events = { onChanged: () => undefined, onGone: () => undefined, onFailed: () => undefined };
+  const events = {
+    onChanged: () => undefined,
+    onDeleted: () => undefined,
+    onFailed: () => undefined,
+  };
   api = new FakeKubernetes(namespaceObject('default', PROTECTED), webhookObject());
   guards = watchGuards(api, events);
   pods = new PodWatches(api, events);
@@ -35,7 +39,7 @@ function namespaceObject(name: string, labels: Readonly<Record<string, string>>)
 
 async function counts(): Promise<Readonly<Record<string, number>>> {
   await vi.advanceTimersByTimeAsync(A_WHILE);
-  return Object.fromEntries(unguardedPods(guards, pods, namespaces));
+  return Object.fromEntries(countUnguardedPods(guards, pods, namespaces));
 }
 
 /** As the holder of the Lease does. */

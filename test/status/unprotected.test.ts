@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { policy } from '../../src/cluster/guards/schema.ts';
-import type { Unprotected } from '../../src/cluster/guards/protection.ts';
-import { type DryRun, unlessUnprotected } from '../../src/status/dry-run.ts';
+import type { ProtectionGap } from '../../src/cluster/guards/protection.ts';
+import { type DryRunResult, overrideIfUnprotected } from '../../src/status/dry-run.ts';
 
-const UNPROTECTED: Unprotected = {
+const UNPROTECTED: ProtectionGap = {
   reason: 'NamespaceNotLabelled',
   message:
     'namespace shop is not labelled a=b, so nobody is asked: kubectl label namespace shop a=b',
@@ -11,7 +11,7 @@ const UNPROTECTED: Unprotected = {
 const SENTENCE =
   'Namespace shop is not labelled a=b, so nobody is asked: kubectl label namespace shop a=b.';
 
-function finding(parts: Partial<DryRun>): DryRun {
+function finding(parts: Partial<DryRunResult>): DryRunResult {
   return {
     decision: 'deny',
     reason: 'LeaderProtected',
@@ -26,14 +26,14 @@ function finding(parts: Partial<DryRun>): DryRun {
 
 describe('where the API server asks no guard', () => {
   it('nobody has judged the pod, whatever a guard would say', () => {
-    expect(unlessUnprotected(finding({}), 'etcd-0', UNPROTECTED)).toStrictEqual({
+    expect(overrideIfUnprotected(finding({}), 'etcd-0', UNPROTECTED)).toStrictEqual({
       ...finding({}),
       decision: 'allow',
       reason: 'Unverifiable',
       message: `etcd-0 is not protected, so it would be deleted. ${SENTENCE} The guard, if it were asked, would deny it (LeaderProtected): etcd-0 leads.`,
     });
     const silent = finding({ reason: 'Unverifiable', via: 'webhook', decision: 'allow' });
-    expect(unlessUnprotected(silent, 'etcd-0', UNPROTECTED).message).toBe(
+    expect(overrideIfUnprotected(silent, 'etcd-0', UNPROTECTED).message).toBe(
       `etcd-0 is not protected, so it would be deleted. ${SENTENCE}`,
     );
   });
@@ -42,21 +42,23 @@ describe('where the API server asks no guard', () => {
     ['no guard selects it', finding({ guard: null, reason: 'NotGuarded', decision: 'allow' })],
     ['the guard was asked after all', finding({ via: 'webhook' })],
   ])('is no matter if %s', (_, one) => {
-    expect(unlessUnprotected(one, 'etcd-0', UNPROTECTED)).toBe(one);
+    expect(overrideIfUnprotected(one, 'etcd-0', UNPROTECTED)).toBe(one);
   });
 
   it.each([
     ['others refuse it', finding({ via: 'webhook', reason: null })],
     ['it is going already', finding({ reason: 'AlreadyGoing', decision: 'allow' })],
   ])('is a warning if %s', (_, one) => {
-    const warned = unlessUnprotected(one, 'etcd-0', UNPROTECTED);
+    const warned = overrideIfUnprotected(one, 'etcd-0', UNPROTECTED);
     expect(warned).toStrictEqual({ ...one, warnings: [SENTENCE] });
   });
 
   it('is said only where it is so', () => {
-    expect(unlessUnprotected(finding({}), 'etcd-0', null)).toStrictEqual(finding({}));
-    const ofOne: Unprotected = { ...UNPROTECTED, reason: 'NoSignOfEtcd', pods: ['etcd-1'] };
-    expect(unlessUnprotected(finding({}), 'etcd-0', ofOne)).toStrictEqual(finding({}));
-    expect(unlessUnprotected(finding({}), 'etcd-1', ofOne)).toMatchObject({ decision: 'allow' });
+    expect(overrideIfUnprotected(finding({}), 'etcd-0', null)).toStrictEqual(finding({}));
+    const ofOne: ProtectionGap = { ...UNPROTECTED, reason: 'NoSignOfEtcd', pods: ['etcd-1'] };
+    expect(overrideIfUnprotected(finding({}), 'etcd-0', ofOne)).toStrictEqual(finding({}));
+    expect(overrideIfUnprotected(finding({}), 'etcd-1', ofOne)).toMatchObject({
+      decision: 'allow',
+    });
   });
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { viewOf } from '../../src/decision/cluster-view.ts';
-import { clusterStatus } from '../../src/status/cluster-status.ts';
-import { accepted } from '../../src/status/spec-acceptance.ts';
+import { buildClusterView } from '../../src/decision/cluster-view.ts';
+import { buildClusterStatus } from '../../src/status/cluster-status.ts';
+import { buildGuardingCondition } from '../../src/status/spec-acceptance.ts';
 import { clusterOf } from '../decision/described-cluster.ts';
 import { parse } from '../decision/dsl.ts';
 
@@ -13,10 +13,10 @@ function resilienceOf(text: string): string {
   const answered = { pods, answers: cluster.answers(leader) };
   const [guard] = situation.guards;
   if (guard === undefined) throw new Error('the cluster has a guard');
-  const view = viewOf({ guard, pods, reservations }, answered.answers);
-  const { conditions, reason } = clusterStatus(
+  const view = buildClusterView({ guard, pods, reservations }, answered.answers);
+  const { conditions, reason } = buildClusterStatus(
     { view, ...answered },
-    accepted(pods.length),
+    buildGuardingCondition(pods.length),
     '2030-01-31T12:00:00Z',
   );
   const found = conditions.find(({ type }) => type === 'Resilient');

@@ -1,6 +1,6 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { describe, expect, test } from 'vitest';
-import { expositionFor, OPEN_METRICS, TEXT } from '../../src/telemetry/exposition.ts';
+import { buildExposition, OPEN_METRICS, TEXT } from '../../src/telemetry/exposition.ts';
 
 /** As Prometheus 2.42 and 3.5 send it. */
 const PROMETHEUS_2 =
@@ -26,7 +26,7 @@ describe('the format of /metrics', () => {
     ['', TEXT],
     [',;,=;q', TEXT],
   ])('for "%s" is %s', (accept, contentType) => {
-    expect(expositionFor(accept, '').contentType).toBe(contentType);
+    expect(buildExposition(accept, '').contentType).toBe(contentType);
   });
 
   test('is the same in OpenMetrics, but for what that writes otherwise', async () => {
@@ -42,8 +42,8 @@ describe('the format of /metrics', () => {
       0.75,
     );
     const text = (await registers[0]?.metrics()) ?? '';
-    expect(expositionFor('', text)).toEqual({ contentType: TEXT, body: text });
-    expect(expositionFor(PROMETHEUS_2, text).body.split('\n')).toEqual([
+    expect(buildExposition('', text)).toEqual({ contentType: TEXT, body: text });
+    expect(buildExposition(PROMETHEUS_2, text).body.split('\n')).toEqual([
       String.raw`# HELP refused Says \"no\".`,
       '# TYPE refused counter',
       String.raw`refused_total{reason="a \"quoted\" \\ one\nof two # lines"} 2`,

@@ -52,7 +52,7 @@ function opened(keptBytes: number) {
   const pipe = new Pipe();
   const counted = { dropped: 0 };
   const output = new LogOutput(pipe, {
-    keptBytes,
+    maxBufferBytes: keptBytes,
     notice: (dropped) => `(${dropped})\n`,
     onDropped: (lines) => (counted.dropped += lines),
   });

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, test } from 'vitest';
-import { podReviewHandler } from '../../src/webhook/admission/admit.ts';
+import { createPodReviewHandler } from '../../src/webhook/admission/admit.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
@@ -77,7 +77,7 @@ describe('docs/observability.md', () => {
       [evictionReview('etcd-0'), { pods: PODS, policy: { handOff: ['Evictions'] } }],
     ];
     for (const [review, guard = { pods: PODS }] of reviews) {
-      const handle = podReviewHandler({
+      const handle = createPodReviewHandler({
         guards: sourceOf(new FakeEtcd(PODS), loadedGuard(guard)),
         metrics: new Metrics('test'),
         log: createLogger('debug', {

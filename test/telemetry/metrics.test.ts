@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { ClusterView } from '../../src/decision/cluster-view.ts';
-import { memberId } from '../../src/decision/member-id.ts';
+import { parseMemberId } from '../../src/decision/member-id.ts';
 import { METRICS } from '../../src/telemetry/metric-definitions.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 
@@ -11,23 +11,24 @@ const HOUR_MS = 3_600_000;
 /** Of three healthy voters; null: nobody leads. */
 function viewLedBy(leader: string | null): ClusterView {
   const members = ['1', '2', '3'].map((id) => ({
-    id: memberId(id),
+    id: parseMemberId(id),
     name: `etcd-${id}`,
     learner: false,
     pods: [`etcd-${id}`],
     health: 'Healthy' as const,
     why: '',
     lag: 0n,
-    onlyLags: false,
-    leavingBecause: null,
-    losing: null,
+    isOnlyLagging: false,
+    disruptionReason: null,
+    dataLossReason: null,
     peerUrls: [],
     namesItselfLeader: id === leader,
   }));
   return {
     list: 'agreed',
     clusterId: 'c',
-    leader: leader === null ? { kind: 'leaderless' } : { kind: 'confirmed', id: memberId(leader) },
+    leader:
+      leader === null ? { kind: 'leaderless' } : { kind: 'confirmed', id: parseMemberId(leader) },
     term: 2n,
     members,
     voters: 3,
@@ -35,7 +36,7 @@ function viewLedBy(leader: string | null): ClusterView {
     quorum: 2,
     healthyVoters: 3,
     noSpace: [],
-    readingsOf: () => [],
+    candidateMemberIds: () => [],
   };
 }
 
@@ -88,11 +89,11 @@ function allowUnguarded(operation: 'delete' | 'eviction', dryRun: boolean): void
 
 describe('the metrics', () => {
   test('that are described are all there, under their own type and help, and no others', async () => {
-    metrics.readAtScrape(() => [
+    metrics.collectGuardRows(() => [
       { ...GUARD, reservations: 1, pods: 3, suspended: true, inForce: true, losing: 1 },
     ]);
-    metrics.unguardedAtScrape(() => [['default', 1]]);
-    metrics.readyAtScrape(() => true);
+    metrics.collectUnguardedPods(() => [['default', 1]]);
+    metrics.collectReadiness(() => true);
     const types = (await lines('# TYPE etcdguard_')).map((line) => line.replace('# TYPE ', ''));
     const described = Object.values(METRICS).map(({ name, type }) => `${name} ${type}`);
     expect(types.toSorted()).toEqual(described.toSorted());
@@ -103,7 +104,7 @@ describe('the metrics', () => {
     metrics.addGuard(GUARD);
     const created = await lines('etcdguard_');
     refuse(GUARD);
-    metrics.handOff(GUARD, 'moved');
+    metrics.recordHandOff(GUARD, 'moved');
     const after = await lines('etcdguard_');
     expect(namesOf(after).filter((name) => !namesOf(created).includes(name))).toEqual([
       'etcdguard_admission_requests_total{operation="delete",decision="deny",reason="QuorumAtRisk",namespace="default",guard="etcd",dry_run="false"}',
@@ -142,7 +143,7 @@ describe('the metrics', () => {
 
   test('say nothing of a certificate before there is one', async () => {
     expect(await lines('etcdguard_certificate_expiry_timestamp_seconds')).toEqual([]);
-    metrics.certificateExpires(new Date(90_000));
+    metrics.setCertificateExpiry(new Date(90_000));
     expect(await lines('etcdguard_certificate_expiry_timestamp_seconds')).toEqual([
       'etcdguard_certificate_expiry_timestamp_seconds 90',
     ]);
@@ -151,7 +152,7 @@ describe('the metrics', () => {
   test('count changes of the leader, not elections and not the first look', async () => {
     const counted: string[] = [];
     for (const leader of ['1', '1', null, '1', null, '2', '3']) {
-      metrics.cluster(GUARD, viewLedBy(leader));
+      metrics.recordCluster(GUARD, viewLedBy(leader));
       const changes = await lines('etcdguard_cluster_leader_changes_total{');
       counted.push(changes.join().replace(/^.* /, ''));
     }
@@ -166,16 +167,16 @@ describe('the metrics', () => {
       voters: 0,
       healthyVoters: 0,
     };
-    metrics.cluster(GUARD, silent);
+    metrics.recordCluster(GUARD, silent);
     expect(await votersCounted()).toEqual(['healthy 0', 'unhealthy 0', 'unknown 0']);
-    metrics.cluster(GUARD, viewLedBy('1'));
-    metrics.cluster(GUARD, silent);
+    metrics.recordCluster(GUARD, viewLedBy('1'));
+    metrics.recordCluster(GUARD, silent);
     expect(await votersCounted()).toEqual(['healthy 0', 'unhealthy 0', 'unknown 3']);
     // Whoever kept the status before has written down how many there were.
-    metrics.cluster(GUARD, silent, 5);
+    metrics.recordCluster(GUARD, silent, 5);
     expect(await votersCounted()).toEqual(['healthy 0', 'unhealthy 0', 'unknown 5']);
     metrics.forgetClusters();
-    metrics.cluster(GUARD, silent);
+    metrics.recordCluster(GUARD, silent);
     expect(await votersCounted()).toEqual(['healthy 0', 'unhealthy 0', 'unknown 0']);
   });
 
@@ -183,9 +184,9 @@ describe('the metrics', () => {
     const view = viewLedBy('1');
     const [voter] = view.members;
     if (voter === undefined) throw new Error('a member is needed');
-    const learner = { ...voter, id: memberId('4'), name: '', pods: [], learner: true };
+    const learner = { ...voter, id: parseMemberId('4'), name: '', pods: [], learner: true };
     const seen = (...learners: ClusterView['members']): Promise<readonly string[]> => {
-      metrics.cluster(GUARD, { ...view, members: [...view.members, ...learners] });
+      metrics.recordCluster(GUARD, { ...view, members: [...view.members, ...learners] });
       return lines('etcdguard_cluster_learner_in_sync{');
     };
     const name = 'etcdguard_cluster_learner_in_sync{namespace="default",guard="etcd",member=';
@@ -204,7 +205,7 @@ describe('the metrics', () => {
   test('of a cluster are given up with the Lease; what was counted stays', async () => {
     metrics.addGuard(GUARD);
     refuse(GUARD);
-    metrics.cluster(GUARD, viewLedBy('1'));
+    metrics.recordCluster(GUARD, viewLedBy('1'));
     expect(await lines('etcdguard_cluster_has_leader{')).toHaveLength(1);
     metrics.forgetClusters();
     now += 2 * HOUR_MS;
@@ -223,7 +224,7 @@ describe('the metrics', () => {
     for (const guard of [GUARD, OTHER, back]) {
       metrics.addGuard(guard);
       refuse(guard);
-      metrics.cluster(guard, viewLedBy('1'));
+      metrics.recordCluster(guard, viewLedBy('1'));
     }
     metrics.removeGuard(GUARD);
     metrics.removeGuard(back);

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { createLogger, prettyLine } from '../../src/telemetry/logger.ts';
+import { createLogger, formatPrettyLine } from '../../src/telemetry/logger.ts';
 
 function logged(color: boolean, work: (log: ReturnType<typeof createLogger>) => void): string {
   let text = '';
   const to = { write: (line: string) => void (text += line) };
-  work(createLogger('debug', to, (line) => prettyLine(line, color)));
+  work(createLogger('debug', to, (line) => formatPrettyLine(line, color)));
   return text;
 }
 

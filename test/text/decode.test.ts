@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CredentialSource } from '../../src/cluster/api/credentials.ts';
-import { openBearerToken } from '../../src/webhook/server/bearer-token.ts';
-import { openCertificate } from '../../src/webhook/server/certificate.ts';
-import { openClientAuthority } from '../../src/webhook/server/client-authority.ts';
+import { loadBearerToken } from '../../src/webhook/server/bearer-token.ts';
+import { loadCertificate } from '../../src/webhook/server/certificate.ts';
+import { loadClientAuthority } from '../../src/webhook/server/client-authority.ts';
 import { readText } from '../../src/text/decode.ts';
 import { CertificateAuthority, type Certificate } from '../harness/certificates.ts';
 import { SAVED } from './saved.ts';
@@ -55,9 +55,9 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
 
   it('are what is served with, who may ask, and a token', async () => {
     const files = { certFile: at('tls.crt'), keyFile: at('tls.key') };
-    expect(lines((await openCertificate(files)).value.cert)).toEqual(lines(pair.cert));
-    expect(lines((await openClientAuthority(at('ca.crt'))).value)).toEqual(lines(authority.cert));
-    const { value: admits } = await openBearerToken(at('token'));
+    expect(lines((await loadCertificate(files)).value.cert)).toEqual(lines(pair.cert));
+    expect(lines((await loadClientAuthority(at('ca.crt'))).value)).toEqual(lines(authority.cert));
+    const { value: admits } = await loadBearerToken(at('token'));
     expect(admits('Bearer a.token-of-some-length')).toBe(true);
   });
 

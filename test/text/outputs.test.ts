@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { allowed, denied, errored, unusable } from '../../src/webhook/admission/response.ts';
-import { withStatus } from '../../src/status/next-status.ts';
-import { clusterStatus } from '../../src/status/cluster-status.ts';
-import { accepted } from '../../src/status/spec-acceptance.ts';
-import { createLogger, prettyLine } from '../../src/telemetry/logger.ts';
+import { allowed, denied, errored, badRequest } from '../../src/webhook/admission/response.ts';
+import { buildStatusWrite } from '../../src/status/next-status.ts';
+import { buildClusterStatus } from '../../src/status/cluster-status.ts';
+import { buildGuardingCondition } from '../../src/status/spec-acceptance.ts';
+import { createLogger, formatPrettyLine } from '../../src/telemetry/logger.ts';
 import { guardObject } from '../fakes/kubernetes-objects.ts';
 import { eventOf, OBEYED, SHOWN, textsIn, WRITTEN } from './written.ts';
 
@@ -15,7 +15,7 @@ function logged(pretty: boolean): string {
   const log = createLogger(
     'info',
     { write },
-    pretty ? (line) => prettyLine(line, false) : undefined,
+    pretty ? (line) => formatPrettyLine(line, false) : undefined,
   );
   log.info({ user: WRITTEN, err: new Error(WRITTEN) }, WRITTEN);
   return text.trimEnd();
@@ -24,18 +24,22 @@ function logged(pretty: boolean): string {
 function guardStatus(fault: string): unknown {
   const { apiVersion, kind, metadata } = guardObject();
   const object = { apiVersion, kind, metadata: { ...metadata, uid: 'u', resourceVersion: '1' } };
-  const unasked = clusterStatus({ fault }, accepted(0), '2026-03-04T05:06:07Z');
+  const unasked = buildClusterStatus(
+    { failure: fault },
+    buildGuardingCondition(0),
+    '2026-03-04T05:06:07Z',
+  );
   const status = { ...unasked, leader: fault };
   const seen = {
     object,
     status,
     recorded: {},
     reading: null,
-    holdWords: false,
+    ignoreMessages: false,
     renewAfterMs: 60_000,
     volumes: {},
   };
-  return withStatus(seen)?.object['status'];
+  return buildStatusWrite(seen)?.object['status'];
 }
 
 describe('what users write stays text in', () => {
@@ -47,7 +51,7 @@ describe('what users write stays text in', () => {
     ['a refusal', denied(ASKED, { operation: 'delete', message: WRITTEN })],
     ['the refusal of an eviction', denied(ASKED, { operation: 'eviction', message: WRITTEN })],
     ['an error', errored(ASKED, WRITTEN)],
-    ['what can’t be used', unusable(ASKED, WRITTEN)],
+    ['what can’t be used', badRequest(ASKED, WRITTEN)],
     ['a warning, which becomes a header', allowed(ASKED, { warnings: [WRITTEN] })],
     ['the audit log', allowed(ASKED, { audit: { member: WRITTEN } })],
     ['the status of an EtcdGuard', guardStatus(WRITTEN)],

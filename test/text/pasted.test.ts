@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { pastedIn } from '../../src/text/pasted.ts';
+import { findPasteArtifacts } from '../../src/text/pasted.ts';
 
 test.each([
   ['key:\u00A0value', 4, 'a no-break space (U+00A0): type a plain one'],
@@ -11,7 +11,7 @@ test.each([
   ['key：value', 3, 'a full-width colon (：, U+FF1A): type : and a space'],
   ['key: value\n```\n', 11, 'the fence of a code block: delete this line'],
 ])('names what %j has in it', (text, at, what) => {
-  expect(pastedIn(text)).toEqual([{ at, what }]);
+  expect(findPasteArtifacts(text)).toEqual([{ offset: at, description: what }]);
 });
 
 test.each([
@@ -22,5 +22,5 @@ test.each([
   'a-key: it`s',
   'Ключ: значение',
 ])('finds nothing in %j', (text) => {
-  expect(pastedIn(text)).toEqual([]);
+  expect(findPasteArtifacts(text)).toEqual([]);
 });

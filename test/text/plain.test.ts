@@ -1,8 +1,13 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { printedDocument } from '../../src/cli/printed-document.ts';
-import { htmlText, oneLine, onlyLines, shortLine } from '../../src/text/plain.ts';
+import { formatDocument } from '../../src/cli/printed-document.ts';
+import {
+  escapeHtml,
+  toSingleLine,
+  stripControlCharacters,
+  truncateLine,
+} from '../../src/text/plain.ts';
 
 const CONTROL = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]/v;
 
@@ -19,21 +24,21 @@ describe('a text from outside', () => {
     ['می\u200Cخواهم 👩\u200D💻', 'می\u200Cخواهم 👩\u200D💻'],
     ['<b>&amp;"\'', '<b>&amp;"\''],
   ])('%j is the line %j', (text, line) => {
-    expect(oneLine(text)).toBe(line);
+    expect(toSingleLine(text)).toBe(line);
   });
 
   it('keeps the lines of our own, and their blanks', () => {
-    expect(onlyLines('  a\n\tb\r\u001B[Kc  d\n')).toBe('  a\n\tb [Kc  d\n');
+    expect(stripControlCharacters('  a\n\tb\r\u001B[Kc  d\n')).toBe('  a\n\tb [Kc  d\n');
   });
 
   it('is cut between characters, and says so', () => {
-    expect(shortLine('abcd', 4)).toBe('abcd');
-    expect(shortLine('abcde', 4)).toBe('abc…');
-    expect(shortLine('ab😀de', 4)).toBe('ab…');
-    expect(shortLine(`${' '.repeat(100)}a`, 4)).toBe('…');
+    expect(truncateLine('abcd', 4)).toBe('abcd');
+    expect(truncateLine('abcde', 4)).toBe('abc…');
+    expect(truncateLine('ab😀de', 4)).toBe('ab…');
+    expect(truncateLine(`${' '.repeat(100)}a`, 4)).toBe('…');
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.integer({ min: 1, max: 20 }), (text, most) => {
-        const line = shortLine(text, most);
+        const line = truncateLine(text, most);
         expect(line.length).toBeLessThanOrEqual(most);
         expect(line.isWellFormed() && !CONTROL.test(line)).toBe(true);
       }),
@@ -41,7 +46,9 @@ describe('a text from outside', () => {
   });
 
   it('is neither a tag nor the end of an attribute', () => {
-    expect(htmlText('<a href="x">\'`&\u0000')).toBe('&#60;a href=&#34;x&#34;&#62;&#39;&#96;&#38; ');
+    expect(escapeHtml('<a href="x">\'`&\u0000')).toBe(
+      '&#60;a href=&#34;x&#34;&#62;&#39;&#96;&#38; ',
+    );
   });
 });
 
@@ -60,7 +67,7 @@ describe('a document for programs', () => {
     };
     fc.assert(
       fc.property(value, (content) => {
-        const text = printedDocument(content, format);
+        const text = formatDocument(content, format);
         expect(text.replaceAll(/[\n\t]/g, '')).not.toMatch(CONTROL);
         expect(read(text)).toEqual(content);
       }),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { refusalText, unfolded } from '../../src/text/refusal.ts';
+import { formatDenial, flattenDenial } from '../../src/text/refusal.ts';
 
-const TEXT = refusalText({
+const TEXT = formatDenial({
   why: ['a leads.', ''],
   next: [['evict it', 'evict a -'], ['or wait']],
   numbers: 'term 2',
@@ -12,12 +12,12 @@ test('says why, what to do, and then the numbers', () => {
 });
 
 test('in one line it still shows where a command ends', () => {
-  expect(unfolded(TEXT)).toBe('a leads. Next: evict it: `evict a -`. Or wait. [term 2]');
+  expect(flattenDenial(TEXT)).toBe('a leads. Next: evict it: `evict a -`. Or wait. [term 2]');
 });
 
 test.each(['\n', '\r', '\u0085', '\u2028'])('no part can forge a line with %j', (end) => {
   const forged = `x${end}  y`;
-  expect(refusalText({ why: [forged], next: [[forged, forged]], numbers: forged })).toBe(
+  expect(formatDenial({ why: [forged], next: [[forged, forged]], numbers: forged })).toBe(
     'x y\nNext: x y:\n  x y\n[x y]',
   );
 });

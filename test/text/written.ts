@@ -1,5 +1,5 @@
 import type { NewEvent } from '../../src/webhook/admission/events.ts';
-import { eventObject } from '../../src/cluster/events/event-object.ts';
+import { buildEvent } from '../../src/cluster/events/event-object.ts';
 
 /** What a user may write into a reason, or call a member, with what a terminal, a line or a page would obey. */
 export const WRITTEN = 'do not\u001B[2J\u009B31m \u202Etouch\u0085 this <b>';
@@ -12,7 +12,7 @@ export function eventOf(newEvent: NewEvent | undefined): unknown {
   if (newEvent === undefined) throw new Error('nothing is announced');
   const on = { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: null } as const;
   const series = { name: 'etcd-0.1', on, newEvent, firstMs: 0, lastMs: 0, count: 1 };
-  return eventObject(series, 'host');
+  return buildEvent(series, 'host');
 }
 
 /** Every string in it. */

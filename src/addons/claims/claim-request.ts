@@ -1,12 +1,15 @@
-import { isDryRun, userIn } from '../../webhook/admission/request.ts';
+import { isDryRun, parseCaller } from '../../webhook/admission/request.ts';
 import type { Caller } from '../../decision/situation.ts';
-import { breakGlassIn } from '../../cluster/members/pod-facts.ts';
+import { getBreakGlass } from '../../cluster/members/pod-facts.ts';
 import { parseClaim, parseDeleteOptions, type PersistentVolumeClaim } from '../../objects/kinds.ts';
-import { nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
+import { nonEmpty, toRecord, toText, toStringMap, type Json } from '../../text/json.ts';
 import type { ClaimFacts } from './table.ts';
 
 /** The DELETE of a PersistentVolumeClaim. */
-export interface ClaimRequest extends Omit<ClaimFacts, 'pods' | 'lost' | 'noSignOfEtcd'> {
+export interface ClaimRequest extends Omit<
+  ClaimFacts,
+  'pods' | 'dataAlreadyLost' | 'noSignOfEtcd'
+> {
   /** The UID of the review. */
   readonly uid: string;
   /** The UID of the claim; null if the request does not include it. */
@@ -20,35 +23,35 @@ export interface ClaimRequest extends Omit<ClaimFacts, 'pods' | 'lost' | 'noSign
  * Parses the request of a review. Returns null if it deletes no claim, and an error message if it does not identify
  * one. Never throws.
  */
-export function claimIn(uid: string, request: Json): ClaimRequest | string | null {
-  if (!deletesClaim(request)) return null;
+export function parseClaimRequest(uid: string, request: Json): ClaimRequest | string | null {
+  if (!isClaimDeletion(request)) return null;
   const claim = parseClaim(request['oldObject']);
   const { metadata = {} } = claim;
   // request.name is empty for each object of a delete-collection.
   const { name = '' } = metadata;
-  const namespace = metadata.namespace || stringOf(request['namespace']);
+  const namespace = metadata.namespace || toText(request['namespace']);
   if (name === '' || namespace === '') return 'the DELETE carries no usable claim';
   return {
     uid,
     namespace,
     name,
     claimUid: nonEmpty(metadata.uid),
-    labels: stringsOf(metadata.labels),
+    labels: toStringMap(metadata.labels),
     terminating: nonEmpty(metadata.deletionTimestamp) !== null,
-    empty: isEmpty(claim),
-    breakGlass: breakGlassIn(stringsOf(metadata.annotations)),
-    user: userIn(request),
+    empty: hasNoVolume(claim),
+    breakGlass: getBreakGlass(toStringMap(metadata.annotations)),
+    user: parseCaller(request),
     dryRun: isDryRun(request, parseDeleteOptions(request['options'])),
   };
 }
 
-function deletesClaim({ operation, subResource, resource: asked }: Json): boolean {
-  const { group, resource } = recordOf(asked);
-  const isClaim = resource === 'persistentvolumeclaims' && stringOf(group) === '';
-  return isClaim && operation === 'DELETE' && stringOf(subResource) === '';
+function isClaimDeletion({ operation, subResource, resource: groupResource }: Json): boolean {
+  const { group, resource } = toRecord(groupResource);
+  const isClaim = resource === 'persistentvolumeclaims' && toText(group) === '';
+  return isClaim && operation === 'DELETE' && toText(subResource) === '';
 }
 
-function isEmpty({ spec, status }: PersistentVolumeClaim): boolean {
+function hasNoVolume({ spec, status }: PersistentVolumeClaim): boolean {
   const phase = status?.phase;
   if (phase === 'Lost') return true;
   return phase === 'Pending' && nonEmpty(spec?.volumeName) === null;

@@ -5,12 +5,12 @@ import {
   type ApiReader,
   type Stored,
 } from '../../cluster/api/api.ts';
-import { claimNamesOf, readFates } from '../../cluster/members/claims.ts';
-import { dataPlaceNow } from '../../cluster/members/data-fate.ts';
+import { getClaimNames, readClaimStates } from '../../cluster/members/claims.ts';
+import { readCurrentDataPlace } from '../../cluster/members/data-fate.ts';
 import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
-import { livePod, memberPort, type LivePod } from '../../cluster/members/live-pod.ts';
+import { toLivePod, getMemberPort, type LivePod } from '../../cluster/members/live-pod.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
-import { selectorText, type LabelSelector } from '../../cluster/guards/label-selector.ts';
+import { formatSelector, type LabelSelector } from '../../cluster/guards/label-selector.ts';
 import { podsIn, statefulSetsIn } from '../../cluster/api/resources.ts';
 
 /** A guarded pod, with the client and the timeout for reading the objects that it refers to. */
@@ -18,7 +18,7 @@ interface GuardedPod {
   readonly pod: LivePod;
   readonly spec: GuardSpec;
   readonly reads: ApiGetter;
-  readonly left: () => number;
+  readonly remainingMs: () => number;
 }
 
 /**
@@ -29,12 +29,12 @@ export async function listMountingPods(
   claim: { readonly namespace: string; readonly name: string },
   selectors: readonly (LabelSelector | null)[],
   reads: ApiReader,
-  timeLeft: () => number,
+  remainingMs: () => number,
 ): Promise<readonly LivePod[]> {
-  const labelSelectors = new Set(selectors.map((selector) => selectorText(selector ?? {})));
+  const labelSelectors = new Set(selectors.map((selector) => formatSelector(selector ?? {})));
   const lists = await Promise.all(
     [...labelSelectors].map((labelSelector) =>
-      orApiError(reads.list(podsIn(claim.namespace), { labelSelector }, timeLeft())),
+      orApiError(reads.list(podsIn(claim.namespace), { labelSelector }, remainingMs())),
     ),
   );
   const pods = lists
@@ -44,20 +44,25 @@ export async function listMountingPods(
     );
   const failure = lists.find((list) => list instanceof ApiError);
   if (pods.length === 0 && failure !== undefined) throw failure;
-  const distinct = new Map(pods.map((pod) => [pod.metadata.name, pod]));
-  return [...distinct.values()].flatMap((pod) => livePod(pod) ?? []);
+  const podsByName = new Map(pods.map((pod) => [pod.metadata.name, pod]));
+  return [...podsByName.values()].flatMap((pod) => toLivePod(pod) ?? []);
 }
 
 /** True if the pod keeps, or may keep, its etcd data on the claim. */
 export async function keepsDataOn(
   claim: string,
-  { pod, spec, reads, left }: GuardedPod,
+  { pod, spec, reads, remainingMs }: GuardedPod,
 ): Promise<boolean> {
-  const port = memberPort(spec, pod);
-  if (!claimNamesOf(pod, port).includes(claim)) return false;
+  const port = getMemberPort(spec, pod);
+  if (!getClaimNames(pod, port).includes(claim)) return false;
   // Assume that only this claim is deleted, and check whether the data would be lost with it.
-  const fates = new Map([[claim, { outlivesPod: false, type: `claim ${claim}` }]]);
-  const data = await dataPlaceNow(pod, { spec, port, down: null, fates }, reads, left);
+  const claimStates = new Map([[claim, { outlivesPod: false, type: `claim ${claim}` }]]);
+  const data = await readCurrentDataPlace(
+    pod,
+    { spec, port, down: null, claimStates },
+    reads,
+    remainingMs,
+  );
   return data.kind !== 'stays' && data.byClaim === true;
 }
 
@@ -65,12 +70,22 @@ export async function keepsDataOn(
  * True if the pod is already certain to lose its data with a claim. A possible loss is enough to stop counting the
  * member (`PodFacts.losing`), but is no reason to delete its data.
  */
-export async function losesDataAnyway({ pod, spec, reads, left }: GuardedPod): Promise<boolean> {
-  const port = memberPort(spec, pod);
+export async function losesDataAnyway({
+  pod,
+  spec,
+  reads,
+  remainingMs,
+}: GuardedPod): Promise<boolean> {
+  const port = getMemberPort(spec, pod);
   // A claim that its pod owns is not lost yet: the pod's deletion may be denied, or the scale-down undone.
-  const states = [...(await readFates(reads, pod, port, left))];
-  const fates = new Map(states.filter(([, state]) => state?.isOwnedByPod !== true));
-  const data = await dataPlaceNow(pod, { spec, port, down: null, fates }, reads, left);
+  const states = [...(await readClaimStates(reads, pod, port, remainingMs))];
+  const claimStates = new Map(states.filter(([, state]) => state?.isOwnedByPod !== true));
+  const data = await readCurrentDataPlace(
+    pod,
+    { spec, port, down: null, claimStates },
+    reads,
+    remainingMs,
+  );
   return data.kind === 'goes' && data.byClaim === true;
 }
 
@@ -79,16 +94,16 @@ export async function losesDataAnyway({ pod, spec, reads, left }: GuardedPod): P
  * nothing uses its claim, so a deletion would complete within half a second. Returns null if no StatefulSet wants such
  * a pod.
  */
-export async function podToCome(
+export async function readPodFromTemplate(
   namespace: string,
   claim: string,
   reads: ApiGetter,
-  left: () => number,
+  remainingMs: () => number,
 ): Promise<LivePod | null> {
   // The name is ambiguous: in `data-my-etcd-2` the claim template may be `data` or `data-my`.
-  for (const { template, set, ordinal } of readingsOf(claim)) {
-    const object = await reads.get(statefulSetsIn(namespace), set, left());
-    const pod = object === null ? null : podOf(object, { template, ordinal, claim });
+  for (const { template, set, ordinal } of parseClaimName(claim)) {
+    const object = await reads.get(statefulSetsIn(namespace), set, remainingMs());
+    const pod = object === null ? null : buildPodFromTemplate(object, { template, ordinal, claim });
     if (pod !== null) return pod;
   }
   return null;
@@ -99,10 +114,12 @@ export async function hasReplicas(
   namespace: string,
   claim: string,
   reads: ApiGetter,
-  timeLeft: () => number,
+  remainingMs: () => number,
 ): Promise<boolean> {
   const sets = await Promise.all(
-    readingsOf(claim).map(({ set }) => reads.get(statefulSetsIn(namespace), set, timeLeft())),
+    parseClaimName(claim).map(({ set }) =>
+      reads.get(statefulSetsIn(namespace), set, remainingMs()),
+    ),
   );
   return sets.some(
     (set) =>
@@ -110,41 +127,41 @@ export async function hasReplicas(
   );
 }
 
-interface ClaimSlot {
+interface ClaimNameParts {
   readonly template: string;
   readonly ordinal: number;
 }
 
-function readingsOf(claim: string): readonly (ClaimSlot & { readonly set: string })[] {
+function parseClaimName(claim: string): readonly (ClaimNameParts & { readonly set: string })[] {
   const parts = claim.split('-');
-  const last = parts.pop() ?? '';
-  if (!/^\d{1,9}$/.test(last)) return [];
-  return parts.slice(1).map((_, at) => ({
-    template: parts.slice(0, at + 1).join('-'),
-    set: parts.slice(at + 1).join('-'),
-    ordinal: Number(last),
+  const suffix = parts.pop() ?? '';
+  if (!/^\d{1,9}$/.test(suffix)) return [];
+  return parts.slice(1).map((_, index) => ({
+    template: parts.slice(0, index + 1).join('-'),
+    set: parts.slice(index + 1).join('-'),
+    ordinal: Number(suffix),
   }));
 }
 
-function podOf(
+function buildPodFromTemplate(
   set: Stored<StatefulSet>,
-  slot: ClaimSlot & { readonly claim: string },
+  nameParts: ClaimNameParts & { readonly claim: string },
 ): LivePod | null {
-  if (!hasSlot(set, slot)) return null;
-  const { template, ordinal, claim } = slot;
+  if (!wantsClaim(set, nameParts)) return null;
+  const { template, ordinal, claim } = nameParts;
   const { namespace = '', name, uid } = set.metadata;
   const { metadata, spec } = set.spec?.template ?? {};
   const volume = { name: template, persistentVolumeClaim: { claimName: claim } };
-  return livePod({
+  return toLivePod({
     metadata: { ...metadata, namespace, name: `${name}-${ordinal}`, uid: `${uid}-${ordinal}` },
     spec: { ...spec, volumes: [...(spec?.volumes ?? []), volume] },
   });
 }
 
 /** True if the StatefulSet wants a pod of that ordinal and has a claim template of that name. */
-function hasSlot(
+function wantsClaim(
   { metadata, spec = {} }: Stored<StatefulSet>,
-  { template, ordinal }: ClaimSlot,
+  { template, ordinal }: ClaimNameParts,
 ): boolean {
   const { replicas = 1, ordinals, volumeClaimTemplates = [] } = spec;
   const index = ordinal - (ordinals?.start ?? 0);

@@ -1,5 +1,9 @@
 import { REASONS } from '../../decision/situation.ts';
-import { DECISIONS, GUARD, type MetricDescription } from '../../telemetry/metric-definitions.ts';
+import {
+  DECISIONS,
+  GUARD_LABELS,
+  type MetricDescription,
+} from '../../telemetry/metric-definitions.ts';
 
 export const metricDescriptions = {
   claims: {
@@ -10,7 +14,7 @@ export const metricDescriptions = {
     labels: {
       decision: DECISIONS,
       reason: [...REASONS, 'DataInUse', 'InternalError'],
-      ...GUARD,
+      ...GUARD_LABELS,
     },
   },
 } as const satisfies Readonly<Record<string, MetricDescription>>;

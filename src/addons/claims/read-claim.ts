@@ -1,21 +1,21 @@
-import { API_MS, type KubernetesObject } from '../../cluster/api/api.ts';
+import { API_TIMEOUT_MS, type KubernetesObject } from '../../cluster/api/api.ts';
 import { podsIn } from '../../cluster/api/resources.ts';
-import { prevailing } from '../../cluster/guards/auto-made.ts';
+import { applyPrecedence } from '../../cluster/guards/auto-made.ts';
 import {
-  unreadCluster,
+  buildUnreadCluster,
   type ClusterReader,
-  type NamedGuard,
+  type GuardCandidate,
 } from '../../cluster/guards/cluster-reader.ts';
-import { decodeGuard, guardsIn } from '../../cluster/guards/guard-resource.ts';
+import { parseGuard, guardsIn } from '../../cluster/guards/guard-resource.ts';
 import { guardSpec } from '../../cluster/guards/guard-resource-schema.ts';
 import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
-import { isSuspended, selectingOf } from '../../cluster/guards/selecting-guards.ts';
+import { isSuspended, findSelectingGuards } from '../../cluster/guards/selecting-guards.ts';
 import { parseVolumeRecords, toDataRecord } from '../../cluster/guards/volume-records.ts';
-import { livePod, podFacts, type LivePod } from '../../cluster/members/live-pod.ts';
-import { isOfJob } from '../../cluster/members/pod-facts.ts';
+import { toLivePod, getPodFacts, type LivePod } from '../../cluster/members/live-pod.ts';
+import { isJobPod } from '../../cluster/members/pod-facts.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { getOwn } from '../../text/json.ts';
-import { timeLeft, type TimeLeft } from '../../webhook/admission/deadline.ts';
+import { createTimeBudget, type TimeBudget } from '../../webhook/admission/deadline.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import type { ClaimRequest } from './claim-request.ts';
 import {
@@ -23,7 +23,7 @@ import {
   keepsDataOn,
   listMountingPods,
   losesDataAnyway,
-  podToCome,
+  readPodFromTemplate,
 } from './claim-users.ts';
 import type { ClaimFacts } from './table.ts';
 
@@ -33,13 +33,13 @@ export interface ClaimReading {
   readonly clusters: readonly GuardedCluster[];
   readonly facts: Pick<
     ClaimFacts,
-    'pods' | 'lost' | 'noSignOfEtcd' | 'recorded' | 'unused' | 'shutDown'
+    'pods' | 'dataAlreadyLost' | 'noSignOfEtcd' | 'recorded' | 'unused' | 'shutDown'
   >;
 }
 
 const NOT_GUARDED: ClaimReading = {
   clusters: [],
-  facts: { pods: [], lost: false, noSignOfEtcd: false },
+  facts: { pods: [], dataAlreadyLost: false, noSignOfEtcd: false },
 };
 
 const DEFAULT_SPEC = guardSpec.parse({ selector: { matchLabels: { app: 'etcd' } } });
@@ -48,8 +48,8 @@ interface ReadContext {
   readonly request: ClaimRequest;
   readonly reader: ClusterReader;
   /** The EtcdGuards of the claim's namespace. */
-  readonly objects: readonly KubernetesObject[];
-  readonly timeLeft: TimeLeft;
+  readonly guardObjects: readonly KubernetesObject[];
+  readonly remainingMs: TimeBudget;
 }
 
 /** Finds the guards of a claim by the pods that use it or are about to, else by its record. Rejects with an ApiError. */
@@ -59,26 +59,28 @@ export async function readClaim(
   timeoutMs: number,
 ): Promise<ClaimReading> {
   const { namespace, name } = request;
-  const remainingMs = timeLeft(timeoutMs, API_MS);
-  const listed = await reader.reads.list(guardsIn(namespace), {}, remainingMs());
-  const objects = listed.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  if (objects.length === 0) return NOT_GUARDED;
+  const remainingMs = createTimeBudget(timeoutMs, API_TIMEOUT_MS);
+  const allGuardObjects = await reader.reads.list(guardsIn(namespace), {}, remainingMs());
+  const guardObjects = allGuardObjects.filter(
+    ({ metadata }) => metadata.deletionTimestamp === undefined,
+  );
+  if (guardObjects.length === 0) return NOT_GUARDED;
   if (await isNamespaceTerminating(reader.reads, namespace, remainingMs())) return NOT_GUARDED;
-  const context = { request, reader, objects, timeLeft: remainingMs };
-  const selectors = objects.map((object) => decodeGuard(object).selector);
+  const context = { request, reader, guardObjects, remainingMs };
+  const selectors = guardObjects.map((object) => parseGuard(object).selector);
   const pods = await listMountingPods(request, selectors, reader.reads, remainingMs);
   if (pods.length > 0) return readUsedClaim(pods, context);
   // While a StatefulSet replaces a pod, its claim is as much in use as before.
-  const nextPod = await podToCome(namespace, name, reader.reads, remainingMs);
+  const nextPod = await readPodFromTemplate(namespace, name, reader.reads, remainingMs);
   return nextPod === null ? readUnusedClaim(context) : readUsedClaim([nextPod], context);
 }
 
 async function readUsedClaim(
-  mounting: readonly LivePod[],
+  mountingPods: readonly LivePod[],
   context: ReadContext,
 ): Promise<ClaimReading> {
   const { request, reader } = context;
-  const uses = (await Promise.all(mounting.map((pod) => findDataUses(pod, context)))).flat();
+  const uses = (await Promise.all(mountingPods.map((pod) => findDataUses(pod, context)))).flat();
   const guards = [...new Map(uses.map(({ guard }) => [guard.object, guard])).values()];
   const pods = [...new Set(uses.map(({ pod }) => pod))];
   const [guard] = guards;
@@ -86,20 +88,28 @@ async function readUsedClaim(
   if (guard === undefined || pod === undefined) return NOT_GUARDED;
   const facts = {
     pods: pods.map(({ name }) => name),
-    lost: false,
+    dataAlreadyLost: false,
     noSignOfEtcd: !pods.some(looksLikeMember),
   };
   if (guards.length > 1 || isSuspended(guard))
-    return { clusters: guards.map(unreadCluster), facts };
+    return { clusters: guards.map(buildUnreadCluster), facts };
   const { cluster, reading } = await resolveGuard(guard, pod.name, context);
   if (reading === null) return { clusters: [cluster], facts };
   const { spec } = reading.guard;
   // A pod that does not exist yet is silent, and is matched to its member by name.
-  const absent = pods.filter(({ name }) => !cluster.pods.some((other) => other.name === name));
-  const absentFacts = absent.map((next) => ({ ...podFacts(next, spec), address: null }));
+  const absentPods = pods.filter(({ name }) => !cluster.pods.some((other) => other.name === name));
+  const absentFacts = absentPods.map((absentPod) => ({
+    ...getPodFacts(absentPod, spec),
+    address: null,
+  }));
   const losses = await Promise.all(
-    pods.map((user) =>
-      losesDataAnyway({ pod: user, spec, reads: reader.reads, left: context.timeLeft }),
+    pods.map((claimPod) =>
+      losesDataAnyway({
+        pod: claimPod,
+        spec,
+        reads: reader.reads,
+        remainingMs: context.remainingMs,
+      }),
     ),
   );
   const record = findRecord(guard.object, request);
@@ -107,7 +117,7 @@ async function readUsedClaim(
     clusters: [{ ...cluster, pods: [...cluster.pods, ...absentFacts] }],
     facts: {
       ...facts,
-      lost: absent.length === 0 && losses.every(Boolean),
+      dataAlreadyLost: absentPods.length === 0 && losses.every(Boolean),
       ...(record !== undefined && { recorded: toDataRecord(record) }),
     },
   };
@@ -116,13 +126,13 @@ async function readUsedClaim(
 /** Returns each guard of the pod under which it keeps etcd data on the claim. */
 async function findDataUses(
   pod: LivePod,
-  { request, reader, objects, timeLeft: left }: ReadContext,
+  { request, reader, guardObjects, remainingMs }: ReadContext,
 ) {
-  const guards = isOfJob(pod) ? [] : selectingOf(objects, pod);
+  const guards = isJobPod(pod) ? [] : findSelectingGuards(guardObjects, pod);
   const uses = guards.map(async (guard) => {
     // An invalid guard has no port to find etcd's container by, so the defaults are used.
     const spec = guard.guard?.spec ?? DEFAULT_SPEC;
-    return (await keepsDataOn(request.name, { pod, spec, reads: reader.reads, left }))
+    return (await keepsDataOn(request.name, { pod, spec, reads: reader.reads, remainingMs }))
       ? [{ guard, pod }]
       : [];
   });
@@ -131,15 +141,16 @@ async function findDataUses(
 
 /** Reads a claim that no guarded pod uses. It still holds a member's data if a guard has a record of it. */
 async function readUnusedClaim(context: ReadContext): Promise<ClaimReading> {
-  const { request, reader, objects } = context;
-  const recording = objects.flatMap((object) => {
-    const { guard = null, fault = '' } = decodeGuard(object);
+  const { request, reader, guardObjects } = context;
+  const guardsWithRecord = guardObjects.flatMap((object) => {
+    const { guard = null, problem = '' } = parseGuard(object);
     const record = findRecord(object, request);
-    return record === undefined ? [] : [{ object, guard, fault, record }];
+    return record === undefined ? [] : [{ object, guard, problem, record }];
   });
-  const guards = prevailing(recording);
+  const guards = applyPrecedence(guardsWithRecord);
   const [guard] = guards;
-  if (guard === undefined || (await hasLeftGuards(guard.record.pod, context))) return NOT_GUARDED;
+  if (guard === undefined || (await isNoLongerGuarded(guard.record.pod, context)))
+    return NOT_GUARDED;
   const { record } = guard;
   const facts = {
     ...NOT_GUARDED.facts,
@@ -148,33 +159,33 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimReading> {
     unused: true,
   } as const;
   if (guards.length > 1 || isSuspended(guard))
-    return { clusters: guards.map(unreadCluster), facts };
+    return { clusters: guards.map(buildUnreadCluster), facts };
   const { cluster, reading } = await resolveGuard(guard, record.pod, context);
   const isShutDown =
-    reading?.live.every(({ terminating }) => terminating) === true &&
-    !(await hasReplicas(request.namespace, request.name, reader.reads, context.timeLeft));
+    reading?.livePods.every(({ terminating }) => terminating) === true &&
+    !(await hasReplicas(request.namespace, request.name, reader.reads, context.remainingMs));
   return { clusters: [cluster], facts: { ...facts, ...(isShutDown && { shutDown: true }) } };
 }
 
 /** True if a pod of that name exists and no guard selects it any more, as after a change of a selector. */
-async function hasLeftGuards(
+async function isNoLongerGuarded(
   name: string,
-  { request, reader, objects, timeLeft: remainingMs }: ReadContext,
+  { request, reader, guardObjects, remainingMs }: ReadContext,
 ) {
   const object = await reader.reads.get(podsIn(request.namespace), name, remainingMs());
-  const pod = object === null ? null : livePod(object);
-  return pod !== null && selectingOf(objects, pod).length === 0;
+  const pod = object === null ? null : toLivePod(object);
+  return pod !== null && findSelectingGuards(guardObjects, pod).length === 0;
 }
 
 /** Reads the guard's pods, and returns its cluster with the claim as the target of a reservation. */
 async function resolveGuard(
-  { object }: NamedGuard,
+  { object }: GuardCandidate,
   pod: string,
-  { request, reader, timeLeft: remainingMs }: ReadContext,
+  { request, reader, remainingMs }: ReadContext,
 ) {
   const { cluster, reading } = await reader.resolve(object, remainingMs);
   const target = { uid: request.claimUid ?? '', name: pod, claim: request.name };
-  return { cluster: reading === null ? cluster : reader.cluster(reading, target), reading };
+  return { cluster: reading === null ? cluster : reader.buildCluster(reading, target), reading };
 }
 
 function findRecord(guard: KubernetesObject, { claimUid }: ClaimRequest) {

@@ -1,19 +1,19 @@
 import { isExempt } from '../../decision/callers.ts';
-import type { Case } from '../../decision/case.ts';
+import type { RuleContext } from '../../decision/case.ts';
 import {
-  showsQuorum,
-  viewOf,
+  hasQuorum,
+  buildClusterView,
   type ClusterView,
   type MemberView,
-  leads,
+  isLeader,
 } from '../../decision/cluster-view.ts';
 import { findNewerData, UNNAMED_CORRUPTION, type LastCopyRisk } from '../../decision/last-copy.ts';
 import type { MemberId } from '../../decision/member-id.ts';
-import { proofOf, proveAll } from '../../decision/proof.ts';
-import { isInForce } from '../../decision/rules/break-glass.ts';
+import { evaluateProof, buildProofStep } from '../../decision/proof.ts';
+import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
 import type { BreakGlass, DataRecord, Reason, Situation } from '../../decision/situation.ts';
-import type { Ask, Prove } from '../../decision/verdict.ts';
-import { factsOfName } from '../../cluster/members/pod-facts.ts';
+import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
+import { getFactsByName } from '../../cluster/members/pod-facts.ts';
 
 /** The reasons of the decision table for pods that apply to claims, plus `DataInUse`. */
 export type ClaimReason =
@@ -30,7 +30,7 @@ export interface ClaimFacts {
   /** The pods that keep etcd data on the claim, including those about to be created. */
   readonly pods: readonly string[];
   /** True if these pods lose their data anyway, because another of their claims is being deleted. */
-  readonly lost: boolean;
+  readonly dataAlreadyLost: boolean;
   /** True if nothing in these pods suggests that they run etcd. */
   readonly noSignOfEtcd: boolean;
   /** The claim's entry in `status.volumes`; absent if it has none. */
@@ -48,7 +48,7 @@ export interface ClaimSituation extends Omit<Situation, 'target' | 'request' | '
 }
 
 /** A claim's situation together with what is derived from etcd's answers. */
-export interface JudgedClaim {
+export interface ClaimEvaluation {
   readonly situation: ClaimSituation;
   /** Null if etcd has not been queried. */
   readonly view: ClusterView | null;
@@ -57,7 +57,7 @@ export interface JudgedClaim {
   /** Healthy voters that would keep their data. */
   readonly remainingHealthyVoters: readonly MemberView[];
   /** Why the proof of the remaining voters failed. Empty if it succeeded or was not needed. */
-  readonly unproven: string;
+  readonly proofFailure: string;
   /** Why the claim may hold the last good copy although a quorum answers; null if nothing suggests that. */
   readonly lastCopyRisk: LastCopyRisk | null;
 }
@@ -67,7 +67,7 @@ export interface ClaimDecision {
   readonly reason: ClaimReason;
   /** True if a reservation has to be written before the deletion is allowed. */
   readonly reserve: boolean;
-  readonly judged: JudgedClaim;
+  readonly evaluation: ClaimEvaluation;
 }
 
 interface Row {
@@ -76,10 +76,10 @@ interface Row {
   readonly kind: ClaimDecision['kind'];
   /** Set if a deletion that this row allows needs a reservation. */
   readonly reserves?: true;
-  readonly applies: (c: JudgedClaim) => boolean | Ask | Prove;
+  readonly applies: (evaluation: ClaimEvaluation) => boolean | QueryStep | ProofStep;
 }
 
-const ASK: Ask = { kind: 'ask' };
+const ASK: QueryStep = { kind: 'ask' };
 
 /**
  * The decision table for claims; the first matching row wins. `quorum: Warn` and `unknown: Allow` have no effect here,
@@ -96,7 +96,7 @@ export const ROWS: readonly Row[] = [
     reason: 'AlreadyGoing',
     when: 'it is being deleted already, or another claim of the same member is',
     kind: 'allow',
-    applies: ({ situation: { claim } }) => claim.terminating || claim.lost,
+    applies: ({ situation: { claim } }) => claim.terminating || claim.dataAlreadyLost,
   },
   {
     reason: 'NotRunningHere',
@@ -114,7 +114,7 @@ export const ROWS: readonly Row[] = [
     reason: 'BreakGlass',
     when: 'an operator annotated the claim itself with a reason, and that has not expired',
     kind: 'allow',
-    applies: ({ situation: { claim, nowMs } }) => isInForce(claim.breakGlass, nowMs),
+    applies: ({ situation: { claim, nowMs } }) => isBreakGlassActive(claim.breakGlass, nowMs),
   },
   {
     reason: 'ExemptCaller',
@@ -133,20 +133,25 @@ export const ROWS: readonly Row[] = [
     when: 'nothing in its pods hints at etcd, no pod of its EtcdGuard answers, and the guard has never seen a quorum',
     kind: 'allow',
     reserves: true,
-    applies: (c) => c.situation.claim.noSignOfEtcd && isNobodyHeard(c) && isNeverSeen(c),
+    applies: (evaluation) =>
+      evaluation.situation.claim.noSignOfEtcd &&
+      areAllSilent(evaluation) &&
+      isNeverSeen(evaluation),
   },
   {
     reason: 'Unverifiable',
     when: 'its EtcdGuard has never seen a quorum of this etcd, sees neither a quorum nor voters without a leader now, and `unknown: AllowUntilSeen`',
     kind: 'allow',
     reserves: true,
-    applies: (c) => c.situation.guards[0]?.policy.unknown === 'AllowUntilSeen' && isNeverSeen(c),
+    applies: (evaluation) =>
+      evaluation.situation.guards[0]?.policy.unknown === 'AllowUntilSeen' &&
+      isNeverSeen(evaluation),
   },
   {
     reason: 'Unverifiable',
     when: 'etcd can’t be judged: not asked in time, no agreed member list, or no leader named by a quorum. Or it may be the [last good copy](#the-last-good-copy)',
     kind: 'deny',
-    applies: (c) => c.lastCopyRisk !== null || isUnclear(c),
+    applies: (evaluation) => evaluation.lastCopyRisk !== null || isUnverifiable(evaluation),
   },
   {
     reason: 'NotAMember',
@@ -177,16 +182,19 @@ export const ROWS: readonly Row[] = [
     reason: 'DataInUse',
     when: 'its member leads, or answers and follows, or its pod is Ready: it has to leave the member list first',
     kind: 'deny',
-    applies: (c) =>
-      isPodReady(c) || c.members.some((member) => !member.learner && isInUse(member, c.view)),
+    applies: (evaluation) =>
+      isPodReady(evaluation) ||
+      evaluation.members.some((member) => !member.learner && isInUse(member, evaluation.view)),
   },
   {
     reason: 'Unverifiable',
     when: 'the others have not proven that they have all of the data, or the ledger can’t be written',
     kind: 'deny',
-    applies: (c) => {
-      const { proof, obstacle } = c.situation;
-      return proof === null && obstacle === null ? proveBy(c) : c.unproven !== '';
+    applies: (evaluation) => {
+      const { proof, obstacle } = evaluation.situation;
+      return proof === null && obstacle === null
+        ? buildProveStep(evaluation)
+        : evaluation.proofFailure !== '';
     },
   },
   {
@@ -199,57 +207,57 @@ export const ROWS: readonly Row[] = [
 ];
 
 /** Returns the decision on a claim, or the query to etcd that is needed first. Does no I/O. */
-export function decideClaim(situation: ClaimSituation): ClaimDecision | Ask | Prove {
-  const seen = judgedBy(situation);
-  const judged = { ...seen, unproven: whyUnproven(seen) };
+export function decideClaim(situation: ClaimSituation): ClaimDecision | QueryStep | ProofStep {
+  const partial = evaluateClaim(situation);
+  const evaluation = { ...partial, proofFailure: describeProofFailure(partial) };
   for (const { applies, kind, reason, reserves = false } of ROWS) {
-    const found = applies(judged);
-    if (found === false) continue;
-    if (found !== true) return found;
-    return { kind, reason, reserve: reserves && !situation.request.dryRun, judged };
+    const match = applies(evaluation);
+    if (match === false) continue;
+    if (match !== true) return match;
+    return { kind, reason, reserve: reserves && !situation.request.dryRun, evaluation };
   }
   throw new Error('the last row applies to everything');
 }
 
-function judgedBy(situation: ClaimSituation): JudgedClaim {
+function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
   const { guards, pods, reservations, answers, proof, claim } = situation;
   const [guard] = guards;
-  const nothing = {
+  const defaults = {
     situation,
     view: null,
     members: [],
     remainingHealthyVoters: [],
-    unproven: '',
+    proofFailure: '',
     lastCopyRisk: null,
   };
-  if (guard === undefined || answers === null) return nothing;
-  const view = viewOf({ guard, pods, reservations }, answers, proof);
+  if (guard === undefined || answers === null) return defaults;
+  const view = buildClusterView({ guard, pods, reservations }, answers, proof);
   const ids = new Set(getMemberIds(claim, view));
   const members = view.members.filter(({ id }) => ids.has(id));
   const others = view.members.filter(
-    ({ id, learner, losing }) => !learner && !ids.has(id) && losing === null,
+    ({ id, learner, dataLossReason }) => !learner && !ids.has(id) && dataLossReason === null,
   );
   const remainingHealthyVoters = others.filter(({ health }) => health === 'Healthy');
   // The pod that an unused claim is named after may be running on another volume by now.
   const volume = { pods: claim.unused ? [] : claim.pods, recorded: claim.recorded };
   const mayBeUndamagedCopy =
-    view.corruptUnnamed === true && showsQuorum(view) && members.some(({ learner }) => !learner);
+    view.corruptUnnamed === true && hasQuorum(view) && members.some(({ learner }) => !learner);
   const lastCopyRisk =
     findNewerData(volume, view, answers) ?? (mayBeUndamagedCopy ? UNNAMED_CORRUPTION : null);
-  return { ...nothing, view, members, remainingHealthyVoters, lastCopyRisk };
+  return { ...defaults, view, members, remainingHealthyVoters, lastCopyRisk };
 }
 
 /** Returns the members whose data may be on the claim. */
 function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId | null)[] {
   // One claim may be shared by several members (ReadWriteMany), and a silent pod may be any of several.
-  if (claim.unused !== true) return claim.pods.flatMap((pod) => view.readingsOf(pod));
+  if (claim.unused !== true) return claim.pods.flatMap((pod) => view.candidateMemberIds(pod));
   // A member that answers while no pod uses the claim has its data elsewhere.
   const member = view.members.find(({ id }) => id === claim.recorded?.member);
   return member?.lag === null ? [member.id] : [];
 }
 
 /** A Ready pod serves its clients, even if the guard can't talk to it. */
-function isPodReady({ situation: { claim, pods } }: JudgedClaim): boolean {
+function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boolean {
   return (
     claim.unused !== true &&
     pods.some(({ name, ready }) => ready === true && claim.pods.includes(name))
@@ -260,21 +268,21 @@ function isPodReady({ situation: { claim, pods } }: JudgedClaim): boolean {
  * True if the guard has never seen a quorum and sees none now. The compare-and-swap on the ledger then ensures that no
  * other review has seen one meanwhile.
  */
-function isNeverSeen({ situation, view }: JudgedClaim): boolean | Ask {
+function isNeverSeen({ situation, view }: ClaimEvaluation): boolean | QueryStep {
   const { guards, obstacle } = situation;
   if (guards[0]?.neverSeen !== true) return false;
   // After a transient failure, the next attempt may well see a quorum.
   if (obstacle !== null && obstacle.kind !== 'Misconfigured') return false;
   if (view === null) return obstacle === null ? ASK : true;
   // Survivors without a leader are evidence of an etcd, and may hold its last copy.
-  return !showsQuorum(view) && view.leader.kind !== 'leaderless';
+  return !hasQuorum(view) && view.leader.kind !== 'leaderless';
 }
 
-function isNobodyHeard({ situation: { answers } }: JudgedClaim): boolean {
+function areAllSilent({ situation: { answers } }: ClaimEvaluation): boolean {
   return [...(answers?.values() ?? [])].every(({ kind }) => kind === 'silent');
 }
 
-function isUnclear({ situation, view }: JudgedClaim): boolean | Ask {
+function isUnverifiable({ situation, view }: ClaimEvaluation): boolean | QueryStep {
   const { answers, obstacle, claim } = situation;
   if (view === null || answers === null) return obstacle === null ? ASK : true;
   if (view.leader.kind === 'leaderless') return false;
@@ -291,18 +299,22 @@ function isUnclear({ situation, view }: JudgedClaim): boolean | Ask {
  * True if too few healthy voters would keep their data. Lag alone causes a denial only after a linearizable read has
  * confirmed it.
  */
-function hasTooFewVoters(c: JudgedClaim): boolean | Prove {
-  const { situation, view, remainingHealthyVoters } = c;
+function hasTooFewVoters(evaluation: ClaimEvaluation): boolean | ProofStep {
+  const { situation, view, remainingHealthyVoters } = evaluation;
   const needed = view?.quorum ?? 0;
   if (remainingHealthyVoters.length >= needed) return false;
   const { proof, obstacle } = situation;
-  const mayBeEnough = remainingHealthyVoters.length + laggardsOf(c).length >= needed;
-  return proof === null && obstacle === null && mayBeEnough ? proveBy(c) : true;
+  const mayBeEnough = remainingHealthyVoters.length + getLaggingVoters(evaluation).length >= needed;
+  return proof === null && obstacle === null && mayBeEnough ? buildProveStep(evaluation) : true;
 }
 
-function laggardsOf({ view, members }: JudgedClaim): readonly MemberView[] {
+function getLaggingVoters({ view, members }: ClaimEvaluation): readonly MemberView[] {
   return (view?.members ?? []).filter(
-    (one) => one.onlyLags && !one.learner && one.losing === null && !members.includes(one),
+    (member) =>
+      member.isOnlyLagging &&
+      !member.learner &&
+      member.dataLossReason === null &&
+      !members.includes(member),
   );
 }
 
@@ -311,27 +323,27 @@ function laggardsOf({ view, members }: JudgedClaim): readonly MemberView[] {
  * writes that it acknowledges would be lost.
  */
 function isInUse(member: MemberView, view: ClusterView | null): boolean {
-  const { health, onlyLags, leavingBecause, why, lag } = member;
-  const answersUntilItGoes = lag !== null && leavingBecause !== null && why === leavingBecause;
-  return leads(view, member.id) || health === 'Healthy' || onlyLags || answersUntilItGoes;
+  const { health, isOnlyLagging, disruptionReason, why, lag } = member;
+  const servesUntilDeleted = lag !== null && disruptionReason !== null && why === disruptionReason;
+  return isLeader(view, member.id) || health === 'Healthy' || isOnlyLagging || servesUntilDeleted;
 }
 
-function proveBy(c: JudgedClaim): Prove {
-  return proveAll(caseOf(c, null));
+function buildProveStep(evaluation: ClaimEvaluation): ProofStep {
+  return buildProofStep(toPodCase(evaluation, null));
 }
 
-function whyUnproven(c: JudgedClaim): string {
-  const { obstacle, proof } = c.situation;
+function describeProofFailure(evaluation: ClaimEvaluation): string {
+  const { obstacle, proof } = evaluation.situation;
   if (obstacle !== null) return obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
   if (proof === null) return '';
   // Learners too: one that is named leader after the reads has been promoted since it was listed.
-  const proofs = c.members.map(({ id }) => proofOf(caseOf(c, id)));
-  return proofs.find(({ stands }) => !stands)?.why ?? '';
+  const proofs = evaluation.members.map(({ id }) => evaluateProof(toPodCase(evaluation, id)));
+  return proofs.find(({ holds }) => !holds)?.why ?? '';
 }
 
 /** Converts the claim to a case of the decision table for pods, so that its proof can be reused for one member. */
-function caseOf(c: JudgedClaim, memberId: MemberId | null): Case {
-  const { situation, view, remainingHealthyVoters, members } = c;
+function toPodCase(evaluation: ClaimEvaluation, memberId: MemberId | null): RuleContext {
+  const { situation, view, remainingHealthyVoters, members } = evaluation;
   const { namespace, name } = situation.claim;
   const pod = situation.claim.pods[0] ?? name;
   return {
@@ -339,7 +351,7 @@ function caseOf(c: JudgedClaim, memberId: MemberId | null): Case {
       ...situation,
       request: { ...situation.request, operation: 'delete', preconditionUid: null },
       target: {
-        ...factsOfName(namespace, pod),
+        ...getFactsByName(namespace, pod),
         data: { kind: 'goes', where: `on claim ${name}`, byClaim: true },
       },
       handOff: { kind: 'none' },
@@ -349,9 +361,9 @@ function caseOf(c: JudgedClaim, memberId: MemberId | null): Case {
     answer: situation.answers?.get(pod) ?? null,
     member: members.find(({ id }) => id === memberId) ?? null,
     memberId,
-    readings: members.map(({ id }) => id),
+    candidateIds: members.map(({ id }) => id),
     remainingHealthyVoters,
-    laggards: laggardsOf(c),
-    own: null,
+    laggingVoters: getLaggingVoters(evaluation),
+    ownReservation: null,
   };
 }

@@ -1,35 +1,37 @@
-import { leads, memberName } from '../../decision/cluster-view.ts';
+import { isLeader, getMemberName } from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
-import { guardCommand } from '../../decision/words/guard-command.ts';
+import { formatGuardCommand } from '../../decision/words/guard-command.ts';
 import {
-  fitsShell,
-  healthyVoters,
-  names,
-  ONE_GUARD_ONLY,
-  SAVE_FIRST,
-  whyNoList,
+  isShellSafe,
+  formatHealthyVoterCount,
+  formatNames,
+  SINGLE_GUARD_ADVICE,
+  SNAPSHOT_ADVICE,
+  describeMissingMemberList,
 } from '../../decision/words/wording.ts';
-import { guardKey } from '../../cluster/guards/guard-name.ts';
-import { oneLine } from '../../text/plain.ts';
-import { refusalText, type Advice, type RefusalParts } from '../../text/refusal.ts';
-import type { ClaimDecision, ClaimReason, JudgedClaim } from './table.ts';
+import { toGuardKey } from '../../cluster/guards/guard-name.ts';
+import { toSingleLine } from '../../text/plain.ts';
+import { formatDenial, type Advice, type DenialParts } from '../../text/refusal.ts';
+import type { ClaimDecision, ClaimReason, ClaimEvaluation } from './table.ts';
 
 /**
  * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allow for a
  * claim that holds data warns about what is lost.
  */
-export function toldOf({ kind, reason, judged: c }: ClaimDecision) {
+export function formatVerdict({ kind, reason, evaluation }: ClaimDecision) {
   const isNotInForce = kind === 'allow' && reason === 'Unverifiable';
-  const said = isNotInForce ? unchecked(c, NOT_IN_FORCE) : MESSAGES[reason](c);
-  const message = typeof said === 'string' ? oneLine(said) : refusalText(said);
-  const isShutDown = reason === 'NotRunningHere' && !c.situation.claim.empty;
-  const isLoss = kind === 'allow' && (LOSSES.has(reason) || isShutDown);
+  const content = isNotInForce
+    ? describeUncheckedAllow(evaluation, NOT_IN_FORCE)
+    : MESSAGES[reason](evaluation);
+  const message = typeof content === 'string' ? toSingleLine(content) : formatDenial(content);
+  const isShutDown = reason === 'NotRunningHere' && !evaluation.situation.claim.empty;
+  const isLoss = kind === 'allow' && (DATA_LOSS_REASONS.has(reason) || isShutDown);
   return { message, warnings: isLoss ? [message] : [] };
 }
 
 const NOT_IN_FORCE = 'its EtcdGuard has never reached a quorum of this etcd';
 
-const LOSSES: ReadonlySet<ClaimReason> = new Set([
+const DATA_LOSS_REASONS: ReadonlySet<ClaimReason> = new Set([
   'Unverifiable',
   'Suspended',
   'BreakGlass',
@@ -37,117 +39,151 @@ const LOSSES: ReadonlySet<ClaimReason> = new Set([
   'NothingToLose',
 ]);
 
-const MESSAGES: Readonly<Record<ClaimReason, (c: JudgedClaim) => string | RefusalParts>> = {
-  NotGuarded: (c) => `${claimOf(c)} holds no data of a guarded etcd.`,
-  AlreadyGoing: (c) => `${holds(c)}, which goes already.`,
-  NotRunningHere: (c) =>
-    c.situation.claim.empty
-      ? `${claimOf(c)} has no volume.`
-      : unchecked(c, 'its etcd is scaled to 0 or deleted'),
-  NotAMember: (c) =>
-    c.situation.claim.unused
-      ? `${claimOf(c)} is used by no member that etcd lists.`
-      : `${claimOf(c)} is of ${c.view?.list === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
-  Learner: (c) => `${claimOf(c)} is of a learner, which gets its data from the others.`,
-  Suspended: (c) => unchecked(c, 'its EtcdGuard is suspended (spec.suspend)'),
-  BreakGlass: (c) => unchecked(c, `${BREAK_GLASS_ANNOTATION} is set`),
-  ExemptCaller: (c) => unchecked(c, 'policy.exempt names the caller'),
-  NothingToLose: (c) =>
-    `${names(c.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again. The steps: ${guardCommand('explain DataInUse')}`,
-  AmbiguousGuard: (c) => {
-    const all = names(c.situation.guards.map(guardKey));
-    const why = `${holds(c)}, and ${c.situation.guards.length} EtcdGuards select its pod (${all}).`;
-    return { why: [why], next: [ONE_GUARD_ONLY] };
+const MESSAGES: Readonly<
+  Record<ClaimReason, (evaluation: ClaimEvaluation) => string | DenialParts>
+> = {
+  NotGuarded: (evaluation) => `${formatClaim(evaluation)} holds no data of a guarded etcd.`,
+  AlreadyGoing: (evaluation) => `${describeClaimData(evaluation)}, which goes already.`,
+  NotRunningHere: (evaluation) =>
+    evaluation.situation.claim.empty
+      ? `${formatClaim(evaluation)} has no volume.`
+      : describeUncheckedAllow(evaluation, 'its etcd is scaled to 0 or deleted'),
+  NotAMember: (evaluation) =>
+    evaluation.situation.claim.unused
+      ? `${formatClaim(evaluation)} is used by no member that etcd lists.`
+      : `${formatClaim(evaluation)} is of ${evaluation.view?.list === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
+  Learner: (evaluation) =>
+    `${formatClaim(evaluation)} is of a learner, which gets its data from the others.`,
+  Suspended: (evaluation) =>
+    describeUncheckedAllow(evaluation, 'its EtcdGuard is suspended (spec.suspend)'),
+  BreakGlass: (evaluation) =>
+    describeUncheckedAllow(evaluation, `${BREAK_GLASS_ANNOTATION} is set`),
+  ExemptCaller: (evaluation) =>
+    describeUncheckedAllow(evaluation, 'policy.exempt names the caller'),
+  NothingToLose: (evaluation) =>
+    `${formatNames(evaluation.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again. The steps: ${formatGuardCommand('explain DataInUse')}`,
+  AmbiguousGuard: (evaluation) => {
+    const guardNames = formatNames(evaluation.situation.guards.map(toGuardKey));
+    const why = `${describeClaimData(evaluation)}, and ${evaluation.situation.guards.length} EtcdGuards select its pod (${guardNames}).`;
+    return { why: [why], next: [SINGLE_GUARD_ADVICE] };
   },
-  Unverifiable: (c) =>
-    describeLastCopy(c) ?? {
-      why: [`${holds(c)}, and the others may not have all of it (${whyUnclear(c)}).`],
-      next: [['retry once etcd is healthy'], override(c)],
+  Unverifiable: (evaluation) =>
+    describeLastCopy(evaluation) ?? {
+      why: [
+        `${describeClaimData(evaluation)}, and the others may not have all of it (${describeUnverifiable(evaluation)}).`,
+      ],
+      next: [['retry once etcd is healthy'], buildOverrideAdvice(evaluation)],
     },
-  QuorumLost: (c) => ({
-    why: [`${holds(c)}, which has no leader: this may be the last copy.`],
-    next: [["bring back the members that don't answer"], SAVE_FIRST, override(c)],
+  QuorumLost: (evaluation) => ({
+    why: [`${describeClaimData(evaluation)}, which has no leader: this may be the last copy.`],
+    next: [
+      ["bring back the members that don't answer"],
+      SNAPSHOT_ADVICE,
+      buildOverrideAdvice(evaluation),
+    ],
   }),
-  QuorumAtRisk: (c) => ({
-    why: [`${holds(c)}, which needs it.`],
-    next: [bringBack(c), override(c)],
-    numbers: `${healthyVoters(c.remainingHealthyVoters.length)} would keep the data, quorum ${c.view?.quorum ?? '?'}`,
+  QuorumAtRisk: (evaluation) => ({
+    why: [`${describeClaimData(evaluation)}, which needs it.`],
+    next: [buildRepairAdvice(evaluation), buildOverrideAdvice(evaluation)],
+    numbers: `${formatHealthyVoterCount(evaluation.remainingHealthyVoters.length)} would keep the data, quorum ${evaluation.view?.quorum ?? '?'}`,
   }),
-  DataInUse: (c) => ({
-    why: [`${holds(c)}: it would be lost as soon as the pod ends.`, describeUnreachable(c)],
-    next: [replace(c), override(c)],
+  DataInUse: (evaluation) => ({
+    why: [
+      `${describeClaimData(evaluation)}: it would be lost as soon as the pod ends.`,
+      describeUnreachable(evaluation),
+    ],
+    next: [buildReplaceAdvice(evaluation), buildOverrideAdvice(evaluation)],
   }),
 };
 
-function claimOf({ situation: { claim } }: JudgedClaim): string {
+function formatClaim({ situation: { claim } }: ClaimEvaluation): string {
   return `PersistentVolumeClaim ${claim.name}`;
 }
 
 /** For example: `PersistentVolumeClaim data-etcd-2 holds the data of etcd-2 in etcd cluster default/etcd`. */
-function holds(c: JudgedClaim): string {
-  const { claim, guards } = c.situation;
+function describeClaimData(evaluation: ClaimEvaluation): string {
+  const { claim, guards } = evaluation.situation;
   const [guard] = guards;
-  const cluster = guard === undefined ? '' : ` in etcd cluster ${guardKey(guard)}`;
-  return `${claimOf(c)} holds the data of ${names(claim.pods)}${cluster}`;
+  const cluster = guard === undefined ? '' : ` in etcd cluster ${toGuardKey(guard)}`;
+  return `${formatClaim(evaluation)} holds the data of ${formatNames(claim.pods)}${cluster}`;
 }
 
-function unchecked(c: JudgedClaim, why: string): string {
-  return `etcd-guard lets ${claimOf(c)} go unchecked: ${why}. The data of ${names(c.situation.claim.pods)} goes with it.`;
+function describeUncheckedAllow(evaluation: ClaimEvaluation, why: string): string {
+  return `etcd-guard lets ${formatClaim(evaluation)} go unchecked: ${why}. The data of ${formatNames(evaluation.situation.claim.pods)} goes with it.`;
 }
 
-function describeLastCopy(c: JudgedClaim): RefusalParts | null {
-  const [guard] = c.situation.guards;
-  if (c.lastCopyRisk === null || guard === undefined) return null;
+function describeLastCopy(evaluation: ClaimEvaluation): DenialParts | null {
+  const [guard] = evaluation.situation.guards;
+  if (evaluation.lastCopyRisk === null || guard === undefined) return null;
   return {
-    why: [`${holds(c)}, and may be the last good copy: ${c.lastCopyRisk.cause}.`],
-    next: [...c.lastCopyRisk.next(guard), override(c)],
+    why: [
+      `${describeClaimData(evaluation)}, and may be the last good copy: ${evaluation.lastCopyRisk.cause}.`,
+    ],
+    next: [...evaluation.lastCopyRisk.next(guard), buildOverrideAdvice(evaluation)],
   };
 }
 
 /** Explains why a member that gives the guard no status counts as in use; empty for any other member. */
-function describeUnreachable({ members: [member], view }: JudgedClaim): string {
-  if (member?.lag !== null || leads(view, member.id)) return '';
+function describeUnreachable({ members: [member], view }: ClaimEvaluation): string {
+  if (member?.lag !== null || isLeader(view, member.id)) return '';
   return `etcd-guard can't talk to it (${member.why}), but its pod is Ready, so it may be serving clients.`;
 }
 
-function whyUnclear({ view, unproven }: JudgedClaim): string {
-  if (unproven !== '') return unproven;
-  return whyNoList(view?.list ?? 'none') ?? 'no quorum of voters agrees on a leader';
+function describeUnverifiable({ view, proofFailure }: ClaimEvaluation): string {
+  if (proofFailure !== '') return proofFailure;
+  return (
+    describeMissingMemberList(view?.list ?? 'none') ?? 'no quorum of voters agrees on a leader'
+  );
 }
 
 /** Advises repairing the other voters that are unhealthy or about to lose their data. */
-function bringBack({ view, members }: JudgedClaim): Advice {
-  const others = (view?.members ?? []).filter((one) => !one.learner && !members.includes(one));
-  const found = others.flatMap((one) => {
-    const why = one.health === 'Healthy' ? one.losing && `its data is ${one.losing}` : one.why;
-    return why === null ? [] : `${memberName(one)} (${why})`;
+function buildRepairAdvice({ view, members }: ClaimEvaluation): Advice {
+  const others = (view?.members ?? []).filter(
+    (member) => !member.learner && !members.includes(member),
+  );
+  const descriptions = others.flatMap((member) => {
+    const why =
+      member.health === 'Healthy'
+        ? member.dataLossReason && `its data is ${member.dataLossReason}`
+        : member.why;
+    return why === null ? [] : `${getMemberName(member)} (${why})`;
   });
-  return [found.length === 0 ? 'add members first' : `first repair ${names(found)}`];
-}
-
-/** Builds the commands that replace a healthy member without losing a write. */
-function replace(c: JudgedClaim): Advice {
-  const { namespace, name } = c.situation.claim;
-  const [member] = c.members;
-  const [pod] = member?.pods ?? [];
-  const [well] = c.remainingHealthyVoters.flatMap(({ pods }) => pods);
-  if (member === undefined || pod === undefined || well === undefined || !fitsShell(member)) {
-    return ['remove the member from etcd first. The steps', guardCommand('explain DataInUse')];
-  }
-  const first = leads(c.view, member.id)
-    ? `${guardCommand(`handoff ${pod} -n ${namespace} --yes`)} && `
-    : '';
-  const etcdctl = `kubectl -n ${namespace} exec ${well} -- etcdctl`;
-  const remove = `${etcdctl} member remove ${member.id}`;
-  const empty = `kubectl -n ${namespace} delete pvc/${name} pod/${pod}`;
-  const add = `${etcdctl} member add ${member.name} --peer-urls=${member.peerUrls.join(',')}`;
   return [
-    'to replace the member, first have its pod start with --initial-cluster-state=existing, or it never joins. Then run this',
-    `${first}${remove} && ${empty} && ${add}`,
+    descriptions.length === 0 ? 'add members first' : `first repair ${formatNames(descriptions)}`,
   ];
 }
 
-function override({ situation: { claim } }: JudgedClaim): Advice {
+/** Builds the commands that replace a healthy member without losing a write. */
+function buildReplaceAdvice(evaluation: ClaimEvaluation): Advice {
+  const { namespace, name } = evaluation.situation.claim;
+  const [member] = evaluation.members;
+  const [pod] = member?.pods ?? [];
+  const [healthyPod] = evaluation.remainingHealthyVoters.flatMap(({ pods }) => pods);
+  if (
+    member === undefined ||
+    pod === undefined ||
+    healthyPod === undefined ||
+    !isShellSafe(member)
+  ) {
+    return [
+      'remove the member from etcd first. The steps',
+      formatGuardCommand('explain DataInUse'),
+    ];
+  }
+  const handOffPrefix = isLeader(evaluation.view, member.id)
+    ? `${formatGuardCommand(`handoff ${pod} -n ${namespace} --yes`)} && `
+    : '';
+  const etcdctl = `kubectl -n ${namespace} exec ${healthyPod} -- etcdctl`;
+  const removeCommand = `${etcdctl} member remove ${member.id}`;
+  const deleteCommand = `kubectl -n ${namespace} delete pvc/${name} pod/${pod}`;
+  const addCommand = `${etcdctl} member add ${member.name} --peer-urls=${member.peerUrls.join(',')}`;
+  return [
+    'to replace the member, first have its pod start with --initial-cluster-state=existing, or it never joins. Then run this',
+    `${handOffPrefix}${removeCommand} && ${deleteCommand} && ${addCommand}`,
+  ];
+}
+
+function buildOverrideAdvice({ situation: { claim } }: ClaimEvaluation): Advice {
   const overwrite = claim.breakGlass === null ? '' : ' --overwrite';
   return [
     'override (its data is lost): annotate the claim, then delete it again',

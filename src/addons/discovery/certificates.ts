@@ -1,7 +1,7 @@
 import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { KeySource } from '../../pods/mounted-file.ts';
-import { dataOf, everyKey, type Material } from './material.ts';
+import { getObjectData, listAllKeys, type NamespaceData } from './material.ts';
 
 type Certificates = readonly X509Certificate[];
 
@@ -9,26 +9,30 @@ type Certificates = readonly X509Certificate[];
  * Parses all PEM certificates in a Secret or ConfigMap key. Other blocks and invalid ones are
  * skipped.
  */
-export function certificatesAt(source: KeySource | null, material: Material): Certificates {
-  const text = source && dataOf(source, material)?.[source.key];
+export function parseStoredCertificates(
+  source: KeySource | null,
+  material: NamespaceData,
+): Certificates {
+  const text = source && getObjectData(source, material)?.[source.key];
   const blocks = text?.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
-  return blocks.flatMap((block) => parsed(() => new X509Certificate(block)) ?? []);
+  return blocks.flatMap((block) => tryParse(() => new X509Certificate(block)) ?? []);
 }
 
 /**
  * Finds the certificate's unencrypted private key in the same Secret. Returns null if there is
  * none.
  */
-function keyBeside(source: KeySource, certificate: X509Certificate, material: Material) {
-  const data = source.kind === 'Secret' ? dataOf(source, material) : undefined;
+function findPrivateKey(source: KeySource, certificate: X509Certificate, material: NamespaceData) {
+  const data = source.kind === 'Secret' ? getObjectData(source, material) : undefined;
   const [key] =
     Object.entries(data ?? {})
       .filter(([, text]) => text.includes('PRIVATE KEY-----'))
-      .find(([, text]) => parsed(() => certificate.checkPrivateKey(createPrivateKey(text)))) ?? [];
+      .find(([, text]) => tryParse(() => certificate.checkPrivateKey(createPrivateKey(text)))) ??
+    [];
   return key === undefined ? null : { ...source, key };
 }
 
-function parsed<T>(parse: () => T): T | null {
+function tryParse<T>(parse: () => T): T | null {
   try {
     return parse();
   } catch {
@@ -42,10 +46,12 @@ function parsed<T>(parse: () => T): T | null {
  */
 export function canSign(
   source: KeySource,
-  material: Material,
-  authorities = certificatesAt(source, material),
+  material: NamespaceData,
+  authorities = parseStoredCertificates(source, material),
 ): boolean {
-  return authorities.some((one) => one.ca && keyBeside(source, one, material) !== null);
+  return authorities.some(
+    (authority) => authority.ca && findPrivateKey(source, authority, material) !== null,
+  );
 }
 
 /**
@@ -53,12 +59,12 @@ export function canSign(
  * intermediates.
  */
 export function isSignedBy([first, ...others]: Certificates, authorities: Certificates): boolean {
-  const hasSigned = (one: X509Certificate) =>
-    first?.checkIssued(one) && first.verify(one.publicKey);
+  const hasSigned = (certificate: X509Certificate) =>
+    first?.checkIssued(certificate) && first.verify(certificate.publicKey);
   if (authorities.some(hasSigned)) return true;
   const next = others.find(hasSigned);
   if (next === undefined) return false;
-  return isSignedBy([next, ...others.filter((one) => one !== next)], authorities);
+  return isSignedBy([next, ...others.filter((certificate) => certificate !== next)], authorities);
 }
 
 /** A certificate and its private key, both in one Secret. */
@@ -69,7 +75,7 @@ export interface KeyPair {
 }
 
 /** What the members require of a client certificate. */
-interface Demand {
+interface ClientCertRequirements {
   /** The CAs that the members trust. */
   readonly authorities: Certificates;
   /** The certificate must be valid for one of these hosts. If empty, any host is accepted. */
@@ -82,30 +88,37 @@ interface Demand {
  * Finds the least privileged client certificate in the Secrets that the members would accept. Also
  * returns why others are unusable, such as `the certificate in Secret old expired on 2026-01-31`.
  */
-export function clientCertificate(material: Material, demand: Demand) {
-  const fit: KeyPair[] = [];
+export function findClientCertificate(
+  material: NamespaceData,
+  requirements: ClientCertRequirements,
+) {
+  const usable: KeyPair[] = [];
   const unfit: string[] = [];
-  for (const cert of everyKey(material)) {
-    const chain = certificatesAt(cert, material);
+  for (const cert of listAllKeys(material)) {
+    const chain = parseStoredCertificates(cert, material);
     const [certificate] = chain;
     if (certificate === undefined || certificate.ca) continue;
-    const key = keyBeside(cert, certificate, material);
-    if (key === null || !isSignedBy(chain, demand.authorities)) continue;
-    const fault = faultOf(certificate, demand);
-    if (fault === null) fit.push({ cert, key, certificate });
-    else unfit.push(`the certificate in Secret ${cert.name} ${fault}`);
+    const key = findPrivateKey(cert, certificate, material);
+    if (key === null || !isSignedBy(chain, requirements.authorities)) continue;
+    const problem = findCertificateProblem(certificate, requirements);
+    if (problem === null) usable.push({ cert, key, certificate });
+    else unfit.push(`the certificate in Secret ${cert.name} ${problem}`);
   }
-  const power = (pair: KeyPair) => powerOf(pair, material, demand);
-  return { best: fit.toSorted((a, b) => power(a) - power(b))[0], unfit };
+  const score = (pair: KeyPair) => scorePrivilege(pair, material, requirements);
+  return { best: usable.toSorted((a, b) => score(a) - score(b))[0], unfit };
 }
 
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
 const ANY_USAGE = '2.5.29.37.0';
 
-function faultOf(certificate: X509Certificate, { names = [] }: Demand): string | null {
-  if (Date.parse(certificate.validTo) < Date.now()) return `expired on ${lastDayOf(certificate)}`;
-  const isForClients = isFor(certificate, CLIENT_AUTH) || isFor(certificate, ANY_USAGE);
+function findCertificateProblem(
+  certificate: X509Certificate,
+  { names = [] }: ClientCertRequirements,
+): string | null {
+  if (Date.parse(certificate.validTo) < Date.now())
+    return `expired on ${formatExpiryDate(certificate)}`;
+  const isForClients = allowsUsage(certificate, CLIENT_AUTH) || allowsUsage(certificate, ANY_USAGE);
   if (!isForClients) return 'is for servers only';
   const isNamed = names.length === 0 || names.some((name) => isForHost(certificate, name));
   return isNamed ? null : 'has another name';
@@ -121,18 +134,22 @@ function isForHost(certificate: X509Certificate, host: string): boolean {
  * Ranks how much access the certificate's Secret would give a reader. The score is only for
  * comparison.
  */
-function powerOf({ cert, certificate }: KeyPair, material: Material, demand: Demand): number {
+function scorePrivilege(
+  { cert, certificate }: KeyPair,
+  material: NamespaceData,
+  requirements: ClientCertRequirements,
+): number {
   return [
-    isFor(certificate, SERVER_AUTH),
+    allowsUsage(certificate, SERVER_AUTH),
     /^(CN=root|O=system:masters)$/m.test(certificate.subject),
-    demand.own?.some(({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256),
+    requirements.own?.some(({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256),
     // A peer certificate could be used to join as a member.
     /peer/.test(`${cert.name} ${cert.key}`),
-    canSign(cert, material, demand.authorities),
-  ].reduce((power, has, at) => power + (has === true ? 2 ** at : 0), 0);
+    canSign(cert, material, requirements.authorities),
+  ].reduce((score, applies, index) => score + (applies === true ? 2 ** index : 0), 0);
 }
 
-function isFor({ keyUsage }: X509Certificate, usage: string): boolean {
+function allowsUsage({ keyUsage }: X509Certificate, usage: string): boolean {
   // Node's types omit that keyUsage can be undefined. A certificate without usages is valid for all
   // of them.
   const usages: readonly string[] | undefined = keyUsage;
@@ -140,6 +157,6 @@ function isFor({ keyUsage }: X509Certificate, usage: string): boolean {
 }
 
 /** Formats the certificate's expiry date: `2026-01-31`. */
-export function lastDayOf({ validTo }: X509Certificate): string {
+export function formatExpiryDate({ validTo }: X509Certificate): string {
   return new Date(validTo).toISOString().slice(0, 10);
 }

@@ -1,5 +1,5 @@
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
-import { tlsOfEtcdctl } from './etcdctl.ts';
+import { findTlsEtcdctl } from './etcdctl.ts';
 import type { Member } from '../../cluster/members/member.ts';
 
 /**
@@ -15,7 +15,7 @@ export const LOOPBACK = /^(localhost|127\..*|\[::1\])$/;
 export type ClientUrl = Pick<URL, 'protocol' | 'host' | 'hostname'> & { readonly port: number };
 
 /** Parses `URL,URL`. Skips Unix socket paths, which have no host. */
-export function urlsIn(list: string | null | undefined): readonly ClientUrl[] {
+export function parseUrls(list: string | null | undefined): readonly ClientUrl[] {
   return (list ?? '').split(',').flatMap((text) => {
     const url = URL.parse(text);
     if (url === null || url.hostname === '') return [];
@@ -27,25 +27,25 @@ export function urlsIn(list: string | null | undefined): readonly ClientUrl[] {
 }
 
 /** Returns the URL at which clients outside the pod reach the member, or null if it is unknown. */
-export function clientUrl({ settings: { text } }: Member): ClientUrl | null {
+export function findClientUrl({ settings: { text } }: Member): ClientUrl | null {
   const urls = [text('listen-client-urls'), text('advertise-client-urls')]
-    .flatMap((list) => urlsIn(list?.replaceAll(UNKNOWN_VALUE, UNKNOWN_HOST)))
+    .flatMap((list) => parseUrls(list?.replaceAll(UNKNOWN_VALUE, UNKNOWN_HOST)))
     .filter(({ protocol }) => /^https?:/.test(protocol));
   return urls.find(({ hostname }) => !LOOPBACK.test(hostname)) ?? urls[0] ?? null;
 }
 
 /** Matches URLs that are reachable only from inside the pod. */
-const LOCAL = /^\s*(unixs?:|https?:\/\/(127\.|localhost\b|\[::1\]))/;
+const LOCAL_URL = /^\s*(unixs?:|https?:\/\/(127\.|localhost\b|\[::1\]))/;
 
 /** True if the member listens only on loopback addresses and Unix sockets. */
-export function isLocal({ settings }: Member): boolean {
+export function listensOnlyLocally({ settings }: Member): boolean {
   const urls = settings.text('listen-client-urls');
-  return urls !== null && urls.split(',').every((url) => LOCAL.test(url));
+  return urls !== null && urls.split(',').every((url) => LOCAL_URL.test(url));
 }
 
 /** True if the member serves TLS. The URL scheme decides this, even if certificates are configured. */
-export function speaksTls(member: Member): boolean {
-  const url = clientUrl(member);
+export function servesTls(member: Member): boolean {
+  const url = findClientUrl(member);
   if (url !== null) return url.protocol === 'https:';
-  return member.settings.text('cert-file') !== null || tlsOfEtcdctl(member.object) !== null;
+  return member.settings.text('cert-file') !== null || findTlsEtcdctl(member.object) !== null;
 }

@@ -3,13 +3,13 @@ import {
   matchesLabels,
   type LabelRequirement,
 } from '../../cluster/guards/label-selector.ts';
-import { byName } from '../../text/by-name.ts';
+import { compareNames } from '../../text/by-name.ts';
 import type { ConfigMaps } from '../../cluster/members/etcd-settings.ts';
-import { labelsOf, memberIn, type Member } from '../../cluster/members/member.ts';
-import { initialHosts, peerHosts } from './peers.ts';
+import { getLabels, findMember, type Member } from '../../cluster/members/member.ts';
+import { getInitialHosts, getPeerHosts } from './peers.ts';
 import type { Pod } from '../../objects/pod.ts';
 
-export interface FoundCluster {
+export interface DiscoveredCluster {
   /** Usually the name of the pods' owner. */
   readonly name: string;
   readonly namespace: string;
@@ -20,61 +20,78 @@ export interface FoundCluster {
 }
 
 /** Finds the etcd clusters among all pods of one namespace, sorted by name. */
-export function clustersIn(pods: readonly Pod[], configMaps: ConfigMaps): readonly FoundCluster[] {
-  const found = membersIn(pods, configMaps);
+export function findClusters(
+  pods: readonly Pod[],
+  configMaps: ConfigMaps,
+): readonly DiscoveredCluster[] {
+  const allMembers = findMembers(pods, configMaps);
   // A finished pod remains for a while next to its replacement, with the same labels.
-  const ended = found.filter(({ pod }) => pod.phase === 'Failed' || pod.phase === 'Succeeded');
-  const groups = groupMembers(found.filter((one) => !ended.includes(one)));
-  const byOwner = Map.groupBy(groups, ([first]) => nameOf(first));
+  const finished = allMembers.filter(
+    ({ pod }) => pod.phase === 'Failed' || pod.phase === 'Succeeded',
+  );
+  const groups = groupMembers(allMembers.filter((member) => !finished.includes(member)));
+  const byOwner = Map.groupBy(groups, ([first]) => deriveClusterName(first));
   const clusters = groups.map((members) => {
     const [first] = members;
-    const own = new Set([...members, ...ended].map(({ object }) => object));
-    const others = pods.filter((pod) => !own.has(pod)).map(labelsOf);
+    const ownPods = new Set([...members, ...finished].map(({ object }) => object));
+    const others = pods.filter((pod) => !ownPods.has(pod)).map(getLabels);
     const labels = members.map(({ pod }) => pod.labels);
     // If several clusters would get the same name, use the first pod's name instead.
-    const name = byOwner.get(nameOf(first))?.length === 1 ? nameOf(first) : first.pod.name;
-    return { name, namespace: first.pod.namespace, members, selector: selectorOf(labels, others) };
+    const name =
+      byOwner.get(deriveClusterName(first))?.length === 1
+        ? deriveClusterName(first)
+        : first.pod.name;
+    return {
+      name,
+      namespace: first.pod.namespace,
+      members,
+      selector: buildSelector(labels, others),
+    };
   });
-  return clusters.toSorted((a, b) => byName(a.name, b.name));
+  return clusters.toSorted((a, b) => compareNames(a.name, b.name));
 }
 
 /** Returns the etcd members among the pods. */
-export function membersIn(pods: readonly Pod[], configMaps: ConfigMaps): readonly Member[] {
-  return pods.flatMap((pod) => memberIn(pod, configMaps) ?? []);
+export function findMembers(pods: readonly Pod[], configMaps: ConfigMaps): readonly Member[] {
+  return pods.flatMap((pod) => findMember(pod, configMaps) ?? []);
 }
 
 /**
  * Groups members into clusters. Members belong together if they share an owner or list each other
  * as peers, because one cluster may have several StatefulSets, or a Deployment per member.
  */
-function groupMembers(members: readonly Member[]): readonly FoundCluster['members'][] {
+function groupMembers(members: readonly Member[]): readonly DiscoveredCluster['members'][] {
   const groups: [Member, ...Member[]][] = [];
   for (const member of members) {
-    const near = groups.filter((group) => group.some((other) => belongTogether(member, other)));
-    for (const group of near) groups.splice(groups.indexOf(group), 1);
-    groups.push([member, ...near.flat()]);
+    const related = groups.filter((group) => group.some((other) => belongTogether(member, other)));
+    for (const group of related) groups.splice(groups.indexOf(group), 1);
+    groups.push([member, ...related.flat()]);
   }
-  return groups.map((group) => group.sort((a, b) => byName(a.pod.name, b.pod.name)));
+  return groups.map((group) => group.sort((a, b) => compareNames(a.pod.name, b.pod.name)));
 }
 
-function belongTogether(one: Member, other: Member): boolean {
-  if (isOnItsOwn(one) && isOnItsOwn(other) && haveSameLabels(one, other)) return true;
-  const haveOneOwner = one.owner !== null && one.owner === other.owner;
-  return (haveOneOwner && !areStrangers(one, other)) || names(one, other) || names(other, one);
+function belongTogether(member: Member, other: Member): boolean {
+  if (hasNoWorkload(member) && hasNoWorkload(other) && haveSameLabels(member, other)) return true;
+  const haveOneOwner = member.owner !== null && member.owner === other.owner;
+  return (
+    (haveOneOwner && !haveDisjointPeers(member, other)) ||
+    listsAsPeer(member, other) ||
+    listsAsPeer(other, member)
+  );
 }
 
 /**
  * True if both members list peers and have none in common. Needed because vcluster gives all pods
  * the same owner.
  */
-function areStrangers(one: Member, other: Member): boolean {
-  const [some, others] = [initialHosts(one), initialHosts(other)];
-  const isKnown = some.length > 1 && others.length > 1;
-  return isKnown && !some.some((host) => others.some((peer) => isSameHost(peer, host)));
+function haveDisjointPeers(member: Member, other: Member): boolean {
+  const [ownPeers, otherPeers] = [getInitialHosts(member), getInitialHosts(other)];
+  const isKnown = ownPeers.length > 1 && otherPeers.length > 1;
+  return isKnown && !ownPeers.some((host) => otherPeers.some((peer) => isSameHost(peer, host)));
 }
 
 /** True for a pod without an owner, and for a static pod, whose owner is only its Node. */
-function isOnItsOwn({ pod, owner }: Member): boolean {
+function hasNoWorkload({ pod, owner }: Member): boolean {
   return pod.mirror || owner === null;
 }
 
@@ -82,30 +99,30 @@ function isOnItsOwn({ pod, owner }: Member): boolean {
  * Compares only stable labels. The role label that the guard sets differs between members of one
  * cluster.
  */
-function haveSameLabels({ pod: one }: Member, { pod: other }: Member): boolean {
-  return stableKeys([one.labels]).every((key) => other.labels[key] === one.labels[key]);
+function haveSameLabels({ pod }: Member, { pod: other }: Member): boolean {
+  return getStableKeys([pod.labels]).every((key) => other.labels[key] === pod.labels[key]);
 }
 
-function names(one: Member, other: Member): boolean {
-  const peers = initialHosts(one);
-  return peerHosts(other).some((host) => peers.some((peer) => isSameHost(peer, host)));
+function listsAsPeer(member: Member, other: Member): boolean {
+  const peers = getInitialHosts(member);
+  return getPeerHosts(other).some((host) => peers.some((peer) => isSameHost(peer, host)));
 }
 
 /** True if one host equals or extends the other: `etcd-0.etcd` matches `etcd-0.etcd.default.svc`. */
-function isSameHost(one: string, other: string): boolean {
-  return one === other || one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
+function isSameHost(host: string, other: string): boolean {
+  return host === other || host.startsWith(`${other}.`) || other.startsWith(`${host}.`);
 }
 
-function nameOf({ pod, owner }: Member): string {
+function deriveClusterName({ pod, owner }: Member): string {
   // The kubelet appends the node name to the name of a static pod.
-  if (pod.mirror) return withoutEnd(pod.name, pod.nodeName);
+  if (pod.mirror) return trimSuffix(pod.name, pod.nodeName);
   if (owner === null) return pod.name.replace(/-\d+$/, '');
   // Drop the hash, because a Deployment's ReplicaSet gets a new name with each rollout.
-  return withoutEnd(owner.slice(owner.indexOf('/') + 1), pod.labels['pod-template-hash'] ?? null);
+  return trimSuffix(owner.slice(owner.indexOf('/') + 1), pod.labels['pod-template-hash'] ?? null);
 }
 
-function withoutEnd(name: string, end: string | null): string {
-  return end !== null && name.endsWith(`-${end}`) ? name.slice(0, -end.length - 1) : name;
+function trimSuffix(name: string, suffix: string | null): string {
+  return suffix !== null && name.endsWith(`-${suffix}`) ? name.slice(0, -suffix.length - 1) : name;
 }
 
 type Labels = Readonly<Record<string, string>>;
@@ -114,24 +131,24 @@ type Labels = Readonly<Record<string, string>>;
  * Excludes the pods of Jobs. Backup and upgrade Jobs often have the members' labels, and can start
  * at any time.
  */
-export const NO_JOB = doesNotExist('job-name');
+export const NOT_A_JOB = requireAbsent('job-name');
 
 /**
  * Builds a selector that matches the members and no other pod, or returns null if there is none.
  * The result does not depend on which members currently exist.
  */
-export function selectorOf(
+export function buildSelector(
   members: readonly Labels[],
   others: readonly Labels[],
 ): LabelSelector | null {
-  const common = commonLabels(members);
-  const telling = Object.entries(common).filter(([key]) => TELLING.test(key));
-  const all = [Object.fromEntries(telling), common]
+  const common = getCommonLabels(members);
+  const identifying = Object.entries(common).filter(([key]) => IDENTIFYING_LABEL.test(key));
+  const candidates = [Object.fromEntries(identifying), common]
     .filter((labels) => Object.keys(labels).length > 0)
-    .map((matchLabels) => ({ matchLabels, matchExpressions: [NO_JOB] }));
+    .map((matchLabels) => ({ matchLabels, matchExpressions: [NOT_A_JOB] }));
   return (
-    all.find((selector) => !others.some((labels) => matchesLabels(selector, labels))) ??
-    withExpressions(all.at(-1) ?? { matchExpressions: [NO_JOB] }, members, others)
+    candidates.find((selector) => !others.some((labels) => matchesLabels(selector, labels))) ??
+    narrowSelector(candidates.at(-1) ?? { matchExpressions: [NOT_A_JOB] }, members, others)
   );
 }
 
@@ -139,64 +156,73 @@ export function selectorOf(
  * Narrows the selector with `In` requirements, and with `DoesNotExist` for labels that only other
  * pods have.
  */
-function withExpressions(
+function narrowSelector(
   { matchLabels, matchExpressions }: LabelSelector,
   members: readonly Labels[],
   others: readonly Labels[],
 ): LabelSelector | null {
   const expressions = [...(matchExpressions ?? [])];
-  let positive = matchLabels !== undefined;
-  let left = others.filter((labels) => matchesLabels({ matchLabels, matchExpressions }, labels));
-  for (const requirement of requirementsFor(members, left)) {
-    const still = left.filter((labels) =>
+  let hasPositiveMatch = matchLabels !== undefined;
+  let remaining = others.filter((labels) =>
+    matchesLabels({ matchLabels, matchExpressions }, labels),
+  );
+  for (const requirement of listRequirements(members, remaining)) {
+    const stillMatching = remaining.filter((labels) =>
       matchesLabels({ matchExpressions: [requirement] }, labels),
     );
-    const isNeeded = !positive && requirement.operator === 'In';
-    if (still.length === left.length && !isNeeded) continue;
+    const isNeeded = !hasPositiveMatch && requirement.operator === 'In';
+    if (stillMatching.length === remaining.length && !isNeeded) continue;
     expressions.push(requirement);
-    positive ||= isNeeded;
-    left = still;
+    hasPositiveMatch ||= isNeeded;
+    remaining = stillMatching;
   }
-  if (left.length > 0 || !positive) return null;
+  if (remaining.length > 0 || !hasPositiveMatch) return null;
   return { ...(matchLabels && { matchLabels }), matchExpressions: expressions };
 }
 
-function requirementsFor(members: readonly Labels[], others: readonly Labels[]) {
-  const valuesOf = (key: string) => members.flatMap((labels) => labels[key] ?? []);
-  const everywhere = stableKeys(members).filter((key) => valuesOf(key).length === members.length);
-  const elsewhere = stableKeys(others).filter((key) => valuesOf(key).length === 0);
-  return [...everywhere.map((key) => isIn(key, valuesOf(key))), ...elsewhere.map(doesNotExist)];
+function listRequirements(members: readonly Labels[], others: readonly Labels[]) {
+  const getValues = (key: string) => members.flatMap((labels) => labels[key] ?? []);
+  const sharedKeys = getStableKeys(members).filter(
+    (key) => getValues(key).length === members.length,
+  );
+  const foreignKeys = getStableKeys(others).filter((key) => getValues(key).length === 0);
+  return [
+    ...sharedKeys.map((key) => requireIn(key, getValues(key))),
+    ...foreignKeys.map(requireAbsent),
+  ];
 }
 
-function isIn(key: string, values: readonly string[]): LabelRequirement {
+function requireIn(key: string, values: readonly string[]): LabelRequirement {
   return { key, operator: 'In', values: [...new Set(values)].toSorted() };
 }
 
-function doesNotExist(key: string): LabelRequirement {
+function requireAbsent(key: string): LabelRequirement {
   return { key, operator: 'DoesNotExist' };
 }
 
 /** Matches the label keys that charts and operators use to identify an installation. */
-const TELLING =
+const IDENTIFYING_LABEL =
   /(^|\/)(app|k8s-app|name|instance|component|component-name|part-of|release|cluster|controller)$|etcd/;
 
 /**
  * Returns the labels that all members share and that survive upgrades, rescheduling and
  * replacement.
  */
-function commonLabels([first = {}, ...rest]: readonly Labels[]): Labels {
-  const common = stableKeys([first]).filter((key) => rest.every((one) => one[key] === first[key]));
+function getCommonLabels([first = {}, ...rest]: readonly Labels[]): Labels {
+  const common = getStableKeys([first]).filter((key) =>
+    rest.every((labels) => labels[key] === first[key]),
+  );
   return Object.fromEntries(common.map((key) => [key, first[key] ?? '']));
 }
 
-const CHANGING =
+const UNSTABLE_LABEL =
   /hash|revision|generation|version|chart|checksum|controller-uid|^statefulset\.kubernetes\.io\/|pod-index$|^topology\.kubernetes\.io\/|^etcd-guard\.io\//;
 
-function stableKeys(all: readonly Labels[]): readonly string[] {
-  const keys = new Set(all.flatMap((labels) => Object.keys(labels)));
-  return [...keys].filter((key) => !CHANGING.test(key)).toSorted();
+function getStableKeys(labelSets: readonly Labels[]): readonly string[] {
+  const keys = new Set(labelSets.flatMap((labels) => Object.keys(labels)));
+  return [...keys].filter((key) => !UNSTABLE_LABEL.test(key)).toSorted();
 }
 
 export function etcdNames(pods: readonly Pod[]): readonly string[] {
-  return clustersIn(pods, new Map()).map(({ name }) => name);
+  return findClusters(pods, new Map()).map(({ name }) => name);
 }

@@ -1,21 +1,21 @@
-import { lastingContainers } from '../../pods/containers.ts';
-import { etcdOptionsOf } from '../../pods/etcd-options.ts';
-import type { FileUser } from './material.ts';
+import { getLongRunningContainers } from '../../pods/containers.ts';
+import { getEtcdOptions } from '../../pods/etcd-options.ts';
+import type { ConfiguredContainer } from './material.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 
 /**
  * Finds the first container whose etcdctl connects over TLS, with its settings. Returns null if
  * there is none.
  */
-export function tlsOfEtcdctl(object: Pod): FileUser | null {
-  const all = lastingContainers(object.spec ?? {}).map((container) => {
-    const probing = { ...container, command: probesOf(container), args: [] };
-    return { container, object, settings: etcdOptionsOf(probing, object, 'ETCDCTL') };
+export function findTlsEtcdctl(object: Pod): ConfiguredContainer | null {
+  const candidates = getLongRunningContainers(object.spec ?? {}).map((container) => {
+    const probeContainer = { ...container, command: getEtcdctlProbeArgs(container), args: [] };
+    return { container, object, settings: getEtcdOptions(probeContainer, object, 'ETCDCTL') };
   });
-  return all.find(speaksTls) ?? null;
+  return candidates.find(usesTls) ?? null;
 }
 
-function speaksTls({ settings: { text, isOn } }: FileUser): boolean {
+function usesTls({ settings: { text, isOn } }: ConfiguredContainer): boolean {
   return (
     text('cacert') !== null ||
     isOn('insecure-skip-tls-verify') ||
@@ -24,9 +24,13 @@ function speaksTls({ settings: { text, isOn } }: FileUser): boolean {
 }
 
 /** Returns the command lines of the container's probes that run etcdctl, concatenated. */
-function probesOf({ startupProbe, livenessProbe, readinessProbe }: Container): readonly string[] {
+function getEtcdctlProbeArgs({
+  startupProbe,
+  livenessProbe,
+  readinessProbe,
+}: Container): readonly string[] {
   return [startupProbe, livenessProbe, readinessProbe]
     .map((probe) => probe?.exec?.command ?? [])
-    .filter((words) => words.some((word) => word.includes('etcdctl')))
+    .filter((args) => args.some((arg) => arg.includes('etcdctl')))
     .flat();
 }

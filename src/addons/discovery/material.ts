@@ -1,17 +1,17 @@
 import { configMapsIn, secretsIn } from '../../cluster/api/resources.ts';
-import { configMapsOf, type ConfigMaps } from '../../cluster/members/etcd-settings.ts';
+import { listConfigMapNames, type ConfigMaps } from '../../cluster/members/etcd-settings.ts';
 import type { Member } from '../../cluster/members/member.ts';
-import type { ToldOptions } from '../../pods/etcd-options.ts';
-import { sourceOfFile, type KeySource } from '../../pods/mounted-file.ts';
-import { mountsIn } from '../../pods/volumes.ts';
-import { stringsOf } from '../../text/json.ts';
-import type { Reads } from './reads.ts';
+import type { OptionLookup } from '../../pods/etcd-options.ts';
+import { findMountedKey, type KeySource } from '../../pods/mounted-file.ts';
+import { getMounts } from '../../pods/volumes.ts';
+import { toStringMap } from '../../text/json.ts';
+import type { OptionalReader } from './reads.ts';
 import type { Pod } from '../../objects/pod.ts';
 
 export type Data = Readonly<Record<string, string>>;
 
 /** The data of a namespace's Secrets and ConfigMaps, by name. */
-export interface Material {
+export interface NamespaceData {
   /** Null if listing Secrets is forbidden. */
   readonly secrets: ReadonlyMap<string, Data> | null;
   readonly configMaps: ReadonlyMap<string, Data>;
@@ -21,68 +21,95 @@ export interface Material {
  * The limit per pod. Each ConfigMap can be 1 MiB, and a pod's author controls how many it
  * references.
  */
-const MOST_CONFIG_MAPS = 16;
+const MAX_CONFIG_MAPS = 16;
 
 /** Reads the ConfigMaps that these pods mount or take variables from. Skips unreadable ones. */
-export async function readConfigMaps(reads: Reads, namespace: string, pods: readonly Pod[]) {
-  const read = new Map<string, Data>();
-  const names = pods.flatMap((pod) => configMapsOf(pod).slice(0, MOST_CONFIG_MAPS));
+export async function readConfigMaps(
+  reader: OptionalReader,
+  namespace: string,
+  pods: readonly Pod[],
+) {
+  const configMaps = new Map<string, Data>();
+  const names = pods.flatMap((pod) => listConfigMapNames(pod).slice(0, MAX_CONFIG_MAPS));
   for (const name of new Set(names)) {
-    const object = await reads.get(configMapsIn(namespace), name);
+    const object = await reader.get(configMapsIn(namespace), name);
     // Keys are looked up by names from pod specs, so the copy must not inherit any, such as `constructor`.
-    if (object !== null) read.set(name, stringsOf(object.data));
+    if (object !== null) configMaps.set(name, toStringMap(object.data));
   }
-  return read;
+  return configMaps;
 }
 
 /** Reads all Secrets of a namespace except Helm releases, which can be 1 MiB each. */
-export async function readSecrets(reads: Reads, namespace: string): Promise<Material['secrets']> {
-  const found = await reads.list(secretsIn(namespace), {
+export async function readSecrets(
+  reader: OptionalReader,
+  namespace: string,
+): Promise<NamespaceData['secrets']> {
+  const secrets = await reader.list(secretsIn(namespace), {
     fieldSelector: 'type!=helm.sh/release.v1',
   });
-  return found && new Map(found.map(({ metadata, data }) => [metadata.name, decoded(data)]));
+  return (
+    secrets && new Map(secrets.map(({ metadata, data }) => [metadata.name, decodeSecretData(data)]))
+  );
 }
 
-function decoded(data: Data = {}): Data {
+function decodeSecretData(data: Data = {}): Data {
   const entries = Object.entries(data);
   return Object.fromEntries(entries.map(([key, text]) => [key, atob(text)]));
 }
 
 /** Returns the ConfigMaps and Secrets in one map, because etcd's config file can be in either. */
-export function filesOf({ configMaps, secrets }: Material): ConfigMaps {
-  const beside = [...(secrets ?? [])].map(([name, data]) => [`Secret/${name}`, data] as const);
-  return new Map([...configMaps, ...beside]);
+export function getConfigSources({ configMaps, secrets }: NamespaceData): ConfigMaps {
+  const secretEntries = [...(secrets ?? [])].map(
+    ([name, data]) => [`Secret/${name}`, data] as const,
+  );
+  return new Map([...configMaps, ...secretEntries]);
 }
 
 /** A container and its pod, with the options that may name files. */
-export type FileUser = Pick<Member, 'container' | 'object'> & { readonly settings: ToldOptions };
+export type ConfiguredContainer = Pick<Member, 'container' | 'object'> & {
+  readonly settings: OptionLookup;
+};
 
 /**
  * Finds the Secret or ConfigMap key behind the file that an option names. Returns null if the
  * option is unset or the file has another source.
  */
-export function fileOf(option: string, user: FileUser, material: Material): KeySource | null {
+export function findFileSource(
+  option: string,
+  user: ConfiguredContainer,
+  namespaceData: NamespaceData,
+): KeySource | null {
   const path = user.settings.text(option);
-  const mounts = mountsIn(user.container, user.object);
-  return path === null ? null : sourceOfFile(path, mounts, (one) => mayBeThere(one, material));
+  const mounts = getMounts(user.container, user.object);
+  return path === null
+    ? null
+    : findMountedKey(path, mounts, (source) => mayExist(source, namespaceData));
 }
 
 /** True if the key exists, or if its object could not be read. */
-export function mayBeThere(source: KeySource, material: Material): boolean {
-  const data = dataOf(source, material);
+export function mayExist(source: KeySource, namespaceData: NamespaceData): boolean {
+  const data = getObjectData(source, namespaceData);
   return data === undefined || Object.hasOwn(data, source.key);
 }
 
 /** Returns all data of the key's Secret or ConfigMap, or undefined if it was not read. */
-export function dataOf({ kind, name }: KeySource, material: Material): Data | undefined {
-  return (kind === 'Secret' ? material.secrets : material.configMaps)?.get(name);
+export function getObjectData(
+  { kind, name }: KeySource,
+  namespaceData: NamespaceData,
+): Data | undefined {
+  return (kind === 'Secret' ? namespaceData.secrets : namespaceData.configMaps)?.get(name);
 }
 
 /** Lists the keys of all objects that were read, ConfigMaps first. */
-export function everyKey({ secrets, configMaps }: Material): readonly KeySource[] {
-  return [...keysOf('ConfigMap', configMaps), ...keysOf('Secret', secrets ?? new Map())];
+export function listAllKeys({ secrets, configMaps }: NamespaceData): readonly KeySource[] {
+  return [...listKeys('ConfigMap', configMaps), ...listKeys('Secret', secrets ?? new Map())];
 }
 
-function keysOf(kind: KeySource['kind'], all: ReadonlyMap<string, Data>): readonly KeySource[] {
-  return [...all].flatMap(([name, data]) => Object.keys(data).map((key) => ({ kind, name, key })));
+function listKeys(
+  kind: KeySource['kind'],
+  objects: ReadonlyMap<string, Data>,
+): readonly KeySource[] {
+  return [...objects].flatMap(([name, data]) =>
+    Object.keys(data).map((key) => ({ kind, name, key })),
+  );
 }

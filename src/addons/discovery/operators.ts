@@ -2,7 +2,7 @@ import type { StatefulSet } from '../../objects/kinds.ts';
 import type { Pod } from '../../objects/pod.ts';
 
 /** A custom resource whose operator manages pods or their StatefulSet. */
-export interface Operated {
+export interface OperatorOwner {
   /** Its kind and name, such as `EtcdCluster kv`. */
   readonly owner: string;
   readonly group: string;
@@ -13,13 +13,13 @@ export interface Operated {
  * `statefulSet` is the pod's owner, if known. With the `OnDelete` strategy, the StatefulSet's own
  * controller deletes the pods.
  */
-export function operatedBy(pod: Pod, statefulSet: StatefulSet | null): Operated | null {
+export function findOperatorOwner(pod: Pod, statefulSet: StatefulSet | null): OperatorOwner | null {
   const object = statefulSet?.spec?.updateStrategy?.type === 'OnDelete' ? statefulSet : pod;
   const owner = object.metadata?.ownerReferences?.find(({ controller }) => controller === true);
   const [, group = ''] = /^(.*)\//.exec(owner?.apiVersion ?? '') ?? [];
-  if (owner === undefined || KUBERNETES.test(group)) return null;
+  if (owner === undefined || BUILT_IN_GROUPS.test(group)) return null;
   return { owner: `${owner.kind} ${owner.name}`, group };
 }
 
 /** Matches the API groups of Kubernetes' built-in workloads. */
-const KUBERNETES = /^(|apps|batch|extensions)$/;
+const BUILT_IN_GROUPS = /^(|apps|batch|extensions)$/;

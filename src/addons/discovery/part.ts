@@ -2,10 +2,10 @@ import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
 import type { KeySource } from '../../pods/mounted-file.ts';
 
 /** `spec.members` of an EtcdGuard. */
-export type Members = GuardSpec['members'];
+export type MembersSpec = GuardSpec['members'];
 
 /** A fragment of the connection settings of an EtcdGuard. */
-export interface Part<Spec = Members> {
+export interface SpecFragment<Spec = MembersSpec> {
   readonly spec: Partial<Spec>;
   /** Notes to show to the user. */
   readonly notes: readonly string[];
@@ -14,38 +14,45 @@ export interface Part<Spec = Members> {
 }
 
 /** Builds a complete fragment. */
-export function told<Spec>(spec: Partial<Spec> = {}, ...notes: readonly string[]): Part<Spec> {
+export function buildFragment<Spec>(
+  spec: Partial<Spec> = {},
+  ...notes: readonly string[]
+): SpecFragment<Spec> {
   return { spec, notes, missing: null };
 }
 
 /** Builds a fragment for settings that could not be derived, with the reason. */
-export function missing<Spec>(why: string): Part<Spec> {
-  return { spec: {}, notes: [], missing: why };
+export function missing<Spec>(reason: string): SpecFragment<Spec> {
+  return { spec: {}, notes: [], missing: reason };
 }
 
 /** Merges fragments. If any are incomplete, the result has the first one's reason. */
-export function joined<Spec>(...parts: readonly Part<Spec>[]): Part<Spec> {
+export function mergeFragments<Spec>(
+  ...fragments: readonly SpecFragment<Spec>[]
+): SpecFragment<Spec> {
   return {
-    spec: Object.assign({}, ...parts.map(({ spec }) => spec)),
-    notes: parts.flatMap(({ notes }) => notes),
-    missing: parts.find((part) => part.missing !== null)?.missing ?? null,
+    spec: Object.assign({}, ...fragments.map(({ spec }) => spec)),
+    notes: fragments.flatMap(({ notes }) => notes),
+    missing: fragments.find((fragment) => fragment.missing !== null)?.missing ?? null,
   };
 }
 
 /** Returns a key reference in the format of an EtcdGuard spec. */
-export function keyOf({ name, key }: KeySource) {
+export function toKeyReference({ name, key }: KeySource) {
   return { name, key };
 }
 
 /** Returns the names of the Secrets and ConfigMaps that a guard with these settings must read. */
-export function namedBy({ tls = {}, auth = {} }: Members) {
+export function listReferencedObjects({ tls = {}, auth = {} }: MembersSpec) {
   const { ca, cert, keySecret } = tls;
   return {
-    secrets: namesOf(ca?.secret, cert?.secret, keySecret, auth.username, auth.password),
-    configmaps: namesOf(ca?.configMap, cert?.configMap),
+    secrets: listUniqueNames(ca?.secret, cert?.secret, keySecret, auth.username, auth.password),
+    configmaps: listUniqueNames(ca?.configMap, cert?.configMap),
   };
 }
 
-function namesOf(...keys: readonly ({ readonly name: string } | undefined)[]): readonly string[] {
+function listUniqueNames(
+  ...keys: readonly ({ readonly name: string } | undefined)[]
+): readonly string[] {
   return [...new Set(keys.flatMap((key) => key?.name ?? []))].toSorted();
 }

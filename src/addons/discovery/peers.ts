@@ -3,17 +3,17 @@ import { nonEmpty } from '../../text/json.ts';
 import { startsEtcd, type Member } from '../../cluster/members/member.ts';
 
 /** A smaller cluster can't lose any member, so every drain of its nodes would be denied forever. */
-export const ENOUGH_MEMBERS = 3;
+export const MIN_FAULT_TOLERANT_SIZE = 3;
 
 /** Returns the known host names and IPs at which peers reach this member, in lower case. */
-export function peerHosts({ pod, object, settings }: Member): readonly string[] {
+export function getPeerHosts({ pod, object, settings }: Member): readonly string[] {
   const { hostname, subdomain } = object.spec ?? {};
   const domain = nonEmpty(subdomain);
   const ip = nonEmpty(object.status?.podIP);
   return [
     ...(domain === null ? [] : [`${nonEmpty(hostname) ?? pod.name}.${domain}`]),
     ...(ip === null ? [] : [ip]),
-    ...hostsIn(settings.text('initial-advertise-peer-urls')),
+    ...parseHosts(settings.text('initial-advertise-peer-urls')),
   ];
 }
 
@@ -21,23 +21,23 @@ export function peerHosts({ pod, object, settings }: Member): readonly string[] 
  * Returns the hosts in `initial-cluster`: the founding members, or the members when this one
  * joined.
  */
-export function initialHosts({ settings }: Member): readonly string[] {
-  return hostsIn(settings.text('initial-cluster'));
+export function getInitialHosts({ settings }: Member): readonly string[] {
+  return parseHosts(settings.text('initial-cluster'));
 }
 
 /** Returns the number of members in `initial-cluster`, including this one. */
-export function initialMembers({ settings }: Member): number {
+export function countInitialMembers({ settings }: Member): number {
   return settings.text('initial-cluster')?.split(',').length ?? 1;
 }
 
-const FINDING_PEERS = ['discovery', 'discovery-srv', 'discovery-endpoints'];
+const DISCOVERY_FLAGS = ['discovery', 'discovery-srv', 'discovery-endpoints'];
 
 /** True if the member certainly starts a single-member cluster, because it has no peers configured. */
-export function beginsAlone(member: Member): boolean {
+export function startsStandalone(member: Member): boolean {
   const { container, settings } = member;
-  const { text, hidden, isPartial } = settings;
-  const isTold = hidden === null && !isPartial && startsEtcd(container);
-  if (!isTold || FINDING_PEERS.some((name) => text(name) !== null)) return false;
+  const { text, unreadableConfigFile, isPartial } = settings;
+  const areSettingsKnown = unreadableConfigFile === null && !isPartial && startsEtcd(container);
+  if (!areSettingsKnown || DISCOVERY_FLAGS.some((name) => text(name) !== null)) return false;
   const cluster = text('initial-cluster');
   return cluster === null || ONE_MEMBER.test(cluster);
 }
@@ -49,11 +49,11 @@ const ONE_MEMBER = /^[^,=]+=https?:[^,]+$/;
  * Parses the hosts from `URL,URL` or `NAME=URL,NAME=URL`. Skips unknown, loopback and wildcard
  * hosts.
  */
-function hostsIn(urls: string | null): readonly string[] {
-  const found = (urls ?? '').matchAll(/:\/\/(?<host>\[[^\]]*\]|[^:/,\s]+)/g);
-  return Array.from(found, ({ groups }) => (groups?.['host'] ?? '').toLowerCase())
-    .filter((host) => !host.includes(UNKNOWN_VALUE) && !NOWHERE.test(host))
+function parseHosts(urls: string | null): readonly string[] {
+  const matches = (urls ?? '').matchAll(/:\/\/(?<host>\[[^\]]*\]|[^:/,\s]+)/g);
+  return Array.from(matches, ({ groups }) => (groups?.['host'] ?? '').toLowerCase())
+    .filter((host) => !host.includes(UNKNOWN_VALUE) && !LOCAL_HOST.test(host))
     .map((host) => host.replaceAll(/[[\]]/g, ''));
 }
 
-const NOWHERE = /^(localhost|127\..*|\[::1?\]|0\.0\.0\.0)$/;
+const LOCAL_HOST = /^(localhost|127\..*|\[::1?\]|0\.0\.0\.0)$/;

@@ -1,20 +1,20 @@
 import type { Member } from '../../cluster/members/member.ts';
-import { authenticationOf } from './authentication.ts';
-import { CLIENT_PORT, clientUrl, speaksTls } from './client-url.ts';
-import type { FoundCluster } from './clusters.ts';
-import type { Material } from './material.ts';
-import { joined, told, type Part } from './part.ts';
-import { beginsAlone } from './peers.ts';
-import { mountedTls, tlsOf, type TlsPart } from './tls.ts';
-import { UNTRIED, type Trial, type Try } from './trial.ts';
+import { deriveAuth } from './authentication.ts';
+import { CLIENT_PORT, findClientUrl, servesTls } from './client-url.ts';
+import type { DiscoveredCluster } from './clusters.ts';
+import type { NamespaceData } from './material.ts';
+import { mergeFragments, buildFragment, type SpecFragment } from './part.ts';
+import { startsStandalone } from './peers.ts';
+import { deriveTlsFromMounts, deriveTls, type TlsPart } from './tls.ts';
+import { NOT_TESTED, type ConnectionTestResult, type ConnectionTest } from './trial.ts';
 
 /** The connection settings derived for a cluster, and the result of testing them. */
-export interface Reached {
-  /** If the settings are incomplete, `doubt` repeats the reason. */
-  readonly connection: Part;
-  readonly tried: Trial;
+export interface DiscoveredConnection {
+  /** If the settings are incomplete, `obstacle` repeats the reason. */
+  readonly connection: SpecFragment;
+  readonly testResult: ConnectionTestResult;
   /** Why an EtcdGuard would protect nothing, or null if no reason is known. */
-  readonly doubt: string | null;
+  readonly obstacle: string | null;
 }
 
 /** True if Secrets must be read to derive the member's connection settings. */
@@ -22,64 +22,68 @@ export function needsSecrets(member: Member): boolean {
   const isFromSecret = (member.container.envFrom ?? []).some(
     ({ secretRef }) => secretRef !== undefined,
   );
-  return clientUrl(member) === null || speaksTls(member) || isFromSecret;
+  return findClientUrl(member) === null || servesTls(member) || isFromSecret;
 }
 
 /**
  * Derives connection settings from the pods, and tests them if the members are reachable from here.
  */
-export async function reach(etcd: FoundCluster, material: Material, trial: Try): Promise<Reached> {
-  const ask = async (connection: Part): Promise<Reached> => {
+export async function discoverConnection(
+  etcd: DiscoveredCluster,
+  material: NamespaceData,
+  testConnection: ConnectionTest,
+): Promise<DiscoveredConnection> {
+  const attempt = async (connection: SpecFragment): Promise<DiscoveredConnection> => {
     if (connection.missing !== null)
-      return { connection, tried: UNTRIED, doubt: connection.missing };
-    const tried = await trial(etcd, connection.spec);
-    return { connection, tried, doubt: doubtOf(etcd.members, tried) };
+      return { connection, testResult: NOT_TESTED, obstacle: connection.missing };
+    const tried = await testConnection(etcd, connection.spec);
+    return { connection, testResult: tried, obstacle: findObstacle(etcd.members, tried) };
   };
   // Assume that all members are configured alike.
   const [member] = etcd.members;
-  const first = await ask(connectionTo(member, material));
-  if (first.tried.kind !== 'refused') return first;
+  const first = await attempt(deriveConnection(member, material));
+  if (first.testResult.kind !== 'refused') return first;
   // The members rejected the derived settings. Try plain HTTP, then the mounted certificates.
-  for (const tls of [null, mountedTls(member, material)]) {
-    const again = await ask(connectionTo(member, material, tls));
-    if (again.tried.kind === 'reached' || again.tried.kind === 'apart') return again;
+  for (const tls of [null, deriveTlsFromMounts(member, material)]) {
+    const retry = await attempt(deriveConnection(member, material, tls));
+    if (retry.testResult.kind === 'reached' || retry.testResult.kind === 'apart') return retry;
   }
   return first;
 }
 
 /** Derives `spec.members` from a member's pod. `tls` is null for plain HTTP. */
-export function connectionTo(
+export function deriveConnection(
   member: Member,
-  material: Material,
-  tls: TlsPart | null = speaksTls(member) ? tlsOf(member, material) : null,
-): Part {
-  const port = clientUrl(member)?.port ?? CLIENT_PORT;
-  return joined(
-    told(port === CLIENT_PORT ? {} : { port }),
-    tls === null ? told() : { ...tls, spec: { tls: tls.spec } },
-    authenticationOf(member, material),
+  material: NamespaceData,
+  tls: TlsPart | null = servesTls(member) ? deriveTls(member, material) : null,
+): SpecFragment {
+  const port = findClientUrl(member)?.port ?? CLIENT_PORT;
+  return mergeFragments(
+    buildFragment(port === CLIENT_PORT ? {} : { port }),
+    tls === null ? buildFragment() : { ...tls, spec: { tls: tls.spec } },
+    deriveAuth(member, material),
   );
 }
 
-const NOT_ONE =
+const NOT_ONE_CLUSTER =
   'none of them can stand in for another, so an EtcdGuard would refuse every deletion';
 
 /**
  * Returns why an EtcdGuard would deny every deletion and protect nothing, or null if no reason is
  * known.
  */
-function doubtOf(members: readonly Member[], tried: Trial): string | null {
-  if (tried.kind === 'reached' && tried.voters > 1) return null;
-  if (tried.kind === 'apart') return `${tried.words}: ${NOT_ONE}`;
-  if (members.length > 1 && members.every(beginsAlone)) {
-    return `each of its pods runs an etcd of its own, without peers (--initial-cluster): ${NOT_ONE}`;
+function findObstacle(members: readonly Member[], testResult: ConnectionTestResult): string | null {
+  if (testResult.kind === 'reached' && testResult.voters > 1) return null;
+  if (testResult.kind === 'apart') return `${testResult.words}: ${NOT_ONE_CLUSTER}`;
+  if (members.length > 1 && members.every(startsStandalone)) {
+    return `each of its pods runs an etcd of its own, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`;
   }
-  if (tried.kind === 'reached') return null;
-  if (tried.kind === 'refused') {
-    return `${tried.words}. Its pods don't show what it wants, so write its EtcdGuard by hand (docs/etcdguard.md)`;
+  if (testResult.kind === 'reached') return null;
+  if (testResult.kind === 'refused') {
+    return `${testResult.words}. Its pods don't show what it wants, so write its EtcdGuard by hand (docs/etcdguard.md)`;
   }
-  const [hidden] = members.flatMap(({ settings }) => settings.hidden ?? []);
+  const [hidden] = members.flatMap(({ settings }) => settings.unreadableConfigFile ?? []);
   return hidden === undefined
     ? null
-    : `${hidden} has its settings, and can't be read from here: run init where its members answer, or write its EtcdGuard by hand (docs/etcdguard.md). ${tried.words}`;
+    : `${hidden} has its settings, and can't be read from here: run init where its members answer, or write its EtcdGuard by hand (docs/etcdguard.md). ${testResult.words}`;
 }

@@ -1,152 +1,202 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Member } from '../../cluster/members/member.ts';
-import { filledFrom, type KeySource } from '../../pods/mounted-file.ts';
-import { mountsIn } from '../../pods/volumes.ts';
+import { listVolumeSources, type KeySource } from '../../pods/mounted-file.ts';
+import { getMounts } from '../../pods/volumes.ts';
 import { nonEmpty } from '../../text/json.ts';
-import { oneLine } from '../../text/plain.ts';
-import { subjectOf } from '../../webhook/server/certificate.ts';
+import { toSingleLine } from '../../text/plain.ts';
+import { getSubject } from '../../webhook/server/certificate.ts';
 import {
   canSign,
-  certificatesAt,
-  clientCertificate,
+  parseStoredCertificates,
+  findClientCertificate,
   isSignedBy,
-  lastDayOf,
+  formatExpiryDate,
   type KeyPair,
 } from './certificates.ts';
-import { tlsOfEtcdctl } from './etcdctl.ts';
-import { everyKey, fileOf, mayBeThere, type FileUser, type Material } from './material.ts';
-import { joined, keyOf, missing, told, type Members, type Part } from './part.ts';
+import { findTlsEtcdctl } from './etcdctl.ts';
+import {
+  listAllKeys,
+  findFileSource,
+  mayExist,
+  type ConfiguredContainer,
+  type NamespaceData,
+} from './material.ts';
+import {
+  mergeFragments,
+  toKeyReference,
+  missing,
+  buildFragment,
+  type MembersSpec,
+  type SpecFragment,
+} from './part.ts';
 
 /** A part of `spec.members.tls`. */
-export type TlsPart = Part<NonNullable<Members['tls']>>;
+export type TlsPart = SpecFragment<NonNullable<MembersSpec['tls']>>;
 
-const SELF_SIGNED: TlsPart = told(
+const SELF_SIGNED: TlsPart = buildFragment(
   { insecureSkipVerify: true },
   'each member signs its own certificate, so the guard has nothing to check it by',
 );
 
 /** Derives `spec.members.tls` from the pod of a member that serves TLS. */
-export function tlsOf(member: Member, material: Material): TlsPart {
+export function deriveTls(member: Member, material: NamespaceData): TlsPart {
   const { text, isOn } = member.settings;
   if (text('cert-file') === null) {
-    const etcdctl = isOn('auto-tls') ? null : tlsOfEtcdctl(member.object);
+    const etcdctl = isOn('auto-tls') ? null : findTlsEtcdctl(member.object);
     // With auto-TLS, etcd requires no client certificate, regardless of its other flags.
-    return etcdctl === null ? SELF_SIGNED : sameAs(etcdctl, material);
+    return etcdctl === null ? SELF_SIGNED : deriveTlsFromEtcdctl(etcdctl, material);
   }
   // etcd requires a client certificate whenever a trusted CA is configured.
-  const isAsked = isOn('client-cert-auth') || text('trusted-ca-file') !== null;
-  return joined(authorityOf(member, material), isAsked ? clientOf(member, material) : told());
+  const requiresClientCert = isOn('client-cert-auth') || text('trusted-ca-file') !== null;
+  return mergeFragments(
+    deriveServerTrust(member, material),
+    requiresClientCert ? deriveClientCert(member, material) : buildFragment(),
+  );
 }
 
 /**
  * Derives `spec.members.tls` from the mounted certificates, for pods that don't reveal their TLS
  * settings.
  */
-export function mountedTls({ container, object }: Member, material: Material): TlsPart {
-  const given = mountsIn(container, object).flatMap(({ volume }) => filledFrom(volume.definition));
-  const ca = everyKey(material)
-    .filter(({ kind, name }) => given.some((one) => one.kind === kind && one.name === name))
-    .find((source) => certificatesAt(source, material).some((one) => one.ca));
+export function deriveTlsFromMounts(
+  { container, object }: Member,
+  material: NamespaceData,
+): TlsPart {
+  const mounted = getMounts(container, object).flatMap(({ volume }) =>
+    listVolumeSources(volume.definition),
+  );
+  const ca = listAllKeys(material)
+    .filter(({ kind, name }) =>
+      mounted.some((candidate) => candidate.kind === kind && candidate.name === name),
+    )
+    .find((source) => parseStoredCertificates(source, material).some((candidate) => candidate.ca));
   if (ca === undefined) return missing('its pods are given no CA');
-  const { best } = clientCertificate(material, { authorities: certificatesAt(ca, material) });
-  return joined(checkedBy(ca, material), best === undefined ? told() : shownPair(best));
+  const { best } = findClientCertificate(material, {
+    authorities: parseStoredCertificates(ca, material),
+  });
+  return mergeFragments(
+    useCa(ca, material),
+    best === undefined ? buildFragment() : useKeyPair(best),
+  );
 }
 
 /**
  * Derives `spec.members.tls` from the settings of etcdctl in the pod, for when etcd's own are
  * unknown.
  */
-function sameAs(etcdctl: FileUser, material: Material): TlsPart {
+function deriveTlsFromEtcdctl(etcdctl: ConfiguredContainer, material: NamespaceData): TlsPart {
   const { text, isOn } = etcdctl.settings;
-  const [ca, cert, key] = ['cacert', 'cert', 'key'].map((one) => fileOf(one, etcdctl, material));
-  const server = isOn('insecure-skip-tls-verify') ? SELF_SIGNED : ca && checkedBy(ca, material);
+  const [ca, cert, key] = ['cacert', 'cert', 'key'].map((option) =>
+    findFileSource(option, etcdctl, material),
+  );
+  const server = isOn('insecure-skip-tls-verify') ? SELF_SIGNED : ca && useCa(ca, material);
   const file = text('cert');
   const note = `client certificate from Secret ${cert?.name}, which etcdctl in its pods has`;
-  const client = cert && key?.kind === 'Secret' ? shown(cert, key, note) : notStored(file);
-  return joined(server ?? notStored(text('cacert')), file === null ? told() : client);
-}
-
-function notStored(file: string | null): TlsPart {
-  const by = file === null ? "the system's CAs" : oneLine(file);
-  return missing(
-    `etcdctl in its pods reaches it by ${by}, and no Secret or ConfigMap has that: put it into one, and write the EtcdGuard by hand (docs/etcdguard.md)`,
+  const client =
+    cert && key?.kind === 'Secret' ? useClientCert(cert, key, note) : reportUnstoredFile(file);
+  return mergeFragments(
+    server ?? reportUnstoredFile(text('cacert')),
+    file === null ? buildFragment() : client,
   );
 }
 
-function clientOf(member: Member, material: Material): TlsPart {
-  const inFile = (option: string) => certificatesAt(fileOf(option, member, material), material);
-  const authorities = inFile('trusted-ca-file');
-  if (material.secrets === null) return uncheckedClient(member, material, 'Secrets');
-  if (authorities.length === 0) return uncheckedClient(member, material, 'the CA that they trust');
-  const own = ['cert-file', 'peer-cert-file'].flatMap((option) => inFile(option).slice(0, 1));
-  const names = member.settings.text('client-cert-allowed-hostname')?.split(',') ?? [];
-  const { best, unfit } = clientCertificate(material, { authorities, names, own });
-  if (best !== undefined) return shownPair(best);
-  const why = unfit.length === 0 ? '' : ` (${unfit.join(', ')})`;
-  const named = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
+function reportUnstoredFile(file: string | null): TlsPart {
+  const source = file === null ? "the system's CAs" : toSingleLine(file);
   return missing(
-    `it asks for a client certificate${named}, and no Secret of the namespace has one${why}: sign one with its CA, store it by kubectl create secret tls, and run init again`,
+    `etcdctl in its pods reaches it by ${source}, and no Secret or ConfigMap has that: put it into one, and write the EtcdGuard by hand (docs/etcdguard.md)`,
+  );
+}
+
+function deriveClientCert(member: Member, material: NamespaceData): TlsPart {
+  const parseOptionFile = (option: string) =>
+    parseStoredCertificates(findFileSource(option, member, material), material);
+  const authorities = parseOptionFile('trusted-ca-file');
+  if (material.secrets === null) return useServerCertAsClient(member, material, 'Secrets');
+  if (authorities.length === 0)
+    return useServerCertAsClient(member, material, 'the CA that they trust');
+  const serverCert = ['cert-file', 'peer-cert-file'].flatMap((option) =>
+    parseOptionFile(option).slice(0, 1),
+  );
+  const names = member.settings.text('client-cert-allowed-hostname')?.split(',') ?? [];
+  const { best, unfit } = findClientCertificate(material, { authorities, names, own: serverCert });
+  if (best !== undefined) return useKeyPair(best);
+  const details = unfit.length === 0 ? '' : ` (${unfit.join(', ')})`;
+  const nameClause = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
+  return missing(
+    `it asks for a client certificate${nameClause}, and no Secret of the namespace has one${details}: sign one with its CA, store it by kubectl create secret tls, and run init again`,
   );
 }
 
 /** Falls back to the members' server certificate, which is usually valid for clients too. */
-function uncheckedClient(member: Member, material: Material, hidden: string): TlsPart {
-  const cert = fileOf('cert-file', member, material);
-  const key = fileOf('key-file', member, material);
+function useServerCertAsClient(
+  member: Member,
+  material: NamespaceData,
+  unreadable: string,
+): TlsPart {
+  const cert = findFileSource('cert-file', member, material);
+  const key = findFileSource('key-file', member, material);
   if (cert === null || key?.kind !== 'Secret') {
     return missing(
       'it asks for a client certificate, and its own is in no Secret: write its EtcdGuard by hand (docs/etcdguard.md)',
     );
   }
-  const note = `client certificate from Secret ${cert.name}, the members' own, since ${hidden} can't be read from here: it may be for servers only`;
-  return shown(cert, key, note);
+  const note = `client certificate from Secret ${cert.name}, the members' own, since ${unreadable} can't be read from here: it may be for servers only`;
+  return useClientCert(cert, key, note);
 }
 
-function shownPair({ cert, key, certificate }: KeyPair): TlsPart {
-  const subject = subjectOf(certificate).replaceAll('\n', ', ') || 'without a subject';
-  const note = `client certificate ${subject} from Secret ${cert.name}, valid until ${lastDayOf(certificate)}`;
-  return shown(cert, key, note);
+function useKeyPair({ cert, key, certificate }: KeyPair): TlsPart {
+  const subject = getSubject(certificate).replaceAll('\n', ', ') || 'without a subject';
+  const note = `client certificate ${subject} from Secret ${cert.name}, valid until ${formatExpiryDate(certificate)}`;
+  return useClientCert(cert, key, note);
 }
 
-function shown(cert: KeySource, key: KeySource, note: string): TlsPart {
-  return told({ cert: referenceTo(cert), keySecret: keyOf(key) }, note);
+function useClientCert(cert: KeySource, key: KeySource, note: string): TlsPart {
+  return buildFragment({ cert: toReference(cert), keySecret: toKeyReference(key) }, note);
 }
 
-function referenceTo(source: KeySource) {
-  return source.kind === 'Secret' ? { secret: keyOf(source) } : { configMap: keyOf(source) };
+function toReference(source: KeySource) {
+  return source.kind === 'Secret'
+    ? { secret: toKeyReference(source) }
+    : { configMap: toKeyReference(source) };
 }
 
 /** Finds the CA that verifies a member's certificate, and the server name to expect. */
-function authorityOf(member: Member, material: Material): TlsPart {
-  const own = fileOf('cert-file', member, material);
-  const [certificate] = certificatesAt(own, material);
-  const ca = sourceOfCa(member, own, material);
+function deriveServerTrust(member: Member, material: NamespaceData): TlsPart {
+  const serverCert = findFileSource('cert-file', member, material);
+  const [certificate] = parseStoredCertificates(serverCert, material);
+  const ca = findCaSource(member, serverCert, material);
   if (ca === undefined) {
     return missing(
       "it can't be told who signed its certificate: put the certificate of that CA into a Secret of the namespace, and run init again",
     );
   }
-  const serverName = certificate && otherName(certificate, member);
-  return joined(checkedBy(ca, material), told(serverName === undefined ? {} : { serverName }));
+  const serverName = certificate && findServerName(certificate, member);
+  return mergeFragments(
+    useCa(ca, material),
+    buildFragment(serverName === undefined ? {} : { serverName }),
+  );
 }
 
-function checkedBy(ca: KeySource, material: Material): TlsPart {
+function useCa(ca: KeySource, material: NamespaceData): TlsPart {
   const note = `Secret ${ca.name} has the private key of the CA, too, which the guard then may read: put the certificate alone into another Secret, and run init again`;
-  return told({ ca: referenceTo(ca) }, ...(canSign(ca, material) ? [note] : []));
+  return buildFragment({ ca: toReference(ca) }, ...(canSign(ca, material) ? [note] : []));
 }
 
 /**
  * Finds the CA that signed the member's certificate, usually its trusted CA. Prefers a copy that is
  * stored without the CA's private key.
  */
-function sourceOfCa(member: Member, own: KeySource | null, material: Material) {
-  const chain = certificatesAt(own, material);
-  const likely = [fileOf('trusted-ca-file', member, material), own && { ...own, key: 'ca.crt' }]
+function findCaSource(member: Member, serverCert: KeySource | null, material: NamespaceData) {
+  const chain = parseStoredCertificates(serverCert, material);
+  const likely = [
+    findFileSource('trusted-ca-file', member, material),
+    serverCert && { ...serverCert, key: 'ca.crt' },
+  ]
     .filter((source) => source !== null)
-    .filter((source) => mayBeThere(source, material));
+    .filter((source) => mayExist(source, material));
   if (chain.length === 0) return likely[0];
-  const signing = [...likely, ...everyKey(material)].filter((source) =>
-    isSignedBy(chain, certificatesAt(source, material)),
+  const signing = [...likely, ...listAllKeys(material)].filter((source) =>
+    isSignedBy(chain, parseStoredCertificates(source, material)),
   );
   return signing.find((source) => !canSign(source, material)) ?? signing[0];
 }
@@ -155,15 +205,15 @@ function sourceOfCa(member: Member, own: KeySource | null, material: Material) {
  * Returns a DNS name from the certificate if it covers none of the pod's usual names, otherwise
  * undefined.
  */
-function otherName(certificate: X509Certificate, { pod, object }: Member): string | undefined {
+function findServerName(certificate: X509Certificate, { pod, object }: Member): string | undefined {
   const { hostname, subdomain } = object.spec ?? {};
   const name = `${nonEmpty(hostname) ?? pod.name}.${nonEmpty(subdomain) ?? ''}`;
   const service = `${name}.${pod.namespace}.svc`;
   const known = [name, `${name}.${pod.namespace}`, service, `${service}.cluster.local`];
   const ip = nonEmpty(object.status?.podIP);
-  if (known.some((one) => certificate.checkHost(one) !== undefined)) return undefined;
+  if (known.some((dnsName) => certificate.checkHost(dnsName) !== undefined)) return undefined;
   if (ip !== null && certificate.checkIP(ip) !== undefined) return undefined;
   const names = certificate.subjectAltName?.match(/(?<=DNS:)[-.*\w]+/g);
-  const other = names?.find((one) => one !== 'localhost');
+  const other = names?.find((dnsName) => dnsName !== 'localhost');
   return other?.replace(/^\*/, '{pod}').replace(pod.name, '{pod}');
 }

@@ -3,12 +3,12 @@ import type { MemberEndpoint } from '../../etcd/port.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, StatusAnswer } from '../../decision/situation.ts';
 import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
-import { askMembers, unheardWords } from '../../status/observation.ts';
-import type { FoundCluster } from './clusters.ts';
-import type { Members } from './part.ts';
+import { askMembers, describeNoAnswers } from '../../status/observation.ts';
+import type { DiscoveredCluster } from './clusters.ts';
+import type { MembersSpec } from './part.ts';
 
 /** The result of a test connection to the members, with the settings of a proposed EtcdGuard. */
-export type Trial =
+export type ConnectionTestResult =
   | { readonly kind: 'reached'; readonly voters: number; readonly words: string }
   /**
    * `apart`: the pods belong to different clusters. `refused`: the members permanently reject these
@@ -16,43 +16,50 @@ export type Trial =
    */
   | { readonly kind: 'apart' | 'refused' | 'unheard'; readonly words: string };
 
-export const UNTRIED: Trial = { kind: 'unheard', words: '' };
+export const NOT_TESTED: ConnectionTestResult = { kind: 'unheard', words: '' };
 
 /** Tests the connection to a cluster as an EtcdGuard with these `spec.members` would make it. */
-export type Try = (etcd: FoundCluster, members: Members) => Promise<Trial>;
+export type ConnectionTest = (
+  etcd: DiscoveredCluster,
+  members: MembersSpec,
+) => Promise<ConnectionTestResult>;
 
-const READ_MS = 5_000;
+const READ_TIMEOUT_MS = 5_000;
 
 /**
  * Matches permanent errors: those of the transport, a certificate or a user. Any other may be
  * transient.
  */
-const FOR_GOOD = /\b(TLS|gRPC|user)\b/;
+const PERMANENT_ERROR = /\b(TLS|gRPC|user)\b/;
 
 /**
  * Returns a connection test for an EtcdGuard with these labels. Members get the same timeout as in
  * a review that may take `askMs`.
  */
-export function trialBy(reader: ClusterReader, askMs: number, labels = {}): Try {
+export function createConnectionTest(
+  reader: ClusterReader,
+  askMs: number,
+  labels = {},
+): ConnectionTest {
   return async ({ name, namespace, selector }, members) => {
     // Connections are cached by uid. A random one keeps concurrent tests from closing each other's.
     const metadata = { name, namespace, labels, uid: randomUUID(), resourceVersion: '0' };
     const guard = { metadata, spec: { selector, members } };
-    const { cluster } = await reader.resolve(guard, () => READ_MS);
-    if (cluster.fault !== undefined) {
-      return { kind: 'unheard', words: `it can't be tried from here: ${cluster.fault}` };
+    const { cluster } = await reader.resolve(guard, () => READ_TIMEOUT_MS);
+    if (cluster.failure !== undefined) {
+      return { kind: 'unheard', words: `it can't be tried from here: ${cluster.failure}` };
     }
     const { view, answers } = await askMembers(cluster, askMs).finally(() => cluster.etcd.close());
-    return trialOf(view, answers, cluster.endpoints);
+    return classifyAnswers(view, answers, cluster.endpoints);
   };
 }
 
-export function trialOf(
+export function classifyAnswers(
   view: Pick<ClusterView, 'list' | 'voters' | 'healthyVoters'>,
   answers: ReadonlyMap<string, Answer>,
   endpoints: readonly MemberEndpoint[],
-): Trial {
-  if (view.list === 'several' || areApart(answers, endpoints)) {
+): ConnectionTestResult {
+  if (view.list === 'several' || areSeparateClusters(answers, endpoints)) {
     return { kind: 'apart', words: 'its pods answer as several etcds' };
   }
   if (view.list === 'agreed') {
@@ -60,10 +67,10 @@ export function trialOf(
     return { kind: 'reached', voters: view.voters, words };
   }
   for (const [pod, answer] of answers) {
-    if (answer.kind !== 'refused' || !FOR_GOOD.test(answer.cause)) continue;
+    if (answer.kind !== 'refused' || !PERMANENT_ERROR.test(answer.cause)) continue;
     return { kind: 'refused', words: `${pod} does not tell: ${answer.cause}` };
   }
-  const words = `${unheardWords(answers)}; kubectl get etcdguards tells whether the guard reaches them`;
+  const words = `${describeNoAnswers(answers)}; kubectl get etcdguards tells whether the guard reaches them`;
   return { kind: 'unheard', words };
 }
 
@@ -71,7 +78,10 @@ export function trialOf(
  * True if each pod is the only member of its own cluster. Ids can't show this, because all etcds
  * started without peers get the same ids.
  */
-function areApart(answers: ReadonlyMap<string, Answer>, endpoints: readonly MemberEndpoint[]) {
+function areSeparateClusters(
+  answers: ReadonlyMap<string, Answer>,
+  endpoints: readonly MemberEndpoint[],
+) {
   const byAddress = new Map<string | null, StatusAnswer>();
   for (const { pod, address } of endpoints) {
     const answer = answers.get(pod);

@@ -1,12 +1,12 @@
-import type { Guards } from '../../cli/guards/access.ts';
+import type { GuardAccess } from '../../cli/guards/access.ts';
 import { connectForCommand } from '../../cli/connect.ts';
-import { activeOfThisProcess } from '../../sharing/clock.ts';
-import { namedPod } from '../../status/dry-run.ts';
+import { getProcessActiveMs } from '../../sharing/clock.ts';
+import { buildPodFromName } from '../../status/dry-run.ts';
 import { CommandError } from '../../cli/command.ts';
 import { FileSource } from './file-source.ts';
-import { fileSnapshot } from './file-snapshot.ts';
+import { buildFileSnapshot } from './file-snapshot.ts';
 import { type LoadedGuard, loadGuardFiles, type Fingerprints } from './file-guards.ts';
-import { problemText } from './document.ts';
+import { formatProblem } from './document.ts';
 
 /**
  * Opens the guards in these files for a CLI command. Throws a CommandError that lists every
@@ -15,23 +15,23 @@ import { problemText } from './document.ts';
 export async function openFiles(
   files: readonly string[],
   namespace: string | null,
-): Promise<Guards> {
+): Promise<GuardAccess> {
   const source = new FileSource(await loadGuards(files), {
     connect: connectForCommand,
-    activeMs: activeOfThisProcess,
-    viewed: () => undefined,
+    activeMs: getProcessActiveMs,
+    onView: () => undefined,
   });
-  const here = namespace ?? 'default';
+  const defaultNamespace = namespace ?? 'default';
   return {
-    namespace: here,
+    namespace: defaultNamespace,
     source,
     api: null,
-    find: async (place, name = null) =>
+    find: async (wantedNamespace, name = null) =>
       source.guards
-        .filter(({ guard }) => place === null || guard.namespace === place)
+        .filter(({ guard }) => wantedNamespace === null || guard.namespace === wantedNamespace)
         .filter(({ guard }) => name === null || guard.name === name)
-        .map(fileSnapshot),
-    pod: async (name) => namedPod(here, name),
+        .map(buildFileSnapshot),
+    readPod: async (name) => buildPodFromName(defaultNamespace, name),
     recordEvent: async () => null,
     close: () => source.close(),
   };
@@ -40,9 +40,9 @@ export async function openFiles(
 /** Loads the guard files. Throws a CommandError that lists every problem. */
 export async function loadGuards(
   files: readonly string[],
-  read?: Fingerprints,
+  fingerprints?: Fingerprints,
 ): Promise<readonly LoadedGuard[]> {
-  const { guards, problems } = await loadGuardFiles(files, read);
-  if (problems !== undefined) throw new CommandError(problems.map(problemText));
+  const { guards, problems } = await loadGuardFiles(files, fingerprints);
+  if (problems !== undefined) throw new CommandError(problems.map(formatProblem));
   return guards;
 }

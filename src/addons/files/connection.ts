@@ -1,8 +1,12 @@
 import { readFile } from 'node:fs/promises';
-import { faultOfLine, faultOfTls, lineIn } from '../../cluster/connections/credentials.ts';
+import {
+  findLineProblem,
+  findTlsProblem,
+  decodeLine,
+} from '../../cluster/connections/credentials.ts';
 import type { ConnectionSettings } from '../../etcd/port.ts';
-import { utf8 } from '../../text/decode.ts';
-import { errorCode } from '../../text/error.ts';
+import { toUtf8 } from '../../text/decode.ts';
+import { getErrorCode } from '../../text/error.ts';
 import type { GuardDocument, Problem } from './document.ts';
 
 type FileMembers = GuardDocument['spec']['members'];
@@ -13,24 +17,24 @@ type FileMembers = GuardDocument['spec']['members'];
  */
 export async function readConnection(
   { tls, auth }: FileMembers,
-  at: { readonly file: string; readonly document: number },
+  location: { readonly file: string; readonly document: number },
 ): Promise<{ settings: ConnectionSettings } | { problems: readonly Problem[] }> {
   const problems: Problem[] = [];
-  const complain = (field: string, message: string): void =>
-    void problems.push({ ...at, path: `spec.members.${field}`, message });
+  const addProblem = (field: string, message: string): void =>
+    void problems.push({ ...location, path: `spec.members.${field}`, message });
   const read = async (field: string, path = ''): Promise<Buffer | null> => {
     try {
-      return path === '' ? null : utf8(await readFile(path));
+      return path === '' ? null : toUtf8(await readFile(path));
     } catch (error) {
-      complain(field, `can't read ${path} (${errorCode(error)})`);
+      addProblem(field, `can't read ${path} (${getErrorCode(error)})`);
       return null;
     }
   };
   const readLine = async (field: string, path?: string): Promise<string> => {
     const content = await read(field, path);
-    const fault = content && faultOfLine(content);
-    if (fault) complain(field, `the file ${fault}`);
-    return content === null ? '' : lineIn(content);
+    const problem = content && findLineProblem(content);
+    if (problem) addProblem(field, `the file ${problem}`);
+    return content === null ? '' : decodeLine(content);
   };
   const files = { ...tls, ...auth };
   const [ca, cert, key, username, password] = await Promise.all([
@@ -40,8 +44,8 @@ export async function readConnection(
     readLine('auth.usernameFile', files.usernameFile),
     readLine('auth.passwordFile', files.passwordFile),
   ]);
-  const broken = problems.length > 0 ? null : faultOfTls({ ca, cert, key });
-  if (broken !== null) complain('tls', `unusable certificate or key: ${broken.message}`);
+  const tlsProblem = problems.length > 0 ? null : findTlsProblem({ ca, cert, key });
+  if (tlsProblem !== null) addProblem('tls', `unusable certificate or key: ${tlsProblem.message}`);
   if (problems.length > 0) {
     return { problems: problems.sort((a, b) => (a.path < b.path ? -1 : 1)) };
   }

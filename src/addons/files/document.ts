@@ -1,24 +1,24 @@
 import { Composer, LineCounter, Parser, type Document } from 'yaml';
 import type { z } from 'zod';
-import { withPort } from '../../cluster/connections/address.ts';
-import { pastedIn, tabBehind, type Pasted } from '../../text/pasted.ts';
-import { faultsIn, type Fault } from '../../cluster/guards/faults.ts';
+import { withDefaultPort } from '../../cluster/connections/address.ts';
+import { findPasteArtifacts, findIndentationTab, type TextProblem } from '../../text/pasted.ts';
+import { listSpecProblems, type SpecProblem } from '../../cluster/guards/faults.ts';
 import { guardDocument } from './schema.ts';
 
 /** An EtcdGuard parsed from a file, with defaults applied and a port on every address. */
 export type GuardDocument = z.output<typeof guardDocument>;
 
 /** A problem in a guard file. `path` is empty if it concerns a whole document or file. */
-export interface Problem extends Fault {
+export interface Problem extends SpecProblem {
   readonly file: string;
   /** The document's number, starting at 1, or null if the problem concerns the whole file. */
   readonly document: number | null;
 }
 
 /** Formats a problem as one line: `guards.yaml: document 2: spec.policy.quorum: …`. */
-export function problemText({ file, document: number, path, message }: Problem): string {
-  const where = [file, number === null ? '' : `document ${number}`, path];
-  return [...where.filter((part) => part !== ''), message].join(': ');
+export function formatProblem({ file, document: number, path, message }: Problem): string {
+  const location = [file, number === null ? '' : `document ${number}`, path];
+  return [...location.filter((part) => part !== ''), message].join(': ');
 }
 
 /** A guard and the number of its document in the file, starting at 1. */
@@ -28,15 +28,15 @@ interface NumberedGuard {
 }
 
 /** The result of validation: either all guards or all problems. */
-export type Checked<Guard> =
+export type ValidationResult<Guard> =
   | { readonly guards: readonly Guard[]; readonly problems?: never }
   | { readonly problems: readonly Problem[]; readonly guards?: never };
 
 /** Later syntax errors in a document usually follow from the first ones. */
-const SYNTAX_ERRORS_SHOWN = 3;
+const MAX_SYNTAX_ERRORS = 3;
 
 /** Parses multi-document YAML (or JSON) into guards. Empty documents are skipped. */
-export function parseGuards(file: string, text: string): Checked<NumberedGuard> {
+export function parseGuards(file: string, text: string): ValidationResult<NumberedGuard> {
   const lineCounter = new LineCounter();
   const parser = new Parser(lineCounter.addNewLine);
   const composer = new Composer({
@@ -47,28 +47,33 @@ export function parseGuards(file: string, text: string): Checked<NumberedGuard> 
   });
   const problems: Problem[] = [];
   const guards: NumberedGuard[] = [];
-  const faultAt = ({ at, what }: Pasted): Fault => {
-    const { line, col } = lineCounter.linePos(at);
-    return { path: '', message: `line ${line}, column ${col}: ${what}` };
+  const toProblem = ({ offset, description }: TextProblem): SpecProblem => {
+    const { line, col } = lineCounter.linePos(offset);
+    return { path: '', message: `line ${line}, column ${col}: ${description}` };
   };
   let number = 0;
   let end = 0;
   // Handle one document at a time: a parsed document needs tens of times the memory of its text.
-  for (const one of composer.compose(parser.parse(text))) {
+  for (const yamlDocument of composer.compose(parser.parse(text))) {
     number += 1;
     const start = end;
-    end = one.range[2];
-    const wrong = syntaxErrors(one, text);
-    const checked = wrong.length > 0 ? { faults: wrong.map(faultAt) } : checkDocument(one);
-    if (checked === null) continue;
-    if ('guard' in checked) {
-      guards.push({ guard: checked.guard, number });
+    end = yamlDocument.range[2];
+    const parseErrors = listSyntaxErrors(yamlDocument, text);
+    const result =
+      parseErrors.length > 0
+        ? { faults: parseErrors.map(toProblem) }
+        : validateDocument(yamlDocument);
+    if (result === null) continue;
+    if ('guard' in result) {
+      guards.push({ guard: result.guard, number });
       continue;
     }
-    const pasted = pastedIn(text.slice(start, end));
+    const pasted = findPasteArtifacts(text.slice(start, end));
     const faults = [
-      ...pasted.map(({ at, what }) => faultAt({ at: start + at, what })),
-      ...checked.faults,
+      ...pasted.map(({ offset, description }) =>
+        toProblem({ offset: start + offset, description }),
+      ),
+      ...result.faults,
     ];
     problems.push(...faults.map((fault) => ({ file, document: number, ...fault })));
   }
@@ -78,43 +83,48 @@ export function parseGuards(file: string, text: string): Checked<NumberedGuard> 
   return problems.length > 0 ? { problems } : { guards };
 }
 
-function syntaxErrors(
+function listSyntaxErrors(
   { errors }: Pick<Document.Parsed, 'errors'>,
   text: string,
-): readonly Pasted[] {
-  const tabs = errors.flatMap((error) => tabBehind(text, error) ?? []);
-  if (tabs.length > 0) return tabs.slice(0, SYNTAX_ERRORS_SHOWN);
+): readonly TextProblem[] {
+  const tabs = errors.flatMap((error) => findIndentationTab(text, error) ?? []);
+  if (tabs.length > 0) return tabs.slice(0, MAX_SYNTAX_ERRORS);
   return errors
-    .slice(0, SYNTAX_ERRORS_SHOWN)
-    .map(({ pos: [at], message }) => ({ at, what: firstLine(message) }));
+    .slice(0, MAX_SYNTAX_ERRORS)
+    .map(({ pos: [at], message }) => ({ offset: at, description: getFirstLine(message) }));
 }
 
 /** Validates one document. Returns null if the document is empty. */
-function checkDocument(
-  one: Pick<Document.Parsed, 'toJS'>,
-): { readonly guard: GuardDocument } | { readonly faults: readonly Fault[] } | null {
+function validateDocument(
+  yamlDocument: Pick<Document.Parsed, 'toJS'>,
+): { readonly guard: GuardDocument } | { readonly faults: readonly SpecProblem[] } | null {
   let content: unknown;
   try {
-    content = one.toJS();
+    content = yamlDocument.toJS();
   } catch (error) {
     // The library detects unresolved or excessively expanding aliases only at this point.
-    const why = error instanceof Error ? firstLine(error.message) : 'unknown';
-    return { faults: [{ path: '', message: `can't be read: ${why}` }] };
+    const cause = error instanceof Error ? getFirstLine(error.message) : 'unknown';
+    return { faults: [{ path: '', message: `can't be read: ${cause}` }] };
   }
   if (content === null || content === undefined) return null;
-  const checked = guardDocument.safeParse(content);
-  const faults = faultsIn(content, checked.error?.issues ?? [], guardDocument);
-  return checked.success && faults.length === 0 ? { guard: withPorts(checked.data) } : { faults };
+  const result = guardDocument.safeParse(content);
+  const faults = listSpecProblems(content, result.error?.issues ?? [], guardDocument);
+  return result.success && faults.length === 0
+    ? { guard: addDefaultPorts(result.data) }
+    : { faults };
 }
 
-function withPorts(guard: GuardDocument): GuardDocument {
-  const given = guard.spec.members;
+function addDefaultPorts(guard: GuardDocument): GuardDocument {
+  const members = guard.spec.members;
   const addresses = Object.fromEntries(
-    Object.entries(given.addresses).map(([pod, at]) => [pod, withPort(at, given.port)]),
+    Object.entries(members.addresses).map(([pod, address]) => [
+      pod,
+      withDefaultPort(address, members.port),
+    ]),
   );
-  return { ...guard, spec: { ...guard.spec, members: { ...given, addresses } } };
+  return { ...guard, spec: { ...guard.spec, members: { ...members, addresses } } };
 }
 
-function firstLine(text: string): string {
+function getFirstLine(text: string): string {
   return text.split('\n', 1)[0] ?? '';
 }

@@ -1,11 +1,16 @@
 import { stat } from 'node:fs/promises';
 import type { ConnectionSettings } from '../../etcd/port.ts';
-import { repeatedly, type Repeating } from '../../sharing/repeat.ts';
+import { startPolling, type Poller } from '../../sharing/repeat.ts';
 import { readText } from '../../text/decode.ts';
-import { errorCode } from '../../text/error.ts';
+import { getErrorCode } from '../../text/error.ts';
 import { readConnection } from './connection.ts';
-import { parseGuards, type Checked, type GuardDocument, type Problem } from './document.ts';
-import { guardKey } from '../../cluster/guards/guard-name.ts';
+import {
+  parseGuards,
+  type ValidationResult,
+  type GuardDocument,
+  type Problem,
+} from './document.ts';
+import { toGuardKey } from '../../cluster/guards/guard-name.ts';
 
 /** A guard from a file, with the certificates and credentials that it references loaded. */
 export interface LoadedGuard {
@@ -22,29 +27,29 @@ export type Fingerprints = Map<string, string>;
 /** Loads and validates the files. A guard name must be unique across all of them. */
 export async function loadGuardFiles(
   files: readonly string[],
-  read: Fingerprints = new Map(),
-): Promise<Checked<LoadedGuard>> {
+  fingerprints: Fingerprints = new Map(),
+): Promise<ValidationResult<LoadedGuard>> {
   const problems: Problem[] = [];
   const guards: LoadedGuard[] = [];
-  const seen = new Map<string, string>();
-  await addFingerprints(files, read);
+  const locationsByKey = new Map<string, string>();
+  await addFingerprints(files, fingerprints);
   for (const file of files) {
-    const parsed = await parseFile(file);
+    const parsed = await readGuardFile(file);
     if (parsed.problems !== undefined) {
       problems.push(...parsed.problems);
       continue;
     }
     for (const { guard: document, number } of parsed.guards) {
-      const at = { file, document: number };
-      const key = guardKey(document.metadata);
-      const twin = seen.get(key);
-      if (twin !== undefined) {
-        const message = `${key} is defined already, in ${twin}`;
-        problems.push({ ...at, path: 'metadata.name', message });
+      const location = { file, document: number };
+      const key = toGuardKey(document.metadata);
+      const duplicateLocation = locationsByKey.get(key);
+      if (duplicateLocation !== undefined) {
+        const message = `${key} is defined already, in ${duplicateLocation}`;
+        problems.push({ ...location, path: 'metadata.name', message });
       }
-      seen.set(key, `${file} document ${at.document}`);
-      await addFingerprints(filesOf(document), read);
-      const connection = await readConnection(document.spec.members, at);
+      locationsByKey.set(key, `${file} document ${location.document}`);
+      await addFingerprints(listReferencedFiles(document), fingerprints);
+      const connection = await readConnection(document.spec.members, location);
       if ('problems' in connection) problems.push(...connection.problems);
       else guards.push({ document, settings: connection.settings });
     }
@@ -52,11 +57,11 @@ export async function loadGuardFiles(
   return problems.length > 0 ? { problems } : { guards };
 }
 
-async function parseFile(file: string): Promise<ReturnType<typeof parseGuards>> {
+async function readGuardFile(file: string): Promise<ReturnType<typeof parseGuards>> {
   try {
     return parseGuards(file, await readText(file));
   } catch (error) {
-    const message = `can't be read (${errorCode(error)})`;
+    const message = `can't be read (${getErrorCode(error)})`;
     return { problems: [{ file, document: null, path: '', message }] };
   }
 }
@@ -64,7 +69,7 @@ async function parseFile(file: string): Promise<ReturnType<typeof parseGuards>> 
 interface GuardFileEvents {
   readonly onLoaded: (guards: readonly LoadedGuard[]) => void;
   /** Called once for each distinct set of problems. The current guards stay in force. */
-  readonly onBroken: (problems: readonly Problem[]) => void;
+  readonly onInvalid: (problems: readonly Problem[]) => void;
 }
 
 const POLL_MS = 1_000;
@@ -73,48 +78,54 @@ const POLL_MS = 1_000;
  * Polls the guard files and the files that they reference every second, and reloads on a change.
  * Polling also detects the symlink swap that Kubernetes does when a ConfigMap or Secret changes.
  */
-export function followGuardFiles(
+export function watchGuardFiles(
   files: readonly string[],
   initial: Fingerprints,
   events: GuardFileEvents,
-): Repeating {
-  let read = initial;
-  let complaint = '';
+): Poller {
+  let fingerprints = initial;
+  let lastProblems = '';
   let stopped = false;
 
-  async function look(): Promise<void> {
-    if (complaint === '' && !(await hasChanged(read))) return;
-    read = new Map();
-    const { guards, problems } = await loadGuardFiles(files, read);
+  async function poll(): Promise<void> {
+    if (lastProblems === '' && !(await hasChanged(fingerprints))) return;
+    fingerprints = new Map();
+    const { guards, problems } = await loadGuardFiles(files, fingerprints);
     if (stopped) return;
-    const before = complaint;
-    complaint = problems === undefined ? '' : JSON.stringify(problems);
+    const previous = lastProblems;
+    lastProblems = problems === undefined ? '' : JSON.stringify(problems);
     if (problems === undefined) events.onLoaded(guards);
-    else if (complaint !== before) events.onBroken(problems);
+    else if (lastProblems !== previous) events.onInvalid(problems);
   }
 
-  const looking = repeatedly(look, POLL_MS);
+  const poller = startPolling(poll, POLL_MS);
   return {
     stop() {
       stopped = true;
-      looking.stop();
+      poller.stop();
     },
   };
 }
 
-function filesOf(document: GuardDocument): readonly string[] {
+function listReferencedFiles(document: GuardDocument): readonly string[] {
   const { tls, auth } = document.spec.members;
   return [tls?.caFile, tls?.certFile, tls?.keyFile, auth?.usernameFile, auth?.passwordFile].filter(
     (file) => file !== undefined,
   );
 }
 
-async function addFingerprints(files: readonly string[], read: Fingerprints): Promise<void> {
-  for (const file of files) read.set(file, read.get(file) ?? (await fingerprint(file)));
+async function addFingerprints(
+  files: readonly string[],
+  fingerprints: Fingerprints,
+): Promise<void> {
+  for (const file of files)
+    fingerprints.set(file, fingerprints.get(file) ?? (await readFingerprint(file)));
 }
 
-async function hasChanged(read: Fingerprints): Promise<boolean> {
-  const changes = [...read].map(async ([file, before]) => (await fingerprint(file)) !== before);
+async function hasChanged(fingerprints: Fingerprints): Promise<boolean> {
+  const changes = [...fingerprints].map(
+    async ([file, previous]) => (await readFingerprint(file)) !== previous,
+  );
   return (await Promise.all(changes)).includes(true);
 }
 
@@ -122,7 +133,7 @@ async function hasChanged(read: Fingerprints): Promise<boolean> {
  * Returns a string that changes when the file is modified, replaced or removed, but not when it is
  * read.
  */
-function fingerprint(file: string): Promise<string> {
+function readFingerprint(file: string): Promise<string> {
   return stat(file).then(
     ({ ino, size, mtimeMs }) => `${ino}:${size}:${mtimeMs}`,
     () => 'missing',

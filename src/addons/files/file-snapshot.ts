@@ -1,24 +1,30 @@
 import type { FileGuard } from './file-source.ts';
-import { clusterStatus } from '../../status/cluster-status.ts';
-import { namedPod } from '../../status/dry-run.ts';
+import { buildClusterStatus } from '../../status/cluster-status.ts';
+import { buildPodFromName } from '../../status/dry-run.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
-import { accepted, overlapping, suspended } from '../../status/spec-acceptance.ts';
+import {
+  buildGuardingCondition,
+  buildOverlapCondition,
+  buildSuspendedCondition,
+} from '../../status/spec-acceptance.ts';
 
 /** Builds the status snapshot of a guard from a file. */
-export function fileSnapshot(one: FileGuard): GuardSnapshot {
-  const { namespace, name } = one.guard;
-  const cluster = one.clusterFor(null);
-  const { pods, fault = 'its etcd was not asked' } = cluster;
+export function buildFileSnapshot(fileGuard: FileGuard): GuardSnapshot {
+  const { namespace, name } = fileGuard.guard;
+  const cluster = fileGuard.getCluster(null);
+  const { pods, failure = 'its etcd was not asked' } = cluster;
   const acceptance =
-    one.guard.suspended === true ? suspended() : (overlapping(one.rivals) ?? accepted(pods.length));
+    fileGuard.guard.suspended === true
+      ? buildSuspendedCondition()
+      : (buildOverlapCondition(fileGuard.overlappingGuards) ?? buildGuardingCondition(pods.length));
   return {
-    object: { metadata: { name, namespace }, spec: one.loaded.document.spec },
+    object: { metadata: { name, namespace }, spec: fileGuard.loaded.document.spec },
     cluster,
-    pods: pods.map((pod) => namedPod(namespace, pod.name)),
+    pods: pods.map((pod) => buildPodFromName(namespace, pod.name)),
     // Namespace labels are unknown without an API server.
     unprotected: null,
     accepted: acceptance,
     buildStatus: (answered, now) =>
-      clusterStatus(answered === null ? { fault } : { ...answered, pods }, acceptance, now),
+      buildClusterStatus(answered === null ? { failure } : { ...answered, pods }, acceptance, now),
   };
 }

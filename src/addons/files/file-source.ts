@@ -5,26 +5,26 @@ import type {
   GuardSource,
   NewReservation,
 } from '../../webhook/admission/guard-source.ts';
-import type { Subject } from '../../webhook/admission/request.ts';
-import { viewOf, type ClusterView } from '../../decision/cluster-view.ts';
+import type { TargetPod } from '../../webhook/admission/request.ts';
+import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, Guard, PodFacts } from '../../decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../etcd/port.ts';
 import type { ActiveMs } from '../../sharing/clock.ts';
-import { hostOf } from '../../cluster/connections/address.ts';
+import { parseHost } from '../../cluster/connections/address.ts';
 import type { LoadedGuard } from './file-guards.ts';
-import { guardKey } from '../../cluster/guards/guard-name.ts';
+import { toGuardKey } from '../../cluster/guards/guard-name.ts';
 import { matchesLabels } from '../../cluster/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
-import { factsOfName, factsOfPod, isOfJob } from '../../cluster/members/pod-facts.ts';
+import { getFactsByName, getTargetFacts, isJobPod } from '../../cluster/members/pod-facts.ts';
 
 /** If this process was busy for this long during a round, a timeout may be its own doing. */
-const BUSY_MS = 1_000;
+const BUSY_THRESHOLD_MS = 1_000;
 
 export interface FileSourceContext {
   readonly connect: (settings: ConnectionSettings) => EtcdCluster;
   readonly activeMs: ActiveMs;
   /** Called with the cluster view after each complete round. */
-  readonly viewed: (guard: Guard, view: ClusterView) => void;
+  readonly onView: (guard: Guard, view: ClusterView) => void;
 }
 
 /** A guard loaded from a file, with its etcd connections and its ledger. */
@@ -37,9 +37,9 @@ export interface FileGuard {
    * Other guards that list one of this guard's pods. Overlaps by selector need pod labels, so they
    * are not included.
    */
-  readonly rivals: readonly string[];
+  readonly overlappingGuards: readonly string[];
   /** Returns the guarded cluster for a review of this pod, or for no particular pod if null. */
-  clusterFor(pod: string | null): GuardedCluster;
+  getCluster(pod: string | null): GuardedCluster;
 }
 
 /**
@@ -66,13 +66,16 @@ export class FileSource implements GuardSource {
    */
   replace(loaded: readonly LoadedGuard[]): void {
     const next = new Map<string, FileGuard>();
-    const naming = Map.groupBy(loaded.flatMap(namedPods), ({ pod }) => pod);
-    for (const one of loaded) {
-      const { metadata } = one.document;
-      const key = guardKey(metadata);
-      const guards = namedPods(one).flatMap(({ pod }) => naming.get(pod) ?? []);
+    const listingsByPod = Map.groupBy(loaded.flatMap(listPods), ({ pod }) => pod);
+    for (const loadedGuard of loaded) {
+      const { metadata } = loadedGuard.document;
+      const key = toGuardKey(metadata);
+      const guards = listPods(loadedGuard).flatMap(({ pod }) => listingsByPod.get(pod) ?? []);
       const rivals = [...new Set(guards.map(({ by }) => by))].filter((by) => by !== metadata.name);
-      next.set(key, { ...fileGuard(one, this.#context, this.#guards.get(key) ?? null), rivals });
+      next.set(key, {
+        ...buildFileGuard(loadedGuard, this.#context, this.#guards.get(key) ?? null),
+        overlappingGuards: rivals,
+      });
     }
     for (const [key, old] of this.#guards) {
       if (next.get(key)?.etcd !== old.etcd) old.etcd.close();
@@ -81,12 +84,12 @@ export class FileSource implements GuardSource {
     this.#byNamespace = Map.groupBy(next.values(), ({ guard }) => guard.namespace);
   }
 
-  async read({ namespace, name, pod }: Subject): Promise<GuardedTarget> {
+  async read({ namespace, name, pod }: TargetPod): Promise<GuardedTarget> {
     const inNamespace = this.#byNamespace.get(namespace) ?? [];
-    const selecting = inNamespace.filter((guard) => selects(guard, name, pod));
+    const selecting = inNamespace.filter((guard) => selectsPod(guard, name, pod));
     const port = selecting[0]?.loaded.document.spec.members.port ?? null;
-    const target = pod === null ? factsOfName(namespace, name) : factsOfPod(pod, port);
-    return { target, clusters: selecting.map((guard) => guard.clusterFor(name)) };
+    const target = pod === null ? getFactsByName(namespace, name) : getTargetFacts(pod, port);
+    return { target, clusters: selecting.map((guard) => guard.getCluster(name)) };
   }
 
   close(): void {
@@ -94,23 +97,23 @@ export class FileSource implements GuardSource {
   }
 }
 
-function namedPods({ document: { metadata, spec } }: LoadedGuard) {
+function listPods({ document: { metadata, spec } }: LoadedGuard) {
   const pods = Object.keys(spec.members.addresses);
   return pods.map((pod) => ({ pod: `${metadata.namespace}/${pod}`, by: metadata.name }));
 }
 
-function selects({ loaded }: FileGuard, name: string, pod: Subject['pod']): boolean {
+function selectsPod({ loaded }: FileGuard, name: string, pod: TargetPod['pod']): boolean {
   const { members, selector } = loaded.document.spec;
   if (Object.hasOwn(members.addresses, name)) return true;
-  if (pod === null || selector === undefined || isOfJob(pod)) return false;
+  if (pod === null || selector === undefined || isJobPod(pod)) return false;
   return matchesLabels(selector, pod.labels);
 }
 
-function fileGuard(
+function buildFileGuard(
   loaded: LoadedGuard,
   context: FileSourceContext,
-  before: FileGuard | null,
-): Omit<FileGuard, 'rivals'> {
+  previous: FileGuard | null,
+): Omit<FileGuard, 'overlappingGuards'> {
   const { metadata, spec } = loaded.document;
   const guard: Guard = {
     namespace: metadata.namespace,
@@ -120,27 +123,27 @@ function fileGuard(
     ...(spec.members.voters !== undefined && { voters: spec.members.voters }),
     podsFrom: 'addresses',
   };
-  const ledger = before?.ledger ?? new MemoryLedger();
-  const isSame = isDeepStrictEqual(before?.loaded.settings, loaded.settings);
-  const etcd = before !== null && isSame ? before.etcd : context.connect(loaded.settings);
+  const ledger = previous?.ledger ?? new MemoryLedger();
+  const isSame = isDeepStrictEqual(previous?.loaded.settings, loaded.settings);
+  const etcd = previous !== null && isSame ? previous.etcd : context.connect(loaded.settings);
   const pods = Object.entries(spec.members.addresses).map(([name, address]) =>
-    podAt(name, address),
+    buildPodFacts(name, address),
   );
   const endpoints = pods.map(({ name, address }) => ({ pod: name, address }));
-  const viewNow = (answers: ReadonlyMap<string, Answer>): ClusterView => {
+  const buildCurrentView = (answers: ReadonlyMap<string, Answer>): ClusterView => {
     const { reservations } = ledger.read('');
-    return viewOf({ guard, pods, reservations }, answers);
+    return buildClusterView({ guard, pods, reservations }, answers);
   };
   return {
     guard,
     ledger,
     loaded,
     etcd,
-    clusterFor(pod) {
+    getCluster(pod) {
       const { version, readAt, reservations } = ledger.read(pod ?? '');
       const activeSinceMs = context.activeMs();
-      const addressed = pod === null || Object.hasOwn(spec.members.addresses, pod);
-      const extra = addressed ? [] : [podAt(pod, null)];
+      const hasAddress = pod === null || Object.hasOwn(spec.members.addresses, pod);
+      const extra = hasAddress ? [] : [buildPodFacts(pod, null)];
       return {
         guard,
         etcd,
@@ -151,15 +154,16 @@ function fileGuard(
           const release = ledger.reserve(pod ?? '', version, entry);
           return release === 'conflict' ? release : { release: async () => release() };
         },
-        confirmReservation: async () => (ledger.keep(pod ?? '', readAt) ? 'kept' : 'conflict'),
+        confirmReservation: async () => (ledger.confirm(pod ?? '', readAt) ? 'kept' : 'conflict'),
         endReservations(answers, view) {
           // A member that timed out while this process was busy may be up. Counting it as down
           // would end its reservation too early.
-          const heardAll = ![...answers.values()].some(({ kind }) => kind === 'silent');
-          const trusted = heardAll || context.activeMs() - activeSinceMs < BUSY_MS;
-          const states = ledger.size > 0 && trusted ? statesIn(answers, pods, guard) : null;
+          const allAnswered = ![...answers.values()].some(({ kind }) => kind === 'silent');
+          const isReliable = allAnswered || context.activeMs() - activeSinceMs < BUSY_THRESHOLD_MS;
+          const states =
+            ledger.size > 0 && isReliable ? classifyMembers(answers, pods, guard) : null;
           const ended = states !== null && ledger.observe(readAt, states);
-          context.viewed(guard, ended ? viewNow(answers) : view);
+          context.onView(guard, ended ? buildCurrentView(answers) : view);
           return ended;
         },
       };
@@ -167,8 +171,8 @@ function fileGuard(
   };
 }
 
-function podAt(name: string, address: string | null): PodFacts {
-  const host = address === null ? null : hostOf(address);
+function buildPodFacts(name: string, address: string | null): PodFacts {
+  const host = address === null ? null : parseHost(address);
   const hosts = host === null || host === name ? [name] : [host, name];
   return { name, address, hosts, terminating: false, cordoned: false };
 }
@@ -177,12 +181,12 @@ function podAt(name: string, address: string | null): PodFacts {
  * Returns a function that gives the state of a pod's member: silent, a healthy voter (ignoring
  * reservations), or other.
  */
-function statesIn(
+function classifyMembers(
   answers: ReadonlyMap<string, Answer>,
   pods: readonly PodFacts[],
   guard: Guard,
 ): (pod: string) => 'silent' | 'healthy' | 'other' {
-  const view = viewOf({ guard, pods, reservations: [] }, answers);
+  const view = buildClusterView({ guard, pods, reservations: [] }, answers);
   const healthy = new Set(
     view.members
       .filter(({ learner, health }) => !learner && health === 'Healthy')
@@ -190,9 +194,10 @@ function statesIn(
   );
   // If no member answers, the guard's own network is the likelier cause, so no member counts as
   // silent.
-  const heard = answers.size === 1 || [...answers.values()].some(({ kind }) => kind === 'status');
+  const isNetworkUp =
+    answers.size === 1 || [...answers.values()].some(({ kind }) => kind === 'status');
   return (pod) => {
-    if (answers.get(pod)?.kind === 'silent') return heard ? 'silent' : 'other';
+    if (answers.get(pod)?.kind === 'silent') return isNetworkUp ? 'silent' : 'other';
     return healthy.has(pod) ? 'healthy' : 'other';
   };
 }

@@ -6,7 +6,7 @@ import type { MemberId } from '../../decision/member-id.ts';
  * How long a reservation outlives the pod's grace period. Covers the API server's timeouts, with a
  * margin.
  */
-const RESERVATION_MS = 120_000;
+const RESERVATION_TTL_MS = 120_000;
 
 /** Kubernetes' default grace period, used if an eviction specifies none. */
 const DEFAULT_GRACE_SECONDS = 30;
@@ -15,9 +15,9 @@ interface MemoryReservation {
   readonly pod: string;
   readonly reason: Reason;
   readonly handOffTo: MemberId | null;
-  readonly madeAtMs: number;
-  readonly endsAtMs: number;
-  readonly madeAt: number;
+  readonly createdAtMs: number;
+  readonly expiresAtMs: number;
+  readonly createdAt: number;
   /**
    * Logical time at which the member was first seen silent. Once it is a healthy voter again, the
    * deletion is complete.
@@ -45,7 +45,7 @@ interface LedgerSnapshot {
 export class MemoryLedger {
   readonly #entries = new Map<string, MemoryReservation>();
   #version = 0;
-  #moment = 0;
+  #logicalTime = 0;
 
   get size(): number {
     this.#expire();
@@ -58,12 +58,12 @@ export class MemoryLedger {
     const reservations = [...this.#entries.values()].map((entry) => ({
       pod: entry.pod,
       own: entry.pod === target,
-      ageMs: now - entry.madeAtMs,
-      endsInMs: entry.endsAtMs - now,
+      ageMs: now - entry.createdAtMs,
+      expiresInMs: entry.expiresAtMs - now,
       reason: entry.reason,
       handOffTo: entry.handOffTo,
     }));
-    return { version: this.#version, readAt: this.#next(), reservations };
+    return { version: this.#version, readAt: this.#tick(), reservations };
   }
 
   /**
@@ -73,14 +73,14 @@ export class MemoryLedger {
    */
   reserve(pod: string, version: number, entry: NewReservation): (() => void) | 'conflict' {
     if (version !== this.#version) return 'conflict';
-    const before = this.#entries.get(pod);
-    const made = this.#entryFor(pod, entry);
-    this.#entries.set(pod, made);
+    const previous = this.#entries.get(pod);
+    const created = this.#buildEntry(pod, entry);
+    this.#entries.set(pod, created);
     this.#version += 1;
     return () => {
-      if (made.reliedOnAt !== null || this.#entries.get(pod) !== made) return;
-      if (before === undefined) this.#entries.delete(pod);
-      else this.#entries.set(pod, before);
+      if (created.reliedOnAt !== null || this.#entries.get(pod) !== created) return;
+      if (previous === undefined) this.#entries.delete(pod);
+      else this.#entries.set(pod, previous);
       this.#version += 1;
     };
   }
@@ -89,10 +89,10 @@ export class MemoryLedger {
    * Marks the pod's reservation as relied on, so that it can't be released. Returns false if it has
    * been removed or replaced since `readAt`.
    */
-  keep(pod: string, readAt: number): boolean {
+  confirm(pod: string, readAt: number): boolean {
     const entry = this.#entries.get(pod);
-    if (entry === undefined || entry.madeAt > readAt) return false;
-    entry.reliedOnAt = this.#next();
+    if (entry === undefined || entry.createdAt > readAt) return false;
+    entry.reliedOnAt = this.#tick();
     entry.silentAt = null;
     return true;
   }
@@ -103,12 +103,12 @@ export class MemoryLedger {
    * entry if it began before the entry last allowed a deletion, or before its member was seen
    * silent.
    */
-  observe(readAt: number, stateOf: (pod: string) => 'silent' | 'healthy' | 'other'): boolean {
+  observe(readAt: number, getState: (pod: string) => 'silent' | 'healthy' | 'other'): boolean {
     const version = this.#version;
     for (const entry of this.#entries.values()) {
-      if (readAt < (entry.silentAt ?? entry.reliedOnAt ?? entry.madeAt)) continue;
-      const state = stateOf(entry.pod);
-      if (state === 'silent') entry.silentAt ??= this.#next();
+      if (readAt < (entry.silentAt ?? entry.reliedOnAt ?? entry.createdAt)) continue;
+      const state = getState(entry.pod);
+      if (state === 'silent') entry.silentAt ??= this.#tick();
       if (state !== 'healthy' || entry.silentAt === null) continue;
       this.#entries.delete(entry.pod);
       this.#version += 1;
@@ -116,34 +116,34 @@ export class MemoryLedger {
     return this.#version !== version;
   }
 
-  #entryFor(
+  #buildEntry(
     pod: string,
     { reason, handOffTo, gracePeriodSeconds }: NewReservation,
   ): MemoryReservation {
-    const madeAtMs = performance.now();
+    const createdAtMs = performance.now();
     // The API server treats a negative grace period as one second.
     const graceMs = Math.max(0, gracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000;
     return {
       pod,
       reason,
       handOffTo,
-      madeAtMs,
-      endsAtMs: madeAtMs + RESERVATION_MS + graceMs,
-      madeAt: this.#next(),
+      createdAtMs,
+      expiresAtMs: createdAtMs + RESERVATION_TTL_MS + graceMs,
+      createdAt: this.#tick(),
       silentAt: null,
       reliedOnAt: null,
     };
   }
 
-  #next(): number {
-    this.#moment += 1;
-    return this.#moment;
+  #tick(): number {
+    this.#logicalTime += 1;
+    return this.#logicalTime;
   }
 
   #expire(): void {
     const now = performance.now();
     for (const entry of this.#entries.values()) {
-      if (entry.endsAtMs > now) continue;
+      if (entry.expiresAtMs > now) continue;
       this.#entries.delete(entry.pod);
       this.#version += 1;
     }

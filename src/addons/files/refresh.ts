@@ -1,9 +1,9 @@
-import { viewOf } from '../../decision/cluster-view.ts';
-import { UNTIL_NEXT_LOOK_MS } from '../../etcd/port.ts';
-import { PRESSING_PER_SECOND, quietMs } from '../../status/intervals.ts';
+import { buildClusterView } from '../../decision/cluster-view.ts';
+import { UNTIL_NEXT_POLL_MS } from '../../etcd/port.ts';
+import { URGENT_RECONCILES_PER_SECOND, getIdleIntervalMs } from '../../status/intervals.ts';
 import type { FileGuard, FileSource } from './file-source.ts';
 
-const MEMBER_MS = 2_000;
+const MEMBER_TIMEOUT_MS = 2_000;
 
 /**
  * Polls the clusters so that the gauges stay fresh without reviews. A cluster with reservations is
@@ -11,23 +11,23 @@ const MEMBER_MS = 2_000;
  */
 export function refreshClusters(
   source: Pick<FileSource, 'guards'>,
-  look: (guard: FileGuard) => Promise<void> = lookAt,
+  poll: (guard: FileGuard) => Promise<void> = pollCluster,
 ): { stop(): void } {
-  const busy = new Set<FileGuard>();
-  const lookedAt = new WeakMap<FileGuard, number>();
-  const tickOf = (guard: FileGuard): number => lookedAt.get(guard) ?? -1;
+  const inFlight = new Set<FileGuard>();
+  const lastPollTicks = new WeakMap<FileGuard, number>();
+  const getLastPollTick = (guard: FileGuard): number => lastPollTicks.get(guard) ?? -1;
   let tick = 0;
   const timer = setInterval(() => {
     const { guards } = source;
-    const every = Math.ceil(quietMs(guards.length) / 1_000);
-    const due = guards.filter((_, index) => index % every === tick % every);
-    const pressing = guards.filter(isPressing);
-    const longestAgo = pressing.toSorted((one, other) => tickOf(one) - tickOf(other));
-    for (const guard of new Set([...due, ...longestAgo.slice(0, PRESSING_PER_SECOND)])) {
-      if (busy.has(guard)) continue;
-      busy.add(guard);
-      lookedAt.set(guard, tick);
-      void look(guard).finally(() => busy.delete(guard));
+    const intervalTicks = Math.ceil(getIdleIntervalMs(guards.length) / 1_000);
+    const due = guards.filter((_, index) => index % intervalTicks === tick % intervalTicks);
+    const urgent = guards.filter(isUrgent);
+    const oldestFirst = urgent.toSorted((a, b) => getLastPollTick(a) - getLastPollTick(b));
+    for (const guard of new Set([...due, ...oldestFirst.slice(0, URGENT_RECONCILES_PER_SECOND)])) {
+      if (inFlight.has(guard)) continue;
+      inFlight.add(guard);
+      lastPollTicks.set(guard, tick);
+      void poll(guard).finally(() => inFlight.delete(guard));
     }
     tick += 1;
   }, 1_000);
@@ -35,15 +35,15 @@ export function refreshClusters(
   return { stop: () => clearInterval(timer) };
 }
 
-function isPressing({ ledger }: FileGuard): boolean {
+function isUrgent({ ledger }: FileGuard): boolean {
   return ledger.size > 0;
 }
 
-async function lookAt(guard: FileGuard): Promise<void> {
-  const cluster = guard.clusterFor(null);
-  const keepMs = isPressing(guard) ? UNTIL_NEXT_LOOK_MS : 0;
-  const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_MS, { keepMs });
+async function pollCluster(guard: FileGuard): Promise<void> {
+  const cluster = guard.getCluster(null);
+  const keepMs = isUrgent(guard) ? UNTIL_NEXT_POLL_MS : 0;
+  const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS, { keepMs });
   // Read the ledger again after the answers, so that reservations made in the meantime count.
-  const { reservations } = guard.clusterFor(null);
-  cluster.endReservations(answers, viewOf({ ...cluster, reservations }, answers));
+  const { reservations } = guard.getCluster(null);
+  cluster.endReservations(answers, buildClusterView({ ...cluster, reservations }, answers));
 }

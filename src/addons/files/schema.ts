@@ -4,7 +4,7 @@ import {
   objectName,
   address,
   labelSelector,
-  isSatisfiableBy,
+  requireSatisfiable,
   policy,
 } from '../../cluster/guards/schema.ts';
 
@@ -49,7 +49,7 @@ export const guardDocument = z.strictObject({
       .default('default'),
   }),
   spec: z.strictObject({
-    selector: labelSelector.superRefine(isSatisfiableBy('pod')).optional(),
+    selector: labelSelector.superRefine(requireSatisfiable('pod')).optional(),
     suspend: z.boolean().optional(),
     members,
     policy: policy

@@ -1,13 +1,13 @@
 import type { Guard } from '../../decision/situation.ts';
-import { problemText } from './document.ts';
-import { followGuardFiles, type Fingerprints } from './file-guards.ts';
+import { formatProblem } from './document.ts';
+import { watchGuardFiles, type Fingerprints } from './file-guards.ts';
 import { FileSource } from './file-source.ts';
-import { guardKey } from '../../cluster/guards/guard-name.ts';
+import { toGuardKey } from '../../cluster/guards/guard-name.ts';
 import { refreshClusters } from './refresh.ts';
-import { fileSnapshot } from './file-snapshot.ts';
+import { buildFileSnapshot } from './file-snapshot.ts';
 import { observe, type StatusSource } from '../../status/observation.ts';
-import { standingOf, type Standing } from '../../status/weaknesses.ts';
-import { activeOfThisProcess } from '../../sharing/clock.ts';
+import { getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
+import { getProcessActiveMs } from '../../sharing/clock.ts';
 import type { Backend } from '../../serve/backend.ts';
 import type { Observers } from '../../serve/observers.ts';
 import { loadGuards } from './commands.ts';
@@ -17,41 +17,44 @@ import { loadGuards } from './commands.ts';
  * problem.
  */
 export async function serveFiles(files: readonly string[], context: Observers): Promise<Backend> {
-  const read: Fingerprints = new Map();
-  const guards = await loadGuards(files, read);
+  const fingerprints: Fingerprints = new Map();
+  const guards = await loadGuards(files, fingerprints);
   const { metrics, traces } = context;
   /**
    * The last known health of each guard's cluster. Only this summary is kept, as there may be
    * thousands of guards.
    */
-  const standings = new WeakMap<Guard, Standing>();
+  const standings = new WeakMap<Guard, OverallHealth>();
   const source = new FileSource(guards, {
     connect: (settings) => traces.connect(settings, metrics),
-    activeMs: activeOfThisProcess,
-    viewed(guard, view) {
-      metrics.cluster(guard, view);
-      standings.set(guard, standingOf(view));
+    activeMs: getProcessActiveMs,
+    onView(guard, view) {
+      metrics.recordCluster(guard, view);
+      standings.set(guard, getOverallHealth(view));
     },
   });
-  addToMetrics(source, context);
-  const running: { stop(): void }[] = [];
+  registerMetrics(source, context);
+  const tasks: { stop(): void }[] = [];
   return {
     source,
-    status: statusFromFiles(source, standings),
+    status: buildStatusSource(source, standings),
     // There is no API server to store Events in. The log has the same information.
     recordEvent: () => undefined,
     start() {
-      running.push(refreshClusters(source), followGuards(files, read, { ...context, source }));
+      tasks.push(
+        refreshClusters(source),
+        reloadOnChange(files, fingerprints, { ...context, source }),
+      );
     },
     close() {
-      for (const one of running) one.stop();
+      for (const task of tasks) task.stop();
       source.close();
     },
   };
 }
 
-function addToMetrics(source: FileSource, { metrics }: Observers): void {
-  metrics.readAtScrape(() =>
+function registerMetrics(source: FileSource, { metrics }: Observers): void {
+  metrics.collectGuardRows(() =>
     source.guards.map(({ guard, ledger, loaded }) => ({
       namespace: guard.namespace,
       name: guard.name,
@@ -63,29 +66,29 @@ function addToMetrics(source: FileSource, { metrics }: Observers): void {
     })),
   );
   for (const { guard } of source.guards) metrics.addGuard(guard);
-  metrics.keepsStatus(true);
+  metrics.setKeepsStatus(true);
 }
 
-function followGuards(
+function reloadOnChange(
   files: readonly string[],
   initial: Fingerprints,
   { source, metrics, log }: Observers & { readonly source: FileSource },
 ): { stop(): void } {
-  return followGuardFiles(files, initial, {
+  return watchGuardFiles(files, initial, {
     onLoaded(guards) {
-      const before = source.guards;
+      const previous = source.guards;
       source.replace(guards);
-      const now = new Set(source.guards.map(({ guard }) => guardKey(guard)));
+      const currentKeys = new Set(source.guards.map(({ guard }) => toGuardKey(guard)));
       for (const { guard } of source.guards) metrics.addGuard(guard);
-      for (const { guard } of before) {
-        if (!now.has(guardKey(guard))) metrics.removeGuard(guard);
+      for (const { guard } of previous) {
+        if (!currentKeys.has(toGuardKey(guard))) metrics.removeGuard(guard);
       }
       log.info({ guards: guards.length }, 'guards reloaded');
     },
-    onBroken(problems) {
-      metrics.reloadFailed('guards');
+    onInvalid(problems) {
+      metrics.recordReloadFailure('guards');
       log.error(
-        { problems: problems.map(problemText) },
+        { problems: problems.map(formatProblem) },
         'the new guard files are unusable: keeping the old ones',
       );
     },
@@ -93,18 +96,22 @@ function followGuards(
 }
 
 /** Builds the status page's data source for guards from files. */
-function statusFromFiles(source: FileSource, standings: WeakMap<Guard, Standing>): StatusSource {
+function buildStatusSource(
+  source: FileSource,
+  standings: WeakMap<Guard, OverallHealth>,
+): StatusSource {
   return {
-    looksPerSecond: 20,
-    known: () =>
-      source.guards.map(({ guard, rivals }) => ({
+    observationsPerSecond: 20,
+    listGuards: () =>
+      source.guards.map(({ guard, overlappingGuards }) => ({
         namespace: guard.namespace,
         name: guard.name,
-        standing: rivals.length > 0 ? 'trouble' : (standings.get(guard) ?? 'unknown'),
+        overallHealth:
+          overlappingGuards.length > 0 ? 'trouble' : (standings.get(guard) ?? 'unknown'),
       })),
-    async look(wanted) {
-      const found = source.guards.find(({ guard }) => guardKey(guard) === guardKey(wanted));
-      return found === undefined ? null : observe(fileSnapshot(found), { source });
+    async observe(wanted) {
+      const fileGuard = source.guards.find(({ guard }) => toGuardKey(guard) === toGuardKey(wanted));
+      return fileGuard === undefined ? null : observe(buildFileSnapshot(fileGuard), { source });
     },
   };
 }

@@ -1,6 +1,6 @@
 import type { AddOnContext, RunningAddOn } from '../../serve/add-on.ts';
-import { recordOf } from '../../text/json.ts';
-import { NOTHING_INJECTED } from '../../webhook/admission/components.ts';
+import { toRecord } from '../../text/json.ts';
+import { INJECTION_MISSING_WARNING } from '../../webhook/admission/components.ts';
 import { serveInjection } from './cluster/webhook.ts';
 
 /**
@@ -9,5 +9,5 @@ import { serveInjection } from './cluster/webhook.ts';
  */
 export function serveCluster(context: AddOnContext): RunningAddOn {
   if (context.config.capabilities.includes('injection')) return serveInjection(context);
-  return { advise: ({ spec }) => (recordOf(spec)['inject'] ? NOTHING_INJECTED : null) };
+  return { advise: ({ spec }) => (toRecord(spec)['inject'] ? INJECTION_MISSING_WARNING : null) };
 }

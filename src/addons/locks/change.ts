@@ -1,5 +1,5 @@
-import { isDryRun, userIn } from '../../webhook/admission/request.ts';
-import { asRecord, nonEmpty, recordOf, stringOf, type Json } from '../../text/json.ts';
+import { isDryRun, parseCaller } from '../../webhook/admission/request.ts';
+import { asRecord, nonEmpty, toRecord, toText, type Json } from '../../text/json.ts';
 import { parseAnyObject, type AnyObject } from '../../objects/metadata.ts';
 import { parseEviction } from '../../objects/kinds.ts';
 
@@ -14,7 +14,7 @@ export interface ObjectFacts {
 }
 
 /** Locates an object, so that it can be read if the review does not include it. */
-export interface ObjectPlace {
+export interface ObjectLocation {
   readonly group: string;
   readonly version: string;
   readonly resource: string;
@@ -34,7 +34,7 @@ export interface Change {
   /** The uid of the AdmissionReview request. */
   readonly requestId: string;
   readonly operation: LockOperation;
-  readonly place: ObjectPlace;
+  readonly location: ObjectLocation;
   /** Empty if the request is for the object itself. */
   readonly subresource: string;
   /** Null if the object is being created, or if the review does not include it. */
@@ -43,50 +43,53 @@ export interface Change {
   readonly before: ObjectFacts | 'unread' | null;
   /** The new object. Null on deletion, and for subresources whose reviews do not include it. */
   readonly after: ObjectFacts | null;
-  readonly user: ReturnType<typeof userIn>;
+  readonly user: ReturnType<typeof parseCaller>;
   readonly dryRun: boolean;
 }
 
 /** Formats a resource the way locks name it: `pods`, `statefulsets.apps`. */
-export function resourceName({ group, resource }: Pick<ObjectPlace, 'group' | 'resource'>): string {
+export function formatResourceName({
+  group,
+  resource,
+}: Pick<ObjectLocation, 'group' | 'resource'>): string {
   return group === '' ? resource : `${resource}.${group}`;
 }
 
 /** Splits a name such as `statefulsets.apps` into resource and group. */
-export function namedResource(name: string): Pick<ObjectPlace, 'group' | 'resource'> {
+export function parseResourceName(name: string): Pick<ObjectLocation, 'group' | 'resource'> {
   const [resource = '', ...group] = name.split('.');
   return { resource, group: group.join('.') };
 }
 
 /** Formats the resource with its subresource: `pods/status`. */
-export function targetName({ place, subresource }: Change): string {
-  return `${resourceName(place)}${subresource === '' ? '' : `/${subresource}`}`;
+export function formatTarget({ location, subresource }: Change): string {
+  return `${formatResourceName(location)}${subresource === '' ? '' : `/${subresource}`}`;
 }
 
 /** Parses an admission request. Returns null if no lock could deny it. Never throws. */
-export function changeIn(requestId: string, request: Json): Change | null {
-  const subresource = stringOf(request['subResource']);
-  const operation = countsAs(stringOf(request['operation']), subresource);
+export function parseChange(requestId: string, request: Json): Change | null {
+  const subresource = toText(request['subResource']);
+  const operation = toLockOperation(toText(request['operation']), subresource);
   if (operation === null) return null;
-  const resource = recordOf(request['resource']);
-  const carries = CARRIES_THE_OBJECT.has(subresource);
+  const resource = toRecord(request['resource']);
+  const includesObject = SUBRESOURCES_WITH_OBJECT.has(subresource);
   const before = parseOptionalObject(request['oldObject']);
   const after = parseOptionalObject(request['object']);
   return {
     requestId,
     operation,
     subresource,
-    object: carries && before !== null ? identityOf(before) : null,
-    place: {
-      group: stringOf(resource['group']),
-      version: stringOf(resource['version']),
-      resource: stringOf(resource['resource']),
-      namespace: stringOf(request['namespace']),
-      name: nameIn(request, before, after),
+    object: includesObject && before !== null ? getIdentity(before) : null,
+    location: {
+      group: toText(resource['group']),
+      version: toText(resource['version']),
+      resource: toText(resource['resource']),
+      namespace: toText(request['namespace']),
+      name: getObjectName(request, before, after),
     },
-    before: carries ? before && factsOf(before) : 'unread',
-    after: carries ? after && factsOf(after) : null,
-    user: userIn(request),
+    before: includesObject ? before && toObjectFacts(before) : 'unread',
+    after: includesObject ? after && toObjectFacts(after) : null,
+    user: parseCaller(request),
     dryRun: isDryRun(request, parseEviction(after).deleteOptions ?? {}),
   };
 }
@@ -95,7 +98,7 @@ export function changeIn(requestId: string, request: Json): Change | null {
  * Subresources whose reviews include the whole object. The others include a different kind, such as
  * Scale.
  */
-const CARRIES_THE_OBJECT: ReadonlySet<string> = new Set([
+const SUBRESOURCES_WITH_OBJECT: ReadonlySet<string> = new Set([
   '',
   'status',
   'ephemeralcontainers',
@@ -106,34 +109,34 @@ const CARRIES_THE_OBJECT: ReadonlySet<string> = new Set([
  * Subresources that locks ignore: a binding is part of creating a pod, and tokens and logs change
  * no object.
  */
-const NO_CHANGE: ReadonlySet<string> = new Set(['binding', 'token', 'log']);
+const IGNORED_SUBRESOURCES: ReadonlySet<string> = new Set(['binding', 'token', 'log']);
 
 function parseOptionalObject(value: unknown): AnyObject | null {
   return asRecord(value) === null ? null : parseAnyObject(value);
 }
 
-function countsAs(operation: string, subresource: string): LockOperation | null {
-  if (NO_CHANGE.has(subresource)) return null;
+function toLockOperation(operation: string, subresource: string): LockOperation | null {
+  if (IGNORED_SUBRESOURCES.has(subresource)) return null;
   if (subresource === 'eviction') return operation === 'CREATE' ? 'DELETE' : null;
   if (operation === 'CREATE') return subresource === '' ? 'CREATE' : 'UPDATE';
   return operation === 'UPDATE' || operation === 'DELETE' ? operation : null;
 }
 
 /** Returns the object's name. request.name is empty for a delete-collection and with generateName. */
-function nameIn(request: Json, before: AnyObject | null, after: AnyObject | null): string {
+function getObjectName(request: Json, before: AnyObject | null, after: AnyObject | null): string {
   const { name, generateName = '' } = after?.metadata ?? {};
   const names = [request['name'], before?.metadata?.name, name].map(nonEmpty);
   return names.find((candidate) => candidate !== null) ?? generateName;
 }
 
 /** Returns the object's identity, or null if it lacks apiVersion or kind. */
-export function identityOf({ apiVersion, kind = '', metadata }: AnyObject): ObjectIdentity | null {
+export function getIdentity({ apiVersion, kind = '', metadata }: AnyObject): ObjectIdentity | null {
   if (apiVersion === undefined || kind === '') return null;
   return { apiVersion, kind, uid: nonEmpty(metadata?.uid) };
 }
 
 /** Extracts the metadata that locks depend on. */
-export function factsOf({ metadata = {} }: AnyObject): ObjectFacts {
+export function toObjectFacts({ metadata = {} }: AnyObject): ObjectFacts {
   return {
     labels: metadata.labels ?? {},
     terminating: nonEmpty(metadata.deletionTimestamp) !== null,

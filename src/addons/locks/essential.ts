@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { resourceName, type Change, type ObjectFacts } from './change.ts';
+import { formatResourceName, type Change, type ObjectFacts } from './change.ts';
 
 /** A change whose old object is known, either from the review or from a separate read. */
 export type KnownChange = Change & { readonly before: ObjectFacts | null };
@@ -8,73 +8,81 @@ export type KnownChange = Change & { readonly before: ObjectFacts | null };
  * A kind of request that locks never deny, because Kubernetes would get stuck. docs/locks.md lists
  * them.
  */
-export interface Essential {
+export interface EssentialRequest {
   readonly id: string;
   readonly why: string;
   readonly applies: (change: KnownChange) => boolean;
 }
 
 /** The changes that are always allowed, in the order in which they are checked. */
-export const ESSENTIALS: readonly Essential[] = [
+export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
   {
     id: 'status',
     why: "the status that kubelets, the scheduler, controllers and etcd-guard report; people's writes to it are judged",
-    applies: (c) =>
-      c.subresource === 'status' && (isKubelet(c) || isControlPlane(c) || c.user.name === GUARD),
+    applies: (change) =>
+      change.subresource === 'status' &&
+      (isKubelet(change) || isControlPlane(change) || change.user.name === GUARD_ACCOUNT),
   },
   {
     id: 'last-delete',
     why: "the kubelet's or the pod garbage collector's DELETE of what is terminating already; else it hangs",
-    applies: (c) =>
-      c.operation === 'DELETE' &&
-      c.before?.terminating === true &&
-      (isKubelet(c) || isController(c, 'pod-garbage-collector')),
+    applies: (change) =>
+      change.operation === 'DELETE' &&
+      change.before?.terminating === true &&
+      (isKubelet(change) || isController(change, 'pod-garbage-collector')),
   },
   {
     id: 'mirror',
     why: "the kubelet's own record of a static pod, which runs without asking",
-    applies: (c) => isKubelet(c) && resourceName(c.place) === 'pods' && c.operation === 'CREATE',
+    applies: (change) =>
+      isKubelet(change) &&
+      formatResourceName(change.location) === 'pods' &&
+      change.operation === 'CREATE',
   },
   {
     id: 'garbage',
     why: 'the garbage collector deletes what has lost its owner, and takes owners and finalizers off',
-    applies: (c) => isController(c, 'generic-garbage-collector') && isOfGarbage(c),
+    applies: (change) =>
+      isController(change, 'generic-garbage-collector') && isGarbageCollection(change),
   },
   {
     id: 'namespace',
     why: 'the namespace controller empties a namespace that is being deleted',
-    applies: (c) => isController(c, 'namespace-controller') && c.operation === 'DELETE',
+    applies: (change) =>
+      isController(change, 'namespace-controller') && change.operation === 'DELETE',
   },
   {
     id: 'disruption',
     why: 'the disruption controller counts, and marks pods that are about to be disrupted',
-    applies: (c) => isController(c, 'disruption-controller') && keepsLabels(c),
+    applies: (change) => isController(change, 'disruption-controller') && keepsLabels(change),
   },
   {
     id: 'endpoints',
     why: 'the EndpointSlice and Endpoints controllers follow the pods; traffic goes where they say',
-    applies: (c) =>
-      ['endpoints', 'endpointslices.discovery.k8s.io'].includes(resourceName(c.place)) &&
-      ENDPOINT_CONTROLLERS.some((name) => isController(c, name)),
+    applies: (change) =>
+      ['endpoints', 'endpointslices.discovery.k8s.io'].includes(
+        formatResourceName(change.location),
+      ) && ENDPOINT_CONTROLLERS.some((name) => isController(change, name)),
   },
   {
     id: 'volume',
     why: 'the volume controller binds a claim to its volume, and the scheduler chooses its node, without which its pod never starts',
-    applies: (c) =>
-      (isController(c, 'persistent-volume-binder') || c.user.name === SCHEDULER) &&
-      resourceName(c.place) === 'persistentvolumeclaims' &&
-      keepsLabels(c),
+    applies: (change) =>
+      (isController(change, 'persistent-volume-binder') || change.user.name === SCHEDULER) &&
+      formatResourceName(change.location) === 'persistentvolumeclaims' &&
+      keepsLabels(change),
   },
   {
     id: 'finalizers',
     why: 'a controller finishes what is terminating: its finalizer comes off',
-    applies: (c) => c.before?.terminating === true && isControlPlane(c) && keepsLabels(c),
+    applies: (change) =>
+      change.before?.terminating === true && isControlPlane(change) && keepsLabels(change),
   },
 ];
 
 /** True if the change is allowed regardless of any lock. */
 export function isEssential(change: KnownChange): boolean {
-  return ESSENTIALS.some((essential) => essential.applies(change));
+  return ESSENTIAL_REQUESTS.some((essential) => essential.applies(change));
 }
 
 const ENDPOINT_CONTROLLERS = [
@@ -91,26 +99,26 @@ function isKubelet({ user }: Change): boolean {
   return user.name.startsWith('system:node:') && user.groups.includes('system:nodes');
 }
 
-const SERVICE_ACCOUNTS = 'system:serviceaccount:kube-system:';
+const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
 /** The user that controllers run as if they have no service accounts of their own. */
 const CONTROLLER_MANAGER = 'system:kube-controller-manager';
 const SCHEDULER = 'system:kube-scheduler';
 /** The guard's default service account, which sets the readiness gate conditions of pods. */
-const GUARD = 'system:serviceaccount:etcd-guard:etcd-guard';
+const GUARD_ACCOUNT = 'system:serviceaccount:etcd-guard:etcd-guard';
 
 function isController({ user }: Change, name: string): boolean {
-  return user.name === `${SERVICE_ACCOUNTS}${name}` || user.name === CONTROLLER_MANAGER;
+  return user.name === `${KUBE_SYSTEM_ACCOUNT_PREFIX}${name}` || user.name === CONTROLLER_MANAGER;
 }
 
 function isControlPlane({ user }: Change): boolean {
   return (
-    user.name.startsWith(SERVICE_ACCOUNTS) ||
+    user.name.startsWith(KUBE_SYSTEM_ACCOUNT_PREFIX) ||
     user.name === CONTROLLER_MANAGER ||
     user.name === SCHEDULER
   );
 }
 
-function isOfGarbage(change: KnownChange): boolean {
+function isGarbageCollection(change: KnownChange): boolean {
   if (change.operation === 'DELETE') return change.before?.owned === true;
   return keepsLabels(change);
 }

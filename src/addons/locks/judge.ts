@@ -1,11 +1,11 @@
 import {
   matchesLabels,
-  selectorText,
+  formatSelector,
   type LabelSelector,
 } from '../../cluster/guards/label-selector.ts';
-import { oneLine } from '../../text/plain.ts';
-import { refusalText, type Advice } from '../../text/refusal.ts';
-import { resourceName, type Change, type ObjectFacts } from './change.ts';
+import { toSingleLine } from '../../text/plain.ts';
+import { formatDenial, type Advice } from '../../text/refusal.ts';
+import { formatResourceName, type Change, type ObjectFacts } from './change.ts';
 import { isEssential, type KnownChange } from './essential.ts';
 
 /** A user, group or service account that may change locked objects. */
@@ -28,11 +28,11 @@ export interface Lock {
   readonly untilMs: number | null;
   readonly enforcement: 'Deny' | 'Warn';
   /** The first problem in the lock's spec, or null if the spec is valid. */
-  readonly fault: string | null;
+  readonly problem: string | null;
 }
 
 /** Formats an actor: `ServiceAccount default/jonny-op`, `User alice`. */
-export function actorText(actor: Actor): string {
+export function formatActor(actor: Actor): string {
   const namespace = actor.kind === 'ServiceAccount' ? `${actor.namespace}/` : '';
   return `${actor.kind} ${namespace}${actor.name}`;
 }
@@ -56,38 +56,43 @@ export interface LockVerdict {
  * An update is matched by both its old and its new labels, so relabelling can't move an object out
  * of a lock or into one.
  */
-export function judgeChange(
+export function evaluateChange(
   change: KnownChange,
   locks: readonly Lock[],
   nowMs: number,
 ): LockVerdict {
-  const holding = locks
-    .filter((lock) => concerns(lock, change, nowMs) && holds(lock, change))
+  const matching = locks
+    .filter((lock) => mayApply(lock, change, nowMs) && matchesChange(lock, change))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  if (holding.length === 0) return allow('NotLocked');
-  const against = holding.filter((lock) => !lock.exclusive.some((actor) => isActor(actor, change)));
-  const [first] = against;
-  if (first === undefined) return allow('Exclusive', holding);
-  if (isEssential(change)) return allow('Essential', holding);
-  const warnings = against
+  if (matching.length === 0) return allow('NotLocked');
+  const violated = matching.filter(
+    (lock) => !lock.exclusive.some((actor) => isActor(actor, change)),
+  );
+  const [first] = violated;
+  if (first === undefined) return allow('Exclusive', matching);
+  if (isEssential(change)) return allow('Essential', matching);
+  const warnings = violated
     .filter(({ enforcement }) => enforcement === 'Warn')
-    .map((lock) => `would be ${sentence(lock, change)}`);
-  const denying = against.find(({ enforcement }) => enforcement === 'Deny');
-  if (denying === undefined) return { ...allow('Warned', holding), warnings, lock: first };
-  const message = refusalText({ why: [sentence(denying, change)], next: advice(denying) });
-  return { ...allow('Locked', holding), kind: 'deny', message, warnings, lock: denying };
+    .map((lock) => `would be ${describeDenial(lock, change)}`);
+  const denying = violated.find(({ enforcement }) => enforcement === 'Deny');
+  if (denying === undefined) return { ...allow('Warned', matching), warnings, lock: first };
+  const message = formatDenial({
+    why: [describeDenial(denying, change)],
+    next: buildAdvice(denying),
+  });
+  return { ...allow('Locked', matching), kind: 'deny', message, warnings, lock: denying };
 }
 
 /**
  * True if the lock could apply to the change, ignoring labels. If no lock could, the object need
  * not be read.
  */
-export function concerns(lock: Lock, change: Change, nowMs: number): boolean {
+export function mayApply(lock: Lock, change: Change, nowMs: number): boolean {
   return (
     isInForce(lock, nowMs) &&
-    lock.namespace === change.place.namespace &&
+    lock.namespace === change.location.namespace &&
     lock.operations.includes(change.operation) &&
-    lock.resources.includes(resourceName(change.place))
+    lock.resources.includes(formatResourceName(change.location))
   );
 }
 
@@ -101,9 +106,11 @@ export function allow(reason: LockVerdict['reason'], locks: readonly Lock[] = []
   return { kind: 'allow', reason, message: null, warnings: [], lock: locks[0] ?? null, locks };
 }
 
-function holds(lock: Lock, change: KnownChange): boolean {
-  const sides: readonly (ObjectFacts | null)[] = [change.before, change.after];
-  return sides.some((side) => side !== null && matchesLabels(lock.selector, side.labels));
+function matchesChange(lock: Lock, change: KnownChange): boolean {
+  const versions: readonly (ObjectFacts | null)[] = [change.before, change.after];
+  return versions.some(
+    (version) => version !== null && matchesLabels(lock.selector, version.labels),
+  );
 }
 
 function isActor(actor: Actor, { user }: Change): boolean {
@@ -114,26 +121,31 @@ function isActor(actor: Actor, { user }: Change): boolean {
   return actor.kind === 'User' ? user.name === actor.name : user.groups.includes(actor.name);
 }
 
-function sentence(lock: Lock, { operation, place }: Change): string {
-  const { namespace, name, selector, fault } = lock;
-  const unread = `part of the lock can't be read (${oneLine(fault ?? '')}): correct or delete it`;
-  const notes = [oneLine(lock.reason), fault === null ? '' : unread].filter((note) => note !== '');
-  const who = `${whoMay(lock)} ${operation} ${resourceName(place)} here`;
+function describeDenial(lock: Lock, { operation, location }: Change): string {
+  const { namespace, name, selector, problem } = lock;
+  const problemNote = `part of the lock can't be read (${toSingleLine(problem ?? '')}): correct or delete it`;
+  const notes = [toSingleLine(lock.reason), problem === null ? '' : problemNote].filter(
+    (note) => note !== '',
+  );
+  const restriction = `${describeActors(lock)} ${operation} ${formatResourceName(location)} here`;
   return [
-    `denied by ExclusiveLock ${namespace}/${name} (${selectorText(selector)}): ${who}`,
+    `denied by ExclusiveLock ${namespace}/${name} (${formatSelector(selector)}): ${restriction}`,
     ...notes,
   ].join('; ');
 }
 
-function advice({ name, namespace, untilMs }: Lock): readonly Advice[] {
+function buildAdvice({ name, namespace, untilMs }: Lock): readonly Advice[] {
   const wait = untilMs === null ? '' : `, or wait until ${new Date(untilMs).toISOString()}`;
-  const end = `kubectl delete exclusivelock ${name} -n ${namespace}`;
-  return [[`ask whoever set the lock${wait}`], ['override (ends the lock for everybody)', end]];
+  const deleteCommand = `kubectl delete exclusivelock ${name} -n ${namespace}`;
+  return [
+    [`ask whoever set the lock${wait}`],
+    ['override (ends the lock for everybody)', deleteCommand],
+  ];
 }
 
-function whoMay({ exclusive }: Lock): string {
+function describeActors({ exclusive }: Lock): string {
   if (exclusive.length === 0) return 'nobody may';
-  const names = exclusive.map(actorText);
+  const names = exclusive.map(formatActor);
   const last = names.pop() ?? '';
   return `only ${names.length === 0 ? last : `${names.join(', ')} or ${last}`} may`;
 }

@@ -1,6 +1,6 @@
 import type { AddOnContext, RunningAddOn } from '../../serve/add-on.ts';
 import type { Json } from '../../text/json.ts';
-import { toInstall } from '../../webhook/admission/components.ts';
+import { describeInstallStep } from '../../webhook/admission/components.ts';
 import { serveLocks } from './cluster/webhook.ts';
 import { LockStatusReconciler } from './cluster/status-reconciler.ts';
 
@@ -9,7 +9,7 @@ import { LockStatusReconciler } from './cluster/status-reconciler.ts';
  * can be created wherever the CRD exists, and must not appear to be enforced when they are not.
  */
 export function serveCluster(context: AddOnContext): RunningAddOn {
-  const answers = context.config.capabilities.includes('exclusive-locks');
+  const isEnabled = context.config.capabilities.includes('exclusive-locks');
   const registration = {
     kind: 'ValidatingWebhookConfiguration',
     name: `${context.webhookConfiguration}-locks`,
@@ -19,17 +19,17 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
     ...context,
     discovery: context.api,
     registration,
-    answers,
+    isEnabled,
   });
   return {
-    ...(answers ? { ...serveLocks(context), registration } : { advise: adviseOnLock }),
+    ...(isEnabled ? { ...serveLocks(context), registration } : { advise: warnIfLock }),
     onStartedLeading: () => status.start(),
     onStoppedLeading: () => status.stop(),
   };
 }
 
-function adviseOnLock({ kind }: Json): string | null {
+function warnIfLock({ kind }: Json): string | null {
   return kind === 'ExclusiveLock'
-    ? `the lock has no effect: ${toInstall('exclusive-locks')}`
+    ? `the lock has no effect: ${describeInstallStep('exclusive-locks')}`
     : null;
 }

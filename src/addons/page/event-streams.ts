@@ -1,19 +1,19 @@
 import type { Request, Response } from 'express';
-import { writeQuery, type PageQuery } from './query.ts';
+import { formatQuery, type PageQuery } from './query.ts';
 
 /** The markup of the page's live parts, by element id. */
 type Parts = Readonly<Record<string, string>>;
 
 /** Updates are batched at this interval, because under load the decisions change constantly. */
-const EVERY_MS = 500;
-const MOST_STREAMS = 50;
+const SEND_INTERVAL_MS = 500;
+const MAX_STREAMS = 50;
 const RETRY_MS = 2_000;
 
 interface Stream {
   readonly response: Response;
   readonly query: PageQuery;
   /** The parts last sent to the browser. */
-  shown: Parts;
+  sentParts: Parts;
 }
 
 /**
@@ -21,16 +21,16 @@ interface Stream {
  * stream is open.
  */
 export class EventStreams {
-  readonly #partsOf: (query: PageQuery) => Parts;
-  readonly #open = new Set<Stream>();
+  readonly #renderParts: (query: PageQuery) => Parts;
+  readonly #streams = new Set<Stream>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(partsOf: (query: PageQuery) => Parts) {
-    this.#partsOf = partsOf;
+  constructor(renderParts: (query: PageQuery) => Parts) {
+    this.#renderParts = renderParts;
   }
 
   open(request: Request, response: Response, query: PageQuery): void {
-    if (this.#open.size >= MOST_STREAMS) {
+    if (this.#streams.size >= MAX_STREAMS) {
       response.status(503).json({ error: 'too many watch this page live; it can still be loaded' });
       return;
     }
@@ -42,15 +42,15 @@ export class EventStreams {
       return;
     }
     response.write(`retry: ${RETRY_MS}\n\n`);
-    const stream = { response, query, shown: {} };
-    this.#open.add(stream);
+    const stream = { response, query, sentParts: {} };
+    this.#streams.add(stream);
     response.once('close', () => {
-      this.#open.delete(stream);
-      if (this.#open.size > 0) return;
+      this.#streams.delete(stream);
+      if (this.#streams.size > 0) return;
       clearInterval(this.#timer);
       this.#timer = undefined;
     });
-    this.#timer ??= setInterval(() => this.#sendTo(this.#open), EVERY_MS);
+    this.#timer ??= setInterval(() => this.#sendTo(this.#streams), SEND_INTERVAL_MS);
     this.#sendTo([stream]);
   }
 
@@ -59,12 +59,12 @@ export class EventStreams {
    * reviews.
    */
   #sendTo(streams: Iterable<Stream>): void {
-    const made = new Map<string, Parts>();
+    const rendered = new Map<string, Parts>();
     for (const stream of streams) {
       try {
-        const key = writeQuery(stream.query);
-        const parts = made.get(key) ?? this.#partsOf(stream.query);
-        made.set(key, parts);
+        const key = formatQuery(stream.query);
+        const parts = rendered.get(key) ?? this.#renderParts(stream.query);
+        rendered.set(key, parts);
         send(stream, parts);
       } catch {
         // A rendering error must not crash the webhook. Reloading the page shows the error.
@@ -78,7 +78,7 @@ export class EventStreams {
 function send(stream: Stream, parts: Parts): void {
   // Skip a slow client. It catches up with a later update.
   if (stream.response.writableNeedDrain) return;
-  const changed = Object.entries(parts).filter(([id, markup]) => stream.shown[id] !== markup);
-  stream.shown = parts;
+  const changed = Object.entries(parts).filter(([id, markup]) => stream.sentParts[id] !== markup);
+  stream.sentParts = parts;
   stream.response.write(`data: ${JSON.stringify(Object.fromEntries(changed))}\n\n`);
 }

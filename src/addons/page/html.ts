@@ -1,6 +1,6 @@
-import { htmlText } from '../../text/plain.ts';
+import { escapeHtml } from '../../text/plain.ts';
 
-/** Markup that is already escaped. Create it only with `html` or `trusted`. */
+/** Markup that is already escaped. Create it only with `html` or `trustMarkup`. */
 export class Html {
   readonly #markup: string;
 
@@ -20,26 +20,28 @@ type Interpolated =
 /** A template tag that escapes every value except Html. Attribute values must be quoted. */
 export function html(strings: TemplateStringsArray, ...parts: readonly Interpolated[]): Html {
   // Strip indentation, which makes up half of a template's size.
-  const pieces = strings.map((text, at) => text.replaceAll(/\n\s*/g, '\n') + markupOf(parts[at]));
+  const pieces = strings.map(
+    (text, index) => text.replaceAll(/\n\s*/g, '\n') + toMarkup(parts[index]),
+  );
   return new Html(pieces.join(''));
 }
 
 /** Wraps markup without escaping it. Never pass external input. */
-export function trusted(markupOfOurs: string): Html {
-  return new Html(markupOfOurs);
+export function trustMarkup(markup: string): Html {
+  return new Html(markup);
 }
 
-function markupOf(part: Interpolated): string {
+function toMarkup(part: Interpolated): string {
   if (part === null || part === undefined || part === false) return '';
   if (part instanceof Html) return part.toString();
-  if (typeof part === 'object') return part.map(markupOf).join('');
-  return htmlText(String(part));
+  if (typeof part === 'object') return part.map(toMarkup).join('');
+  return escapeHtml(String(part));
 }
 
 /**
  * Renders a table. Explicit ARIA roles keep its semantics when narrow screens display it as blocks.
  */
-export function table(
+export function renderTable(
   kind: 'pods' | 'decisions',
   columns: readonly string[],
   { caption, rows }: { readonly caption?: string; readonly rows: readonly Html[] },

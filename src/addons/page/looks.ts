@@ -1,5 +1,5 @@
-import { guardKey, type GuardName } from '../../cluster/guards/guard-name.ts';
-import { withTimes, type Since } from '../../status/cluster-status.ts';
+import { toGuardKey, type GuardName } from '../../cluster/guards/guard-name.ts';
+import { withTransitionTimes, type ConditionTransition } from '../../status/cluster-status.ts';
 import type { Observation, StatusSource } from '../../status/observation.ts';
 import { Semaphore } from '../../sharing/semaphore.ts';
 
@@ -7,23 +7,23 @@ import { Semaphore } from '../../sharing/semaphore.ts';
  * The result of the last attempt to observe a guard. If the observation and `failure` are both
  * null, the guard was removed.
  */
-export interface LastLook {
-  readonly look: Observation | null;
+export interface ObservationResult {
+  readonly observation: Observation | null;
   /** The error message if the attempt failed. */
   readonly failure: string | null;
   /** When the attempt ended, in milliseconds since the epoch. */
   readonly atMs: number;
 }
 
-const AT_ONCE = 8;
+const MAX_CONCURRENCY = 8;
 const SECOND_MS = 1_000;
 /** The cache size. The least recently used entry is evicted first. */
-const REMEMBERED = 200;
+const MAX_ENTRIES = 200;
 
-interface CachedLook {
-  last: LastLook | null;
+interface CacheEntry {
+  last: ObservationResult | null;
   /** The conditions of the last successful observation. */
-  conditions: readonly Since[];
+  conditions: readonly ConditionTransition[];
   startedAt: number;
   running: Promise<void> | null;
 }
@@ -32,28 +32,28 @@ interface CachedLook {
  * Observes guards on demand for the status page. Concurrent requests for a guard share one
  * observation, and a global rate limit protects etcd however many pages are requested.
  */
-export class Looks {
+export class ObservationCache {
   readonly #source: StatusSource;
-  readonly #entries = new Map<string, CachedLook>();
-  readonly #slots = new Semaphore(AT_ONCE);
+  readonly #entries = new Map<string, CacheEntry>();
+  readonly #semaphore = new Semaphore(MAX_CONCURRENCY);
   /**
    * The most recent start times (past or scheduled), oldest first: the rate limit's one-second
    * sliding window.
    */
-  #starts: readonly number[] = [];
+  #startTimes: readonly number[] = [];
   #stopped = false;
 
   constructor(source: StatusSource) {
     this.#source = source;
   }
 
-  get(guard: GuardName): LastLook | null {
-    return this.#entries.get(guardKey(guard))?.last ?? null;
+  get(guard: GuardName): ObservationResult | null {
+    return this.#entries.get(toGuardKey(guard))?.last ?? null;
   }
 
   /** Observes each guard whose cached result is older than `maxAgeMs`. Never rejects. */
-  async freshen(guards: readonly GuardName[], maxAgeMs: number): Promise<void> {
-    await Promise.all(guards.map((guard) => this.#fresh(guard, maxAgeMs)));
+  async refresh(guards: readonly GuardName[], maxAgeMs: number): Promise<void> {
+    await Promise.all(guards.map((guard) => this.#refreshGuard(guard, maxAgeMs)));
   }
 
   /** Prevents further observations, including queued ones. */
@@ -61,18 +61,18 @@ export class Looks {
     this.#stopped = true;
   }
 
-  async #fresh(guard: GuardName, maxAgeMs: number): Promise<void> {
-    const entry = this.#touched(guardKey(guard));
-    const young = entry.last !== null && performance.now() - entry.startedAt < maxAgeMs;
-    if (young && entry.running === null) return;
-    entry.running ??= this.#look(guard, entry).finally(() => {
+  async #refreshGuard(guard: GuardName, maxAgeMs: number): Promise<void> {
+    const entry = this.#touch(toGuardKey(guard));
+    const isFresh = entry.last !== null && performance.now() - entry.startedAt < maxAgeMs;
+    if (isFresh && entry.running === null) return;
+    entry.running ??= this.#observe(guard, entry).finally(() => {
       entry.running = null;
     });
     await entry.running;
   }
 
   /** Returns the key's entry, creating it if needed, and marks it as most recently used. */
-  #touched(key: string): CachedLook {
+  #touch(key: string): CacheEntry {
     const entry = this.#entries.get(key) ?? {
       last: null,
       conditions: [],
@@ -80,39 +80,45 @@ export class Looks {
       running: null,
     };
     this.#entries.delete(key);
-    for (const [old, { running }] of this.#entries) {
-      if (this.#entries.size < REMEMBERED) break;
+    for (const [oldKey, { running }] of this.#entries) {
+      if (this.#entries.size < MAX_ENTRIES) break;
       // Keep entries with a pending observation. Evicting one would queue it a second time.
-      if (running === null) this.#entries.delete(old);
+      if (running === null) this.#entries.delete(oldKey);
     }
     this.#entries.set(key, entry);
     return entry;
   }
 
-  async #look(guard: GuardName, entry: CachedLook): Promise<void> {
-    await this.#slots.run(async () => {
-      await this.#turn();
+  async #observe(guard: GuardName, entry: CacheEntry): Promise<void> {
+    await this.#semaphore.run(async () => {
+      await this.#waitForRateLimit();
       if (this.#stopped) return;
       entry.startedAt = performance.now();
       try {
-        const seen = await this.#source.look(guard);
+        const observed = await this.#source.observe(guard);
         // Carry over the transition times from earlier observations.
-        const look = seen && { ...seen, status: withTimes(seen.status, entry.conditions) };
-        entry.conditions = look?.status.conditions ?? [];
-        entry.last = { look, failure: null, atMs: Date.now() };
+        const observation = observed && {
+          ...observed,
+          status: withTransitionTimes(observed.status, entry.conditions),
+        };
+        entry.conditions = observation?.status.conditions ?? [];
+        entry.last = { observation, failure: null, atMs: Date.now() };
       } catch (error) {
         const failure = error instanceof Error ? error.message : 'it could not be looked at';
-        entry.last = { look: null, failure, atMs: Date.now() };
+        entry.last = { observation: null, failure, atMs: Date.now() };
       }
     });
   }
 
   /** Resolves when the rate limit allows another observation. */
-  async #turn(): Promise<void> {
+  async #waitForRateLimit(): Promise<void> {
     const now = performance.now();
-    const { looksPerSecond } = this.#source;
-    const at = Math.max(now, (this.#starts.at(-looksPerSecond) ?? -Infinity) + SECOND_MS);
-    this.#starts = [...this.#starts, at].slice(-looksPerSecond);
-    if (at > now) await new Promise((resolve) => setTimeout(resolve, at - now).unref());
+    const { observationsPerSecond } = this.#source;
+    const startAt = Math.max(
+      now,
+      (this.#startTimes.at(-observationsPerSecond) ?? -Infinity) + SECOND_MS,
+    );
+    this.#startTimes = [...this.#startTimes, startAt].slice(-observationsPerSecond);
+    if (startAt > now) await new Promise((resolve) => setTimeout(resolve, startAt - now).unref());
   }
 }

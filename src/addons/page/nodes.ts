@@ -1,9 +1,9 @@
-import { guardKey } from '../../cluster/guards/guard-name.ts';
-import { guardCommand } from '../../decision/words/guard-command.ts';
+import { toGuardKey } from '../../cluster/guards/guard-name.ts';
+import { formatGuardCommand } from '../../decision/words/guard-command.ts';
 import type { BriefVerdict, Observation } from '../../status/observation.ts';
-import { byName } from '../../text/by-name.ts';
-import { html, type Html, table } from './html.ts';
-import { verdictBadge } from './guard-card.ts';
+import { compareNames } from '../../text/by-name.ts';
+import { html, type Html, renderTable } from './html.ts';
+import { renderVerdictBadge } from './guard-card.ts';
 
 /** An etcd pod with the verdict that its eviction would get now. */
 interface DrainedPod extends BriefVerdict {
@@ -20,57 +20,57 @@ export interface DrainedNode {
 }
 
 /** Groups the observed pods by node, sorted by name. Omits pods that a drain skips. */
-export function nodesOf(looks: readonly Observation[]): readonly DrainedNode[] {
-  const found = looks.flatMap(({ guard, pods }) =>
+export function groupByNode(observations: readonly Observation[]): readonly DrainedNode[] {
+  const entries = observations.flatMap(({ guard, pods }) =>
     pods.flatMap(({ pod, node, drain }) =>
       node === null || drain === null
         ? []
-        : [{ node, drained: { guard: guardKey(guard), pod, ...drain } }],
+        : [{ node, drained: { guard: toGuardKey(guard), pod, ...drain } }],
     ),
   );
-  return [...Map.groupBy(found, ({ node }) => node)]
-    .map(([node, all]): DrainedNode => {
-      const pods = all.map(({ drained }) => drained);
-      const isRefused = pods.some(({ decision }) => decision === 'deny');
-      return { node, decision: isRefused ? 'deny' : 'allow', pods };
+  return [...Map.groupBy(entries, ({ node }) => node)]
+    .map(([node, nodeEntries]): DrainedNode => {
+      const pods = nodeEntries.map(({ drained }) => drained);
+      const isDenied = pods.some(({ decision }) => decision === 'deny');
+      return { node, decision: isDenied ? 'deny' : 'allow', pods };
     })
-    .toSorted((a, b) => byName(a.node, b.node));
+    .toSorted((a, b) => compareNames(a.node, b.node));
 }
 
 /** Further nodes appear only in the JSON. */
-const ROWS_SHOWN = 100;
+const MAX_ROWS = 100;
 
 const COLUMNS = ['Node', 'Pod', 'May it be drained now?', 'What the drain would read'];
 
 /** Renders the node table. It is empty if no nodes are known, as with guards from files. */
-export function nodeTable(nodes: readonly DrainedNode[]): Html {
-  return html`<div id="nodes">${nodes.length > 0 && nodesSection(nodes)}</div>`;
+export function renderNodeTable(nodes: readonly DrainedNode[]): Html {
+  return html`<div id="nodes">${nodes.length > 0 && renderNodesSection(nodes)}</div>`;
 }
 
-function nodesSection(nodes: readonly DrainedNode[]): Html {
-  const more = nodes.length - ROWS_SHOWN;
-  const shown = nodes.slice(0, ROWS_SHOWN);
-  const rows = shown.flatMap(({ node, pods }) => pods.map((pod) => row(node, pod)));
+function renderNodesSection(nodes: readonly DrainedNode[]): Html {
+  const omittedCount = nodes.length - MAX_ROWS;
+  const visibleNodes = nodes.slice(0, MAX_ROWS);
+  const rows = visibleNodes.flatMap(({ node, pods }) => pods.map((pod) => renderRow(node, pod)));
   return html`<section aria-labelledby="nodes-title">
     <h2 id="nodes-title">Nodes</h2>
     <p class="aside">
       Of the guards above. Each node is judged alone: for the order of several, see
-      <code>${guardCommand('check node/NAME node/NAME')}</code>.
+      <code>${formatGuardCommand('check node/NAME node/NAME')}</code>.
     </p>
     <div class="scrolls" role="region" aria-labelledby="nodes-title" tabindex="0">
-      ${table('decisions', COLUMNS, { rows })}
+      ${renderTable('decisions', COLUMNS, { rows })}
     </div>
-    ${more > 0 && html`<p class="aside">and ${more} more: see the JSON.</p>`}
+    ${omittedCount > 0 && html`<p class="aside">and ${omittedCount} more: see the JSON.</p>`}
   </section>`;
 }
 
-function row(node: string, { guard, pod, decision, reason, message }: DrainedPod): Html {
+function renderRow(node: string, { guard, pod, decision, reason, message }: DrainedPod): Html {
   return html`<tr role="row">
     <th scope="row" role="rowheader"><bdi>${node}</bdi></th>
     <td role="cell">
       <bdi>${pod}</bdi> <span class="by">guard <bdi>${guard}</bdi></span>
     </td>
-    <td role="cell">${verdictBadge(decision, reason)}</td>
+    <td role="cell">${renderVerdictBadge(decision, reason)}</td>
     <td role="cell" class="message" dir="auto">${message}</td>
   </tr>`;
 }

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import type { ListedGuard } from '../../status/observation.ts';
 import { DECISIONS } from '../../telemetry/metric-definitions.ts';
-import { DECISIONS_KEPT } from './decisions.ts';
-import { clock, guardCard } from './guard-card.ts';
-import { html, trusted, type Html } from './html.ts';
-import type { LastLook } from './looks.ts';
-import { DECISION_REASONS, writeQuery, type GuardPage, type PageQuery } from './query.ts';
+import { MAX_DECISIONS } from './decisions.ts';
+import { renderTime, renderGuardCard } from './guard-card.ts';
+import { html, trustMarkup, type Html } from './html.ts';
+import type { ObservationResult } from './looks.ts';
+import { DECISION_REASONS, formatQuery, type GuardPage, type PageQuery } from './query.ts';
 import { SCRIPT } from './script.ts';
 import { STYLE } from './style.ts';
 import type { PageContext } from '../../serve/add-on.ts';
@@ -20,14 +20,14 @@ interface PageFrame extends Pick<PageContext, 'version' | 'replica'> {
 /** The parts of the page that update live, by element id. */
 export type LiveParts = Readonly<Record<'summary' | 'guards' | 'nodes' | 'decisions', Html>>;
 
-const hashOf = (text: string): string =>
+const toCspHash = (text: string): string =>
   `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
 
 /** Allows only the page's own style, script and icon, and forbids framing. */
 export const CONTENT_SECURITY_POLICY = [
   "default-src 'none'",
-  `style-src ${hashOf(STYLE)}`,
-  `script-src ${hashOf(SCRIPT)}`,
+  `style-src ${toCspHash(STYLE)}`,
+  `script-src ${toCspHash(SCRIPT)}`,
   "connect-src 'self'",
   "img-src 'self'",
   "base-uri 'none'",
@@ -36,10 +36,10 @@ export const CONTENT_SECURITY_POLICY = [
 ].join('; ');
 
 /** Must match the text hashed in the Content Security Policy byte for byte. */
-const STYLE_ELEMENT = trusted(`<style>${STYLE}</style>`);
-const SCRIPT_ELEMENT = trusted(`<script>${SCRIPT}</script>`);
+const STYLE_ELEMENT = trustMarkup(`<style>${STYLE}</style>`);
+const SCRIPT_ELEMENT = trustMarkup(`<script>${SCRIPT}</script>`);
 
-export function pageDocument(
+export function renderPage(
   { version, replica, query, unready }: PageFrame,
   { summary, guards, nodes, decisions }: LiveParts,
 ): string {
@@ -63,7 +63,7 @@ export function pageDocument(
           </div>
           <p class="live" id="live" data-state="still">
             <span class="mark" aria-hidden="true"></span
-            ><span id="live-words">As of ${clock(Date.now())}</span>
+            ><span id="live-words">As of ${renderTime(Date.now())}</span>
           </p>
         </header>
         <main>
@@ -71,14 +71,14 @@ export function pageDocument(
           <noscript
             ><p class="note">
               Without JavaScript this page stands still.
-              <a href="${here(query)}">Load it again</a> for what is true now.
+              <a href="${buildPageUrl(query)}">Load it again</a> for what is true now.
             </p></noscript
           >
           ${summary}
           <section aria-labelledby="guards-title">
             <div class="section-head">
               <h2 id="guards-title" tabindex="-1">Guards</h2>
-              ${searchForm(query)}
+              ${renderSearchForm(query)}
             </div>
             ${explanation} ${guards}
           </section>
@@ -86,12 +86,12 @@ export function pageDocument(
           <section aria-labelledby="decisions-title">
             <div class="section-head">
               <h2 id="decisions-title">Last decisions</h2>
-              ${decisionForm(query)}
+              ${renderDecisionForm(query)}
             </div>
             <p class="aside">
-              The last ${DECISIONS_KEPT} that this replica (<bdi>${replica}</bdi>) made about
-              guarded pods since it started; other replicas have their own. What all of them decided
-              is in their logs and metrics.
+              The last ${MAX_DECISIONS} that this replica (<bdi>${replica}</bdi>) made about guarded
+              pods since it started; other replicas have their own. What all of them decided is in
+              their logs and metrics.
             </p>
             ${decisions}
           </section>
@@ -99,7 +99,7 @@ export function pageDocument(
         <footer class="bottom">
           <nav aria-label="Elsewhere on this port">
             <a href="metrics">Metrics</a
-            ><a href="api/status${writeQuery(query)}">This page as JSON</a
+            ><a href="api/status${formatQuery(query)}">This page as JSON</a
             ><a href="readyz">Readiness</a><a href="healthz">Health</a>
           </nav>
           <p>Read-only. Replica <bdi>${replica}</bdi>.</p>
@@ -110,8 +110,8 @@ export function pageDocument(
     </html> `.toString();
 }
 
-function here(query: PageQuery): string {
-  return writeQuery(query) === '' ? './' : writeQuery(query);
+function buildPageUrl(query: PageQuery): string {
+  return formatQuery(query) === '' ? './' : formatQuery(query);
 }
 
 const explanation = html`<details class="explanation">
@@ -128,11 +128,11 @@ const explanation = html`<details class="explanation">
   </p>
 </details>`;
 
-function searchForm(query: PageQuery): Html {
+function renderSearchForm(query: PageQuery): Html {
   const { search, guard } = query;
-  const all = { ...query, search: '', guard: '', page: 1 };
+  const clearedQuery = { ...query, search: '', guard: '', page: 1 };
   return html`<form class="filters" role="search" action="./" method="get">
-    ${kept(all)}
+    ${renderHiddenInputs(clearedQuery)}
     <label
       >Namespace or name
       <input
@@ -145,71 +145,80 @@ function searchForm(query: PageQuery): Html {
         dir="auto"
     /></label>
     <button>Find</button>
-    ${(search || guard) !== '' && html`<a href="${here(all)}">All guards</a>`}
+    ${(search || guard) !== '' && html`<a href="${buildPageUrl(clearedQuery)}">All guards</a>`}
   </form>`;
 }
 
-function decisionForm(query: PageQuery): Html {
-  const none = { ...query, decision: '', reason: '', dryRun: '' } as const;
+function renderDecisionForm(query: PageQuery): Html {
+  const clearedQuery = { ...query, decision: '', reason: '', dryRun: '' } as const;
   const filtered = query.decision !== '' || query.reason !== '' || query.dryRun !== '';
   return html`<form class="filters" action="./#decisions-title" method="get">
-    ${kept(none)}
-    <label>Decision ${select('decision', query.decision, DECISIONS)}</label>
-    <label>Reason ${select('reason', query.reason, DECISION_REASONS)}</label>
-    <label>Dry run ${select('dryRun', query.dryRun, ['yes', 'no'])}</label>
+    ${renderHiddenInputs(clearedQuery)}
+    <label>Decision ${renderSelect('decision', query.decision, DECISIONS)}</label>
+    <label>Reason ${renderSelect('reason', query.reason, DECISION_REASONS)}</label>
+    <label>Dry run ${renderSelect('dryRun', query.dryRun, ['yes', 'no'])}</label>
     <button>Show</button>
-    ${filtered && html`<a href="${here(none)}#decisions-title">All decisions</a>`}
+    ${filtered && html`<a href="${buildPageUrl(clearedQuery)}#decisions-title">All decisions</a>`}
   </form>`;
 }
 
 /** Renders hidden inputs that preserve the other form's filters. */
-function kept(query: PageQuery): readonly Html[] {
-  return [...new URLSearchParams(writeQuery(query))].map(
+function renderHiddenInputs(query: PageQuery): readonly Html[] {
+  return [...new URLSearchParams(formatQuery(query))].map(
     ([name, value]) => html`<input type="hidden" name="${name}" value="${value}" />`,
   );
 }
 
-function select(name: string, chosen: string, values: readonly string[]): Html {
+function renderSelect(name: string, selected: string, values: readonly string[]): Html {
   return html`<select name="${name}">
     <option value="">any</option>
     ${values.map(
-      (value) => html`<option${trusted(value === chosen ? ' selected' : '')}>${value}</option>`,
+      (value) =>
+        html`<option${trustMarkup(value === selected ? ' selected' : '')}>${value}</option>`,
     )}
   </select>`;
 }
 
 /** Renders the page's guard cards, or a message if there are none, and the pagination. */
-export function guardList(
+export function renderGuardList(
   page: GuardPage,
   query: PageQuery,
-  lastLook: (guard: ListedGuard) => LastLook | null,
+  getLastResult: (guard: ListedGuard) => ObservationResult | null,
 ): Html {
   return html`<div id="guards">
-    <div class="guards">${page.guards.map((guard) => guardCard(guard, lastLook(guard)))}</div>
-    ${page.matching === 0 && html`<p class="nothing">${nothing(page, query)}</p>`}
-    ${pages(page, query)}
+    <div class="guards">
+      ${page.guards.map((guard) => renderGuardCard(guard, getLastResult(guard)))}
+    </div>
+    ${page.matching === 0 && html`<p class="nothing">${describeEmptyList(page, query)}</p>`}
+    ${renderPagination(page, query)}
   </div>`;
 }
 
-function nothing({ counts: { trouble, unknown, fine } }: GuardPage, query: PageQuery): string {
+function describeEmptyList(
+  { counts: { trouble, unknown, fine } }: GuardPage,
+  query: PageQuery,
+): string {
   return trouble + unknown + fine > 0
     ? `No guard is called “${query.guard || query.search}”.`
     : 'There are no guards yet: nothing is protected. An EtcdGuard names the pods to protect.';
 }
 
-function pages({ page: at, pages: last }: GuardPage, query: PageQuery): Html | null {
+function renderPagination(
+  { page: current, pages: last }: GuardPage,
+  query: PageQuery,
+): Html | null {
   if (last === 1) return null;
-  const link = (page: number, words: string): Html =>
-    html`<a href="${here({ ...query, page })}#guards-title">${words}</a>`;
+  const renderLink = (page: number, label: string): Html =>
+    html`<a href="${buildPageUrl({ ...query, page })}#guards-title">${label}</a>`;
   return html`<nav class="pages" aria-label="Pages of guards">
-    ${at > 1 && html`${link(1, 'First')}${link(at - 1, 'Previous')}`}
-    <span>Page ${at} of ${last}</span>
-    ${at < last && html`${link(at + 1, 'Next')}${link(last, 'Last')}`}
+    ${current > 1 && html`${renderLink(1, 'First')}${renderLink(current - 1, 'Previous')}`}
+    <span>Page ${current} of ${last}</span>
+    ${current < last && html`${renderLink(current + 1, 'Next')}${renderLink(last, 'Last')}`}
   </nav>`;
 }
 
 /** Renders the number of guards in each state. */
-export function guardSummary({ counts: { trouble, unknown, fine } }: GuardPage): Html {
+export function renderGuardSummary({ counts: { trouble, unknown, fine } }: GuardPage): Html {
   const total = trouble + unknown + fine;
   return html`<ul class="summary" id="summary" aria-label="All guards">
     <li><strong>${total}</strong> ${total === 1 ? 'guard' : 'guards'}</li>

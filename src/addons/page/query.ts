@@ -1,7 +1,7 @@
-import { byName } from '../../text/by-name.ts';
+import { compareNames } from '../../text/by-name.ts';
 import { REASONS } from '../../decision/situation.ts';
-import { guardKey } from '../../cluster/guards/guard-name.ts';
-import type { Standing } from '../../status/weaknesses.ts';
+import { toGuardKey } from '../../cluster/guards/guard-name.ts';
+import type { OverallHealth } from '../../status/weaknesses.ts';
 import type { ListedGuard } from '../../status/observation.ts';
 import { DECISIONS } from '../../telemetry/metric-definitions.ts';
 
@@ -20,23 +20,24 @@ export interface PageQuery {
 
 export const DECISION_REASONS: readonly string[] = [...REASONS, 'InternalError'];
 
-export const GUARDS_A_PAGE = 20;
+export const GUARDS_PER_PAGE = 20;
 
 /** Longer than any NAMESPACE/NAME of a guard. */
-const LONGEST = 400;
+const MAX_PARAMETER_LENGTH = 400;
 
 /** Parses any query string. Invalid values are treated as absent. */
-export function readQuery(given: URLSearchParams): PageQuery {
-  const text = (name: string): string => (given.get(name) ?? '').trim().slice(0, LONGEST);
-  const fitting = (name: keyof typeof RULES): string =>
-    RULES[name][0].test(text(name)) ? text(name) : '';
+export function parseQuery(parameters: URLSearchParams): PageQuery {
+  const getText = (name: string): string =>
+    (parameters.get(name) ?? '').trim().slice(0, MAX_PARAMETER_LENGTH);
+  const getValid = (name: keyof typeof RULES): string =>
+    RULES[name][0].test(getText(name)) ? getText(name) : '';
   return {
-    search: text('q'),
-    guard: text('guard'),
-    page: Number(fitting('page') || 1),
-    decision: fitting('decision'),
-    reason: fitting('reason'),
-    dryRun: fitting('dryRun'),
+    search: getText('q'),
+    guard: getText('guard'),
+    page: Number(getValid('page') || 1),
+    decision: getValid('decision'),
+    reason: getValid('reason'),
+    dryRun: getValid('dryRun'),
   };
 }
 
@@ -57,24 +58,24 @@ const RULES = {
  * Returns the first problem in the query, or null. Only the JSON API is strict; the HTML page
  * ignores invalid values.
  */
-export function wrongIn(given: URLSearchParams): string | null {
-  for (const [name, [pattern, what]] of Object.entries(RULES)) {
-    const value = given.get(name)?.trim() ?? '';
-    if (value !== '' && !pattern.test(value)) return `${name} is ${what}`;
+export function validateQuery(parameters: URLSearchParams): string | null {
+  for (const [name, [pattern, expected]] of Object.entries(RULES)) {
+    const value = parameters.get(name)?.trim() ?? '';
+    if (value !== '' && !pattern.test(value)) return `${name} is ${expected}`;
   }
   return null;
 }
 
 /** Formats a query as `?q=etcd&page=2`, or as an empty string if it has no filters. */
-export function writeQuery(query: PageQuery): string {
+export function formatQuery(query: PageQuery): string {
   const { search: q, guard, page, decision, reason, dryRun } = query;
-  const all = { q, guard, page: page === 1 ? '' : `${page}`, decision, reason, dryRun };
-  const given = Object.entries(all).filter(([, value]) => value !== '');
-  return given.length === 0 ? '' : `?${new URLSearchParams(given).toString()}`;
+  const fields = { q, guard, page: page === 1 ? '' : `${page}`, decision, reason, dryRun };
+  const nonEmpty = Object.entries(fields).filter(([, value]) => value !== '');
+  return nonEmpty.length === 0 ? '' : `?${new URLSearchParams(nonEmpty).toString()}`;
 }
 
 /** Returns the query string that selects only this guard. */
-export function onlyGuard(guard: string): string {
+export function formatGuardQuery(guard: string): string {
   return `?${new URLSearchParams({ guard }).toString()}`;
 }
 
@@ -82,42 +83,42 @@ export function onlyGuard(guard: string): string {
 export interface GuardPage {
   readonly guards: readonly ListedGuard[];
   /** Counts all guards, including those that don't match the query. */
-  readonly counts: Readonly<Record<Standing, number>>;
+  readonly counts: Readonly<Record<OverallHealth, number>>;
   /** The number of guards that match the query. */
   readonly matching: number;
   readonly page: number;
   readonly pages: number;
 }
 
-const ORDER: Readonly<Record<Standing, number>> = { trouble: 0, unknown: 1, fine: 2 };
+const ORDER: Readonly<Record<OverallHealth, number>> = { trouble: 0, unknown: 1, fine: 2 };
 
 /** Sorts guards that need attention first, then by namespace and name. */
-export function inOrder(guards: readonly ListedGuard[]): readonly ListedGuard[] {
+export function sortGuards(guards: readonly ListedGuard[]): readonly ListedGuard[] {
   return guards.toSorted(
     (a, b) =>
-      ORDER[a.standing] - ORDER[b.standing] ||
-      byName(a.namespace, b.namespace) ||
-      byName(a.name, b.name),
+      ORDER[a.overallHealth] - ORDER[b.overallHealth] ||
+      compareNames(a.namespace, b.namespace) ||
+      compareNames(a.name, b.name),
   );
 }
 
 /** Returns the requested page of the guards that match. `guards` must already be sorted. */
-export function guardPage(guards: readonly ListedGuard[], query: PageQuery): GuardPage {
-  const chosen = guards.filter((guard) => isChosen(guardKey(guard), query));
-  const pages = Math.max(1, Math.ceil(chosen.length / GUARDS_A_PAGE));
+export function paginateGuards(guards: readonly ListedGuard[], query: PageQuery): GuardPage {
+  const matches = guards.filter((guard) => matchesQuery(toGuardKey(guard), query));
+  const pages = Math.max(1, Math.ceil(matches.length / GUARDS_PER_PAGE));
   const page = Math.min(query.page, pages);
   const counts = { trouble: 0, unknown: 0, fine: 0 };
-  for (const { standing } of guards) counts[standing] += 1;
+  for (const { overallHealth } of guards) counts[overallHealth] += 1;
   return {
-    guards: chosen.slice((page - 1) * GUARDS_A_PAGE, page * GUARDS_A_PAGE),
+    guards: matches.slice((page - 1) * GUARDS_PER_PAGE, page * GUARDS_PER_PAGE),
     counts,
-    matching: chosen.length,
+    matching: matches.length,
     page,
     pages,
   };
 }
 
 /** True if the guard matches the query. */
-export function isChosen(guard: string, { search, guard: only }: PageQuery): boolean {
-  return (only === '' || guard === only) && guard.includes(search.toLowerCase());
+export function matchesQuery(guard: string, { search, guard: exactGuard }: PageQuery): boolean {
+  return (exactGuard === '' || guard === exactGuard) && guard.includes(search.toLowerCase());
 }

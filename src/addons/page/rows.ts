@@ -1,6 +1,6 @@
-import { leads, type MemberView } from '../../decision/cluster-view.ts';
-import { answerWords, type Observation, type PodVerdict } from '../../status/observation.ts';
-import { byName } from '../../text/by-name.ts';
+import { isLeader, type MemberView } from '../../decision/cluster-view.ts';
+import { describeAnswer, type Observation, type PodVerdict } from '../../status/observation.ts';
+import { compareNames } from '../../text/by-name.ts';
 
 /** A table row for a pod, or for a member that has no known pod. */
 export interface PodRow extends Pick<MemberView, 'health' | 'why' | 'lag'> {
@@ -15,12 +15,12 @@ export interface PodRow extends Pick<MemberView, 'health' | 'why' | 'lag'> {
 }
 
 /** Builds the rows: the leader, then followers, learners, and pods that are not known members. */
-export function rowsOf({ view, pods, answers }: Observation): readonly PodRow[] {
+export function buildRows({ view, pods, answers }: Observation): readonly PodRow[] {
   const verdicts = new Map(pods.map((pod) => [pod.pod, pod]));
   const members = (view?.members ?? []).flatMap((member): readonly PodRow[] => {
     const { id, learner, health, why, lag } = member;
-    const follows = learner ? 'Learner' : 'Follower';
-    const row = { role: leads(view, id) ? 'Leader' : follows, health, why, lag } as const;
+    const nonLeaderRole = learner ? 'Learner' : 'Follower';
+    const row = { role: isLeader(view, id) ? 'Leader' : nonLeaderRole, health, why, lag } as const;
     if (member.pods.length === 0) {
       return [{ ...row, name: member.name || `member ${id}`, isPod: false, verdict: null }];
     }
@@ -28,21 +28,21 @@ export function rowsOf({ view, pods, answers }: Observation): readonly PodRow[] 
       return { ...row, name, isPod: true, verdict: verdicts.get(name) ?? null };
     });
   });
-  const shown = new Set(members.map(({ name }) => name));
-  const others = pods.filter(({ pod }) => !shown.has(pod));
+  const memberPodNames = new Set(members.map(({ name }) => name));
+  const otherPods = pods.filter(({ pod }) => !memberPodNames.has(pod));
   return [
     ...members,
-    ...others.map((verdict) => {
+    ...otherPods.map((verdict) => {
       const answer = answers.get(verdict.pod);
-      const isOther = answer?.kind === 'status' && answer.leader !== null;
-      const why = isOther ? 'no known member' : answerWords(answer);
+      const hasLeader = answer?.kind === 'status' && answer.leader !== null;
+      const why = hasLeader ? 'no known member' : describeAnswer(answer);
       return { ...NO_MEMBER, why, verdict, name: verdict.pod };
     }),
-  ].sort((a, b) => rank(a) - rank(b) || byName(a.name, b.name));
+  ].sort((a, b) => getSortRank(a) - getSortRank(b) || compareNames(a.name, b.name));
 }
 
 const NO_MEMBER = { isPod: true, role: null, health: 'Unknown', lag: null } as const;
 
-function rank({ role }: PodRow): number {
+function getSortRank({ role }: PodRow): number {
   return role === null ? 3 : { Leader: 0, Follower: 1, Learner: 2 }[role];
 }

@@ -1,36 +1,43 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Router, type Request } from 'express';
-import { guardKey } from '../../cluster/guards/guard-name.ts';
-import { recordOf } from '../../text/json.ts';
-import { printableJson } from '../../text/plain.ts';
+import { toGuardKey } from '../../cluster/guards/guard-name.ts';
+import { toRecord } from '../../text/json.ts';
+import { escapeJsonControls } from '../../text/plain.ts';
 import type { ListedGuard } from '../../status/observation.ts';
 import type { PageContext, RunningPage } from '../../serve/add-on.ts';
-import type { Decided } from '../../webhook/admission/events.ts';
+import type { DecisionRecord } from '../../webhook/admission/events.ts';
 import { ExpiringCache } from '../../sharing/expiring-cache.ts';
-import { chosenDecisions, decisionTable, DecisionLog } from './decisions.ts';
+import { filterDecisions, renderDecisionTable, DecisionLog } from './decisions.ts';
 import { EventStreams } from './event-streams.ts';
-import { Looks, type LastLook } from './looks.ts';
-import { nodesOf, nodeTable, type DrainedNode } from './nodes.ts';
+import { ObservationCache, type ObservationResult } from './looks.ts';
+import { groupByNode, renderNodeTable, type DrainedNode } from './nodes.ts';
 import {
   CONTENT_SECURITY_POLICY,
-  guardList,
-  guardSummary,
-  pageDocument,
+  renderGuardList,
+  renderGuardSummary,
+  renderPage,
   type LiveParts,
 } from './page.ts';
-import { GUARDS_A_PAGE, guardPage, inOrder, readQuery, wrongIn, type PageQuery } from './query.ts';
+import {
+  GUARDS_PER_PAGE,
+  paginateGuards,
+  sortGuards,
+  parseQuery,
+  validateQuery,
+  type PageQuery,
+} from './query.ts';
 import { ICON } from './style.ts';
 
 /** The maximum age of an observation shown on a page. */
-const YOUNG_MS = 1_000;
+const MAX_AGE_MS = 1_000;
 /** How long a page load waits for slow members. Later results arrive through the event stream. */
 const WAIT_MS = { few: 2_500, many: 1_000 };
-const FEW = 5;
+const FEW_GUARDS = 5;
 /**
  * The sorted guard list is cached this long, because there can be thousands of guards and many
  * clients.
  */
-const ORDER_MS = 1_000;
+const SORT_CACHE_MS = 1_000;
 
 const HEADERS: Readonly<Record<string, string>> = {
   'Content-Security-Policy': CONTENT_SECURITY_POLICY,
@@ -49,117 +56,120 @@ export function servePage(context: PageContext): RunningPage {
 class StatusPage {
   readonly routes = Router();
   readonly #context: PageContext;
-  readonly #looks: Looks;
+  readonly #observations: ObservationCache;
   readonly #decisions = new DecisionLog();
-  readonly #ordered = new ExpiringCache<readonly ListedGuard[]>(ORDER_MS);
+  readonly #sortedGuards = new ExpiringCache<readonly ListedGuard[]>(SORT_CACHE_MS);
 
   constructor(context: PageContext) {
     this.#context = context;
-    this.#looks = new Looks(context.source);
-    const streams = new EventStreams((query) => this.#watched(query));
+    this.#observations = new ObservationCache(context.source);
+    const streams = new EventStreams((query) => this.#renderLiveUpdate(query));
     this.routes.use((_request, response, next) => {
       response.set(HEADERS);
       next();
     });
-    this.routes.get('/', async (incoming, response) => {
-      response.send(await this.#document(readQuery(parametersOf(incoming))));
+    this.routes.get('/', async (request, response) => {
+      response.send(await this.#renderDocument(parseQuery(getSearchParams(request))));
     });
-    this.routes.get('/api/status', async (incoming, response) => {
-      const { status, body } = await this.#answerProgram(parametersOf(incoming));
+    this.routes.get('/api/status', async (request, response) => {
+      const { status, body } = await this.#handleApiRequest(getSearchParams(request));
       response
         .status(status)
         .type('json')
-        .send(printableJson(`${JSON.stringify(body)}\n`));
+        .send(escapeJsonControls(`${JSON.stringify(body)}\n`));
     });
     this.routes.get('/icon.svg', (_request, response) => {
       response.type('svg').end(ICON);
     });
     this.routes.get('/events', (request, response) => {
-      streams.open(request, response, readQuery(parametersOf(request)));
+      streams.open(request, response, parseQuery(getSearchParams(request)));
     });
   }
 
-  onDecided(decided: Decided): void {
+  onDecided(decided: DecisionRecord): void {
     this.#decisions.add(decided);
   }
 
   /** Stops observing guards. */
   stop(): void {
-    this.#looks.stop();
+    this.#observations.stop();
   }
 
-  async #document(query: PageQuery): Promise<string> {
+  async #renderDocument(query: PageQuery): Promise<string> {
     const { version, replica, unready } = this.#context;
-    await this.#look(query);
-    return pageDocument({ version, replica, query, unready: unready() }, this.#parts(query));
+    await this.#refresh(query);
+    return renderPage({ version, replica, query, unready: unready() }, this.#renderParts(query));
   }
 
-  async #answerProgram(given: URLSearchParams): Promise<{ status: number; body: object }> {
-    const wrong = wrongIn(given);
-    if (wrong !== null) return { status: 400, body: { error: wrong } };
-    const query = readQuery(given);
+  async #handleApiRequest(parameters: URLSearchParams): Promise<{ status: number; body: object }> {
+    const problem = validateQuery(parameters);
+    if (problem !== null) return { status: 400, body: { error: problem } };
+    const query = parseQuery(parameters);
     const { guard } = query;
-    if (guard !== '' && !this.#guards().some((one) => guardKey(one) === guard)) {
+    if (guard !== '' && !this.#listGuards().some((listed) => toGuardKey(listed) === guard)) {
       return { status: 404, body: { error: `no guard ${guard}` } };
     }
-    return { status: 200, body: await this.#status(query) };
+    return { status: 200, body: await this.#buildStatus(query) };
   }
 
   /** Builds the response of `/api/status`. */
-  async #status(query: PageQuery): Promise<object> {
+  async #buildStatus(query: PageQuery): Promise<object> {
     const { version, replica } = this.#context;
-    await this.#look(query);
-    const { guards, ...numbers } = guardPage(this.#guards(), query);
+    await this.#refresh(query);
+    const { guards, ...totals } = paginateGuards(this.#listGuards(), query);
     return {
       version,
       replica,
       time: new Date().toISOString(),
-      ...numbers,
-      perPage: GUARDS_A_PAGE,
-      items: guards.map((guard) => statusItem(guard, this.#looks.get(guard))),
-      nodes: this.#nodesOf(guards),
-      decisions: chosenDecisions(this.#decisions.entries, query),
+      ...totals,
+      perPage: GUARDS_PER_PAGE,
+      items: guards.map((guard) => buildStatusItem(guard, this.#observations.get(guard))),
+      nodes: this.#getNodes(guards),
+      decisions: filterDecisions(this.#decisions.entries, query),
     };
   }
 
   /** Returns the nodes from the last observations of these guards. */
-  #nodesOf(guards: readonly ListedGuard[]): readonly DrainedNode[] {
-    return nodesOf(guards.flatMap((guard) => this.#looks.get(guard)?.look ?? []));
+  #getNodes(guards: readonly ListedGuard[]): readonly DrainedNode[] {
+    return groupByNode(guards.flatMap((guard) => this.#observations.get(guard)?.observation ?? []));
   }
 
   /** Refreshes the observations of the page's guards, waiting only a limited time. */
-  async #look(query: PageQuery): Promise<void> {
-    const { guards } = guardPage(this.#guards(), query);
-    const patience = guards.length <= FEW ? WAIT_MS.few : WAIT_MS.many;
-    const enough = delay(patience, undefined, { ref: false });
-    await Promise.race([this.#looks.freshen(guards, YOUNG_MS), enough]);
+  async #refresh(query: PageQuery): Promise<void> {
+    const { guards } = paginateGuards(this.#listGuards(), query);
+    const timeoutMs = guards.length <= FEW_GUARDS ? WAIT_MS.few : WAIT_MS.many;
+    const timeout = delay(timeoutMs, undefined, { ref: false });
+    await Promise.race([this.#observations.refresh(guards, MAX_AGE_MS), timeout]);
   }
 
   /** Renders the live parts from the cache, and starts a refresh for the next update. */
-  #watched(query: PageQuery): Readonly<Record<string, string>> {
-    void this.#looks.freshen(guardPage(this.#guards(), query).guards, YOUNG_MS - 100);
-    const parts = Object.entries(this.#parts(query));
+  #renderLiveUpdate(query: PageQuery): Readonly<Record<string, string>> {
+    void this.#observations.refresh(
+      paginateGuards(this.#listGuards(), query).guards,
+      MAX_AGE_MS - 100,
+    );
+    const parts = Object.entries(this.#renderParts(query));
     return Object.fromEntries(parts.map(([id, part]) => [id, part.toString()]));
   }
 
-  #parts(query: PageQuery): LiveParts {
-    const page = guardPage(this.#guards(), query);
+  #renderParts(query: PageQuery): LiveParts {
+    const page = paginateGuards(this.#listGuards(), query);
     const { entries } = this.#decisions;
     return {
-      summary: guardSummary(page),
-      guards: guardList(page, query, (guard) => this.#looks.get(guard)),
-      nodes: nodeTable(this.#nodesOf(page.guards)),
-      decisions: decisionTable(chosenDecisions(entries, query), entries.length),
+      summary: renderGuardSummary(page),
+      guards: renderGuardList(page, query, (guard) => this.#observations.get(guard)),
+      nodes: renderNodeTable(this.#getNodes(page.guards)),
+      decisions: renderDecisionTable(filterDecisions(entries, query), entries.length),
     };
   }
 
-  #guards(): readonly ListedGuard[] {
-    return this.#ordered.get('all', () => inOrder(this.#context.source.known()));
+  #listGuards(): readonly ListedGuard[] {
+    return this.#sortedGuards.get('all', () => sortGuards(this.#context.source.listGuards()));
   }
 }
 
-/** Returns the query parameters. Express's query parser is off; `readQuery` bounds any input. */
-function parametersOf({ url }: Request): URLSearchParams {
+/** Returns the query parameters. Express's query parser is off; `parseQuery` bounds any input. */
+function getSearchParams({ url }: Request): URLSearchParams {
   return new URLSearchParams(url.replace(/^[^?]*/, ''));
 }
 
@@ -167,24 +177,24 @@ function parametersOf({ url }: Request): URLSearchParams {
  * Builds one item of `/api/status`: the item of `etcd-guard status -o json`, plus the observation
  * time and any failure. Unknown values are null.
  */
-function statusItem({ namespace, name }: ListedGuard, looked: LastLook | null) {
-  const { look, atMs } = looked ?? { look: null, atMs: null };
-  const pods = look?.pods ?? [];
+function buildStatusItem({ namespace, name }: ListedGuard, lastResult: ObservationResult | null) {
+  const { observation, atMs } = lastResult ?? { observation: null, atMs: null };
+  const pods = observation?.pods ?? [];
   return {
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',
     metadata: { namespace, name },
-    spec: look && openPart(look.object['spec']),
-    status: look && look.status,
+    spec: observation && redactSpec(observation.object['spec']),
+    status: observation && observation.status,
     pods: pods.map(({ pod, decision, reason, message }) => ({ pod, decision, reason, message })),
     seen: atMs === null ? null : new Date(atMs).toISOString(),
-    failure: looked && look === null ? (looked.failure ?? 'it has gone') : null,
+    failure: lastResult && observation === null ? (lastResult.failure ?? 'it has gone') : null,
   };
 }
 
 /** Returns the parts of a spec that are safe to show, omitting references to credentials. */
-export function openPart(spec: unknown): unknown {
-  const { selector, suspend, members, policy } = recordOf(spec);
-  const { port, addresses, voters, runOn } = recordOf(members);
+export function redactSpec(spec: unknown): unknown {
+  const { selector, suspend, members, policy } = toRecord(spec);
+  const { port, addresses, voters, runOn } = toRecord(members);
   return { selector, suspend, members: { port, addresses, voters, runOn }, policy };
 }

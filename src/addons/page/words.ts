@@ -1,12 +1,12 @@
-import { byName } from '../../text/by-name.ts';
-import { quorumOf } from '../../decision/cluster-view.ts';
-import { names } from '../../decision/words/wording.ts';
+import { compareNames } from '../../text/by-name.ts';
+import { getQuorumSize } from '../../decision/cluster-view.ts';
+import { formatNames } from '../../decision/words/wording.ts';
 import type { Reason } from '../../decision/situation.ts';
 import type { Observation, PodVerdict } from '../../status/observation.ts';
 import type { PodRow } from './rows.ts';
 
 /** A short explanation of each reason, for readers who are new to etcd. */
-export const IN_SHORT: Readonly<Record<Reason, string>> = {
+export const SHORT_REASONS: Readonly<Record<Reason, string>> = {
   NotGuarded: 'No guard selects it.',
   AlreadyGoing: 'It is being deleted already.',
   Suspended:
@@ -28,7 +28,7 @@ export const IN_SHORT: Readonly<Record<Reason, string>> = {
 };
 
 /** Returns one short sentence on why a pod may or may not be deleted now. */
-export function shortReason(
+export function describeReason(
   { decision, reason, terminating, reserved }: PodVerdict,
   { unprotected }: Pick<Observation, 'unprotected'>,
 ): string {
@@ -36,18 +36,18 @@ export function shortReason(
     return 'The guard is not asked about it, so it would be deleted even if etcd needs it.';
   if (decision === 'allow' && reserved && !terminating)
     return 'Its deletion was allowed a moment ago. The others are judged as if it were gone.';
-  return IN_SHORT[reason];
+  return SHORT_REASONS[reason];
 }
 
 const HEALTH = { Healthy: 'Healthy', Unhealthy: 'Not healthy', Unknown: 'Not known' };
 
 /** Returns `Healthy`, or the health state with its cause. */
-export function healthWords({ health, why }: PodRow): string {
+export function formatHealth({ health, why }: PodRow): string {
   return health === 'Healthy' || why === '' ? HEALTH[health] : `${HEALTH[health]}: ${why}`;
 }
 
 /** Returns the member's role for display. */
-export function roleWords({ role, isPod }: PodRow): string {
+export function formatRole({ role, isPod }: PodRow): string {
   return isPod ? (role ?? 'No known member') : `${role}, in no known pod`;
 }
 
@@ -58,62 +58,74 @@ const NOTABLE_LAG = 10n;
  * Returns for example `about 1,200 behind`. Empty if the lag is unknown or is already shown as the
  * cause of ill health.
  */
-export function lagWords({ lag, why }: PodRow): string {
+export function formatLag({ lag, why }: PodRow): string {
   if (lag === null || why.endsWith('entries behind')) return '';
-  return lag < NOTABLE_LAG ? 'up to date' : `about ${roundly(lag)} behind`;
+  return lag < NOTABLE_LAG ? 'up to date' : `about ${formatRounded(lag)} behind`;
 }
 
 /**
  * Rounds to two significant digits, so that the text does not change constantly. Avoids
  * `Intl.NumberFormat`, whose tables would stay in memory.
  */
-function roundly(count: bigint): string {
+function formatRounded(count: bigint): string {
   const unit = 10n ** BigInt(Math.max(0, String(count).length - 2));
   const rounded = ((count + unit / 2n) / unit) * unit;
   return String(rounded).replaceAll(/\B(?=(?:\d{3})+$)/g, ',');
 }
 
 /** Returns two sentences: the cluster's state, and which pods may be deleted. */
-export function headline(look: Observation, rows: readonly PodRow[]): readonly [string, string] {
-  return [standingWords(look, rows), mayGo(look, rows)];
+export function buildHeadline(
+  observation: Observation,
+  rows: readonly PodRow[],
+): readonly [string, string] {
+  return [describeCluster(observation, rows), describeDeletablePods(observation, rows)];
 }
 
-function standingWords({ fault, view }: Observation, rows: readonly PodRow[]): string {
+function describeCluster({ fault, view }: Observation, rows: readonly PodRow[]): string {
   if (fault !== null) return `Its etcd can't be asked: ${fault}.`;
   if (view === null) return 'Its etcd was not asked.';
   if (rows.length === 0) return 'No pod matches its selector.';
   if (view.list === 'several') return 'Its pods answer for two clusters: the selector is too wide.';
   if (view.leader.kind === 'leaderless') return 'No leader: the members that answer report none.';
   if (view.list === 'none') return 'Too few members answer to tell how the cluster stands.';
-  const counts = `${view.healthyVoters} of ${view.voters} voters are healthy, ${quorumOf(view.expectedVoters)} are needed.`;
+  const counts = `${view.healthyVoters} of ${view.voters} voters are healthy, ${getQuorumSize(view.expectedVoters)} are needed.`;
   if (view.leader.kind === 'unclear') return `There is no confirmed leader. ${counts}`;
   const leader = rows.find(({ role }) => role === 'Leader')?.name ?? 'A member in no known pod';
   return `${leader} leads. ${counts}`;
 }
 
-function mayGo({ guard, unprotected }: Observation, rows: readonly PodRow[]): string {
+function describeDeletablePods(
+  { guard, unprotected }: Observation,
+  rows: readonly PodRow[],
+): string {
   if (guard.suspended === true) {
     return 'It is being shut down (spec.suspend): any of its pods may be deleted.';
   }
   if (unprotected !== null) {
     return 'These pods are not protected now: each of them would be deleted, even if etcd needs it.';
   }
-  const going = rows.filter(isLeaving);
-  const free = rows.filter((row) => row.verdict?.decision === 'allow' && !isLeaving(row));
-  const gone =
-    going.length === 0 ? '' : ` Being deleted already, or about to be: ${namesOf(going)}.`;
-  if (free.length === 0) return `No ${gone === '' ? '' : 'other '}pod may be deleted now.${gone}`;
-  if (free.length === 1) return `Only ${namesOf(free)} may be deleted now.${gone}`;
-  return `One of these may be deleted now: ${namesOf(free)}. Then look again.${gone}`;
+  const terminating = rows.filter(isTerminatingOrReserved);
+  const deletable = rows.filter(
+    (row) => row.verdict?.decision === 'allow' && !isTerminatingOrReserved(row),
+  );
+  const terminatingNote =
+    terminating.length === 0
+      ? ''
+      : ` Being deleted already, or about to be: ${formatPodNames(terminating)}.`;
+  if (deletable.length === 0)
+    return `No ${terminatingNote === '' ? '' : 'other '}pod may be deleted now.${terminatingNote}`;
+  if (deletable.length === 1)
+    return `Only ${formatPodNames(deletable)} may be deleted now.${terminatingNote}`;
+  return `One of these may be deleted now: ${formatPodNames(deletable)}. Then look again.${terminatingNote}`;
 }
 
 /** True if the pod is being deleted, or its deletion was just allowed. */
-function isLeaving({ verdict }: PodRow): boolean {
+function isTerminatingOrReserved({ verdict }: PodRow): boolean {
   return verdict !== null && (verdict.terminating || verdict.reserved);
 }
 
-const NAMES_SHOWN = 8;
+const MAX_NAMES = 8;
 
-function namesOf(rows: readonly PodRow[]): string {
-  return names(rows.map(({ name }) => name).sort(byName), NAMES_SHOWN);
+function formatPodNames(rows: readonly PodRow[]): string {
+  return formatNames(rows.map(({ name }) => name).sort(compareNames), MAX_NAMES);
 }

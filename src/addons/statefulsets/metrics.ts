@@ -1,5 +1,9 @@
 import { REASONS } from '../../decision/situation.ts';
-import { DECISIONS, GUARD, type MetricDescription } from '../../telemetry/metric-definitions.ts';
+import {
+  DECISIONS,
+  GUARD_LABELS,
+  type MetricDescription,
+} from '../../telemetry/metric-definitions.ts';
 
 export const metricDescriptions = {
   shrinks: {
@@ -11,7 +15,7 @@ export const metricDescriptions = {
       operation: ['scale', 'delete'],
       decision: DECISIONS,
       reason: [...REASONS, 'InternalError'],
-      ...GUARD,
+      ...GUARD_LABELS,
     },
   },
 } as const satisfies Readonly<Record<string, MetricDescription>>;

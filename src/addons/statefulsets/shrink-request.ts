@@ -1,9 +1,9 @@
-import { isDryRun, userIn } from '../../webhook/admission/request.ts';
-import type { Shrinking } from './shrinking.ts';
+import { isDryRun, parseCaller } from '../../webhook/admission/request.ts';
+import type { Shrink } from './shrinking.ts';
 import { toPodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { parseDeleteOptions, parseStatefulSet, type StatefulSet } from '../../objects/kinds.ts';
-import { nonEmpty, recordOf, stringOf, stringsOf, type Json } from '../../text/json.ts';
+import { nonEmpty, toRecord, toText, toStringMap, type Json } from '../../text/json.ts';
 
 /** The fields of a StatefulSet that identify and describe its pods. */
 export interface StatefulSetFacts {
@@ -14,11 +14,11 @@ export interface StatefulSetFacts {
   /** True if nothing in its pod template suggests etcd. */
   readonly noSignOfEtcd: boolean;
   /** For each operation, whether the retention policy deletes the claims along with the pods. */
-  readonly takesClaims: Readonly<Record<Shrinking['operation'], boolean>>;
+  readonly deletesClaims: Readonly<Record<Shrink['operation'], boolean>>;
 }
 
 /** A request that removes pods from a StatefulSet. */
-export interface ShrinkRequest extends Omit<Shrinking, 'guards' | 'takesClaims'> {
+export interface ShrinkRequest extends Omit<Shrink, 'guards' | 'deletesClaims'> {
   readonly uid: string;
   readonly namespace: string;
   readonly objectUid: string | null;
@@ -28,20 +28,22 @@ export interface ShrinkRequest extends Omit<Shrinking, 'guards' | 'takesClaims'>
 }
 
 /** Parses the request of a review. Returns null if it removes no pod, as with most updates. Never throws. */
-export function shrinkIn(uid: string, request: Json): ShrinkRequest | null {
-  const { group, resource } = recordOf(request['resource']);
+export function parseShrinkRequest(uid: string, request: Json): ShrinkRequest | null {
+  const { group, resource } = toRecord(request['resource']);
   if (group !== 'apps' || resource !== 'statefulsets') return null;
   // A Scale is parsed as a StatefulSet: both have metadata and spec.replicas.
   const before = parseStatefulSet(request['oldObject']);
-  const change = changeIn(request, before);
+  const change = parseReplicaChange(request, before);
   if (change === null) return null;
   const isScale = request['subResource'] === 'scale';
   return {
     uid,
     ...change,
     ...getIdentity(request, before),
-    facts: isScale ? null : factsOf(before, parseStatefulSet(request['object'] ?? before)),
-    user: userIn(request),
+    facts: isScale
+      ? null
+      : getStatefulSetFacts(before, parseStatefulSet(request['object'] ?? before)),
+    user: parseCaller(request),
     dryRun: isDryRun(request, parseDeleteOptions(request['options'])),
   };
 }
@@ -49,49 +51,45 @@ export function shrinkIn(uid: string, request: Json): ShrinkRequest | null {
 function getIdentity(request: Json, { metadata = {} }: StatefulSet) {
   const { namespace = '', name = '', uid } = metadata;
   return {
-    namespace: stringOf(request['namespace']) || namespace,
+    namespace: toText(request['namespace']) || namespace,
     // request.name is empty for each object of a delete-collection.
-    name: stringOf(request['name']) || name,
+    name: toText(request['name']) || name,
     objectUid: nonEmpty(uid),
   };
 }
 
 type ReplicaChange = Pick<ShrinkRequest, 'operation' | 'from' | 'to' | 'firstOrdinals'>;
 
-function changeIn(request: Json, before: StatefulSet): ReplicaChange | null {
-  const subresource = stringOf(request['subResource']);
+function parseReplicaChange(request: Json, before: StatefulSet): ReplicaChange | null {
+  const subresource = toText(request['subResource']);
   if (request['operation'] === 'DELETE') {
     const isTerminating = nonEmpty(before.metadata?.deletionTimestamp) !== null;
-    const takesPods = subresource === '' && !isTerminating && !leavesPods(request);
-    return takesPods ? { operation: 'delete', from: replicasOf(before, 1), to: 0 } : null;
+    const deletesPods = subresource === '' && !isTerminating && !orphansPods(request);
+    return deletesPods ? { operation: 'delete', from: getReplicas(before, 1), to: 0 } : null;
   }
   if (request['operation'] !== 'UPDATE' || !['', 'scale'].includes(subresource)) return null;
   // A Scale omits spec.replicas if it is 0, while a StatefulSet defaults it to 1.
-  return scalingBetween(
-    before,
-    parseStatefulSet(request['object']),
-    subresource === 'scale' ? 0 : 1,
-  );
+  return getScaleDown(before, parseStatefulSet(request['object']), subresource === 'scale' ? 0 : 1);
 }
 
-function scalingBetween(
+function getScaleDown(
   before: StatefulSet,
   after: StatefulSet,
-  absent: number,
+  defaultReplicas: number,
 ): ReplicaChange | null {
-  const [from, to] = [replicasOf(before, absent), replicasOf(after, absent)];
-  const [first, next] = [firstOrdinalOf(before), firstOrdinalOf(after)];
-  if (next <= first && next + to >= first + from) return null;
+  const [from, to] = [getReplicas(before, defaultReplicas), getReplicas(after, defaultReplicas)];
+  const [oldStart, newStart] = [getFirstOrdinal(before), getFirstOrdinal(after)];
+  if (newStart <= oldStart && newStart + to >= oldStart + from) return null;
   const scaling = { operation: 'scale', from, to } as const;
-  return first === next ? scaling : { ...scaling, firstOrdinals: [first, next] };
+  return oldStart === newStart ? scaling : { ...scaling, firstOrdinals: [oldStart, newStart] };
 }
 
-function replicasOf({ spec }: StatefulSet, absent: number): number {
-  return spec?.replicas ?? absent;
+function getReplicas({ spec }: StatefulSet, defaultReplicas: number): number {
+  return spec?.replicas ?? defaultReplicas;
 }
 
 /** True for `kubectl delete --cascade=orphan`, whether sent in the current field or the deprecated one. */
-function leavesPods(request: Json): boolean {
+function orphansPods(request: Json): boolean {
   const { propagationPolicy, orphanDependents } = parseDeleteOptions(request['options']);
   return propagationPolicy === 'Orphan' || orphanDependents === true;
 }
@@ -100,32 +98,32 @@ function leavesPods(request: Json): boolean {
  * Extracts the facts of a StatefulSet. The template comes from `before`, which the existing pods were created from.
  * Ordinals and retention policy come from `after`, which the controller will act on.
  */
-export function factsOf(before: StatefulSet, after = before): StatefulSetFacts {
+export function getStatefulSetFacts(before: StatefulSet, after = before): StatefulSetFacts {
   const template = before.spec?.template;
-  const labels = stringsOf(template?.metadata?.labels);
+  const labels = toStringMap(template?.metadata?.labels);
   const pod = toPodSnapshot({ ...template, metadata: { name: 'pod', labels } }, 'default');
   return {
     labels,
-    firstOrdinal: firstOrdinalOf(after),
+    firstOrdinal: getFirstOrdinal(after),
     noSignOfEtcd: pod !== null && pod.containers.length > 0 && !looksLikeMember(pod),
-    takesClaims: {
-      scale: deletesClaims(after, 'whenScaled'),
-      delete: deletesClaims(after, 'whenDeleted'),
+    deletesClaims: {
+      scale: hasDeletePolicy(after, 'whenScaled'),
+      delete: hasDeletePolicy(after, 'whenDeleted'),
     },
   };
 }
 
-function deletesClaims({ spec = {} }: StatefulSet, when: 'whenScaled' | 'whenDeleted'): boolean {
+function hasDeletePolicy({ spec = {} }: StatefulSet, when: 'whenScaled' | 'whenDeleted'): boolean {
   const { volumeClaimTemplates = [], persistentVolumeClaimRetentionPolicy: policy } = spec;
   return volumeClaimTemplates.length > 0 && policy?.[when] === 'Delete';
 }
 
-function firstOrdinalOf({ spec }: StatefulSet): number {
+function getFirstOrdinal({ spec }: StatefulSet): number {
   return spec?.ordinals?.start ?? 0;
 }
 
 /** True if the request would remove the named pod, because its ordinal is outside the remaining range. */
-export function isTaken(
+export function isPodRemoved(
   pod: string,
   { name, to }: Pick<ShrinkRequest, 'name' | 'to'>,
   { firstOrdinal }: StatefulSetFacts,

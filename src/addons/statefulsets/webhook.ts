@@ -1,6 +1,14 @@
-import { deadlineFor, readMs, timeLeft } from '../../webhook/admission/deadline.ts';
+import {
+  createDeadline,
+  getReadTimeoutMs,
+  createTimeBudget,
+} from '../../webhook/admission/deadline.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
-import { OUR_FAILURE, PATHS, reviewHandler } from '../../webhook/admission/review-handler.ts';
+import {
+  INTERNAL_ERROR_MESSAGE,
+  PATHS,
+  createReviewHandler,
+} from '../../webhook/admission/review-handler.ts';
 import { ReviewLoop, type ReviewKind } from '../../webhook/admission/review-loop.ts';
 import { allowed } from '../../webhook/admission/response.ts';
 import {
@@ -8,29 +16,29 @@ import {
   type ObjectVerdict,
   reportFailure,
   type ObjectRequest,
-  type ObjectReporting,
+  type ObjectReporter,
 } from '../../webhook/admission/object-reviews.ts';
-import { judgeByCluster, judgeEarly, type ShrinkingVerdict } from './shrinking.ts';
-import { viewOf, type ClusterView } from '../../decision/cluster-view.ts';
+import { decideWithEtcd, decideWithoutEtcd, type ShrinkVerdict } from './shrinking.ts';
+import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import { findNewerData, UNNAMED_CORRUPTION } from '../../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
-import { names } from '../../decision/words/wording.ts';
-import { unreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
+import { formatNames } from '../../decision/words/wording.ts';
+import { buildUnreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../../cluster/guards/guard-resource.ts';
-import { orRefuse } from '../../cluster/guards/kubernetes-source.ts';
+import { denyOnApiError } from '../../cluster/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
-import { selectingOf } from '../../cluster/guards/selecting-guards.ts';
+import { findSelectingGuards } from '../../cluster/guards/selecting-guards.ts';
 import type { AddOnContext } from '../../serve/add-on.ts';
 import { metricDescriptions } from './metrics.ts';
 import {
-  factsOf,
-  shrinkIn,
-  isTaken,
+  getStatefulSetFacts,
+  parseShrinkRequest,
+  isPodRemoved,
   type ShrinkRequest,
   type StatefulSetFacts,
 } from './shrink-request.ts';
 import { statefulSetsIn } from '../../cluster/api/resources.ts';
-import { API_MS } from '../../cluster/api/api.ts';
+import { API_TIMEOUT_MS } from '../../cluster/api/api.ts';
 
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {
@@ -44,31 +52,35 @@ export function serveCluster(
   context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
 ) {
   const { reader, log } = context;
-  const reporting: ObjectReporting = {
+  const reporter: ObjectReporter = {
     recordEvent: context.recordEvent,
     counter: context.metrics.add(metricDescriptions).shrinks,
     logVerdict: (fields) => log.info(fields, 'decided on a StatefulSet'),
     logFailure: (fields) => log.error(fields, 'could not judge a StatefulSet'),
   };
-  const handle = reviewHandler<ShrinkRequest>({
-    read: shrinkIn,
-    async judge({ asked, request, at }) {
-      const deadline = deadlineFor(at.timeoutMs, at.arrivedAtMs, () => performance.now());
+  const handle = createReviewHandler<ShrinkRequest>({
+    parse: parseShrinkRequest,
+    async evaluate({ reviewId, request, timing }) {
+      const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () =>
+        performance.now(),
+      );
       const read = () => {
-        const timeoutMs = Math.min(readMs(at), deadline.remainingMs());
-        return orRefuse(readStatefulSet(request, reader, timeLeft(timeoutMs, API_MS)));
+        const timeoutMs = Math.min(getReadTimeoutMs(timing), deadline.remainingMs());
+        return denyOnApiError(
+          readStatefulSet(request, reader, createTimeBudget(timeoutMs, API_TIMEOUT_MS)),
+        );
       };
       const verdict = await new ReviewLoop(buildShrinkReview(request, read), deadline).run();
-      if (verdict === null) return allowed(asked);
-      return reportVerdict(asked, described(request), verdict, reporting);
+      if (verdict === null) return allowed(reviewId);
+      return reportVerdict(reviewId, toObjectRequest(request), verdict, reporter);
     },
     // Fail open, as if the webhook were unreachable: the deletion of each pod is still reviewed.
-    failed({ asked, request }, error, message) {
-      reportFailure(described(request), error, reporting);
-      const warning = `etcd-guard has not checked this change: ${message ?? OUR_FAILURE}`;
-      return allowed(asked, { warnings: [warning] });
+    onError({ reviewId, request }, error, message) {
+      reportFailure(toObjectRequest(request), error, reporter);
+      const warning = `etcd-guard has not checked this change: ${message ?? INTERNAL_ERROR_MESSAGE}`;
+      return allowed(reviewId, { warnings: [warning] });
     },
-    unreadable: (error) => reporting.logFailure({ err: new Error(error) }),
+    onMalformed: (error) => reporter.logFailure({ err: new Error(error) }),
   });
   return { path: PATHS.statefulSets, handle };
 }
@@ -82,23 +94,26 @@ function runsNoEtcd({ facts, clusters: [{ guard }] }: GuardedStatefulSet): boole
 async function readStatefulSet(
   request: ShrinkRequest,
   reader: ClusterReader,
-  left: () => number,
+  remainingMs: () => number,
 ): Promise<GuardedStatefulSet | null> {
   const { namespace, name } = request;
   const { reads } = reader;
-  const objects = await reads.list(guardsIn(namespace), {}, left());
-  if (objects.length === 0) return null;
+  const guardObjects = await reads.list(guardsIn(namespace), {}, remainingMs());
+  if (guardObjects.length === 0) return null;
   const facts =
     request.facts ??
-    (await reads.get(statefulSetsIn(namespace), name, left()).then((set) => set && factsOf(set)));
+    (await reads
+      .get(statefulSetsIn(namespace), name, remainingMs())
+      .then((set) => set && getStatefulSetFacts(set)));
   // The StatefulSet does not exist, which the API server reports itself.
   if (facts === null) return null;
-  const [only, ...others] = selectingOf(objects, facts);
-  if (only === undefined || (await isNamespaceTerminating(reads, namespace, left()))) return null;
+  const [first, ...others] = findSelectingGuards(guardObjects, facts);
+  if (first === undefined || (await isNamespaceTerminating(reads, namespace, remainingMs())))
+    return null;
   if (others.length > 0) {
-    return { facts, clusters: [unreadCluster(only), ...others.map(unreadCluster)] };
+    return { facts, clusters: [buildUnreadCluster(first), ...others.map(buildUnreadCluster)] };
   }
-  const { cluster } = await reader.resolve(only.object, left);
+  const { cluster } = await reader.resolve(first.object, remainingMs);
   return { facts, clusters: [cluster] };
 }
 
@@ -118,7 +133,10 @@ function buildShrinkReview(
       const verdict = decideShrink(request, reading, evidence);
       if (verdict === null) return { kind: 'ask' };
       const { clusters } = reading;
-      return { kind: 'conclude', result: { ...withLosses(verdict, request, reading), clusters } };
+      return {
+        kind: 'conclude',
+        result: { ...addDataLossWarning(verdict, request, reading), clusters },
+      };
     },
   };
 }
@@ -128,25 +146,25 @@ function decideShrink(
   request: ShrinkRequest,
   { facts, clusters: [cluster] }: GuardedStatefulSet,
   evidence: Evidence,
-): ShrinkingVerdict | null {
+): ShrinkVerdict | null {
   const { obstacle } = evidence;
   const [guard = cluster.guard, ...others] = evidence.guards;
-  const takesClaims = facts.takesClaims[request.operation];
-  const shrinking = { ...request, guards: [guard, ...others] as const, takesClaims };
-  const early = judgeEarly(shrinking);
-  if (early !== null) return early;
+  const deletesClaims = facts.deletesClaims[request.operation];
+  const shrink = { ...request, guards: [guard, ...others] as const, deletesClaims };
+  const earlyVerdict = decideWithoutEtcd(shrink);
+  if (earlyVerdict !== null) return earlyVerdict;
   if (evidence.answers === null && obstacle === null) return null;
   const answers = evidence.answers ?? new Map<string, Answer>();
-  const view = viewOf({ ...evidence, guard }, answers);
+  const view = buildClusterView({ ...evidence, guard }, answers);
   // An etcd that never started has no member list. Its stopped pods are left to their own reviews.
-  const pods = view.list === 'agreed' ? evidence.pods : running(evidence.pods, answers);
-  const taken = pods.filter(({ name }) => isTaken(name, request, facts));
-  return judgeByCluster(shrinking, {
-    going: taken.map(({ name }) => name),
+  const pods = view.list === 'agreed' ? evidence.pods : getRunningPods(evidence.pods, answers);
+  const removedPods = pods.filter(({ name }) => isPodRemoved(name, request, facts));
+  return decideWithEtcd(shrink, {
+    removedPods: removedPods.map(({ name }) => name),
     view,
-    fault: obstacle && (obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause),
+    failure: obstacle && (obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause),
     isTransient: obstacle !== null && obstacle.kind !== 'Misconfigured',
-    lastCopyRisk: takesClaims ? findLastCopyRisk(taken, view, answers) : undefined,
+    lastCopyRisk: deletesClaims ? findLastCopyRisk(removedPods, view, answers) : undefined,
   });
 }
 
@@ -158,27 +176,27 @@ function findLastCopyRisk(
   const [newerData] = pods.flatMap(
     ({ name, recorded }) => findNewerData({ pods: [name], recorded }, view, answers) ?? [],
   );
-  const ids = new Set(pods.flatMap(({ name }) => view.readingsOf(name)));
-  const takesVoter = view.members.some(({ id, learner }) => !learner && ids.has(id));
-  return newerData ?? (view.corruptUnnamed && takesVoter ? UNNAMED_CORRUPTION : undefined);
+  const ids = new Set(pods.flatMap(({ name }) => view.candidateMemberIds(name)));
+  const removesVoter = view.members.some(({ id, learner }) => !learner && ids.has(id));
+  return newerData ?? (view.corruptUnnamed && removesVoter ? UNNAMED_CORRUPTION : undefined);
 }
 
 /** Adds a warning to an allow if removed pods lose their data because their claims are being deleted. */
-function withLosses(
-  verdict: ShrinkingVerdict,
+function addDataLossWarning(
+  verdict: ShrinkVerdict,
   request: ShrinkRequest,
   { facts, clusters: [{ pods }] }: GuardedStatefulSet,
-): ShrinkingVerdict {
-  const losing = pods.filter(
-    (pod) => pod.losing !== undefined && isTaken(pod.name, request, facts),
+): ShrinkVerdict {
+  const podsLosingData = pods.filter(
+    (pod) => pod.dataLossReason !== undefined && isPodRemoved(pod.name, request, facts),
   );
-  if (verdict.kind === 'deny' || losing.length === 0) return verdict;
-  const who = names(losing.map(({ name }) => name));
-  const warning = `The data of ${who} is lost with the pods, as its claims are being deleted: save a snapshot first (etcdctl snapshot save FILE).`;
+  if (verdict.kind === 'deny' || podsLosingData.length === 0) return verdict;
+  const podNames = formatNames(podsLosingData.map(({ name }) => name));
+  const warning = `The data of ${podNames} is lost with the pods, as its claims are being deleted: save a snapshot first (etcdctl snapshot save FILE).`;
   return { ...verdict, warnings: [...verdict.warnings, warning] };
 }
 
-function running(
+function getRunningPods(
   pods: readonly PodFacts[],
   answers: ReadonlyMap<string, Answer>,
 ): readonly PodFacts[] {
@@ -188,14 +206,14 @@ function running(
   });
 }
 
-function described(request: ShrinkRequest): ObjectRequest {
+function toObjectRequest(request: ShrinkRequest): ObjectRequest {
   const { operation, name, from, to, firstOrdinals, objectUid } = request;
   const change = firstOrdinals === undefined ? 'Scale-down' : 'Change of ordinals';
   return {
     ...request,
     verb: operation === 'scale' ? change : 'Delete',
     object: { apiVersion: 'apps/v1', kind: 'StatefulSet', uid: objectUid },
-    logged: { operation, statefulSet: name, replicas: { from, to } },
-    counted: { operation },
+    logFields: { operation, statefulSet: name, replicas: { from, to } },
+    metricLabels: { operation },
   };
 }

@@ -1,48 +1,53 @@
 import type { ConfigOf } from '../options.ts';
-import { assumingGone, drainRounds, outlastsDrain } from '../../status/drain.ts';
-import { type DryRun, judgePod } from '../../status/dry-run.ts';
+import { withAssumedDeletions, planDrainRounds, isSkippedByDrain } from '../../status/drain.ts';
+import { type DryRunResult, reviewLocally } from '../../status/dry-run.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
-import { oneLine, onlyLines } from '../../text/plain.ts';
-import { command } from '../command.ts';
-import { openCluster } from '../guards/from-cluster.ts';
-import { printedDocument } from '../printed-document.ts';
-import { table } from '../table.ts';
+import { toSingleLine, stripControlCharacters } from '../../text/plain.ts';
+import { defineCommand } from '../command.ts';
+import { openKubernetes } from '../guards/from-cluster.ts';
+import { formatDocument } from '../printed-document.ts';
+import { formatTable } from '../table.ts';
 import {
-  askAbout,
+  dryRunPod,
   EXIT_CODES,
-  outcomeOf,
+  toCheckResult,
   type CheckResult,
-  type DryRunQuestion,
+  type DryRunRequest,
 } from './dry-run.ts';
-import { findingEtcd, titleOf, type NodeContents, type EtcdPod } from './etcd-on-nodes.ts';
+import {
+  createNodeReader,
+  formatPodTitle,
+  type NodeContents,
+  type EtcdPod,
+} from './etcd-on-nodes.ts';
 
 /** `etcd-guard check node/NAME…` */
-export const checkNodes = command(
-  openCluster,
+export const checkNodes = defineCommand(
+  openKubernetes,
   async (config: ConfigOf<'check-nodes'>, guards, streams) => {
     const { nodes: names, namespace, via, output } = config;
-    const said = new Set<string>();
+    const printedNotes = new Set<string>();
     // Members of one cluster produce the same note, so print each note once.
     const note = (text: string): void => {
-      if (!said.has(text)) streams.err(text);
-      said.add(text);
+      if (!printedNotes.has(text)) streams.err(text);
+      printedNotes.add(text);
     };
     const context = { guards, via, note };
-    const etcdOn = await findingEtcd(guards.api, namespace);
+    const readNode = await createNodeReader(guards.api, namespace);
     const nodes: CheckedNode[] = [];
-    for (const name of names) nodes.push(await checkNode(name, await etcdOn(name), context));
-    const order = await orderOf(nodes, context);
+    for (const name of names) nodes.push(await checkNode(name, await readNode(name), context));
+    const order = await planDrainOrder(nodes, context);
     const text =
       output === 'text'
-        ? nodesAsText(nodes, order, streams.terminal?.size().columns)
-        : printedDocument(nodesReport(nodes, order), output);
+        ? formatNodes(nodes, order, streams.terminal?.size().columns)
+        : formatDocument(buildNodesReport(nodes, order), output);
     streams.out(text);
     return Math.max(...nodes.map(({ decision }) => EXIT_CODES[decision]));
   },
 );
 
 /** Batches of nodes. The nodes of one batch can be drained at the same time. */
-type Order = readonly (readonly CheckedNode[])[];
+type DrainOrder = readonly (readonly CheckedNode[])[];
 
 const COLUMNS = [
   { title: 'NODE', wraps: true },
@@ -51,60 +56,62 @@ const COLUMNS = [
   { title: 'LEADERSHIP TO', wraps: true },
 ];
 
-const HIDDEN =
+const HIDDEN_MEMBER_NOTE =
   'it runs an etcd member of the control plane outside of any pod, which a reboot stops unchecked (docs/control-plane.md).';
 
-const WORDS = { allow: 'yes', deny: 'no', unknown: '?' } as const;
+const RESULT_LABELS = { allow: 'yes', deny: 'no', unknown: '?' } as const;
 
 /** Formats the text output: a row per pod, then the denials and warnings, then the drain order. */
-function nodesAsText(nodes: readonly CheckedNode[], order: Order, width?: number): string {
+function formatNodes(nodes: readonly CheckedNode[], order: DrainOrder, width?: number): string {
   const rows = nodes.flatMap(({ node, pods, decision }) =>
-    pods.length === 0 ? [[node, '', WORDS[decision], '']] : pods.map((pod) => rowOf(node, pod)),
+    pods.length === 0
+      ? [[node, '', RESULT_LABELS[decision], '']]
+      : pods.map((pod) => buildRow(node, pod)),
   );
-  const said = nodes.flatMap(({ node, pods, hasHiddenMember }) => [
-    ...(hasHiddenMember ? [`${node}: ${HIDDEN}\n`] : []),
-    ...pods.flatMap(linesOn),
+  const details = nodes.flatMap(({ node, pods, hasHiddenMember }) => [
+    ...(hasHiddenMember ? [`${node}: ${HIDDEN_MEMBER_NOTE}\n`] : []),
+    ...pods.flatMap(formatPodDetails),
   ]);
-  const parts = [table(COLUMNS, rows, width), said.join(''), orderWords(nodes, order)];
+  const parts = [formatTable(COLUMNS, rows, width), details.join(''), formatOrder(nodes, order)];
   return parts.filter((part) => part !== '').join('\n');
 }
 
-function rowOf(node: string, pod: CheckedPod): readonly string[] {
-  const { reason, successor = '' } = pod.finding;
-  const go = WORDS[outcomeOf(pod.finding)];
-  return [node, titleOf(pod), reason === null ? go : `${go} (${reason})`, successor];
+function buildRow(node: string, pod: CheckedPod): readonly string[] {
+  const { reason, successor = '' } = pod.dryRun;
+  const label = RESULT_LABELS[toCheckResult(pod.dryRun)];
+  return [node, formatPodTitle(pod), reason === null ? label : `${label} (${reason})`, successor];
 }
 
-function linesOn(pod: CheckedPod): readonly string[] {
-  const { message, warnings } = pod.finding;
+function formatPodDetails(pod: CheckedPod): readonly string[] {
+  const { message, warnings } = pod.dryRun;
   return [
-    ...(outcomeOf(pod.finding) === 'allow'
+    ...(toCheckResult(pod.dryRun) === 'allow'
       ? []
-      : [`${titleOf(pod)}: ${onlyLines(message).replaceAll('\n', '\n  ')}\n`]),
-    ...warnings.map((warning) => `Warning: ${oneLine(warning)}\n`),
+      : [`${formatPodTitle(pod)}: ${stripControlCharacters(message).replaceAll('\n', '\n  ')}\n`]),
+    ...warnings.map((warning) => `Warning: ${toSingleLine(warning)}\n`),
   ];
 }
 
-function orderWords(nodes: readonly CheckedNode[], order: Order): string {
+function formatOrder(nodes: readonly CheckedNode[], order: DrainOrder): string {
   if (nodes.length < 2 || order.length === 0) return '';
   const rounds = order.map((round) => round.map(({ node }) => node).join(' and '));
-  const later = nodes.filter(({ decision }) => decision !== 'allow').map(({ node }) => node);
+  const blockedNodes = nodes.filter(({ decision }) => decision !== 'allow').map(({ node }) => node);
   const wait = order.length > 1 ? ', each once all members are healthy again' : '';
-  const rest = later.length === 0 ? '' : `Not now: ${later.join(', ')}.\n`;
+  const rest = blockedNodes.length === 0 ? '' : `Not now: ${blockedNodes.join(', ')}.\n`;
   return `Order: ${rounds.join(', then ')}${wait}.\n${rest}`;
 }
 
 /** Builds the JSON or YAML output. */
-function nodesReport(nodes: readonly CheckedNode[], order: Order): object {
+function buildNodesReport(nodes: readonly CheckedNode[], order: DrainOrder): object {
   return {
     nodes: nodes.map(({ node, decision, hasHiddenMember, pods }) => ({
       node,
       decision,
       hasHiddenMember,
-      pods: pods.map(({ pod: { namespace, name }, guard, finding }) => {
-        const { reason, message, warnings, successor = null } = finding;
-        const said = { decision: finding.decision, reason, message, warnings, successor };
-        return { namespace, pod: name, guard, ...said };
+      pods: pods.map(({ pod: { namespace, name }, guard, dryRun }) => {
+        const { reason, message, warnings, successor = null } = dryRun;
+        const verdict = { decision: dryRun.decision, reason, message, warnings, successor };
+        return { namespace, pod: name, guard, ...verdict };
       }),
     })),
     order: order.map((round) => round.map(({ node }) => node)),
@@ -113,7 +120,7 @@ function nodesReport(nodes: readonly CheckedNode[], order: Order): object {
 
 /** An etcd pod with the result of its dry-run eviction. */
 interface CheckedPod extends EtcdPod {
-  readonly finding: DryRun;
+  readonly dryRun: DryRunResult;
 }
 
 interface CheckedNode {
@@ -128,7 +135,7 @@ interface CheckedNode {
   readonly leads: boolean;
 }
 
-type DrainContext = Pick<DryRunQuestion, 'guards' | 'via' | 'note'>;
+type DrainContext = Pick<DryRunRequest, 'guards' | 'via' | 'note'>;
 
 /**
  * Checks the eviction of each etcd pod on the node. A second member of the same cluster is checked
@@ -136,33 +143,39 @@ type DrainContext = Pick<DryRunQuestion, 'guards' | 'via' | 'note'>;
  */
 export async function checkNode(
   node: string,
-  { pods: found, hasHiddenMember }: NodeContents,
+  { pods: etcdPods, hasHiddenMember }: NodeContents,
   context: DrainContext,
 ): Promise<CheckedNode> {
-  const alone = await Promise.all(
-    found.map(async (one) => {
-      const { pod } = one;
-      const finding = outlastsDrain(pod)
-        ? notEvicted(pod)
-        : await askAbout({ ...context, operation: 'eviction', pod });
-      return finding === null ? [] : [{ ...one, finding }];
+  const individualResults = await Promise.all(
+    etcdPods.map(async (etcdPod) => {
+      const { pod } = etcdPod;
+      const finding = isSkippedByDrain(pod)
+        ? buildNotEvictedResult(pod)
+        : await dryRunPod({ ...context, operation: 'eviction', pod });
+      return finding === null ? [] : [{ ...etcdPod, dryRun: finding }];
     }),
   );
-  const sorted = alone.flat().toSorted((a, b) => Number(isLeader(a)) - Number(isLeader(b)));
+  const sorted = individualResults
+    .flat()
+    .toSorted((a, b) => Number(isLeader(a)) - Number(isLeader(b)));
   const pods: CheckedPod[] = [];
-  for (const pod of sorted) pods.push({ ...pod, finding: await after(pods, pod, context) });
-  const decision = hasHiddenMember ? 'unknown' : gravest(pods);
+  for (const pod of sorted)
+    pods.push({ ...pod, dryRun: await checkAfterEvictions(pods, pod, context) });
+  const decision = hasHiddenMember ? 'unknown' : getWorstResult(pods);
   return { node, pods, hasHiddenMember, decision, leads: pods.some(isLeader) };
 }
 
-/** Groups the nodes that can be drained now into batches; see `drainRounds`. */
-export function orderOf(nodes: readonly CheckedNode[], context: DrainContext): Promise<Order> {
-  const possible = nodes.filter(({ decision }) => decision === 'allow');
-  return drainRounds(possible, async (node, besides) => {
-    const gone = besides.flatMap(({ pods }) => pods);
+/** Groups the nodes that can be drained now into batches; see `planDrainRounds`. */
+export function planDrainOrder(
+  nodes: readonly CheckedNode[],
+  context: DrainContext,
+): Promise<DrainOrder> {
+  const drainable = nodes.filter(({ decision }) => decision === 'allow');
+  return planDrainRounds(drainable, async (node, sameRound) => {
+    const evicted = sameRound.flatMap(({ pods }) => pods);
     for (const pod of node.pods) {
-      if (outcomeOf(await after(gone, pod, context)) !== 'allow') return false;
-      gone.push(pod);
+      if (toCheckResult(await checkAfterEvictions(evicted, pod, context)) !== 'allow') return false;
+      evicted.push(pod);
     }
     return true;
   });
@@ -173,28 +186,30 @@ export function orderOf(nodes: readonly CheckedNode[], context: DrainContext): P
  * were evicted first. The API server cannot evaluate that assumption, so a verdict obtained through
  * it becomes a denial.
  */
-async function after(
+async function checkAfterEvictions(
   others: readonly CheckedPod[],
-  one: CheckedPod,
+  etcdPod: CheckedPod,
   { guards }: DrainContext,
-): Promise<DryRun> {
-  const { pod, finding } = one;
-  const concerned = others
-    .filter((other) => isSameCluster(other, one) && outcomeOf(other.finding) === 'allow')
+): Promise<DryRunResult> {
+  const { pod, dryRun } = etcdPod;
+  const evictedPeers = others
+    .filter((other) => isSameCluster(other, etcdPod) && toCheckResult(other.dryRun) === 'allow')
     .map((other) => other.pod);
-  const [first] = concerned;
-  if (first === undefined || outcomeOf(finding) !== 'allow') return finding;
-  if (finding.via === 'webhook') {
+  const [first] = evictedPeers;
+  if (first === undefined || toCheckResult(dryRun) !== 'allow') return dryRun;
+  if (dryRun.via === 'webhook') {
     const message = `${pod.name} may go now, but perhaps not once ${first.name} has gone: that can't be told from here.`;
-    return { ...finding, decision: 'deny', reason: 'QuorumAtRisk', message };
+    return { ...dryRun, decision: 'deny', reason: 'QuorumAtRisk', message };
   }
-  return judgePod(pod, 'eviction', { source: assumingGone(guards.source, concerned) });
+  return reviewLocally(pod, 'eviction', {
+    source: withAssumedDeletions(guards.source, evictedPeers),
+  });
 }
 
 /**
  * Builds the result for a pod that a drain skips. A reboot after the drain still stops its member.
  */
-function notEvicted({ name, mirror }: PodSnapshot): DryRun {
+function buildNotEvictedResult({ name, mirror }: PodSnapshot): DryRunResult {
   const kind = mirror ? 'a static pod' : 'of a DaemonSet';
   return {
     decision: 'allow',
@@ -207,18 +222,20 @@ function notEvicted({ name, mirror }: PodSnapshot): DryRun {
   };
 }
 
-function isSameCluster(one: EtcdPod, other: EtcdPod): boolean {
+function isSameCluster(etcdPod: EtcdPod, other: EtcdPod): boolean {
   return (
-    one.guard !== null && one.guard === other.guard && one.pod.namespace === other.pod.namespace
+    etcdPod.guard !== null &&
+    etcdPod.guard === other.guard &&
+    etcdPod.pod.namespace === other.pod.namespace
   );
 }
 
-function isLeader({ finding, recordedLeader }: CheckedPod): boolean {
-  if (finding.view === null) return recordedLeader || finding.successor !== undefined;
-  return finding.successor !== undefined || finding.reason === 'LeaderProtected';
+function isLeader({ dryRun, recordedLeader }: CheckedPod): boolean {
+  if (dryRun.view === null) return recordedLeader || dryRun.successor !== undefined;
+  return dryRun.successor !== undefined || dryRun.reason === 'LeaderProtected';
 }
 
-function gravest(pods: readonly CheckedPod[]): CheckResult {
-  const outcomes = new Set(pods.map(({ finding }) => outcomeOf(finding)));
-  return (['unknown', 'deny'] as const).find((one) => outcomes.has(one)) ?? 'allow';
+function getWorstResult(pods: readonly CheckedPod[]): CheckResult {
+  const outcomes = new Set(pods.map(({ dryRun }) => toCheckResult(dryRun)));
+  return (['unknown', 'deny'] as const).find((outcome) => outcomes.has(outcome)) ?? 'allow';
 }

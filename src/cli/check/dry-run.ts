@@ -1,54 +1,54 @@
-import { recordOf } from '../../text/json.ts';
+import { toRecord } from '../../text/json.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Via } from '../options.ts';
 import type { Guard, Operation } from '../../decision/situation.ts';
-import { names } from '../../decision/words/wording.ts';
-import { guardKey } from '../../cluster/guards/guard-name.ts';
-import { findScope } from '../../cluster/guards/protection.ts';
-import { unprotectedNow } from '../../cluster/guards/unprotected-pods.ts';
+import { formatNames } from '../../decision/words/wording.ts';
+import { toGuardKey } from '../../cluster/guards/guard-name.ts';
+import { discoverWebhookScope } from '../../cluster/guards/protection.ts';
+import { readProtectionGap } from '../../cluster/guards/unprotected-pods.ts';
 import {
-  answered,
+  toDryRunResult,
   isConclusive,
-  type DryRun,
-  judgePod,
-  unlessUnprotected,
+  type DryRunResult,
+  reviewLocally,
+  overrideIfUnprotected,
 } from '../../status/dry-run.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
-import { explained, isFromCluster } from '../command.ts';
-import { READ_MS } from '../guards/guards.ts';
-import type { CommandApi, Guards } from '../guards/access.ts';
+import { describeError, isKubernetesError } from '../command.ts';
+import { READ_TIMEOUT_MS } from '../guards/guards.ts';
+import type { CommandApi, GuardAccess } from '../guards/access.ts';
 
 /** The API server itself waits up to 30 s for each webhook. */
-const DRY_RUN_MS = 30_000;
+const DRY_RUN_TIMEOUT_MS = 30_000;
 
 interface PodOperation {
   readonly pod: PodSnapshot;
   readonly operation: Operation;
 }
 
-export interface DryRunQuestion extends PodOperation {
-  readonly guards: Guards;
+export interface DryRunRequest extends PodOperation {
+  readonly guards: GuardAccess;
   readonly via: Via;
   /** Prints a note in addition to the result. */
   readonly note: (text: string) => void;
 }
 
-type Ruling = Pick<DryRun, 'decision' | 'reason'>;
+type DecisionAndReason = Pick<DryRunResult, 'decision' | 'reason'>;
 
-export type CheckResult = DryRun['decision'] | 'unknown';
+export type CheckResult = DryRunResult['decision'] | 'unknown';
 
 /**
  * Maps a verdict to the result for scripts. Unverifiable is always unknown, even if the policy
  * allows the deletion.
  */
-export function outcomeOf({ decision, reason }: Ruling): CheckResult {
+export function toCheckResult({ decision, reason }: DecisionAndReason): CheckResult {
   return reason === 'Unverifiable' ? 'unknown' : decision;
 }
 
 export const EXIT_CODES: Readonly<Record<CheckResult, number>> = { allow: 0, deny: 1, unknown: 3 };
 
 /** Formats a decision such as `allow (Spared)`. */
-export function verdictWords({ decision, reason }: Ruling): string {
+export function formatDecision({ decision, reason }: DecisionAndReason): string {
   return reason === null ? decision : `${decision} (${reason})`;
 }
 
@@ -56,43 +56,43 @@ export function verdictWords({ decision, reason }: Ruling): string {
  * Runs a dry run for the named pod in the guards' namespace. Returns null if the pod does not
  * exist.
  */
-export async function askAboutNamed(
+export async function dryRunByName(
   name: string,
-  question: Omit<DryRunQuestion, 'pod'>,
-): Promise<DryRun | null> {
-  const pod = await question.guards.pod(name);
-  return pod === null ? null : askAbout({ ...question, pod });
+  request: Omit<DryRunRequest, 'pod'>,
+): Promise<DryRunResult | null> {
+  const pod = await request.guards.readPod(name);
+  return pod === null ? null : dryRunPod({ ...request, pod });
 }
 
 /**
  * Runs a dry run for the pod. Returns null if the pod was removed meanwhile. Rejects if Kubernetes
  * cannot be read.
  */
-export async function askAbout(question: DryRunQuestion): Promise<DryRun | null> {
-  const { guards, pod } = question;
+export async function dryRunPod(request: DryRunRequest): Promise<DryRunResult | null> {
+  const { guards, pod } = request;
   const { api } = guards;
   if (api === null) {
-    const finding = await judgePod(pod, question.operation, guards);
-    return ofUnnamedPod(finding, pod, await guards.find(null));
+    const result = await reviewLocally(pod, request.operation, guards);
+    return explainUnlistedPod(result, pod, await guards.find(null));
   }
   // For an eviction the API server cannot match on the pod's fields, so it always calls the
   // webhook.
-  const shown = question.operation === 'delete' ? [pod] : [];
-  const [finding, unprotected] = await Promise.all([
-    askInCluster(question, api),
-    unprotectedNow(api, pod.namespace, findScope(api), shown),
+  const podsToMatch = request.operation === 'delete' ? [pod] : [];
+  const [result, unprotected] = await Promise.all([
+    dryRunInKubernetes(request, api),
+    readProtectionGap(api, pod.namespace, discoverWebhookScope(api), podsToMatch),
   ]);
-  return finding === null ? null : unlessUnprotected(finding, pod.name, unprotected);
+  return result === null ? null : overrideIfUnprotected(result, pod.name, unprotected);
 }
 
-function askInCluster(question: DryRunQuestion, api: CommandApi): Promise<DryRun | null> {
-  switch (question.via) {
+function dryRunInKubernetes(request: DryRunRequest, api: CommandApi): Promise<DryRunResult | null> {
+  switch (request.via) {
     case 'direct':
-      return judgePod(question.pod, question.operation, question.guards);
+      return reviewLocally(request.pod, request.operation, request.guards);
     case 'webhook':
-      return guardOf(question).then((guard) => askApiServer(api, question, guard));
+      return readGuardForPod(request).then((guard) => dryRunViaApiServer(api, request, guard));
     case 'auto':
-      return directlyIfPossible(question, api);
+      return dryRunWithFallback(request, api);
   }
 }
 
@@ -100,37 +100,37 @@ function askInCluster(question: DryRunQuestion, api: CommandApi): Promise<DryRun
  * Asks etcd directly, and falls back to the API server if that is inconclusive: the guard may reach
  * members that this process cannot.
  */
-async function directlyIfPossible(
-  question: DryRunQuestion,
+async function dryRunWithFallback(
+  request: DryRunRequest,
   api: CommandApi,
-): Promise<DryRun | null> {
-  const { pod, operation, guards, note } = question;
-  const direct = await judgePod(pod, operation, guards).catch((error: unknown) => {
-    if (isFromCluster(error)) return error;
+): Promise<DryRunResult | null> {
+  const { pod, operation, guards, note } = request;
+  const direct = await reviewLocally(pod, operation, guards).catch((error: unknown) => {
+    if (isKubernetesError(error)) return error;
     throw error;
   });
   const failed = direct instanceof Error;
   if (!failed && isConclusive(direct)) return direct;
   try {
-    const finding = await askApiServer(api, question, failed ? undefined : direct.guard);
-    note(askedInstead(direct, finding));
-    return finding;
+    const result = await dryRunViaApiServer(api, request, failed ? undefined : direct.guard);
+    note(describeFallback(direct, result));
+    return result;
   } catch (error) {
-    if (!isFromCluster(error)) throw error;
-    note(`etcd-guard: asking the API server instead failed: ${explained(error)}\n`);
+    if (!isKubernetesError(error)) throw error;
+    note(`etcd-guard: asking the API server instead failed: ${describeError(error)}\n`);
     if (failed) throw direct;
-    return unsure(direct);
+    return toUnverifiable(direct);
   }
 }
 
 /**
  * Returns the note on why the API server was asked, without repeating the verdict's own message.
  */
-function askedInstead(direct: DryRun | Error, finding: DryRun | null): string {
-  if (!(direct instanceof Error) && finding?.message === direct.message) {
+function describeFallback(direct: DryRunResult | Error, result: DryRunResult | null): string {
+  if (!(direct instanceof Error) && result?.message === direct.message) {
     return "etcd-guard: it can't be judged from here, and the guard, asked through the API server, says the same:\n";
   }
-  const why = direct instanceof Error ? explained(direct) : whyUnsure(direct);
+  const why = direct instanceof Error ? describeError(direct) : describeInconclusive(direct);
   return `etcd-guard: it can't be judged from here: ${why}\netcd-guard: so the API server was asked, which says:\n`;
 }
 
@@ -138,12 +138,12 @@ function askedInstead(direct: DryRun | Error, finding: DryRun | null): string {
  * Describes why the direct attempt was inconclusive. Uses only the first line of an Unverifiable
  * message; any other verdict would read as if it were the cause.
  */
-function whyUnsure({ reason, message }: DryRun): string {
+function describeInconclusive({ reason, message }: DryRunResult): string {
   return reason === 'Unverifiable' ? message.replace(/\n.*/s, '') : 'no member answers.';
 }
 
 /** Turns a verdict reached without any member's answer into Unverifiable. */
-function unsure(direct: DryRun): DryRun {
+function toUnverifiable(direct: DryRunResult): DryRunResult {
   if (direct.reason === 'Unverifiable') return direct;
   const message = `Can't tell: no member answers from here. If none answers the guard either: ${direct.message}`;
   return { ...direct, decision: 'deny', reason: 'Unverifiable', message };
@@ -154,55 +154,55 @@ function unsure(direct: DryRun): DryRun {
  * selects the pod; it is null if no guard does, and undefined if unknown, as for a user who may not
  * read guards.
  */
-export async function askApiServer(
+export async function dryRunViaApiServer(
   api: Pick<CommandApi, 'dryRun'>,
   { pod, operation }: PodOperation,
   guard: Guard | null | undefined,
-): Promise<DryRun | null> {
+): Promise<DryRunResult | null> {
   const { namespace, name, uid, terminating } = pod;
-  const answer = await api.dryRun({ namespace, name, uid, operation }, DRY_RUN_MS);
+  const answer = await api.dryRun({ namespace, name, uid, operation }, DRY_RUN_TIMEOUT_MS);
   if (answer.kind === 'gone') return null;
   // A pod that is terminating already is not reviewed.
   const mustBeJudged = guard === undefined || (guard !== null && !terminating);
-  return answered(answer, name, { guard: guard ?? null, mustBeJudged });
+  return toDryRunResult(answer, name, { guard: guard ?? null, mustBeReviewed: mustBeJudged });
 }
 
-async function guardOf({ guards, pod }: DryRunQuestion): Promise<Guard | null | undefined> {
+async function readGuardForPod({ guards, pod }: DryRunRequest): Promise<Guard | null | undefined> {
   try {
     const { namespace, name } = pod;
-    const { clusters } = await guards.source.read({ namespace, name, pod }, READ_MS);
+    const { clusters } = await guards.source.read({ namespace, name, pod }, READ_TIMEOUT_MS);
     return clusters[0]?.guard ?? null;
   } catch (error) {
-    if (isFromCluster(error)) return undefined;
+    if (isKubernetesError(error)) return undefined;
     throw error;
   }
 }
 
-const MOST_NAMES = 20;
+const MAX_NAMES = 20;
 
 /**
  * For a pod that no guard file lists, adds the listed pods to the message. The files may describe
  * another etcd.
  */
-export function ofUnnamedPod(
-  finding: DryRun,
+export function explainUnlistedPod(
+  result: DryRunResult,
   { name, namespace }: { readonly name: string; readonly namespace: string },
   guards: readonly Pick<GuardSnapshot, 'cluster' | 'object'>[],
-): DryRun {
-  if (finding.reason !== 'NotGuarded') return finding;
-  const named = guards.flatMap(({ cluster: { guard, pods } }) => {
-    const place = guard.namespace === namespace ? '' : `${guard.namespace}/`;
-    return pods.map((pod) => `${place}${pod.name}`);
+): DryRunResult {
+  if (result.reason !== 'NotGuarded') return result;
+  const podNames = guards.flatMap(({ cluster: { guard, pods } }) => {
+    const prefix = guard.namespace === namespace ? '' : `${guard.namespace}/`;
+    return pods.map((pod) => `${prefix}${pod.name}`);
   });
   const selecting = guards
     .filter(({ cluster }) => cluster.guard.namespace === namespace)
-    .filter(({ object }) => recordOf(object['spec'])['selector'] !== undefined)
-    .map(({ cluster }) => guardKey(cluster.guard));
-  const who = selecting.length === 1 ? 'The EtcdGuard' : 'The EtcdGuards';
-  const byLabels = `${who} ${selecting.join(', ')} may still select it by its labels, which its name does not tell.`;
+    .filter(({ object }) => toRecord(object['spec'])['selector'] !== undefined)
+    .map(({ cluster }) => toGuardKey(cluster.guard));
+  const subject = selecting.length === 1 ? 'The EtcdGuard' : 'The EtcdGuards';
+  const selectorNote = `${subject} ${selecting.join(', ')} may still select it by its labels, which its name does not tell.`;
   const message = [
-    `No guard names a pod ${name} in namespace ${namespace}, so it is not protected. Pods that are named: ${names(named, MOST_NAMES)}.`,
-    ...(selecting.length > 0 ? [byLabels] : []),
+    `No guard names a pod ${name} in namespace ${namespace}, so it is not protected. Pods that are named: ${formatNames(podNames, MAX_NAMES)}.`,
+    ...(selecting.length > 0 ? [selectorNote] : []),
   ].join(' ');
-  return { ...finding, message };
+  return { ...result, message };
 }

@@ -1,6 +1,6 @@
-import { decodePod, type PodSnapshot } from '../../pods/pod.ts';
-import { memberIn } from '../../cluster/members/member.ts';
-import { isOfJob } from '../../cluster/members/pod-facts.ts';
+import { parsePodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
+import { findMember } from '../../cluster/members/member.ts';
+import { isJobPod } from '../../cluster/members/pod-facts.ts';
 import {
   type KubernetesApi,
   type KubernetesObject,
@@ -8,12 +8,12 @@ import {
   type Stored,
 } from '../../cluster/api/api.ts';
 import type { Pod } from '../../objects/pod.ts';
-import { guardsIn, shownIn } from '../../cluster/guards/guard-resource.ts';
-import { byName } from '../../text/by-name.ts';
-import { selectingOf } from '../../cluster/guards/selecting-guards.ts';
+import { guardsIn, parseGuardStatus } from '../../cluster/guards/guard-resource.ts';
+import { compareNames } from '../../text/by-name.ts';
+import { findSelectingGuards } from '../../cluster/guards/selecting-guards.ts';
 import { podsIn, NODES } from '../../cluster/api/resources.ts';
 import { CommandError } from '../command.ts';
-import { READ_MS } from '../guards/guards.ts';
+import { READ_TIMEOUT_MS } from '../guards/guards.ts';
 
 /** The label that k3s and RKE2 put on nodes that run a member. */
 const ETCD_ROLE = 'node-role.kubernetes.io/etcd';
@@ -42,43 +42,43 @@ export interface NodeContents {
  * means all. The function rejects with an ApiError, or with a CommandError if the node does not
  * exist.
  */
-export async function findingEtcd(
+export async function createNodeReader(
   api: Pick<KubernetesApi, 'get' | 'list'>,
   namespace: string | null,
 ): Promise<(node: string) => Promise<NodeContents>> {
-  const guards = await api.list(guardsIn(namespace), {}, READ_MS);
+  const guards = await api.list(guardsIn(namespace), {}, READ_TIMEOUT_MS);
   return async (name) => {
-    const labels = await labelsOfNode(name, api);
-    const there = { fieldSelector: `spec.nodeName=${name}` };
-    const objectsThere = await api.list(podsIn(namespace), there, READ_MS);
-    const found = objectsThere.flatMap((object) => etcdPodOf(object, guards));
-    const hasStandIn = found.some(({ standIn }) => standIn);
-    const pods = found
+    const labels = await readNodeLabels(name, api);
+    const onNode = { fieldSelector: `spec.nodeName=${name}` };
+    const podObjects = await api.list(podsIn(namespace), onNode, READ_TIMEOUT_MS);
+    const etcdPods = podObjects.flatMap((object) => toEtcdPod(object, guards));
+    const hasStandIn = etcdPods.some(({ standIn }) => standIn);
+    const pods = etcdPods
       .filter(({ pod, guard }) => !hasStandIn || guard !== null || !pod.mirror)
-      .toSorted((a, b) => byName(titleOf(a), titleOf(b)));
+      .toSorted((a, b) => compareNames(formatPodTitle(a), formatPodTitle(b)));
     const runsMember = Object.hasOwn(labels, ETCD_ROLE);
-    const isShown = hasStandIn || pods.some(({ pod }) => pod.mirror);
-    return { pods, hasHiddenMember: namespace === null && runsMember && !isShown };
+    const isMemberVisible = hasStandIn || pods.some(({ pod }) => pod.mirror);
+    return { pods, hasHiddenMember: namespace === null && runsMember && !isMemberVisible };
   };
 }
 
 /** Returns the pod with its guard, or an empty list if the pod is unrelated to etcd. */
-function etcdPodOf(object: Stored<Pod>, guards: readonly KubernetesObject[]): readonly EtcdPod[] {
-  const pod = decodePod(object);
-  if (pod === null || isOfJob(pod)) return [];
-  const near = guards.filter(({ metadata }) => metadata.namespace === pod.namespace);
-  const [first] = selectingOf(near, pod);
+function toEtcdPod(object: Stored<Pod>, guards: readonly KubernetesObject[]): readonly EtcdPod[] {
+  const pod = parsePodSnapshot(object);
+  if (pod === null || isJobPod(pod)) return [];
+  const namespaceGuards = guards.filter(({ metadata }) => metadata.namespace === pod.namespace);
+  const [first] = findSelectingGuards(namespaceGuards, pod);
   if (first === undefined) {
-    const runsEtcd = memberIn(object, new Map()) !== null;
+    const runsEtcd = findMember(object, new Map()) !== null;
     return runsEtcd ? [{ pod, guard: null, standIn: false, recordedLeader: false }] : [];
   }
   const standIn = first.guard?.spec.members.runOn === 'Nodes';
-  const recordedLeader = shownIn(first.object).leader === pod.name;
+  const recordedLeader = parseGuardStatus(first.object).leader === pod.name;
   return [{ pod, guard: first.object.metadata.name, standIn, recordedLeader }];
 }
 
 /** `default/etcd-0` */
-export function titleOf({ pod }: EtcdPod): string {
+export function formatPodTitle({ pod }: EtcdPod): string {
   return `${pod.namespace}/${pod.name}`;
 }
 
@@ -86,8 +86,10 @@ export function titleOf({ pod }: EtcdPod): string {
  * Reads a node's labels. If reading nodes is forbidden, assumes that the node exists and returns no
  * labels.
  */
-async function labelsOfNode(name: string, api: Pick<KubernetesApi, 'get'>): Promise<object> {
-  const node = await api.get(NODES, name, READ_MS).catch(onApiError(undefined, 'forbidden'));
+async function readNodeLabels(name: string, api: Pick<KubernetesApi, 'get'>): Promise<object> {
+  const node = await api
+    .get(NODES, name, READ_TIMEOUT_MS)
+    .catch(onApiError(undefined, 'forbidden'));
   if (node === null) throw new CommandError([`there is no node ${name}`], 4);
   return node?.metadata.labels ?? {};
 }

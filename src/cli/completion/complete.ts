@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Arguments, COMMANDS, guardsConfig } from '../options.ts';
+import { Arguments, COMMANDS, parseGuardsConfig } from '../options.ts';
 import type { Command, Completable, ConfigOf } from '../options.ts';
 import { matchesLabels } from '../../cluster/guards/label-selector.ts';
-import { decodeGuard, guardsIn } from '../../cluster/guards/guard-resource.ts';
-import { EXPLAINED } from '../explain/reasons.ts';
+import { parseGuard, guardsIn } from '../../cluster/guards/guard-resource.ts';
+import { EXPLAINED_REASONS } from '../explain/reasons.ts';
 import { openGuards } from '../guards/guards.ts';
-import type { Guards } from '../guards/access.ts';
-import type { Surroundings } from '../surroundings.ts';
+import type { GuardAccess } from '../guards/access.ts';
+import type { CommandContext } from '../surroundings.ts';
 import { loadHooks } from '../hooks.ts';
 import { podsIn } from '../../cluster/api/resources.ts';
 
@@ -22,23 +22,28 @@ type Candidates = readonly string[] | 'files';
 /** Prints the candidates for the last word, one per line, followed by a directive. Never fails. */
 export async function complete(
   { words }: ConfigOf<'__complete'>,
-  around: Surroundings,
+  context: CommandContext,
 ): Promise<number> {
-  const joined = rejoined(words);
-  const found = await candidatesFor(joined, around).catch(() => []);
-  const typed = joined.at(-1) ?? '';
-  const fitting = found === 'files' ? [] : found.filter((one) => one.startsWith(typed));
-  around.streams.out([...fitting, found === 'files' ? FILES : NO_FILES].join('\n') + '\n');
+  const joined = rejoinWords(words);
+  const candidates = await listCandidates(joined, context).catch(() => []);
+  const currentWord = joined.at(-1) ?? '';
+  const matches =
+    candidates === 'files'
+      ? []
+      : candidates.filter((candidate) => candidate.startsWith(currentWord));
+  context.streams.out([...matches, candidates === 'files' ? FILES : NO_FILES].join('\n') + '\n');
   return 0;
 }
 
 /** Rejoins words that bash splits at `=`, such as `--via`, `=`, `direct`. */
-function rejoined(words: readonly string[]): readonly string[] {
+function rejoinWords(words: readonly string[]): readonly string[] {
   const joined: string[] = [];
-  for (const [at, word] of words.entries()) {
-    const before = joined.at(-1);
-    const glued = word === '=' || (words[at - 1] === '=' && before?.endsWith('=') === true);
-    if (glued && before?.startsWith('-') === true) joined[joined.length - 1] = before + word;
+  for (const [index, word] of words.entries()) {
+    const previous = joined.at(-1);
+    const isContinuation =
+      word === '=' || (words[index - 1] === '=' && previous?.endsWith('=') === true);
+    if (isContinuation && previous?.startsWith('-') === true)
+      joined[joined.length - 1] = previous + word;
     else joined.push(word);
   }
   return joined;
@@ -46,94 +51,104 @@ function rejoined(words: readonly string[]): readonly string[] {
 
 const TOP_LEVEL = ['help', '--help', '--version'];
 
-async function candidatesFor(words: readonly string[], around: Surroundings): Promise<Candidates> {
+async function listCandidates(
+  words: readonly string[],
+  context: CommandContext,
+): Promise<Candidates> {
   const [name = '', ...rest] = words;
   const commands = [...COMMANDS.keys()];
   if (words.length <= 1) return [...commands, ...TOP_LEVEL];
   if (name === 'help') return rest.length === 1 ? commands : [];
   const command = COMMANDS.get(name);
-  return command === undefined ? [] : candidatesOf(command, rest, around);
+  return command === undefined ? [] : listCommandCandidates(command, rest, context);
 }
 
-async function candidatesOf(
+async function listCommandCandidates(
   command: Command,
   words: readonly string[],
-  around: Surroundings,
+  context: CommandContext,
 ): Promise<Candidates> {
-  const typed = words.at(-1) ?? '';
-  const before = new Arguments(command, words.slice(0, -1));
-  if (before.unfinished !== null) return valuesOf(before.unfinished, before, around);
+  const currentWord = words.at(-1) ?? '';
+  const parsedArgs = new Arguments(command, words.slice(0, -1));
+  if (parsedArgs.pendingOption !== null)
+    return listValues(parsedArgs.pendingOption, parsedArgs, context);
   // `--via=d`, `-o=j`
-  const [flag] = /^-[^=]+(?==)/.exec(typed) ?? [];
+  const [flag] = /^-[^=]+(?==)/.exec(currentWord) ?? [];
   if (flag !== undefined) {
-    const values = await valuesOf(before.find(flag), before, around);
-    return values === 'files' ? values : values.map((one) => `${flag}=${one}`);
+    const values = await listValues(parsedArgs.find(flag), parsedArgs, context);
+    return values === 'files' ? values : values.map((value) => `${flag}=${value}`);
   }
-  if (typed.startsWith('-')) {
-    return before.options
-      .filter(({ name, repeatable }) => repeatable === true || !before.has(name))
+  if (currentWord.startsWith('-')) {
+    return parsedArgs.options
+      .filter(({ name, repeatable }) => repeatable === true || !parsedArgs.has(name))
       .map(({ name }) => `--${name}`);
   }
-  const takesWord = before.words.length === 0 || command.word?.repeatable === true;
-  return takesWord ? valuesOf(command.word, before, around) : [];
+  const takesWord = parsedArgs.positionals.length === 0 || command.positional?.repeatable === true;
+  return takesWord ? listValues(command.positional, parsedArgs, context) : [];
 }
 
-async function valuesOf(
+async function listValues(
   { choices = [], completes }: Completable = {},
-  before: Arguments,
-  around: Surroundings,
+  parsedArgs: Arguments,
+  context: CommandContext,
 ): Promise<Candidates> {
   if (completes === undefined) return choices;
   if (completes === 'files') return completes;
-  if (completes === 'reasons') return EXPLAINED;
-  return namesIn(completes, before, around);
+  if (completes === 'reasons') return EXPLAINED_REASONS;
+  return readNamesWithTimeout(completes, parsedArgs, context);
 }
 
 type NameKind = 'guards' | 'pods' | 'etcds';
 
 /** Users won't wait longer for a completion. */
-const WAIT_MS = 2_000;
+const TIMEOUT_MS = 2_000;
 
 /**
  * Reads names to complete. Returns an empty list on timeout, and rejects if they cannot be read.
  */
-async function namesIn(
+async function readNamesWithTimeout(
   kind: NameKind,
-  before: Arguments,
-  around: Surroundings,
+  parsedArgs: Arguments,
+  context: CommandContext,
 ): Promise<readonly string[]> {
-  const asked = { guards: guardsConfig(before), namespace: before.value('namespace') };
-  const guards = await openGuards(asked, around);
+  const query = {
+    guards: parseGuardsConfig(parsedArgs),
+    namespace: parsedArgs.getValue('namespace'),
+  };
+  const guards = await openGuards(query, context);
   try {
-    const late = delay(WAIT_MS, [], { ref: false });
-    return await Promise.race([namesOf(kind, guards, around), late]);
+    const timeout = delay(TIMEOUT_MS, [], { ref: false });
+    return await Promise.race([readNames(kind, guards, context), timeout]);
   } finally {
     guards.close();
   }
 }
 
 /** Reads the names of guards, of the pods they select, or of all etcd clusters. */
-async function namesOf(
+async function readNames(
   kind: NameKind,
-  guards: Guards,
-  { addOns }: Surroundings,
+  guards: GuardAccess,
+  { addOns }: CommandContext,
 ): Promise<readonly string[]> {
   const { api, namespace } = guards;
   if (api === null) {
-    const found = kind === 'etcds' ? [] : await guards.find(namespace);
-    return found.flatMap(({ cluster, pods }) =>
+    const snapshots = kind === 'etcds' ? [] : await guards.find(namespace);
+    return snapshots.flatMap(({ cluster, pods }) =>
       kind === 'guards' ? cluster.guard.name : pods.map(({ name }) => name),
     );
   }
   // Use plain lists: with many guards, `find` is too slow for a completion.
   const [objects, pods] = await Promise.all([
-    kind === 'etcds' ? [] : api.list(guardsIn(namespace), {}, WAIT_MS),
-    kind === 'guards' ? [] : api.list(podsIn(namespace), {}, WAIT_MS),
+    kind === 'etcds' ? [] : api.list(guardsIn(namespace), {}, TIMEOUT_MS),
+    kind === 'guards' ? [] : api.list(podsIn(namespace), {}, TIMEOUT_MS),
   ]);
-  if (kind === 'etcds') return (await loadHooks(addOns, 'etcdNames')).flatMap((of) => of(pods));
+  if (kind === 'etcds')
+    return (await loadHooks(addOns, 'etcdNames')).flatMap((listNames) => listNames(pods));
   if (kind === 'guards') return objects.map(({ metadata }) => metadata.name);
-  const selectors = objects.flatMap((object) => decodeGuard(object).guard?.spec.selector ?? []);
+  const selectors = objects.flatMap((object) => parseGuard(object).guard?.spec.selector ?? []);
   return pods
-    .filter(({ metadata: { labels = {} } }) => selectors.some((one) => matchesLabels(one, labels)))
+    .filter(({ metadata: { labels = {} } }) =>
+      selectors.some((selector) => matchesLabels(selector, labels)),
+    )
     .map(({ metadata }) => metadata.name);
 }

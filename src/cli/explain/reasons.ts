@@ -1,12 +1,12 @@
 import type { Reason } from '../../decision/situation.ts';
-import { guardCommand } from '../../decision/words/guard-command.ts';
+import { formatGuardCommand } from '../../decision/words/guard-command.ts';
 import { AUTO_PROTECT_REASONS } from './auto-protect.ts';
 import type { Explanations } from './explanations.ts';
-import { REFUSALS } from './refusals.ts';
+import { DENIALS } from './refusals.ts';
 import { GATE_STATES, LOCK_STATES, STATES } from './states.ts';
 
-function override(price: string, object = 'pod POD'): string {
-  return `Override (${price}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then delete it again.`;
+function describeOverride(risk: string, object = 'pod POD'): string {
+  return `Override (${risk}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then delete it again.`;
 }
 
 const DECISIONS: Explanations<Reason> = {
@@ -18,7 +18,7 @@ const DECISIONS: Explanations<Reason> = {
   AlreadyGoing: [
     'allowed',
     'The pod is being deleted already. Its last DELETE has to pass, or it would hang in Terminating. etcd was not asked.',
-    `Nothing. Wait for its replacement: \`${guardCommand('wait POD -n NS --for=healthy')}\`.`,
+    `Nothing. Wait for its replacement: \`${formatGuardCommand('wait POD -n NS --for=healthy')}\`.`,
   ],
   Suspended: [
     'allowed, with a warning and an Event',
@@ -51,7 +51,7 @@ const DECISIONS: Explanations<Reason> = {
   AmbiguousGuard: [
     'refused',
     'More than one EtcdGuard selects the pod, so it is not clear which cluster it belongs to, and which EtcdGuard has to record its deletion.',
-    override('unchecked, etcd may stop'),
+    describeOverride('unchecked, etcd may stop'),
   ],
   KnownDown: [
     'allowed',
@@ -61,7 +61,7 @@ const DECISIONS: Explanations<Reason> = {
   Unverifiable: [
     'refused (with policy.unknown Allow: allowed with a warning)',
     "etcd can't be judged, and without evidence the guard refuses. With policy.unknown AllowUntilSeen it does so only once it has seen a quorum of this etcd.",
-    override('unchecked, etcd may stop'),
+    describeOverride('unchecked, etcd may stop'),
   ],
   NotAMember: [
     'allowed',
@@ -76,12 +76,12 @@ const DECISIONS: Explanations<Reason> = {
   LeaderProtected: [
     'refused, or leadership is moved first for callers in policy.handOff',
     "The pod's member leads, or is about to. Killing a leader stops writes until another one is elected.",
-    override('writes may stall, and the quorum is not checked'),
+    describeOverride('writes may stall, and the quorum is not checked'),
   ],
   QuorumLost: [
     'refused',
     'Voters answer, but none reports a leader. They may hold the last copy of the data.',
-    override('data may be lost: save the snapshot first'),
+    describeOverride('data may be lost: save the snapshot first'),
   ],
   NothingToLose: [
     'allowed',
@@ -91,7 +91,7 @@ const DECISIONS: Explanations<Reason> = {
   QuorumAtRisk: [
     'refused (with policy.quorum Warn: allowed with a warning)',
     'Without this pod fewer healthy voters than the quorum would be left, and etcd would stop. A deleted pod stays a voter: the quorum does not get smaller.',
-    override('etcd may stop until the pod is back, and for good if its data goes with it'),
+    describeOverride('etcd may stop until the pod is back, and for good if its data goes with it'),
   ],
   Spared: [
     'allowed',
@@ -100,7 +100,7 @@ const DECISIONS: Explanations<Reason> = {
   ],
 };
 
-const OTHERS: Explanations = {
+const OTHER_REASONS: Explanations = {
   BadRequest: [
     'refused',
     'A request to /validate was not a valid AdmissionReview, or its client was not accepted. It was answered with an error, and counted; no pod is affected.',
@@ -109,7 +109,7 @@ const OTHERS: Explanations = {
   DataInUse: [
     'refused (PersistentVolumeClaim)',
     'The claim holds the data of a member that is healthy, or whose pod is Ready. Once deleted, it would stay Terminating, and take the data with it when the pod ends.',
-    override('its data is lost', 'pvc CLAIM'),
+    describeOverride('its data is lost', 'pvc CLAIM'),
   ],
   InternalError: [
     'refused',
@@ -134,12 +134,12 @@ const OTHERS: Explanations = {
   UnverifiableAllowed: [
     'allowed by policy (Event)',
     'etcd could not be judged, and policy.unknown is Allow or AllowUntilSeen: the deletion was allowed without a check.',
-    `Look now: \`${guardCommand('status -A')}\`. Set policy.unknown to Deny if that is not what you want.`,
+    `Look now: \`${formatGuardCommand('status -A')}\`. Set policy.unknown to Deny if that is not what you want.`,
   ],
   QuorumAtRiskAllowed: [
     'allowed by policy (Event)',
     'The quorum needs the pod, but policy.quorum is Warn: the deletion was allowed.',
-    `Look now: \`${guardCommand('status -A')}\`. Set policy.quorum to Enforce if that is not what you want.`,
+    `Look now: \`${formatGuardCommand('status -A')}\`. Set policy.quorum to Enforce if that is not what you want.`,
   ],
   Locked: [
     'refused',
@@ -175,7 +175,7 @@ const OTHERS: Explanations = {
 /** All groups of explanations in the order of the docs, each with the source that reports them. */
 const GROUPS: readonly (readonly [Explanations, saidBy?: string])[] = [
   [DECISIONS],
-  [OTHERS],
+  [OTHER_REASONS],
   [STATES, 'status of an EtcdGuard'],
   [GATE_STATES, 'condition etcd-guard.io/InSync'],
   [LOCK_STATES, 'status of an ExclusiveLock'],
@@ -186,15 +186,17 @@ const GROUPS: readonly (readonly [Explanations, saidBy?: string])[] = [
  * All explanations. A reason used by several sources, such as guards and locks, appears once per
  * source.
  */
-export const EXPLANATIONS = GROUPS.flatMap(([group, saidBy]) =>
+export const EXPLANATIONS = GROUPS.flatMap(([group, source]) =>
   Object.entries(group).map(([reason, [outcome, means, ...next]]) => ({
     reason,
-    outcome: saidBy === undefined ? outcome : `${outcome} (${saidBy})`,
+    outcome: source === undefined ? outcome : `${outcome} (${source})`,
     means,
-    cases: (saidBy === undefined && REFUSALS[reason]) || [],
+    cases: (source === undefined && DENIALS[reason]) || [],
     next: next.length === 0 ? ['Nothing.'] : next,
   })),
 );
 
 /** The distinct reasons that have an explanation. */
-export const EXPLAINED: readonly string[] = [...new Set(EXPLANATIONS.map(({ reason }) => reason))];
+export const EXPLAINED_REASONS: readonly string[] = [
+  ...new Set(EXPLANATIONS.map(({ reason }) => reason)),
+];

@@ -1,20 +1,20 @@
-import { guardCommand } from '../../decision/words/guard-command.ts';
+import { formatGuardCommand } from '../../decision/words/guard-command.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
 /**
  * One kind of denial: how its message starts (capitals and … are placeholders), its cause, and the
  * steps to take.
  */
-export type RefusalCase = readonly [heading: string, cause: string, ...next: string[]];
+export type DenialCase = readonly [heading: string, cause: string, ...next: string[]];
 
 /** The kinds of denial by reason, in the order of docs/refused.md. */
-export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
+export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   LeaderProtected: [
     [
       'POD leads etcd cluster NAME',
       'All writes pass through this member. If the message goes on with "and can\'t be …", the quorum needs it as well: see QuorumAtRisk. If it says that leadership is not handed off, see CorruptAlarm.',
       'Evict it, with the command in the message or by `kubectl drain`: leadership is moved first.',
-      `Or move leadership yourself, then retry: \`${guardCommand('handoff POD -n NS --yes')}\`.`,
+      `Or move leadership yourself, then retry: \`${formatGuardCommand('handoff POD -n NS --yes')}\`.`,
     ],
     [
       'POD claims to lead etcd cluster NAME',
@@ -31,7 +31,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
     [
       'POD has to wait',
       'Nothing is broken: another member is being deleted, or was just allowed to go. If that pod stays after all, it counts again after two minutes.',
-      `Retry once that member is healthy. To wait for it: \`${guardCommand('wait POD -n NS --for=deletable --timeout=5m')}\`.`,
+      `Retry once that member is healthy. To wait for it: \`${formatGuardCommand('wait POD -n NS --for=deletable --timeout=5m')}\`.`,
     ],
     [
       "… MEMBER doesn't answer",
@@ -47,7 +47,7 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
     [
       '… MEMBER is not healthy',
       'Another member answers, but lags, has a CORRUPT alarm, disagrees with the others, or refuses the guard.',
-      `Lag passes by itself. For the rest: \`${guardCommand('status -n NS')}\`.`,
+      `Lag passes by itself. For the rest: \`${formatGuardCommand('status -n NS')}\`.`,
     ],
     [
       '… MEMBER has no pod',
@@ -105,12 +105,12 @@ export const REFUSALS: Readonly<Record<string, readonly RefusalCase[]>> = {
       "etcd-guard can't reach etcd cluster NAME",
       'No member answers: etcd is down, or the guard asks the wrong way.',
       'See whether the pods run: `kubectl get pods -n NS`.',
-      `If they do, check NetworkPolicies, and compare spec.members with what \`${guardCommand('init -n NS')}\` prints.`,
+      `If they do, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints.`,
     ],
     [
       "Can't tell whether etcd cluster NAME can spare POD",
       "The message goes on with the cause: members disagree or can't serve a read, time ran out, a Secret is unusable, or the reservation could not be written.",
-      `Retry in a few seconds. If it lasts, see what each member answers: \`${guardCommand('status -n NS')}\`.`,
+      `Retry in a few seconds. If it lasts, see what each member answers: \`${formatGuardCommand('status -n NS')}\`.`,
     ],
     [
       "… StatefulSet NAME … is refused: etcd cluster NAME can't be judged",

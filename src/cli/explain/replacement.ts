@@ -1,11 +1,11 @@
 /**
- * If a step contains this phrase, `REPLACEMENT` is printed after it. In the docs the phrase is a
+ * If a step contains this phrase, `REPLACEMENT_STEPS` is printed after it. In the docs the phrase is a
  * link.
  */
 export const STEPS_BELOW = 'steps below';
 
 /** The steps to replace a member and its data, for users without docs/claims.md at hand. */
-export const REPLACEMENT: readonly string[] = [
+export const REPLACEMENT_STEPS: readonly string[] = [
   'Save a snapshot of a healthy member: `etcdctl snapshot save FILE`.',
   'Remove the member: `etcdctl member remove ID`. Before that, `etcdctl member list` has its id and URL.',
   'Have its next pod start with --initial-cluster-state=existing. Where variables set etcd up: `kubectl set env statefulset/NAME -n NS ETCD_INITIAL_CLUSTER_STATE=existing`.',

@@ -1,4 +1,4 @@
-import { guardCommand } from '../../decision/words/guard-command.ts';
+import { formatGuardCommand } from '../../decision/words/guard-command.ts';
 import type { Explanations } from './explanations.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
@@ -7,7 +7,7 @@ const NOT_IN_FORCE =
   "not in force yet: deletions that can't be judged are allowed, with a warning, until a quorum was seen once";
 
 /** The values of the REASON column of `kubectl get etcdguards`, most severe first. */
-export const TROUBLES: Explanations = {
+export const FAILURE_STATES: Explanations = {
   ClaimTerminating: [
     'the data of some members is lost when their pods end',
     'The PersistentVolumeClaim that they keep it on is being deleted, is lost or is gone. Everything goes on answering until then. Other members are not let go meanwhile, as nobody can rely on these.',
@@ -67,7 +67,7 @@ export const TROUBLES: Explanations = {
   NotInForceTLS: [
     NOT_IN_FORCE,
     'The members and the guard do not agree on TLS.',
-    `Name the CA, and the client certificate where etcd demands one, in spec.members.tls: \`${guardCommand('init -n NS')}\` finds both.`,
+    `Name the CA, and the client certificate where etcd demands one, in spec.members.tls: \`${formatGuardCommand('init -n NS')}\` finds both.`,
   ],
   NotInForceLogin: [
     NOT_IN_FORCE,
@@ -96,12 +96,12 @@ export const TROUBLES: Explanations = {
     "deletions can't be judged",
     'Too few members answer with the same member list.',
     "Bring back the members that don't answer; the message has each member's answer.",
-    `To see which members answer now: \`${guardCommand('status -A')}\`.`,
+    `To see which members answer now: \`${formatGuardCommand('status -A')}\`.`,
   ],
   SeveralMemberLists: [
     "deletions can't be judged",
     'The pods belong to two clusters, each with a quorum.',
-    `Narrow spec.selector to the pods of one cluster; \`${guardCommand('status -n NS')}\` shows what each answers.`,
+    `Narrow spec.selector to the pods of one cluster; \`${formatGuardCommand('status -n NS')}\` shows what each answers.`,
   ],
   NoLeader: [
     'the quorum is lost',
@@ -182,13 +182,13 @@ const OTHER_STATES: Explanations = {
 };
 
 /** Every reason that a condition of an EtcdGuard can have. */
-export const STATES: Explanations = { ...TROUBLES, ...OTHER_STATES };
+export const STATES: Explanations = { ...FAILURE_STATES, ...OTHER_STATES };
 
-const FIT = 'the pod is Ready once its containers are';
+const POD_READY = 'the pod is Ready once its containers are';
 /**
  * The outcome when the member itself reports a failure. It also takes a Ready pod out of service.
  */
-const UNFIT = 'the pod is not Ready';
+const POD_NOT_READY = 'the pod is not Ready';
 const UNKNOWN = 'a new pod is not Ready yet, a Ready pod stays Ready';
 
 const READ_IT =
@@ -199,31 +199,31 @@ const BEFORE_A_QUORUM =
 /** Every reason that the condition of a pod with the readiness gate can have. */
 export const GATE_STATES: Explanations = {
   HealthyVoter: [
-    FIT,
+    POD_READY,
     'Its member is a healthy voter that has caught up with the leader.',
     'Nothing. If the pod is still not Ready, check its probes: `kubectl describe pod POD -n NS`.',
   ],
   Behind: [
-    UNFIT,
+    POD_NOT_READY,
     'Its member answers and follows the leader, but is spec.policy.maxRaftLag entries behind, or more. A rolling update waits for it.',
-    `Wait, and watch LAG fall: \`${guardCommand('status -A --watch')}\`.`,
+    `Wait, and watch LAG fall: \`${formatGuardCommand('status -A --watch')}\`.`,
     "If it does not fall, check the member's log, disk and network.",
     'If it keeps catching up and falling behind, because much is written, raise spec.policy.maxRaftLag.',
   ],
   Learner: [
-    UNFIT,
+    POD_NOT_READY,
     'Its member is a learner: it has no vote yet.',
     'Once it has caught up, promote it: `etcdctl member promote` with its id from `etcdctl member list`.',
   ],
   Unhealthy: [
-    UNFIT,
+    POD_NOT_READY,
     'Its member answers, but does not follow the confirmed leader, gives another member list, or has a CORRUPT alarm.',
     READ_IT,
     'If it follows no leader or another one, check its log, and the network between the members. After an election this ends within seconds.',
     `Replace a CORRUPT member (${STEPS_BELOW}).`,
   ],
   NotAMember: [
-    UNFIT,
+    POD_NOT_READY,
     'Its member answers, but the member list does not have it: it was removed, was never added, or has the data of another cluster.',
     'Compare the id in the message with `etcdctl member list`.',
     'If it was removed on purpose, there is one pod too many: scale the StatefulSet down.',
@@ -234,19 +234,19 @@ export const GATE_STATES: Explanations = {
     'Its member does not answer etcd-guard, or denies access; the message has the cause. That is normal while etcd starts.',
     READ_IT,
     "If it lasts, read etcd's log: `kubectl logs POD -n NS`.",
-    `If no member answers etcd-guard, check spec.members of the EtcdGuard (port, TLS, user) and the network: \`${guardCommand('status -A')}\`.`,
+    `If no member answers etcd-guard, check spec.members of the EtcdGuard (port, TLS, user) and the network: \`${formatGuardCommand('status -A')}\`.`,
   ],
   NoMemberList: [
     UNKNOWN,
     'Its member answers, but no quorum of voters agrees on a member list.',
     BEFORE_A_QUORUM,
-    `If it lasts, bring back the members that don't answer: \`${guardCommand('status -A')}\`.`,
+    `If it lasts, bring back the members that don't answer: \`${formatGuardCommand('status -A')}\`.`,
   ],
   NoLeader: [
     UNKNOWN,
     'Its member answers, but no quorum of voters agrees on a leader. During an election that is normal for some seconds.',
     BEFORE_A_QUORUM,
-    `If it lasts, bring back the members that don't answer: \`${guardCommand('status -A')}\`.`,
+    `If it lasts, bring back the members that don't answer: \`${formatGuardCommand('status -A')}\`.`,
   ],
 };
 

@@ -2,14 +2,14 @@ import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { GuardSource } from '../../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { KubernetesConnection } from '../../cluster/api/client-node-api.ts';
-import type { ShownObject } from '../status/shown.ts';
+import type { ObjectReport } from '../status/shown.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 
 /** The API server operations that commands use. */
 export type CommandApi = Pick<KubernetesConnection, 'get' | 'list' | 'dryRun' | 'failFast'>;
 
 /** A command's access to guards, backed by files or by the EtcdGuards in Kubernetes. */
-export interface Guards {
+export interface GuardAccess {
   /** The requested namespace, otherwise the kubeconfig's, otherwise `default`. */
   readonly namespace: string;
   readonly source: GuardSource;
@@ -21,9 +21,9 @@ export interface Guards {
    */
   find(namespace: string | null, name?: string | null): Promise<readonly GuardSnapshot[]>;
   /** Lists the add-ons' objects. Absent if the guards come from files. */
-  others?(namespace: string | null): Promise<readonly ShownObject[]>;
+  listAddOnObjects?(namespace: string | null): Promise<readonly ObjectReport[]>;
   /** Reads a pod in `namespace`. Returns null if it does not exist. */
-  pod(name: string): Promise<PodSnapshot | null>;
+  readPod(name: string): Promise<PodSnapshot | null>;
   /**
    * Writes an Event. Returns the failure message, or null if it was written or there is no API
    * server.

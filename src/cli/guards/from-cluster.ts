@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { timeLeft } from '../../webhook/admission/deadline.ts';
+import { createTimeBudget } from '../../webhook/admission/deadline.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
-import { decodePod } from '../../pods/pod.ts';
-import type { ClusterConfig } from '../options.ts';
-import { knownGuard } from '../../status/watched-guards.ts';
+import { parsePodSnapshot } from '../../pods/pod.ts';
+import type { KubernetesConfig } from '../options.ts';
+import { toCachedGuard } from '../../status/watched-guards.ts';
 import { ApiError, type KubernetesApi, type KubernetesObject } from '../../cluster/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../cluster/api/client-node-api.ts';
 import { findClusterAccess, type ClusterAccess } from '../../cluster/api/kube-config.ts';
@@ -14,60 +14,62 @@ import { Events } from '../../cluster/events/events.ts';
 import { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
 import { guardsIn } from '../../cluster/guards/guard-resource.ts';
 import { KubernetesSource } from '../../cluster/guards/kubernetes-source.ts';
-import { findScope } from '../../cluster/guards/protection.ts';
-import { unprotectedNow } from '../../cluster/guards/unprotected-pods.ts';
-import { clusterSnapshot } from '../../status/cluster-snapshot.ts';
+import { discoverWebhookScope } from '../../cluster/guards/protection.ts';
+import { readProtectionGap } from '../../cluster/guards/unprotected-pods.ts';
+import { buildGuardSnapshot } from '../../status/cluster-snapshot.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { Semaphore } from '../../sharing/semaphore.ts';
-import { explained, CommandError } from '../command.ts';
+import { describeError, CommandError } from '../command.ts';
 import { connectForCommand } from '../connect.ts';
-import type { Surroundings } from '../surroundings.ts';
+import type { CommandContext } from '../surroundings.ts';
 import { loadHooks } from '../hooks.ts';
-import { isGuarding, READ_MS } from './guards.ts';
-import type { Guards } from './access.ts';
+import { isGuarding, READ_TIMEOUT_MS } from './guards.ts';
+import type { GuardAccess } from './access.ts';
 
-interface ClusterGuards extends Guards {
+interface KubernetesGuardAccess extends GuardAccess {
   readonly api: KubernetesConnection;
   readonly reader: ClusterReader;
 }
 
 /** Longer than the timeout of one write, so that a failed write is reported. */
-const EVENT_MS = 6_000;
-const AT_ONCE = 8;
+const EVENT_TIMEOUT_MS = 6_000;
+const MAX_CONCURRENT_READS = 8;
 
 /**
  * Loads the Kubernetes configuration without connecting. Throws a CommandError with a hint if there
  * is no usable configuration. Importing this file loads client-node.
  */
-export async function openCluster(
-  { cluster, namespace }: { readonly cluster: ClusterConfig; readonly namespace: string | null },
-  { environment, addOns }: Omit<Surroundings, 'streams'>,
-  otherwise = 'give --kubeconfig FILE or set KUBECONFIG',
-): Promise<ClusterGuards> {
-  const api = await connectTo(accessFor(cluster, environment), otherwise);
+export async function openKubernetes(
+  { cluster, namespace }: { readonly cluster: KubernetesConfig; readonly namespace: string | null },
+  { environment, addOns }: Omit<CommandContext, 'streams'>,
+  hint = 'give --kubeconfig FILE or set KUBECONFIG',
+): Promise<KubernetesGuardAccess> {
+  const api = await connectOrThrow(resolveAccess(cluster, environment), hint);
   const reader = new ClusterReader({
     api,
     connect: connectForCommand,
     readsAllSecrets: environment['ETCD_GUARD_READS_ALL_SECRETS'] === 'true',
     nowMs: () => Date.now(),
-    viewed: () => undefined,
+    onView: () => undefined,
   });
-  const here = namespace ?? api.namespace ?? 'default';
+  const defaultNamespace = namespace ?? api.namespace ?? 'default';
   return {
     api,
     reader,
     source: new KubernetesSource(reader),
-    namespace: here,
-    find: (place, name = null) => findGuards({ api, reader }, place, name),
-    async others(place) {
+    namespace: defaultNamespace,
+    find: (searchNamespace, name = null) => readGuards({ api, reader }, searchNamespace, name),
+    async listAddOnObjects(searchNamespace) {
       const lists = await loadHooks(addOns, 'listObjects');
-      return (await Promise.all(lists.map((list) => list(api, place, Date.now())))).flat();
+      return (
+        await Promise.all(lists.map((list) => list(api, searchNamespace, Date.now())))
+      ).flat();
     },
-    async pod(name) {
-      const object = await api.get(podsIn(here), name, READ_MS);
-      return object === null ? null : decodePod(object);
+    async readPod(name) {
+      const object = await api.get(podsIn(defaultNamespace), name, READ_TIMEOUT_MS);
+      return object === null ? null : parsePodSnapshot(object);
     },
-    recordEvent: (newEvent) => recordOnce(api, newEvent),
+    recordEvent: (newEvent) => writeEvent(api, newEvent),
     close() {
       reader.close();
       api.close();
@@ -76,14 +78,14 @@ export async function openCluster(
 }
 
 /** The hint for a missing configuration, for commands that also accept guards from files. */
-export const OR_FILES = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
+export const NO_CONFIG_HINT = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
 
 /** Creates the API client. Throws a CommandError if the configuration is missing or unusable. */
-export async function connectTo(
+export async function connectOrThrow(
   access: ClusterAccess | null,
-  otherwise: string,
+  hint: string,
 ): Promise<KubernetesConnection> {
-  if (access === null) throw new CommandError([`no Kubernetes configuration: ${otherwise}`]);
+  if (access === null) throw new CommandError([`no Kubernetes configuration: ${hint}`]);
   try {
     return await connectKubernetes(access);
   } catch (error) {
@@ -92,50 +94,64 @@ export async function connectTo(
 }
 
 /** Finds the configuration as kubectl does: the user's own file comes before the service account of the pod. */
-function accessFor(
-  { kubeconfig, context }: ClusterConfig,
-  environment: Surroundings['environment'],
+function resolveAccess(
+  { kubeconfig, context }: KubernetesConfig,
+  environment: CommandContext['environment'],
 ): ClusterAccess | null {
-  const { HOME: home = '', KUBECONFIG: named = '' } = environment;
-  const own = join(home, '.kube', 'config');
-  const file = kubeconfig ?? (named === '' && home !== '' && existsSync(own) ? own : null);
+  const { HOME: home = '', KUBECONFIG: kubeconfigVariable = '' } = environment;
+  const homeKubeconfig = join(home, '.kube', 'config');
+  const file =
+    kubeconfig ??
+    (kubeconfigVariable === '' && home !== '' && existsSync(homeKubeconfig)
+      ? homeKubeconfig
+      : null);
   // HOME is cleared because its kubeconfig was already considered above.
-  const found = findClusterAccess(file, { ...environment, HOME: '' });
-  if (found === null || context === null) return found;
-  if (found.kind === 'kubeconfig') return { ...found, context };
+  const access = findClusterAccess(file, { ...environment, HOME: '' });
+  if (access === null || context === null) return access;
+  if (access.kind === 'kubeconfig') return { ...access, context };
   throw new CommandError(['--context needs a kubeconfig; this pod has only its service account']);
 }
 
-async function findGuards(
-  { api, reader }: Pick<ClusterGuards, 'api' | 'reader'>,
-  place: string | null,
-  wanted: string | null,
+async function readGuards(
+  { api, reader }: Pick<KubernetesGuardAccess, 'api' | 'reader'>,
+  searchNamespace: string | null,
+  guardName: string | null,
 ): Promise<readonly GuardSnapshot[]> {
-  const objects = await api.list(guardsIn(place), {}, READ_MS);
-  const others = objects.filter((object) => isGuarding({ object })).map(knownGuard);
+  const objects = await api.list(guardsIn(searchNamespace), {}, READ_TIMEOUT_MS);
+  const others = objects.filter((object) => isGuarding({ object })).map(toCachedGuard);
   // Share reads, so that each namespace and the webhook configuration are fetched once for all
   // guards.
   const reads = withSharedReads(api, Infinity);
   const read = async (object: KubernetesObject): Promise<GuardSnapshot> => {
     const { namespace = '' } = object.metadata;
-    const resolved = await reader.resolve(object, timeLeft(READ_MS, READ_MS));
-    const pods = resolved.reading?.live ?? [];
-    const unprotected = await unprotectedNow(reads, namespace, findScope(reads), pods);
-    return clusterSnapshot({ ...resolved, others, unprotected });
+    const resolved = await reader.resolve(
+      object,
+      createTimeBudget(READ_TIMEOUT_MS, READ_TIMEOUT_MS),
+    );
+    const pods = resolved.reading?.livePods ?? [];
+    const unprotected = await readProtectionGap(
+      reads,
+      namespace,
+      discoverWebhookScope(reads),
+      pods,
+    );
+    return buildGuardSnapshot({ ...resolved, namespaceGuards: others, unprotected });
   };
-  const slots = new Semaphore(AT_ONCE);
-  const chosen = objects.filter(({ metadata }) => wanted === null || metadata.name === wanted);
-  return Promise.all(chosen.map((object) => slots.run(() => read(object))));
+  const semaphore = new Semaphore(MAX_CONCURRENT_READS);
+  const selected = objects.filter(
+    ({ metadata }) => guardName === null || metadata.name === guardName,
+  );
+  return Promise.all(selected.map((object) => semaphore.run(() => read(object))));
 }
 
-async function recordOnce(api: KubernetesApi, newEvent: NewEvent): Promise<string | null> {
+async function writeEvent(api: KubernetesApi, newEvent: NewEvent): Promise<string | null> {
   let failure: string | null = null;
   const events = new Events(api, {
-    onFailing: (error) => void (failure = explained(error)),
+    onFailing: (error) => void (failure = describeError(error)),
     onWrittenAgain: () => undefined,
     onDropped: () => undefined,
   });
   events.recordEvent(newEvent);
-  await events.close(EVENT_MS);
+  await events.close(EVENT_TIMEOUT_MS);
   return failure;
 }

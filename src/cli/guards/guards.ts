@@ -1,13 +1,13 @@
 import type { GuardsConfig } from '../options.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
-import { prevailing } from '../../cluster/guards/auto-made.ts';
+import { applyPrecedence } from '../../cluster/guards/auto-made.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
-import type { Surroundings } from '../surroundings.ts';
-import type { Guards } from './access.ts';
+import type { CommandContext } from '../surroundings.ts';
+import type { GuardAccess } from './access.ts';
 import { requireHook } from '../hooks.ts';
 
 /** How long a command waits for one read of the API server. */
-export const READ_MS = 10_000;
+export const READ_TIMEOUT_MS = 10_000;
 
 interface GuardsQuery {
   readonly guards: GuardsConfig;
@@ -20,14 +20,14 @@ interface GuardsQuery {
  */
 export async function openGuards(
   { guards, namespace }: GuardsQuery,
-  around: Omit<Surroundings, 'streams'>,
-): Promise<Guards> {
+  context: Omit<CommandContext, 'streams'>,
+): Promise<GuardAccess> {
   if (guards.kind === 'files') {
-    return (await requireHook(around.addOns, 'openFiles', '--guards'))(guards.files, namespace);
+    return (await requireHook(context.addOns, 'openFiles', '--guards'))(guards.files, namespace);
   }
   // Imported lazily, because loading client-node takes 0.4 s.
-  const { openCluster, OR_FILES } = await import('./from-cluster.ts');
-  return openCluster({ cluster: guards, namespace }, around, OR_FILES);
+  const { openKubernetes, NO_CONFIG_HINT } = await import('./from-cluster.ts');
+  return openKubernetes({ cluster: guards, namespace }, context, NO_CONFIG_HINT);
 }
 
 /** True unless the guard is being deleted, in which case it protects nothing. */
@@ -36,11 +36,13 @@ export function isGuarding({ object }: Pick<GuardSnapshot, 'object'>): boolean {
 }
 
 /** Drops guards that are being deleted, or whose pods all belong to guards that take precedence. */
-export function guardsThatCount(found: readonly GuardSnapshot[]): readonly GuardSnapshot[] {
-  const guarding = found.filter(isGuarding);
+export function filterEffectiveGuards(
+  snapshots: readonly GuardSnapshot[],
+): readonly GuardSnapshot[] {
+  const activeGuards = snapshots.filter(isGuarding);
   const getGuardsFor = (pod: PodSnapshot) =>
-    prevailing(guarding.filter(({ pods }) => pods.some(({ name }) => name === pod.name)));
-  return guarding.filter(
+    applyPrecedence(activeGuards.filter(({ pods }) => pods.some(({ name }) => name === pod.name)));
+  return activeGuards.filter(
     (guard) =>
       guard.pods.length === 0 || guard.pods.some((pod) => getGuardsFor(pod).includes(guard)),
   );

@@ -1,17 +1,17 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
-import { leads, viewOf } from '../../decision/cluster-view.ts';
+import { isLeader, buildClusterView } from '../../decision/cluster-view.ts';
 import { CommandError } from '../command.ts';
 import type { Move } from './plan.ts';
 
-const CONFIRM_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 /** How long members have to answer. */
-export const ASK_MS = 2_000;
+export const MEMBER_TIMEOUT_MS = 2_000;
 /** Each conflict means that another reservation was written, so a few retries are enough. */
-const ATTEMPTS = 10;
+const MAX_ATTEMPTS = 10;
 
 /** The inputs of a leadership move. */
-export interface Moving {
+export interface MoveOptions {
   /**
    * Reads the guard, ledger and pods again and plans the move. Rejects if the leader has changed.
    */
@@ -26,11 +26,11 @@ export interface Moving {
  * be deleted meanwhile. It releases the reservation once a quorum confirms the new leader or the
  * move fails.
  */
-export async function move(moving: Moving): Promise<string> {
-  for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
-    if (moving.stop.aborted) throw new Error('it was interrupted before the move');
-    const { cluster, plan } = await moving.plan();
-    const held = await cluster.reserve({
+export async function executeMove(options: MoveOptions): Promise<string> {
+  for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
+    if (options.stop.aborted) throw new Error('it was interrupted before the move');
+    const { cluster, plan } = await options.plan();
+    const reservation = await cluster.reserve({
       // A delete that arrives before the release is allowed under this reservation, with this
       // reason.
       reason: 'Spared',
@@ -38,22 +38,22 @@ export async function move(moving: Moving): Promise<string> {
       gracePeriodSeconds: null,
       handOffTo: plan.to.id,
     });
-    if (held === 'conflict') continue;
+    if (reservation === 'conflict') continue;
     try {
-      return await moveNow(plan, cluster, moving);
+      return await moveAndConfirm(plan, cluster, options);
     } finally {
-      await held.release();
+      await reservation.release();
     }
   }
   throw new Error('the ledger of the guard changes all the time; try again');
 }
 
-async function moveNow(
+async function moveAndConfirm(
   { from, to }: Move,
   cluster: GuardedCluster,
-  { timeoutMs, stop }: Moving,
+  { timeoutMs, stop }: MoveOptions,
 ): Promise<string> {
-  const endsAtMs = performance.now() + timeoutMs;
+  const deadline = performance.now() + timeoutMs;
   const leader = cluster.endpoints.find(({ pod }) => pod === from.pod);
   if (leader === undefined) throw new Error(`${from.pod} has no address`);
   let failure: unknown = null;
@@ -64,21 +64,21 @@ async function moveNow(
     failure = error;
   }
   for (;;) {
-    const now = await whoLeads(cluster);
-    if (now !== null && now.id !== from.id) return now.pod;
+    const currentLeader = await readLeader(cluster);
+    if (currentLeader !== null && currentLeader.id !== from.id) return currentLeader.pod;
     if (failure !== null) throw failure;
-    if (stop.aborted || performance.now() + CONFIRM_EVERY_MS > endsAtMs) {
-      const why = `no quorum has confirmed ${to.pod} yet; see etcd-guard status`;
-      throw new CommandError([`leadership may have been moved or not: ${why}`], 1);
+    if (stop.aborted || performance.now() + POLL_INTERVAL_MS > deadline) {
+      const detail = `no quorum has confirmed ${to.pod} yet; see etcd-guard status`;
+      throw new CommandError([`leadership may have been moved or not: ${detail}`], 1);
     }
-    await delay(CONFIRM_EVERY_MS);
+    await delay(POLL_INTERVAL_MS);
   }
 }
 
 /** Returns the leader confirmed by a quorum, or null. */
-async function whoLeads(cluster: GuardedCluster) {
-  const answers = await cluster.etcd.ask(cluster.endpoints, ASK_MS);
-  const view = viewOf(cluster, answers);
-  const member = view.members.find(({ id }) => leads(view, id));
+async function readLeader(cluster: GuardedCluster) {
+  const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS);
+  const view = buildClusterView(cluster, answers);
+  const member = view.members.find(({ id }) => isLeader(view, id));
   return member === undefined ? null : { id: member.id, pod: member.pods[0] ?? member.id };
 }

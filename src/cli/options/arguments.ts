@@ -36,25 +36,25 @@ export type OptionDescriptions = Readonly<
 >;
 
 /** Builds options from their descriptions. An option whose value is FILE completes file names. */
-export function optionsOf(described: OptionDescriptions): readonly Option[] {
-  return Object.entries(described).map(([flags, one]) => {
-    const [about, more] = typeof one === 'string' ? [one] : one;
-    const [listed = '', value] = flags.split(/ (?!-)/);
-    const names = listed.split(', ');
+export function defineOptions(descriptions: OptionDescriptions): readonly Option[] {
+  return Object.entries(descriptions).map(([flags, description]) => {
+    const [about, extras] = typeof description === 'string' ? [description] : description;
+    const [flagList = '', value] = flags.split(/ (?!-)/);
+    const names = flagList.split(', ');
     const files = value === 'FILE' ? ({ completes: 'files' } as const) : {};
     const name = names.at(-1)?.slice(2) ?? '';
-    return { flags, names, name, takesValue: value !== undefined, about, ...files, ...more };
+    return { flags, names, name, takesValue: value !== undefined, about, ...files, ...extras };
   });
 }
 
 /** Added to every command. */
-const HELP = optionsOf({ '-h, --help': 'this text' });
+const HELP = defineOptions({ '-h, --help': 'this text' });
 
 /**
  * A positional argument. If `missing` is set, the argument is required and `missing` is the error
  * message.
  */
-interface Word extends Completable {
+interface Positional extends Completable {
   readonly missing?: string;
   readonly repeatable?: true;
 }
@@ -65,13 +65,13 @@ export interface Command<Config = unknown> {
   readonly help: string;
   /** The options other than --help. */
   readonly options: readonly Option[];
-  readonly word?: Word;
+  readonly positional?: Positional;
   /** Builds the configuration. The result is valid only if `args.problems` is empty afterwards. */
-  readonly read: (args: Arguments) => Config;
+  readonly parse: (args: Arguments) => Config;
 }
 
 /** Node's timers fire immediately for any longer delay. */
-const LONGEST_MS = 2 ** 31 - 1;
+const MAX_DURATION_MS = 2 ** 31 - 1;
 
 /**
  * The arguments of a command. On invalid input, getters add to `problems` and return a harmless
@@ -79,27 +79,27 @@ const LONGEST_MS = 2 ** 31 - 1;
  */
 export class Arguments {
   readonly options: readonly Option[];
-  readonly words: readonly string[];
+  readonly positionals: readonly string[];
   readonly problems: string[] = [];
   /** The last option, if it still lacks its value. */
-  unfinished: Option | null = null;
+  pendingOption: Option | null = null;
   /** Values by option name. The list is empty for a boolean flag or a missing value. */
   readonly #values = new Map<string, string[]>();
   readonly #rest: string[];
 
-  constructor({ options, word }: Command, args: readonly string[]) {
+  constructor({ options, positional }: Command, args: readonly string[]) {
     this.options = [...options, ...HELP];
     this.#rest = [...args];
     const words: string[] = [];
     for (let arg = this.#rest.shift(); arg !== undefined; arg = this.#rest.shift()) {
       const [, long, value] = /^(--.[^=]*)(?:=(.*))?$/s.exec(arg) ?? [];
       if (arg === '--') words.push(...this.#rest.splice(0));
-      else if (long !== undefined) this.#take(long, value);
-      else if (arg.length > 1 && arg.startsWith('-')) this.#takeLetters(arg);
+      else if (long !== undefined) this.#parseOption(long, value);
+      else if (arg.length > 1 && arg.startsWith('-')) this.#parseShortFlags(arg);
       else words.push(arg);
     }
-    this.words = words;
-    this.#checkWords(word);
+    this.positionals = words;
+    this.#checkPositionals(positional);
   }
 
   /** Finds an option by `--name` or `-n`. */
@@ -108,38 +108,38 @@ export class Arguments {
   }
 
   /** Parses short flags such as `-Aw`, `-nshop` and `-o=json`. */
-  #takeLetters(arg: string): void {
+  #parseShortFlags(arg: string): void {
     const [, letters = ''] = /^-(=|[^=]+)/.exec(arg) ?? [];
-    for (const [at, letter] of letters.split('').entries()) {
+    for (const [index, letter] of letters.split('').entries()) {
       const flag = `-${letter}`;
-      const behind = arg.slice(at + 2);
-      const hasValue = this.find(flag)?.takesValue === true && behind !== '';
-      if (hasValue || behind.startsWith('=')) {
-        this.#take(flag, behind.replace(/^=/, ''));
+      const remainder = arg.slice(index + 2);
+      const hasValue = this.find(flag)?.takesValue === true && remainder !== '';
+      if (hasValue || remainder.startsWith('=')) {
+        this.#parseOption(flag, remainder.replace(/^=/, ''));
         return;
       }
-      this.#take(flag);
+      this.#parseOption(flag);
     }
   }
 
-  #take(flag: string, inline?: string): void {
-    const found = this.find(flag);
-    if (found === undefined) {
+  #parseOption(flag: string, inline?: string): void {
+    const option = this.find(flag);
+    if (option === undefined) {
       this.problems.push(`unknown option '${flag}'`);
       return;
     }
-    const values = this.#values.get(found.name) ?? [];
-    this.#values.set(found.name, values);
-    if (!found.takesValue) {
+    const values = this.#values.get(option.name) ?? [];
+    this.#values.set(option.name, values);
+    if (!option.takesValue) {
       if (inline !== undefined) this.problems.push(`${flag} takes no value`);
       return;
     }
     const value = inline ?? this.#nextValue();
-    if (value === undefined && this.#rest.length === 0) this.unfinished = found;
+    if (value === undefined && this.#rest.length === 0) this.pendingOption = option;
     if (value) values.push(value);
     else {
-      const which = found.choices === undefined ? '' : `: ${found.choices.join(', ')}`;
-      this.problems.push(`${flag} needs a value${which}`);
+      const choicesHint = option.choices === undefined ? '' : `: ${option.choices.join(', ')}`;
+      this.problems.push(`${flag} needs a value${choicesHint}`);
     }
   }
 
@@ -154,8 +154,8 @@ export class Arguments {
     return next === '--' || isOption !== undefined ? undefined : this.#rest.shift();
   }
 
-  #checkWords(word: Word | undefined): void {
-    const [first, second] = this.words;
+  #checkPositionals(word: Positional | undefined): void {
+    const [first, second] = this.positionals;
     const surplus = word === undefined ? first : second;
     if (first === undefined && word?.missing !== undefined) this.problems.push(word.missing);
     if (surplus !== undefined && word?.repeatable !== true) {
@@ -169,32 +169,32 @@ export class Arguments {
   }
 
   /** Returns all values given for the option. */
-  all(name: string): readonly string[] {
+  getValues(name: string): readonly string[] {
     return this.#values.get(name) ?? [];
   }
 
   /** Returns the last value given, otherwise the default, otherwise null. */
-  value(name: string): string | null {
-    return this.all(name).at(-1) ?? this.find(`--${name}`)?.default ?? null;
+  getValue(name: string): string | null {
+    return this.getValues(name).at(-1) ?? this.find(`--${name}`)?.default ?? null;
   }
 
-  choice<const T extends string>(name: string, choices: readonly [T, ...T[]]): T {
-    const value = this.value(name);
-    const found = choices.find((one) => one === value);
-    if (value !== null && found === undefined) {
+  getChoice<const T extends string>(name: string, choices: readonly [T, ...T[]]): T {
+    const value = this.getValue(name);
+    const match = choices.find((candidate) => candidate === value);
+    if (value !== null && match === undefined) {
       this.problems.push(`--${name} must be one of ${choices.join(', ')} (found '${value}')`);
     }
-    return found ?? choices[0];
+    return match ?? choices[0];
   }
 
   /** Parses the option as a Go duration or 0, and returns milliseconds. */
-  duration(name: string, longest?: { readonly ms: number; readonly problem: string }): number {
-    const value = this.value(name) ?? '';
+  getDuration(name: string, limit?: { readonly ms: number; readonly problem: string }): number {
+    const value = this.getValue(name) ?? '';
     const ms = /^0(ms|s|m|h)?$/.test(value) ? 0 : parseGoDuration(value);
     if (ms === null) {
       this.problems.push(`--${name} must be a duration such as 5s (found '${value}')`);
-    } else if (ms > (longest?.ms ?? LONGEST_MS)) {
-      this.problems.push(longest?.problem ?? `--${name} can be at most 596h (found '${value}')`);
+    } else if (ms > (limit?.ms ?? MAX_DURATION_MS)) {
+      this.problems.push(limit?.problem ?? `--${name} can be at most 596h (found '${value}')`);
     }
     return ms ?? 0;
   }

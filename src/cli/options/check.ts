@@ -1,12 +1,12 @@
-import { optionsOf, type Arguments, type Command } from './arguments.ts';
+import { defineOptions, type Arguments, type Command } from './arguments.ts';
 import {
-  clusterConfig,
+  parseKubernetesConfig,
   GUARDS_OPTIONS,
-  namespaceName,
-  nodeName,
-  NODES,
-  POD,
-  podConfig,
+  parseNamespace,
+  parseNodeName,
+  NODE_PREFIX,
+  POD_ARGUMENT,
+  parsePodConfig,
   VIA,
   VIAS,
 } from './cluster.ts';
@@ -35,7 +35,7 @@ Examples:
 Exit codes: 0 allowed, 1 denied, 2 wrong usage, 3 etcd can't be judged or reached, or the pod is not
 protected (the API server does not ask the guard), 4 no such pod or node. Of several the gravest.
 `,
-  options: optionsOf({
+  options: defineOptions({
     ...GUARDS_OPTIONS,
     '--eviction': 'judge an eviction, as by kubectl drain, instead of a delete',
     '-o, --output FORMAT': ['text, json or yaml', { choices: OUTPUTS, default: 'text' }],
@@ -46,32 +46,35 @@ webhook: ask the API server, by a delete or an eviction with dryRun=All; it pass
       VIA,
     ],
   }),
-  word: { ...POD, repeatable: true },
-  read: (args) => (args.words.some((word) => NODES.test(word)) ? ofNodes(args) : ofPod(args)),
+  positional: { ...POD_ARGUMENT, repeatable: true },
+  parse: (args) =>
+    args.positionals.some((word) => NODE_PREFIX.test(word))
+      ? parseNodeCheck(args)
+      : parsePodCheck(args),
 } satisfies Command;
 
-function ofPod(args: Arguments) {
-  const [, surplus] = args.words;
+function parsePodCheck(args: Arguments) {
+  const [, surplus] = args.positionals;
   if (surplus !== undefined) args.problems.push(`unexpected argument '${surplus}'`);
   return {
     command: 'check' as const,
-    ...podConfig(args),
+    ...parsePodConfig(args),
     eviction: args.has('eviction'),
-    output: args.choice('output', OUTPUTS),
+    output: args.getChoice('output', OUTPUTS),
   };
 }
 
-function ofNodes(args: Arguments) {
+function parseNodeCheck(args: Arguments) {
   if (args.has('guards')) {
     args.problems.push('nodes are those of a cluster: leave out --guards, or name a pod');
   }
   return {
     command: 'check-nodes' as const,
-    cluster: clusterConfig(args),
-    nodes: [...new Set(args.words.map((word) => nodeName(word, args)))],
+    cluster: parseKubernetesConfig(args),
+    nodes: [...new Set(args.positionals.map((word) => parseNodeName(word, args)))],
     /** Null means all namespaces. */
-    namespace: namespaceName(args),
-    via: args.choice('via', VIAS),
-    output: args.choice('output', OUTPUTS),
+    namespace: parseNamespace(args),
+    via: args.getChoice('via', VIAS),
+    output: args.getChoice('output', OUTPUTS),
   };
 }

@@ -1,7 +1,7 @@
 import type { Arguments, OptionDescriptions } from './arguments.ts';
 
 /** How to reach Kubernetes. If `kubeconfig` is null, the default locations are searched. */
-export interface ClusterConfig {
+export interface KubernetesConfig {
   readonly kind: 'cluster';
   readonly kubeconfig: string | null;
   /** Null means the current context. */
@@ -10,7 +10,7 @@ export interface ClusterConfig {
 
 /** Where guards come from: files, or the EtcdGuards in Kubernetes. */
 export type GuardsConfig =
-  { readonly kind: 'files'; readonly files: readonly string[] } | ClusterConfig;
+  { readonly kind: 'files'; readonly files: readonly string[] } | KubernetesConfig;
 
 export const VIAS = ['auto', 'direct', 'webhook'] as const;
 
@@ -38,40 +38,44 @@ export const ALL_NAMESPACES = { '-A, --all-namespaces': 'all namespaces' };
 export const VIA = { choices: VIAS, default: 'auto' };
 
 /** The positional argument of commands that take one pod. */
-export const POD = { completes: 'pods', missing: 'the name of a pod is missing' } as const;
+export const POD_ARGUMENT = { completes: 'pods', missing: 'the name of a pod is missing' } as const;
 
 /** Parses the arguments shared by commands that take one pod. */
-export function podConfig(args: Arguments) {
+export function parsePodConfig(args: Arguments) {
   return {
-    guards: guardsConfig(args),
-    pod: podName(args.words[0], args) ?? '',
-    namespace: namespaceName(args),
-    via: args.choice('via', VIAS),
+    guards: parseGuardsConfig(args),
+    pod: parsePodName(args.positionals[0], args) ?? '',
+    namespace: parseNamespace(args),
+    via: args.getChoice('via', VIAS),
   };
 }
 
 /** Parses where guards come from. `--guards` and the Kubernetes options are mutually exclusive. */
-export function guardsConfig(args: Arguments): GuardsConfig {
-  const files = args.all('guards');
-  if (files.length === 0) return clusterConfig(args);
+export function parseGuardsConfig(args: Arguments): GuardsConfig {
+  const files = args.getValues('guards');
+  if (files.length === 0) return parseKubernetesConfig(args);
   for (const name of ['kubeconfig', 'context', 'via']) {
-    if (args.all(name).length > 0) {
+    if (args.getValues(name).length > 0) {
       args.problems.push(`--guards and --${name} exclude each other`);
     }
   }
   return { kind: 'files', files };
 }
 
-export function clusterConfig(args: Arguments): ClusterConfig {
-  return { kind: 'cluster', kubeconfig: args.value('kubeconfig'), context: args.value('context') };
+export function parseKubernetesConfig(args: Arguments): KubernetesConfig {
+  return {
+    kind: 'cluster',
+    kubeconfig: args.getValue('kubeconfig'),
+    context: args.getValue('context'),
+  };
 }
 
 /** Matches a valid pod name. */
 export const OBJECT_NAME = /^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$/;
 
 /** Parses `--namespace`. Returns null if it is not given. */
-export function namespaceName(args: Arguments): string | null {
-  const namespace = args.value('namespace');
+export function parseNamespace(args: Arguments): string | null {
+  const namespace = args.getValue('namespace');
   if (namespace !== null && !OBJECT_NAME.test(namespace)) {
     args.problems.push(`'${namespace}' is not the name of a namespace`);
   }
@@ -79,8 +83,8 @@ export function namespaceName(args: Arguments): string | null {
 }
 
 /** Parses `--namespace` and `--all-namespaces`, which are mutually exclusive. */
-export function namespaces(args: Arguments) {
-  const namespace = namespaceName(args);
+export function parseNamespaceScope(args: Arguments) {
+  const namespace = parseNamespace(args);
   const allNamespaces = args.has('all-namespaces');
   if (allNamespaces && namespace !== null) {
     args.problems.push('--namespace and --all-namespaces exclude each other');
@@ -89,19 +93,19 @@ export function namespaces(args: Arguments) {
 }
 
 /** Validates a pod name. Returns null if none was given. */
-export function podName(name: string | null = null, { problems }: Arguments): string | null {
+export function parsePodName(name: string | null = null, { problems }: Arguments): string | null {
   if (name !== null && !OBJECT_NAME.test(name)) {
-    problems.push(`'${name}' is not the name of a pod: ${nameHint(name, POD_KINDS)}`);
+    problems.push(`'${name}' is not the name of a pod: ${suggestName(name, POD_KINDS)}`);
   }
   return name;
 }
 
 /** Matches the prefix of `node/NAME`, as kubectl prints it. */
-export const NODES = /^(nodes?|no)\//;
+export const NODE_PREFIX = /^(nodes?|no)\//;
 
 /** Returns the name in `node/NAME`. */
-export function nodeName(word: string, { problems }: Arguments): string {
-  const name = word.replace(NODES, '');
+export function parseNodeName(word: string, { problems }: Arguments): string {
+  const name = word.replace(NODE_PREFIX, '');
   if (name === word) problems.push(`'${word}' is no node: write node/${word}, or check it alone`);
   else if (!OBJECT_NAME.test(name)) problems.push(`'${name}' is not the name of a node`);
   return name;
@@ -111,9 +115,9 @@ export function nodeName(word: string, { problems }: Arguments): string {
  * Validates an EtcdGuard name. Returns null if none was given. Only an empty name or a slash is a
  * usage error; other invalid names are later reported as not found.
  */
-export function guardName(name: string | null = null, { problems }: Arguments): string | null {
+export function parseGuardName(name: string | null = null, { problems }: Arguments): string | null {
   if (name === '' || name?.includes('/') === true) {
-    problems.push(`'${name}' is not the name of an EtcdGuard: ${nameHint(name, GUARD_KINDS)}`);
+    problems.push(`'${name}' is not the name of an EtcdGuard: ${suggestName(name, GUARD_KINDS)}`);
   }
   return name;
 }
@@ -125,7 +129,7 @@ const GUARD_KINDS = /^(etcdguards?(\.etcd-guard\.io)?|eg)$/;
 /**
  * Suggests a correction for NAMESPACE/NAME (as in tables and denials) or KIND/NAME (as in kubectl).
  */
-function nameHint(name: string, kinds: RegExp): string {
+function suggestName(name: string, kinds: RegExp): string {
   const [, before = '', after = ''] = /^([^/]+)\/([^/]+)$/.exec(name) ?? [];
   if (OBJECT_NAME.test(after)) {
     if (kinds.test(before)) return `write ${after}, not ${name}`;

@@ -25,9 +25,9 @@ Examples:
 Exit codes: 0, 2 wrong usage.
 `,
   options: [],
-  word: { choices: SHELLS, missing: 'the name of a shell is missing: bash, zsh or fish' },
-  read({ words: [word], problems }) {
-    const shell = SHELLS.find((one) => one === word);
+  positional: { choices: SHELLS, missing: 'the name of a shell is missing: bash, zsh or fish' },
+  parse({ positionals: [word], problems }) {
+    const shell = SHELLS.find((candidate) => candidate === word);
     if (word !== undefined && shell === undefined) {
       problems.push(`no completion for '${word}'; the shells are ${SHELLS.join(', ')}`);
     }

@@ -13,10 +13,10 @@ Examples:
 Exit codes: 0, 2 no such reason.
 `,
   options: [],
-  word: { completes: 'reasons' },
-  read: ({ words }) => ({
+  positional: { completes: 'reasons' },
+  parse: ({ positionals }) => ({
     command: 'explain' as const,
     /** Null lists all reasons. */
-    reason: words[0] ?? null,
+    reason: positionals[0] ?? null,
   }),
 } satisfies Command;

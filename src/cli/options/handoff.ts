@@ -1,8 +1,14 @@
-import { optionsOf, type Command } from './arguments.ts';
-import { GUARDS_OPTIONS, guardName, guardsConfig, namespaceName, podName } from './cluster.ts';
+import { defineOptions, type Command } from './arguments.ts';
+import {
+  GUARDS_OPTIONS,
+  parseGuardName,
+  parseGuardsConfig,
+  parseNamespace,
+  parsePodName,
+} from './cluster.ts';
 
 /** The guard retries a hand-off that stays in its ledger much longer than this. */
-const LONGEST = {
+const TIMEOUT_LIMIT = {
   ms: 30_000,
   problem: '--timeout of a hand-off can be at most 30s: by then the guard would make it anew',
 };
@@ -28,7 +34,7 @@ Examples:
 Exit codes: 0 moved, or nothing to do, 1 refused or failed, 2 wrong usage, 3 the leader is not
 known, 4 no such guard or pod, 130 by Ctrl-C.
 `,
-  options: optionsOf({
+  options: defineOptions({
     ...GUARDS_OPTIONS,
     '--guard NAME': ['which EtcdGuard, where the namespace has several', { completes: 'guards' }],
     '--to POD': ['instead of the best follower', { completes: 'pods' }],
@@ -36,24 +42,24 @@ known, 4 no such guard or pod, 130 by Ctrl-C.
     '--dry-run': 'print what would be moved, and where',
     '--timeout DURATION': ['of the move and its confirmation, at most 30s', { default: '10s' }],
   }),
-  word: { completes: 'pods' },
-  read(args) {
+  positional: { completes: 'pods' },
+  parse(args) {
     /** Null means the current leader. */
-    const pod = podName(args.words[0], args);
+    const pod = parsePodName(args.positionals[0], args);
     /** Null means the successor that the guard would choose. */
-    const to = podName(args.value('to'), args);
+    const to = parsePodName(args.getValue('to'), args);
     if (pod !== null && pod === to) {
       args.problems.push(`leadership can't be moved from ${pod} to itself`);
     }
-    const timeoutMs = args.duration('timeout', LONGEST);
+    const timeoutMs = args.getDuration('timeout', TIMEOUT_LIMIT);
     return {
       command: 'handoff' as const,
-      guards: guardsConfig(args),
+      guards: parseGuardsConfig(args),
       pod,
       to,
       /** Null means the only guard in the namespace. */
-      guard: guardName(args.value('guard'), args),
-      namespace: namespaceName(args),
+      guard: parseGuardName(args.getValue('guard'), args),
+      namespace: parseNamespace(args),
       yes: args.has('yes'),
       dryRun: args.has('dry-run'),
       timeoutMs,

@@ -1,5 +1,10 @@
-import { optionsOf, type Command } from './arguments.ts';
-import { ALL_NAMESPACES, CLUSTER_OPTIONS, clusterConfig, namespaces } from './cluster.ts';
+import { defineOptions, type Command } from './arguments.ts';
+import {
+  ALL_NAMESPACES,
+  CLUSTER_OPTIONS,
+  parseKubernetesConfig,
+  parseNamespaceScope,
+} from './cluster.ts';
 
 /** `etcd-guard init` */
 export const INIT = {
@@ -23,15 +28,15 @@ Examples:
 
 Exit codes: 0, 2 wrong usage, 3 the API server can't be asked, 4 no etcd that can be protected.
 `,
-  options: optionsOf({ ...CLUSTER_OPTIONS, ...ALL_NAMESPACES }),
-  word: { completes: 'etcds', repeatable: true },
-  read: (args) => ({
+  options: defineOptions({ ...CLUSTER_OPTIONS, ...ALL_NAMESPACES }),
+  positional: { completes: 'etcds', repeatable: true },
+  parse: (args) => ({
     command: 'init' as const,
-    cluster: clusterConfig(args),
+    cluster: parseKubernetesConfig(args),
     /**
      * Names of etcd clusters, of their pods' owners, or of pods. Empty means all clusters found.
      */
-    names: args.words,
-    ...namespaces(args),
+    names: args.positionals,
+    ...parseNamespaceScope(args),
   }),
 } satisfies Command;

@@ -1,7 +1,7 @@
 import { parseListenAddress, type ListenAddress } from '../../webhook/server/listen.ts';
 import { LOG_LEVELS } from '../../telemetry/logger.ts';
-import { optionsOf, type Arguments, type Command } from './arguments.ts';
-import { guardsConfig, OBJECT_NAME } from './cluster.ts';
+import { defineOptions, type Arguments, type Command } from './arguments.ts';
+import { parseGuardsConfig, OBJECT_NAME } from './cluster.ts';
 
 const CAPABILITIES = ['exclusive-locks', 'injection'] as const;
 const LOG_FORMATS = ['json', 'pretty'] as const;
@@ -31,7 +31,7 @@ Examples:
 
 Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards.
 `,
-  options: optionsOf({
+  options: defineOptions({
     '--guards FILE': [
       'EtcdGuard [documents](etcdguard.md#from-files), reloaded when they change; without it the EtcdGuards of a cluster',
       { repeatable: true },
@@ -103,10 +103,10 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       { default: '100' },
     ],
   }),
-  read(args) {
-    const guards = guardsConfig(args);
+  parse(args) {
+    const guards = parseGuardsConfig(args);
     /** Returns whether the flag is set. These flags cannot be combined with `--guards`. */
-    const clusterSwitch = (
+    const parseKubernetesFlag = (
       name: CapabilityName | 'role-labels' | 'auto-protect' | 'auto-protect-secrets',
     ): boolean => {
       if (args.has(name) && guards.kind === 'files') {
@@ -117,92 +117,92 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
     return {
       command: 'serve' as const,
       guards,
-      listen: listenAddress(args, 'listen'),
-      metricsListen: listenAddress(args, 'metrics-listen'),
+      listen: parseListenOption(args, 'listen'),
+      metricsListen: parseListenOption(args, 'metrics-listen'),
       /**
        * If null, a certificate is generated: in memory with guards from files, otherwise stored in
        * a Secret.
        */
-      tls: tlsFiles(args, 'tls'),
+      tls: parseTlsFiles(args, 'tls'),
       /** The CA and names required of client certificates. Null accepts all clients. */
-      clients: clients(args),
+      clients: parseClientAuth(args),
       /** Null means plain HTTP. */
-      metricsTls: tlsFiles(args, 'metrics-tls'),
+      metricsTls: parseTlsFiles(args, 'metrics-tls'),
       /** If null, the metrics port requires no token. */
-      metricsTokenFile: args.value('metrics-token-file'),
+      metricsTokenFile: args.getValue('metrics-token-file'),
       /** The names of the objects involved in managing the generated certificate. */
       certificate: {
-        secret: objectName(args, 'certificate-secret') ?? '',
-        service: objectName(args, 'service') ?? '',
+        secret: parseObjectName(args, 'certificate-secret') ?? '',
+        service: parseObjectName(args, 'service') ?? '',
         /** The name of the ValidatingWebhookConfiguration. */
-        configuration: objectName(args, 'webhook-configuration') ?? '',
+        configuration: parseObjectName(args, 'webhook-configuration') ?? '',
         /** The namespace of the Secret and the Service. Null means the guard's own namespace. */
-        namespace: objectName(args, 'namespace'),
+        namespace: parseObjectName(args, 'namespace'),
       },
       /** The TLS files for this node's control-plane etcd. Null if they are not configured. */
-      controlPlane: controlPlane(args),
-      logLevel: args.choice('log-level', LOG_LEVELS),
+      controlPlane: parseControlPlane(args),
+      logLevel: args.getChoice('log-level', LOG_LEVELS),
       /** Null means pretty on a terminal and JSON otherwise. */
-      logFormat: args.has('log-format') ? args.choice('log-format', LOG_FORMATS) : null,
-      shutdownDelayMs: args.duration('shutdown-delay'),
+      logFormat: args.has('log-format') ? args.getChoice('log-format', LOG_FORMATS) : null,
+      shutdownDelayMs: args.getDuration('shutdown-delay'),
       /** Whether members' pods are labelled with their role. */
-      roleLabels: clusterSwitch('role-labels'),
+      roleLabels: parseKubernetesFlag('role-labels'),
       /** Null if auto-protect is off. */
-      autoProtect: autoProtect(args, clusterSwitch('auto-protect')),
+      autoProtect: parseAutoProtect(args, parseKubernetesFlag('auto-protect')),
       /**
        * Independent of `autoProtect`, because guards that it created earlier still refer to their
        * Secrets.
        */
-      readsAllSecrets: clusterSwitch('auto-protect-secrets'),
+      readsAllSecrets: parseKubernetesFlag('auto-protect-secrets'),
       /** Whether the status page is served at `/` on the metrics port. */
-      statusPage: args.choice('status-page', ON_OFF) === 'on',
+      statusPage: args.getChoice('status-page', ON_OFF) === 'on',
       /** The enabled optional features. Always empty with guards from files. */
-      capabilities: CAPABILITIES.filter(clusterSwitch),
+      capabilities: CAPABILITIES.filter(parseKubernetesFlag),
     };
   },
 } satisfies Command;
 
-function autoProtect(args: Arguments, isOn: boolean) {
-  const limit = args.value('auto-protect-limit') ?? '';
+function parseAutoProtect(args: Arguments, isOn: boolean) {
+  const limit = args.getValue('auto-protect-limit') ?? '';
   if (!/^[1-9]\d*$/.test(limit)) {
     args.problems.push(`--auto-protect-limit must be a number above 0 (found '${limit}')`);
   }
   return isOn ? { limit: Number(limit) } : null;
 }
 
-function listenAddress(args: Arguments, name: string): ListenAddress {
-  const value = args.value(name) ?? '';
+function parseListenOption(args: Arguments, name: string): ListenAddress {
+  const value = args.getValue(name) ?? '';
   const address = parseListenAddress(value);
   if (address !== null) return address;
   args.problems.push(`--${name} must be HOST:PORT (found '${value}')`);
   return { host: null, port: 0 };
 }
 
-function objectName(args: Arguments, name: string): string | null {
-  const value = args.value(name);
+function parseObjectName(args: Arguments, name: string): string | null {
+  const value = args.getValue(name);
   if (value !== null && !OBJECT_NAME.test(value)) {
     args.problems.push(`--${name} must be the name of an object (found '${value}')`);
   }
   return value;
 }
 
-function tlsFiles(args: Arguments, prefix: 'tls' | 'metrics-tls') {
-  const [certFile, keyFile] = together(args, [`${prefix}-cert`, `${prefix}-key`]);
+function parseTlsFiles(args: Arguments, prefix: 'tls' | 'metrics-tls') {
+  const [certFile, keyFile] = parseOptionGroup(args, [`${prefix}-cert`, `${prefix}-key`]);
   return certFile !== undefined && keyFile !== undefined ? { certFile, keyFile } : null;
 }
 
-function controlPlane(args: Arguments) {
+function parseControlPlane(args: Arguments) {
   const names = ['ca', 'cert', 'key'].map((name) => `control-plane-${name}`);
-  const [caFile, certFile, keyFile] = together(args, names);
-  const isWhole = caFile !== undefined && certFile !== undefined && keyFile !== undefined;
-  return isWhole ? { caFile, certFile, keyFile } : null;
+  const [caFile, certFile, keyFile] = parseOptionGroup(args, names);
+  const isComplete = caFile !== undefined && certFile !== undefined && keyFile !== undefined;
+  return isComplete ? { caFile, certFile, keyFile } : null;
 }
 
 /**
  * Returns the values of options that must be given together, or an empty list if any is missing.
  */
-function together(args: Arguments, names: readonly string[]): readonly string[] {
-  const values = names.flatMap((name) => args.value(name) ?? []);
+function parseOptionGroup(args: Arguments, names: readonly string[]): readonly string[] {
+  const values = names.flatMap((name) => args.getValue(name) ?? []);
   if (values.length === names.length) return values;
   // An option given without a value has already been reported.
   if (values.length > 0 && !names.every((name) => args.has(name))) {
@@ -212,9 +212,9 @@ function together(args: Arguments, names: readonly string[]): readonly string[] 
   return [];
 }
 
-function clients(args: Arguments) {
-  const caFile = args.value('client-ca');
-  const names = args.all('client-name');
+function parseClientAuth(args: Arguments) {
+  const caFile = args.getValue('client-ca');
+  const names = args.getValues('client-name');
   if (caFile !== null) return { caFile, names };
   // Without a CA, names would look like access control but enforce nothing.
   if (names.length > 0 && !args.has('client-ca')) {

@@ -1,10 +1,10 @@
-import { optionsOf, type Command } from './arguments.ts';
+import { defineOptions, type Command } from './arguments.ts';
 import {
   ALL_NAMESPACES,
   GUARDS_OPTIONS,
-  guardName,
-  guardsConfig,
-  namespaces,
+  parseGuardName,
+  parseGuardsConfig,
+  parseNamespaceScope,
   VIA,
   VIAS,
 } from './cluster.ts';
@@ -30,7 +30,7 @@ Examples:
 Exit codes: 0, 2 wrong usage, 3 a cluster can't be judged or reached, 4 no such guard;
 --watch ends with 130 by Ctrl-C, 143 by SIGTERM.
 `,
-  options: optionsOf({
+  options: defineOptions({
     ...GUARDS_OPTIONS,
     ...ALL_NAMESPACES,
     '-o, --output FORMAT': ['table, json, yaml or name', { choices: OUTPUTS, default: 'table' }],
@@ -43,15 +43,15 @@ webhook: show what the guard has recorded, and ask the API server by a dry run, 
       VIA,
     ],
   }),
-  word: { completes: 'guards' },
-  read: (args) => ({
+  positional: { completes: 'guards' },
+  parse: (args) => ({
     command: 'status' as const,
-    guards: guardsConfig(args),
+    guards: parseGuardsConfig(args),
     /** Null means all guards in the namespace. */
-    name: guardName(args.words[0], args),
-    ...namespaces(args),
-    via: args.choice('via', VIAS),
-    output: args.choice('output', OUTPUTS),
+    name: parseGuardName(args.positionals[0], args),
+    ...parseNamespaceScope(args),
+    via: args.getChoice('via', VIAS),
+    output: args.getChoice('output', OUTPUTS),
     watch: args.has('watch'),
   }),
 } satisfies Command;

@@ -1,5 +1,5 @@
-import { optionsOf, type Command } from './arguments.ts';
-import { GUARDS_OPTIONS, POD, podConfig, VIA } from './cluster.ts';
+import { defineOptions, type Command } from './arguments.ts';
+import { GUARDS_OPTIONS, POD_ARGUMENT, parsePodConfig, VIA } from './cluster.ts';
 
 const CONDITIONS = ['deletable', 'healthy'] as const;
 
@@ -21,7 +21,7 @@ Examples:
 
 Exit codes: 0 the condition holds, 1 timeout, 2 wrong usage, 130 by Ctrl-C.
 `,
-  options: optionsOf({
+  options: defineOptions({
     ...GUARDS_OPTIONS,
     '--for CONDITION': [
       `deletable: a delete would be allowed, and etcd could be judged
@@ -31,15 +31,15 @@ healthy: its member is a healthy voter, by what etcd answers from here`,
     '--timeout DURATION': ['0 looks once', { default: '30s' }],
     '--via WHO': ['auto, direct or webhook, as for check; only for deletable', VIA],
   }),
-  word: POD,
-  read(args) {
-    const condition = args.choice('for', CONDITIONS);
+  positional: POD_ARGUMENT,
+  parse(args) {
+    const condition = args.getChoice('for', CONDITIONS);
     if (!args.has('for')) args.problems.push(`--for is missing: ${CONDITIONS.join(' or ')}`);
     return {
       command: 'wait' as const,
-      ...podConfig(args),
+      ...parsePodConfig(args),
       condition,
-      timeoutMs: args.duration('timeout'),
+      timeoutMs: args.getDuration('timeout'),
     };
   },
 } satisfies Command;

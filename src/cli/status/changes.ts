@@ -1,6 +1,6 @@
-import { healthOf } from '../../status/cluster-status.ts';
-import { deleteNow } from './output.ts';
-import type { AllShown, Shown, ShownObject } from './shown.ts';
+import { formatHealthyVoters } from '../../status/cluster-status.ts';
+import { formatDeleteVerdict } from './output.ts';
+import type { StatusReport, GuardReport, ObjectReport } from './shown.ts';
 
 type Facts = ReadonlyMap<string, string>;
 
@@ -8,51 +8,51 @@ type Facts = ReadonlyMap<string, string>;
  * Describes the differences between two reports, one line each: `default/etcd: leader etcd-0 (was
  * etcd-2)`.
  */
-export function changesBetween(before: AllShown, after: AllShown): readonly string[] {
-  const [old, now] = [factsByTitle(before), factsByTitle(after)];
-  const changed = [...now].flatMap(([title, facts]) => {
-    const isNew = old.has(title) ? [] : ['new'];
-    const lines = [...isNew, ...differences(old.get(title) ?? new Map(), facts)];
+export function describeChanges(before: StatusReport, after: StatusReport): readonly string[] {
+  const [previous, current] = [collectFacts(before), collectFacts(after)];
+  const changed = [...current].flatMap(([title, facts]) => {
+    const isNew = previous.has(title) ? [] : ['new'];
+    const lines = [...isNew, ...diffFacts(previous.get(title) ?? new Map(), facts)];
     return lines.map((line) => `${title}: ${line}`);
   });
-  const gone = [...old.keys()].filter((title) => !now.has(title));
-  return [...changed, ...gone.map((title) => `${title}: gone`)];
+  const removed = [...previous.keys()].filter((title) => !current.has(title));
+  return [...changed, ...removed.map((title) => `${title}: gone`)];
 }
 
-function factsByTitle({ guards, others }: AllShown): ReadonlyMap<string, Facts> {
+function collectFacts({ guards, others }: StatusReport): ReadonlyMap<string, Facts> {
   return new Map([
-    ...guards.map((one) => [one.title, factsOfGuard(one)] as const),
+    ...guards.map((entry) => [entry.title, getGuardFacts(entry)] as const),
     // Prefix the kind, because a guard may have the same name.
-    ...others.map((one) => [`${one.kind.noun} ${one.title}`, factsOfOther(one)] as const),
+    ...others.map((entry) => [`${entry.kind.noun} ${entry.title}`, getObjectFacts(entry)] as const),
   ]);
 }
 
-function differences(before: Facts, now: Facts): readonly string[] {
-  const changed = [...now].filter(([what, value]) => before.get(what) !== value);
-  const gone = [...before.keys()].filter((what) => !now.has(what));
+function diffFacts(before: Facts, current: Facts): readonly string[] {
+  const changed = [...current].filter(([key, value]) => before.get(key) !== value);
+  const removed = [...before.keys()].filter((key) => !current.has(key));
   return [
-    ...changed.map(([what, value]) => {
-      const old = before.get(what);
-      return `${what} ${value}${old === undefined ? '' : ` (was ${old})`}`;
+    ...changed.map(([key, value]) => {
+      const previous = before.get(key);
+      return `${key} ${value}${previous === undefined ? '' : ` (was ${previous})`}`;
     }),
-    ...gone.map((what) => `${what} gone`),
+    ...removed.map((key) => `${key} gone`),
   ];
 }
 
-function factsOfGuard({ item: { status, pods }, leaderless }: Shown): Facts {
+function getGuardFacts({ item: { status, pods }, leaderless }: GuardReport): Facts {
   return new Map([
     ['leader', status.leader ?? (leaderless ? 'none' : '?')],
-    ['healthy', healthOf(status)],
+    ['healthy', formatHealthyVoters(status)],
     ['disruptions allowed', `${status.disruptionsAllowed ?? '?'}`],
-    ...pods.map((one) => [`delete of ${one.pod}`, deleteNow(one)] as const),
+    ...pods.map((entry) => [`delete of ${entry.pod}`, formatDeleteVerdict(entry)] as const),
   ]);
 }
 
-function factsOfOther({ facts }: ShownObject): Facts {
+function getObjectFacts({ facts }: ObjectReport): Facts {
   return new Map(Object.entries(facts).filter(([, value]) => value !== ''));
 }
 
-const POINTED_OUT_MS = 10_000;
+const HIGHLIGHT_MS = 10_000;
 
 interface LeaderHistory {
   /** The last known leader. */
@@ -63,39 +63,39 @@ interface LeaderHistory {
 }
 
 /** Tracks each cluster's leader, so that a change can be highlighted for a few seconds. */
-export class Leaders {
-  #followed: ReadonlyMap<string, LeaderHistory> = new Map();
+export class LeaderTracker {
+  #histories: ReadonlyMap<string, LeaderHistory> = new Map();
 
   /** Records the current leaders. `nowMs` must come from a monotonic clock. */
-  observe(shown: readonly Shown[], nowMs: number): void {
-    const before = this.#followed;
-    this.#followed = new Map(
-      shown.map(({ title, item }) => [
+  observe(reports: readonly GuardReport[], nowMs: number): void {
+    const before = this.#histories;
+    this.#histories = new Map(
+      reports.map(({ title, item }) => [
         title,
-        next(before.get(title), item.status.leader ?? null, nowMs),
+        updateHistory(before.get(title), item.status.leader ?? null, nowMs),
       ]),
     );
   }
 
   /** Returns the alerts to display now. */
-  news(nowMs: number): readonly string[] {
-    return [...this.#followed].flatMap(([title, { leader, from, changedAtMs, known }]) => {
+  listAlerts(nowMs: number): readonly string[] {
+    return [...this.#histories].flatMap(([title, { leader, from, changedAtMs, known }]) => {
       if (!known && leader !== null) return [`NO LEADER CONFIRMED: ${title} (it was ${leader})`];
       const ageMs = nowMs - changedAtMs;
-      if (from === null || leader === null || ageMs >= POINTED_OUT_MS) return [];
-      const ago = Math.floor(ageMs / 1_000);
-      return [`LEADER CHANGED: ${title} from ${from} to ${leader}, ${ago} s ago`];
+      if (from === null || leader === null || ageMs >= HIGHLIGHT_MS) return [];
+      const ageSeconds = Math.floor(ageMs / 1_000);
+      return [`LEADER CHANGED: ${title} from ${from} to ${leader}, ${ageSeconds} s ago`];
     });
   }
 }
 
-function next(
+function updateHistory(
   before: LeaderHistory | undefined,
   leader: string | null,
   nowMs: number,
 ): LeaderHistory {
   const known = leader !== null;
-  const isOther = known && leader !== before?.leader;
-  if (before !== undefined && !isOther) return { ...before, known };
+  const hasChanged = known && leader !== before?.leader;
+  if (before !== undefined && !hasChanged) return { ...before, known };
   return { leader, from: before?.leader ?? null, changedAtMs: nowMs, known };
 }

@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { onlyLines } from '../../text/plain.ts';
+import { stripControlCharacters } from '../../text/plain.ts';
 import type { Streams, Terminal } from '../streams.ts';
 import { wrap } from '../table.ts';
 
@@ -13,7 +13,7 @@ const CLEAR_BELOW = `${ESC}J`;
 export interface Line {
   readonly text: string;
   /** Unstyled if absent. */
-  readonly look?: Parameters<typeof styleText>[0];
+  readonly style?: Parameters<typeof styleText>[0];
 }
 
 /**
@@ -25,15 +25,15 @@ export function openScreen(
   terminal: Terminal,
   lines: () => readonly Line[],
 ): { draw(): void; close(): void } {
-  let open = true;
+  let isOpen = true;
   const draw = (): void => {
-    if (open) terminal.draw(picture(lines(), terminal));
+    if (isOpen) terminal.draw(renderFrame(lines(), terminal));
   };
-  const forget = terminal.onResized(draw);
+  const unsubscribe = terminal.onResized(draw);
   const close = (): void => {
-    if (!open) return;
-    open = false;
-    forget();
+    if (!isOpen) return;
+    isOpen = false;
+    unsubscribe();
     stop.removeEventListener('abort', close);
     terminal.draw(LEAVE);
   };
@@ -42,21 +42,27 @@ export function openScreen(
   return { draw, close };
 }
 
-function picture(lines: readonly Line[], terminal: Terminal): string {
+function renderFrame(lines: readonly Line[], terminal: Terminal): string {
   const { columns, rows } = terminal.size();
-  const all = lines.flatMap(({ text, ...looks }) =>
-    wrap(onlyLines(text), columns).map((part): Line => ({ text: part, ...looks })),
+  const wrappedLines = lines.flatMap(({ text, ...attributes }) =>
+    wrap(stripControlCharacters(text), columns).map((part): Line => ({
+      text: part,
+      ...attributes,
+    })),
   );
-  const more = `... ${all.length - rows + 1} more lines do not fit`;
-  const last: Line = { text: more.slice(0, columns), look: 'dim' };
-  const shown = all.length <= rows ? all : [...all.slice(0, rows - 1), last];
-  const drawn = shown.map((line) => `${CLEAR_LINE}${terminal.color ? painted(line) : line.text}`);
+  const overflowText = `... ${wrappedLines.length - rows + 1} more lines do not fit`;
+  const overflowLine: Line = { text: overflowText.slice(0, columns), style: 'dim' };
+  const visibleLines =
+    wrappedLines.length <= rows ? wrappedLines : [...wrappedLines.slice(0, rows - 1), overflowLine];
+  const renderedLines = visibleLines.map(
+    (line) => `${CLEAR_LINE}${terminal.color ? applyStyle(line) : line.text}`,
+  );
   // Clear from the next line, because after a full line the cursor stays on its last character.
-  const below = shown.length < rows ? `\r\n${CLEAR_BELOW}` : '';
-  return `${HOME}${drawn.join('\r\n')}${below}`;
+  const clearRest = visibleLines.length < rows ? `\r\n${CLEAR_BELOW}` : '';
+  return `${HOME}${renderedLines.join('\r\n')}${clearRest}`;
 }
 
 /** Applies the line's style. The caller has already checked that colours are enabled. */
-function painted({ text, look }: Line): string {
-  return look === undefined ? text : styleText(look, text, { validateStream: false });
+function applyStyle({ text, style }: Line): string {
+  return style === undefined ? text : styleText(style, text, { validateStream: false });
 }

@@ -1,19 +1,19 @@
-import { memberName, type ClusterView } from '../../decision/cluster-view.ts';
+import { getMemberName, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Reason } from '../../decision/situation.ts';
-import { whyNoList } from '../../decision/words/wording.ts';
-import { guardKey } from '../../cluster/guards/guard-name.ts';
-import type { ShownStatus } from '../../status/cluster-status.ts';
-import { type StoredObject, answerWords, type Observation } from '../../status/observation.ts';
-import { weaknessesOf } from '../../status/weaknesses.ts';
-import { sentence, upperFirst } from '../../text/sentence.ts';
+import { describeMissingMemberList } from '../../decision/words/wording.ts';
+import { toGuardKey } from '../../cluster/guards/guard-name.ts';
+import type { DisplayedStatus } from '../../status/cluster-status.ts';
+import { type StoredObject, describeAnswer, type Observation } from '../../status/observation.ts';
+import { findWeaknesses } from '../../status/weaknesses.ts';
+import { toSentence, capitalize } from '../../text/sentence.ts';
 import type { Column } from '../table.ts';
-import { lastKnownNote, ledgerIn } from './recorded-status.ts';
+import { describeLastKnownVoters, getLedgerField } from './recorded-status.ts';
 
 /**
  * The verdict that deleting a pod would get now. `decision` is null if it cannot be determined from
  * here.
  */
-export interface ShownPod {
+export interface PodReport {
   readonly pod: string;
   readonly decision: 'allow' | 'deny' | null;
   readonly reason: Reason | null;
@@ -21,36 +21,36 @@ export interface ShownPod {
 }
 
 /** Returns the object for `-o json`, without status and managedFields. */
-export function documentOf(kind: string, object: StoredObject) {
+export function buildDocument(kind: string, object: StoredObject) {
   const { managedFields: _, ...metadata } = { managedFields: null, ...object.metadata };
   return { apiVersion: 'etcd-guard.io/v1alpha1', kind, metadata, spec: object['spec'] };
 }
 
 /** One guard in the output of `etcd-guard status -o json`. */
-interface GuardItem extends ReturnType<typeof documentOf> {
-  readonly status: ShownStatus;
+interface GuardItem extends ReturnType<typeof buildDocument> {
+  readonly status: DisplayedStatus;
   /** Present if `status` is the guard's recorded status instead of a live one, with the reason. */
   readonly recorded?: { readonly lastWritten: string | null; readonly why: string };
-  readonly pods: readonly ShownPod[];
+  readonly pods: readonly PodReport[];
 }
 
 /** A guard's JSON item, plus details that only the text output shows. */
-export interface Shown {
+export interface GuardReport {
   /** `default/etcd` */
   readonly title: string;
   readonly item: GuardItem;
   /** Each pod's answer, if the members agree on no member list. Otherwise null. */
-  readonly said: ReadonlyMap<string, string> | null;
+  readonly memberAnswers: ReadonlyMap<string, string> | null;
   /** True if members answer but none names a leader. */
   readonly leaderless: boolean;
   /** Notes printed below the tables. */
   readonly notes: readonly string[];
   /** False if the cluster or any pod could not be judged. */
-  readonly sure: boolean;
+  readonly isConclusive: boolean;
 }
 
 /** An add-on's object, which is a row in the table of its kind. */
-export interface ShownObject {
+export interface ObjectReport {
   /** The kind's singular name, its key in `-o json`, and its table columns. */
   readonly kind: {
     readonly noun: string;
@@ -62,76 +62,82 @@ export interface ShownObject {
   /** The table cells in column order. A cell may be empty. */
   readonly facts: Readonly<Record<string, string>>;
   /** The stored object, as printed by `etcd-guard status -o json`. */
-  readonly item: ReturnType<typeof documentOf> & { readonly status: unknown };
+  readonly item: ReturnType<typeof buildDocument> & { readonly status: unknown };
 }
 
-export interface AllShown {
-  readonly guards: readonly Shown[];
-  readonly others: readonly ShownObject[];
+export interface StatusReport {
+  readonly guards: readonly GuardReport[];
+  readonly others: readonly ObjectReport[];
 }
 
-export function shownObservation(seen: Observation): Shown {
-  const { object, view, status, answers } = seen;
-  const pods = seen.pods.map(podStatus);
+export function buildGuardReport(observation: Observation): GuardReport {
+  const { object, view, status, answers } = observation;
+  const pods = observation.pods.map(toPodReport);
   const isAgreed = view?.list === 'agreed';
-  const said = new Map(Array.from(answers, ([pod, answer]) => [pod, answerWords(answer)]));
-  const isFormer = !isAgreed && status.voters !== null;
+  const memberAnswers = new Map(
+    Array.from(answers, ([pod, answer]) => [pod, describeAnswer(answer)]),
+  );
+  const isLastKnown = !isAgreed && status.voters !== null;
   return {
-    title: guardKey(seen.guard),
+    title: toGuardKey(observation.guard),
     item: {
-      ...documentOf('EtcdGuard', object),
+      ...buildDocument('EtcdGuard', object),
       pods,
-      status: { ...ledgerIn(object), ...status },
+      status: { ...getLedgerField(object), ...status },
     },
-    said: view === null || isAgreed ? null : said,
+    memberAnswers: view === null || isAgreed ? null : memberAnswers,
     leaderless: view?.leader.kind === 'leaderless',
-    notes: [...notesOn(seen), ...(isFormer ? lastKnownNote(object, Date.now()) : [])],
-    sure: isAgreed && pods.every(isJudged),
+    notes: [
+      ...listObservationNotes(observation),
+      ...(isLastKnown ? describeLastKnownVoters(object, Date.now()) : []),
+    ],
+    isConclusive: isAgreed && pods.every(isJudged),
   };
 }
 
 /** Keeps only the fields that are printed in `pods`. */
-export function podStatus({ pod, decision, reason, message }: ShownPod): ShownPod {
+export function toPodReport({ pod, decision, reason, message }: PodReport): PodReport {
   return { pod, decision, reason, message };
 }
 
-export function isJudged({ decision, reason }: ShownPod): boolean {
+export function isJudged({ decision, reason }: PodReport): boolean {
   return decision !== null && reason !== 'Unverifiable';
 }
 
-function notesOn({ view, fault, status, pods }: Observation): readonly string[] {
+function listObservationNotes({ view, fault, status, pods }: Observation): readonly string[] {
   if (view === null) return [`It can't be asked: ${fault}.`];
-  const nothing = status.conditions.find(({ reason }) => reason === 'NoPodSelected');
-  if (nothing !== undefined) return [sentence(nothing.message)];
-  const noList = upperFirst(whyNoList(view.list) ?? '');
+  const noPodsCondition = status.conditions.find(({ reason }) => reason === 'NoPodSelected');
+  if (noPodsCondition !== undefined) return [toSentence(noPodsCondition.message)];
+  const noList = capitalize(describeMissingMemberList(view.list) ?? '');
   if (view.list === 'several') return [`${noList}: the selector is too wide.`];
-  const lost = view.leader.kind === 'leaderless' ? 'Voters answer, but none reports a leader.' : '';
-  if (view.list === 'none') return [`${noList}. ${lost}`.trim()];
-  const weak = weaknessesOf(
+  const leaderlessNote =
+    view.leader.kind === 'leaderless' ? 'Voters answer, but none reports a leader.' : '';
+  if (view.list === 'none') return [`${noList}. ${leaderlessNote}`.trim()];
+  const weaknesses = findWeaknesses(
     view,
     pods.map(({ pod }) => pod),
   );
   return [
-    ...(lost === '' ? [] : [lost]),
-    ...notHealthy(view),
-    ...weak.map((one) => sentence(one.sentence)),
+    ...(leaderlessNote === '' ? [] : [leaderlessNote]),
+    ...describeUnhealthyVoters(view),
+    ...weaknesses.map((weakness) => toSentence(weakness.sentence)),
   ];
 }
 
-const VOTERS_SHOWN = 9;
+const MAX_VOTERS = 9;
 
 /** Returns one sentence per unhealthy voter. */
-function notHealthy({ members }: ClusterView): readonly string[] {
-  const sick = members.filter(({ learner, health }) => !learner && health !== 'Healthy');
-  const shown = sick
-    .slice(0, VOTERS_SHOWN)
-    .map((member) => `Voter ${memberName(member)} is not healthy: ${member.why}.`);
-  const more = sick.length - shown.length;
-  return more > 0 ? [...shown, `And ${more} more voters are not healthy.`] : shown;
+function describeUnhealthyVoters({ members }: ClusterView): readonly string[] {
+  const unhealthy = members.filter(({ learner, health }) => !learner && health !== 'Healthy');
+  const notes = unhealthy
+    .slice(0, MAX_VOTERS)
+    .map((member) => `Voter ${getMemberName(member)} is not healthy: ${member.why}.`);
+  const omittedCount = unhealthy.length - notes.length;
+  return omittedCount > 0 ? [...notes, `And ${omittedCount} more voters are not healthy.`] : notes;
 }
 
 /** Reasons of the Accepted condition that appear nowhere else in the output. */
-const NOTED: ReadonlySet<string> = new Set([
+const NOTED_REASONS: ReadonlySet<string> = new Set([
   'Suspended',
   'NamespaceNotLabelled',
   'WebhookNotRegistered',
@@ -142,21 +148,21 @@ const NOTED: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns the notes about the guard's spec. */
-export function notesOnSpec({ accepted }: Pick<Observation, 'accepted'>): readonly string[] {
-  return NOTED.has(accepted.reason) ? [sentence(accepted.message)] : [];
+export function listSpecNotes({ accepted }: Pick<Observation, 'accepted'>): readonly string[] {
+  return NOTED_REASONS.has(accepted.reason) ? [toSentence(accepted.message)] : [];
 }
 
-const REASONS_SHOWN = 3;
+const MAX_REASONS = 3;
 
 /** Returns one note per distinct message among the pods that the API server did not judge. */
-export function whyNotJudged(pods: readonly ShownPod[]): readonly string[] {
+export function describeUnjudgedPods(pods: readonly PodReport[]): readonly string[] {
   const unjudged = pods.filter((pod) => !isJudged(pod));
   const byMessage = Map.groupBy(unjudged, ({ message }) => message);
   const notes = Array.from(
     byMessage,
-    ([message, same]) => `${same.map(({ pod }) => pod).join(', ')}: ${message}`,
+    ([message, group]) => `${group.map(({ pod }) => pod).join(', ')}: ${message}`,
   );
-  const more = notes.length - REASONS_SHOWN;
-  if (more <= 0) return notes;
-  return [...notes.slice(0, REASONS_SHOWN), `And ${more} more like that: see -o json.`];
+  const omittedCount = notes.length - MAX_REASONS;
+  if (omittedCount <= 0) return notes;
+  return [...notes.slice(0, MAX_REASONS), `And ${omittedCount} more like that: see -o json.`];
 }

@@ -1,18 +1,18 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConfigOf } from '../options.ts';
-import { unlessAborted } from '../../sharing/abort.ts';
-import { oneLine } from '../../text/plain.ts';
-import { explained } from '../command.ts';
+import { raceWithSignal } from '../../sharing/abort.ts';
+import { toSingleLine } from '../../text/plain.ts';
+import { describeError } from '../command.ts';
 import type { Streams, Terminal } from '../streams.ts';
-import { changesBetween, Leaders } from './changes.ts';
-import { allTables, printed } from './output.ts';
+import { describeChanges, LeaderTracker } from './changes.ts';
+import { formatStatusTables, formatStatus } from './output.ts';
 import { openScreen, type Line } from './screen.ts';
-import type { AllShown } from './shown.ts';
+import type { StatusReport } from './shown.ts';
 
 /** The time between polls, so that programs get at most one document per second. */
-const PAUSE_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 /** On a terminal, the duration of a poll is subtracted from the sleep, down to this minimum. */
-const LEAST_SCREEN_PAUSE_MS = 250;
+const MIN_SCREEN_SLEEP_MS = 250;
 /**
  * The timeout of a poll. A member gets 0.75 s of it, so a hung member does not delay the display.
  */
@@ -20,83 +20,83 @@ const WATCH_TIMEOUT_MS = 2_500;
 /**
  * A poll that takes longer is reported while still running, for example while an API server starts.
  */
-const SLOW_LOOK_MS = 5_000;
+const SLOW_POLL_MS = 5_000;
 /** Write at least this often, because only a write detects a closed pipe, as with `head`. */
-const SIGN_OF_LIFE_MS = 10_000;
+const HEARTBEAT_MS = 10_000;
 
-interface Watching {
+interface WatchSource {
   /** Reads the status. etcd gets the same time as in a review with this timeout. */
-  readonly look: (timeoutMs: number) => Promise<AllShown>;
-  readonly first: AllShown;
+  readonly poll: (timeoutMs: number) => Promise<StatusReport>;
+  readonly first: StatusReport;
 }
 
 /** Runs until the program is stopped. Survives a temporary outage of the API server. */
 export async function watch(
-  watching: Watching,
+  source: WatchSource,
   output: ConfigOf<'status'>['output'],
   streams: Streams,
 ): Promise<void> {
   const { terminal } = streams;
-  if (output === 'table' && terminal !== null) return watchScreen(watching, terminal, streams);
-  return watchPrinted(watching, output, streams);
+  if (output === 'table' && terminal !== null) return watchScreen(source, terminal, streams);
+  return watchStream(source, output, streams);
 }
 
 /** A report, or the failure that prevented it. */
-type Refresh =
-  | { readonly shown: AllShown; readonly trouble?: never }
-  | { readonly trouble: string; readonly shown?: never };
+type PollResult =
+  | { readonly report: StatusReport; readonly failure?: never }
+  | { readonly failure: string; readonly report?: never };
 
 /** Yields a poll result every second until stopped. */
-async function* looks(
-  look: Watching['look'],
+async function* pollRepeatedly(
+  poll: WatchSource['poll'],
   { stop }: Streams,
-  leastPauseMs = PAUSE_MS,
-): AsyncGenerator<Refresh, void> {
-  let beganAtMs = performance.now();
+  minSleepMs = POLL_INTERVAL_MS,
+): AsyncGenerator<PollResult, void> {
+  let startedAtMs = performance.now();
   for (;;) {
-    const pauseMs = Math.max(leastPauseMs, beganAtMs + PAUSE_MS - performance.now());
-    await delay(pauseMs, undefined, { signal: stop }).catch(() => undefined);
+    const sleepMs = Math.max(minSleepMs, startedAtMs + POLL_INTERVAL_MS - performance.now());
+    await delay(sleepMs, undefined, { signal: stop }).catch(() => undefined);
     if (stop.aborted) return;
-    beganAtMs = performance.now();
-    const looking = lookWith(look);
-    const slow = AbortSignal.timeout(SLOW_LOOK_MS);
-    const inTime = await unlessAborted(looking, slow).catch(() => null);
-    if (inTime === null) yield { trouble: `no answer for ${SLOW_LOOK_MS / 1_000} s` };
-    yield await looking;
+    startedAtMs = performance.now();
+    const pending = tryPoll(poll);
+    const slow = AbortSignal.timeout(SLOW_POLL_MS);
+    const earlyResult = await raceWithSignal(pending, slow).catch(() => null);
+    if (earlyResult === null) yield { failure: `no answer for ${SLOW_POLL_MS / 1_000} s` };
+    yield await pending;
   }
 }
 
-async function lookWith(look: Watching['look']): Promise<Refresh> {
+async function tryPoll(poll: WatchSource['poll']): Promise<PollResult> {
   try {
-    return { shown: await look(WATCH_TIMEOUT_MS) };
+    return { report: await poll(WATCH_TIMEOUT_MS) };
   } catch (error) {
-    return { trouble: oneLine(explained(error)) };
+    return { failure: toSingleLine(describeError(error)) };
   }
 }
 
 async function watchScreen(
-  { look, first }: Watching,
+  { poll, first }: WatchSource,
   terminal: Terminal,
   streams: Streams,
 ): Promise<void> {
-  const leaders = new Leaders();
+  const leaders = new LeaderTracker();
   let last = { shown: first, at: new Date() };
-  let trouble: string | null = null;
+  let failure: string | null = null;
   leaders.observe(first.guards, performance.now());
   const screen = openScreen(streams, terminal, () => [
-    { text: `Refreshed ${last.at.toISOString().slice(11, 19)}Z, Ctrl-C ends`, look: 'dim' },
-    ...(trouble === null ? [] : [alert(`NOT REFRESHED since: ${trouble}`)]),
-    ...leaders.news(performance.now()).map(alert),
+    { text: `Refreshed ${last.at.toISOString().slice(11, 19)}Z, Ctrl-C ends`, style: 'dim' },
+    ...(failure === null ? [] : [toAlertLine(`NOT REFRESHED since: ${failure}`)]),
+    ...leaders.listAlerts(performance.now()).map(toAlertLine),
     { text: '' },
-    ...linesIn(allTables(last.shown, terminal.size().columns)),
+    ...splitLines(formatStatusTables(last.shown, terminal.size().columns)),
   ]);
   try {
     screen.draw();
-    for await (const looked of looks(look, streams, LEAST_SCREEN_PAUSE_MS)) {
-      trouble = looked.trouble ?? null;
-      if (looked.shown !== undefined) {
-        last = { shown: looked.shown, at: new Date() };
-        leaders.observe(looked.shown.guards, performance.now());
+    for await (const result of pollRepeatedly(poll, streams, MIN_SCREEN_SLEEP_MS)) {
+      failure = result.failure ?? null;
+      if (result.report !== undefined) {
+        last = { shown: result.report, at: new Date() };
+        leaders.observe(result.report.guards, performance.now());
       }
       screen.draw();
     }
@@ -105,13 +105,13 @@ async function watchScreen(
   }
 }
 
-function linesIn(tables: string): readonly Line[] {
+function splitLines(tables: string): readonly Line[] {
   const lines = tables.trimEnd().split('\n');
   return lines.map((text) => ({ text }));
 }
 
-function alert(text: string): Line {
-  return { text, look: ['bold', 'black', 'bgYellow'] };
+function toAlertLine(text: string): Line {
+  return { text, style: ['bold', 'black', 'bgYellow'] };
 }
 
 /**
@@ -119,59 +119,60 @@ function alert(text: string): Line {
  * output. Table output continues as one line per change. The heartbeat between documents is an
  * empty line.
  */
-async function watchPrinted(
-  { look, first }: Watching,
+async function watchStream(
+  { poll, first }: WatchSource,
   output: ConfigOf<'status'>['output'],
   streams: Streams,
 ): Promise<void> {
   const idle = output === 'table' ? 'no change' : '';
   let last = first;
   let writtenAtMs = performance.now();
-  const troubles = new Trouble();
-  streams.out(printed(first, output));
-  for await (const { shown, trouble = null } of looks(look, streams)) {
-    const time = timeFor(output);
-    if (troubles.isNews(trouble, performance.now())) streams.err(`etcd-guard: ${time}${trouble}\n`);
-    if (shown === undefined || streams.unread()) continue;
-    const news = newsIn(last, shown, output, time);
-    last = shown;
-    if (news === '' && performance.now() - writtenAtMs < SIGN_OF_LIFE_MS) continue;
-    streams.out(news || `${time}${idle}\n`);
+  const throttle = new ErrorThrottle();
+  streams.out(formatStatus(first, output));
+  for await (const { report, failure = null } of pollRepeatedly(poll, streams)) {
+    const time = formatTimePrefix(output);
+    if (throttle.shouldPrint(failure, performance.now()))
+      streams.err(`etcd-guard: ${time}${failure}\n`);
+    if (report === undefined || streams.isBackedUp()) continue;
+    const update = formatUpdate(last, report, output, time);
+    last = report;
+    if (update === '' && performance.now() - writtenAtMs < HEARTBEAT_MS) continue;
+    streams.out(update || `${time}${idle}\n`);
     writtenAtMs = performance.now();
   }
 }
 
 /** Returns the timestamp prefix for table output. Documents have none. */
-function timeFor(output: ConfigOf<'status'>['output']): string {
+function formatTimePrefix(output: ConfigOf<'status'>['output']): string {
   return output === 'table' ? `${new Date().toISOString()} ` : '';
 }
 
 /** Formats the changes between two reports. Returns an empty string if there are none. */
-function newsIn(
-  before: AllShown,
-  now: AllShown,
+function formatUpdate(
+  before: StatusReport,
+  current: StatusReport,
   output: ConfigOf<'status'>['output'],
   time: string,
 ): string {
   if (output === 'table') {
-    return changesBetween(before, now)
+    return describeChanges(before, current)
       .map((line) => `${time}${line}\n`)
       .join('');
   }
-  if (withoutTimes(before) === withoutTimes(now)) return '';
-  return `${output === 'yaml' ? '---\n' : ''}${printed(now, output)}`;
+  if (serializeWithoutTimes(before) === serializeWithoutTimes(current)) return '';
+  return `${output === 'yaml' ? '---\n' : ''}${formatStatus(current, output)}`;
 }
 
 /**
  * Ignored when comparing, because they can hold the poll time: a condition that was never written
  * has no time of its own.
  */
-const TIMES: ReadonlySet<string> = new Set(['lastTransitionTime', 'lastCheckTime']);
+const TIMESTAMP_FIELDS: ReadonlySet<string> = new Set(['lastTransitionTime', 'lastCheckTime']);
 
-function withoutTimes({ guards, others }: AllShown): string {
+function serializeWithoutTimes({ guards, others }: StatusReport): string {
   return JSON.stringify(
     [...guards, ...others].map(({ item }) => item),
-    (key, value: unknown) => (TIMES.has(key) ? undefined : value),
+    (key, value: unknown) => (TIMESTAMP_FIELDS.has(key) ? undefined : value),
   );
 }
 
@@ -179,17 +180,17 @@ function withoutTimes({ guards, others }: AllShown): string {
 const REPEAT_MS = 10_000;
 
 /** Throttles poll errors: a new error is printed immediately, a persisting one at intervals. */
-export class Trouble {
-  #told: string | null = null;
-  #toldAtMs = 0;
+export class ErrorThrottle {
+  #lastFailure: string | null = null;
+  #printedAtMs = 0;
 
   /** True if the error should be printed now. Pass null after a successful poll. */
-  isNews(trouble: string | null, nowMs: number): boolean {
-    const isOld = trouble === this.#told && nowMs - this.#toldAtMs < REPEAT_MS;
-    if (!isOld) {
-      this.#told = trouble;
-      this.#toldAtMs = nowMs;
+  shouldPrint(failure: string | null, nowMs: number): boolean {
+    const isRepeat = failure === this.#lastFailure && nowMs - this.#printedAtMs < REPEAT_MS;
+    if (!isRepeat) {
+      this.#lastFailure = failure;
+      this.#printedAtMs = nowMs;
     }
-    return trouble !== null && !isOld;
+    return failure !== null && !isRepeat;
   }
 }

@@ -1,64 +1,64 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConfigOf } from '../options.ts';
-import { whyNoList } from '../../decision/words/wording.ts';
-import { heardNobody } from '../../status/dry-run.ts';
-import { answerWords, askMembers, type GuardSnapshot } from '../../status/observation.ts';
-import { unlessAborted } from '../../sharing/abort.ts';
-import { oneLine } from '../../text/plain.ts';
-import { unfolded } from '../../text/refusal.ts';
-import { askAboutNamed, outcomeOf, verdictWords } from '../check/dry-run.ts';
-import { command, explained } from '../command.ts';
-import { prevailing } from '../../cluster/guards/auto-made.ts';
-import { guardsThatCount, openGuards } from '../guards/guards.ts';
-import type { Guards } from '../guards/access.ts';
+import { describeMissingMemberList } from '../../decision/words/wording.ts';
+import { hasNoAnswers } from '../../status/dry-run.ts';
+import { describeAnswer, askMembers, type GuardSnapshot } from '../../status/observation.ts';
+import { raceWithSignal } from '../../sharing/abort.ts';
+import { toSingleLine } from '../../text/plain.ts';
+import { flattenDenial } from '../../text/refusal.ts';
+import { dryRunByName, toCheckResult, formatDecision } from '../check/dry-run.ts';
+import { defineCommand, describeError } from '../command.ts';
+import { applyPrecedence } from '../../cluster/guards/auto-made.ts';
+import { filterEffectiveGuards, openGuards } from '../guards/guards.ts';
+import type { GuardAccess } from '../guards/access.ts';
 
 interface WaitState {
   readonly reached: boolean;
-  readonly words: string;
+  readonly message: string;
 }
 
-const POLL_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 /**
  * `etcd-guard wait`. Polls at least once, even with a zero timeout, and prints what it is waiting
  * for whenever that changes.
  */
-export const wait = command(openGuards, async (config: ConfigOf<'wait'>, guards, streams) => {
+export const wait = defineCommand(openGuards, async (config: ConfigOf<'wait'>, guards, streams) => {
   const { pod, condition, timeoutMs } = config;
-  const endsAtMs = performance.now() + timeoutMs;
+  const deadline = performance.now() + timeoutMs;
   // The loop retries anyway, so report API failures instead of waiting them out.
   if (timeoutMs > 0) guards.api?.failFast();
-  const timeUp = AbortSignal.timeout(Math.max(1, Math.ceil(timeoutMs)));
-  let said = '';
+  const timeoutSignal = AbortSignal.timeout(Math.max(1, Math.ceil(timeoutMs)));
+  let lastMessage = '';
   for (;;) {
-    const looking = look(guards, config);
+    const pending = poll(guards, config);
     // Resolves with null on timeout.
-    const inTime = unlessAborted(looking, timeUp).catch(() => null);
-    const progress = await (timeoutMs === 0 ? looking : inTime);
+    const pendingOrTimeout = raceWithSignal(pending, timeoutSignal).catch(() => null);
+    const progress = await (timeoutMs === 0 ? pending : pendingOrTimeout);
     if (progress?.reached === true) {
-      streams.out(`${progress.words}\n`);
+      streams.out(`${progress.message}\n`);
       return 0;
     }
-    if (progress !== null && progress.words !== said) {
-      said = progress.words;
-      streams.err(`etcd-guard: waiting: ${said}\n`);
+    if (progress !== null && progress.message !== lastMessage) {
+      lastMessage = progress.message;
+      streams.err(`etcd-guard: waiting: ${lastMessage}\n`);
     }
-    const leftMs = endsAtMs - performance.now();
-    if (leftMs <= 0) {
+    const remainingMs = deadline - performance.now();
+    if (remainingMs <= 0) {
       streams.err(`etcd-guard: ${pod} was not ${condition} within ${timeoutMs / 1_000} s\n`);
       return 1;
     }
-    await delay(Math.min(POLL_MS, leftMs));
+    await delay(Math.min(POLL_INTERVAL_MS, remainingMs));
   }
 });
 
 /** Checks the condition once. An error, such as an API server outage, counts as "not yet". */
-async function look(guards: Guards, config: ConfigOf<'wait'>): Promise<WaitState> {
+async function poll(guards: GuardAccess, config: ConfigOf<'wait'>): Promise<WaitState> {
   try {
     const isHealth = config.condition === 'healthy';
-    return await (isHealth ? healthIn(guards, config.pod) : deletable(guards, config));
+    return await (isHealth ? checkPodHealth(guards, config.pod) : checkDeletable(guards, config));
   } catch (error) {
-    return waiting(explained(error));
+    return notReached(describeError(error));
   }
 }
 
@@ -66,58 +66,65 @@ async function look(guards: Guards, config: ConfigOf<'wait'>): Promise<WaitState
  * Reached if a delete would be allowed, unless only because the policy allows unverifiable
  * deletions.
  */
-async function deletable(guards: Guards, { pod, via }: ConfigOf<'wait'>): Promise<WaitState> {
+async function checkDeletable(
+  guards: GuardAccess,
+  { pod, via }: ConfigOf<'wait'>,
+): Promise<WaitState> {
   // Discard notes about falling back to the API server.
-  const question = { guards, via, operation: 'delete', note: () => undefined } as const;
-  const finding = await askAboutNamed(pod, question);
+  const request = { guards, via, operation: 'delete', note: () => undefined } as const;
+  const result = await dryRunByName(pod, request);
   const where = `in namespace ${guards.namespace}`;
-  if (finding === null) return waiting(`there is no pod ${pod} ${where} now`);
-  const words = `${verdictWords(finding)}: ${finding.message}`;
-  return { reached: outcomeOf(finding) === 'allow', words: unfolded(words) };
+  if (result === null) return notReached(`there is no pod ${pod} ${where} now`);
+  const message = `${formatDecision(result)}: ${result.message}`;
+  return { reached: toCheckResult(result) === 'allow', message: flattenDenial(message) };
 }
 
 /** Finds the pod's guard and asks etcd directly whether its member is a healthy voter. */
-export async function healthIn(
-  guards: Pick<Guards, 'namespace' | 'find'>,
+export async function checkPodHealth(
+  guards: Pick<GuardAccess, 'namespace' | 'find'>,
   pod: string,
 ): Promise<WaitState> {
-  const all = guardsThatCount(await guards.find(guards.namespace));
-  const found = prevailing(
-    all.filter(({ cluster }) => cluster.pods.some(({ name }) => name === pod)),
+  const snapshots = filterEffectiveGuards(await guards.find(guards.namespace));
+  const matches = applyPrecedence(
+    snapshots.filter(({ cluster }) => cluster.pods.some(({ name }) => name === pod)),
   );
-  const [only] = found;
+  const [only] = matches;
   const where = `in namespace ${guards.namespace}`;
-  if (only === undefined) return waiting(`no guard ${where} has a pod ${pod} now${unread(all)}`);
-  if (found.length > 1) return waiting(`${found.length} guards ${where} select ${pod}`);
-  return healthOf(pod, only);
+  if (only === undefined)
+    return notReached(
+      `no guard ${where} has a pod ${pod} now${describeUnreadableGuards(snapshots)}`,
+    );
+  if (matches.length > 1) return notReached(`${matches.length} guards ${where} select ${pod}`);
+  return checkMemberHealth(pod, only);
 }
 
 /** Describes the guards that could not be read, since the pod may belong to one of them. */
-function unread(all: readonly GuardSnapshot[]): string {
-  const faults = all.flatMap(({ cluster: { guard, pods, fault } }) =>
-    pods.length === 0 && fault !== undefined ? [`${guard.name}: ${fault}`] : [],
+function describeUnreadableGuards(snapshots: readonly GuardSnapshot[]): string {
+  const failures = snapshots.flatMap(({ cluster: { guard, pods, failure } }) =>
+    pods.length === 0 && failure !== undefined ? [`${guard.name}: ${failure}`] : [],
   );
-  return faults.length === 0 ? '' : `, as far as can be told (${faults.join('; ')})`;
+  return failures.length === 0 ? '' : `, as far as can be told (${failures.join('; ')})`;
 }
 
-async function healthOf(pod: string, { cluster }: GuardSnapshot): Promise<WaitState> {
-  if (cluster.fault !== undefined) return waiting(`its cluster can't be asked: ${cluster.fault}`);
+async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promise<WaitState> {
+  if (cluster.failure !== undefined)
+    return notReached(`its cluster can't be asked: ${cluster.failure}`);
   const { view, answers } = await askMembers(cluster);
-  if (heardNobody(view)) {
-    return waiting(`no member answers from here (${pod}: ${answerWords(answers.get(pod))})`);
+  if (hasNoAnswers(view)) {
+    return notReached(`no member answers from here (${pod}: ${describeAnswer(answers.get(pod))})`);
   }
-  const noList = whyNoList(view.list);
-  if (noList !== null) return waiting(noList);
+  const noList = describeMissingMemberList(view.list);
+  if (noList !== null) return notReached(noList);
   const member = view.members.find(({ pods }) => pods.includes(pod));
-  if (member === undefined) return waiting(`${pod} runs no member`);
-  if (member.learner) return waiting(`${pod} is a learner`);
+  if (member === undefined) return notReached(`${pod} runs no member`);
+  if (member.learner) return notReached(`${pod} is a learner`);
   if (member.health !== 'Healthy') {
-    return waiting(`${pod} is ${member.health.toLowerCase()} (${member.why})`);
+    return notReached(`${pod} is ${member.health.toLowerCase()} (${member.why})`);
   }
   const counts = `${view.healthyVoters}/${view.voters} voters are`;
-  return { reached: true, words: `${pod} is healthy; ${counts}` };
+  return { reached: true, message: `${pod} is healthy; ${counts}` };
 }
 
-function waiting(words: string): WaitState {
-  return { reached: false, words: oneLine(words) };
+function notReached(message: string): WaitState {
+  return { reached: false, message: toSingleLine(message) };
 }

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { z } from 'zod';
-import { shortLine } from '../../text/plain.ts';
+import { truncateLine } from '../../text/plain.ts';
 import { parseJson } from '../../text/json.ts';
 import { ApiError, type Resource } from './api.ts';
 
@@ -33,101 +33,102 @@ const statusSchema = z.object({
 });
 
 /** Parses a metav1.Status, the body of an error response. Returns an empty object if the value is not one. */
-export function statusOf(value: unknown): Partial<z.infer<typeof statusSchema>> {
+export function parseApiStatus(value: unknown): Partial<z.infer<typeof statusSchema>> {
   return statusSchema.safeParse(value).data ?? {};
 }
 
 /** Returns a text such as `get pods etcd-0 in namespace default`. */
 export function describeAction({ verb, resource, name, subresource }: ApiAction): string {
-  const what = `${resource.plural}${groupOf(resource, '.')}`;
+  const what = `${resource.plural}${formatGroup(resource, '.')}`;
   const which = name === undefined ? '' : ` ${name}`;
   const part = subresource === undefined ? '' : ` (${subresource})`;
-  return `${verb} ${what}${which}${part}${placeOf(resource)}`;
+  return `${verb} ${what}${which}${part}${formatNamespace(resource)}`;
 }
 
-function placeOf({ namespace }: Resource): string {
+function formatNamespace({ namespace }: Resource): string {
   return namespace === null ? '' : ` in namespace ${namespace}`;
 }
 
-function groupOf({ prefix }: Resource, before: string): string {
+function formatGroup({ prefix }: Resource, before: string): string {
   const [, root, group] = prefix.split('/');
   return root === 'apis' && group !== undefined ? `${before}${group}` : '';
 }
 
 /** True for a 404 that is about this object, not about a missing kind or namespace. */
-export function saysNoSuchObject(answer: ApiReply, name: string): boolean {
-  if (answer.status !== 404) return false;
-  return statusOf(parseJson(answer.text)).details?.name === name;
+export function isObjectNotFound(response: ApiReply, name: string): boolean {
+  if (response.status !== 404) return false;
+  return parseApiStatus(parseJson(response.text)).details?.name === name;
 }
 
 /** Builds the error for a response with a status of 300 or above. */
-export function refusal(action: ApiAction, answer: ApiReply): ApiError {
-  const { reason, message, details } = statusOf(parseJson(answer.text));
-  const said = withoutSecrets(message ?? answer.text) || `HTTP ${answer.status}`;
-  const asked = describeAction(action);
-  switch (answer.status) {
+export function buildResponseError(action: ApiAction, response: ApiReply): ApiError {
+  const { reason, message, details } = parseApiStatus(parseJson(response.text));
+  const detail = redactSecrets(message ?? response.text) || `HTTP ${response.status}`;
+  const description = describeAction(action);
+  switch (response.status) {
     case 401: {
-      const why = `the API server does not accept our credentials (${asked}: ${said})`;
+      const why = `the API server does not accept our credentials (${description}: ${detail})`;
       // An API server that temporarily can't verify tokens also answers 401.
       return new ApiError('unauthorized', why);
     }
     case 403:
-      return new ApiError('forbidden', forbidden(action, said));
+      return new ApiError('forbidden', describeForbidden(action, detail));
     case 404:
-      if (details?.name !== undefined) return new ApiError('not-found', `can't ${asked}: ${said}`);
-      return new ApiError('not-found', notServed(action, said));
+      if (details?.name !== undefined)
+        return new ApiError('not-found', `can't ${description}: ${detail}`);
+      return new ApiError('not-found', describeNotServed(action, detail));
     case 409: {
       const code = reason === 'AlreadyExists' ? 'exists' : 'conflict';
-      return new ApiError(code, `can't ${asked}: ${said}`);
+      return new ApiError(code, `can't ${description}: ${detail}`);
     }
     default: {
-      const why = `the API server refused to ${asked} with HTTP ${answer.status}: ${said}`;
-      return new ApiError(classifyStatus(answer.status), why);
+      const why = `the API server refused to ${description} with HTTP ${response.status}: ${detail}`;
+      return new ApiError(classifyStatus(response.status), why);
     }
   }
 }
 
 /** Describes a 403. Names the missing permission if RBAC sent it; admission webhooks and quotas also answer 403. */
-function forbidden(action: ApiAction, said: string): string {
-  if (!/ cannot \w+ /.test(said)) return `may not ${describeAction(action)}: ${said}`;
+function describeForbidden(action: ApiAction, detail: string): string {
+  if (!/ cannot \w+ /.test(detail)) return `may not ${describeAction(action)}: ${detail}`;
   const { verb, resource, subresource } = action;
   const part = subresource === undefined ? '' : `/${subresource}`;
   const what = `"${verb}" on "${resource.plural}${part}"`;
-  const group = groupOf(resource, ' of API group ');
-  const place = resource.namespace === null ? ' in all namespaces' : placeOf(resource);
-  return `missing permission ${what}${group}${place}: ${said}`;
+  const group = formatGroup(resource, ' of API group ');
+  const place = resource.namespace === null ? ' in all namespaces' : formatNamespace(resource);
+  return `missing permission ${what}${group}${place}: ${detail}`;
 }
 
-function notServed(action: ApiAction, said: string): string {
+function describeNotServed(action: ApiAction, detail: string): string {
   const { prefix, plural } = action.resource;
-  return `can't ${describeAction(action)}: the API server does not serve ${plural} at ${prefix}; is their CustomResourceDefinition installed? (${said})`;
+  return `can't ${describeAction(action)}: the API server does not serve ${plural} at ${prefix}; is their CustomResourceDefinition installed? (${detail})`;
 }
 
-export function unreachable(action: ApiAction, server: string, error: unknown): ApiError {
+export function buildUnreachableError(action: ApiAction, server: string, error: unknown): ApiError {
   const where = `the API server at ${server} (${describeAction(action)})`;
-  return new ApiError('unreachable', `can't reach ${where}: ${reasonOf(error)}`, error);
+  return new ApiError('unreachable', `can't reach ${where}: ${describeNetworkError(error)}`, error);
 }
 
 /** Returns the message and code of a network error. An AggregateError for several addresses has only a code. */
-function reasonOf(error: unknown): string {
+function describeNetworkError(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown error';
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
-  const message = withoutSecrets(error.message);
+  const message = redactSecrets(error.message);
   if (message === '') return code || error.name;
   return code === '' || message.includes(code) ? message : `${message} (${code})`;
 }
 
-export function noAnswer(action: ApiAction, withinMs: number): ApiError {
-  const why = `no answer from the API server within ${withinMs} ms (${describeAction(action)})`;
+export function buildTimeoutError(action: ApiAction, timeoutMs: number): ApiError {
+  const why = `no answer from the API server within ${timeoutMs} ms (${describeAction(action)})`;
   return new ApiError('timeout', why);
 }
 
-export function nonsense(action: ApiAction, what: string): ApiError {
+export function buildMalformedError(action: ApiAction, what: string): ApiError {
   const why = `the API server's answer to ${describeAction(action)} is ${what}`;
   return new ApiError('refused', why);
 }
 
-const LONGEST = 400;
+const MAX_MESSAGE_LENGTH = 400;
 
 /** Bad Request, Method Not Allowed, Content Too Large, Unsupported Media Type, Unprocessable Content. */
 const INVALID_REQUEST: ReadonlySet<number> = new Set([400, 405, 413, 415, 422]);
@@ -137,11 +138,11 @@ function classifyStatus(status: number): ApiError['code'] {
 }
 
 /** Makes external text safe for a message: one line of limited length, without tokens or keys. */
-export function withoutSecrets(text: string): string {
-  const harmless = text
-    .slice(0, 4 * LONGEST)
+export function redactSecrets(text: string): string {
+  const redacted = text
+    .slice(0, 4 * MAX_MESSAGE_LENGTH)
     .replaceAll(/\b(bearer|basic)\s+[\w.~+/=-]{8,}/gi, '$1 …')
     .replaceAll(/\beyJ[\w-]+(\.[\w-]+)*/g, '…')
     .replaceAll(/-----BEGIN [^-]*KEY-----.*?(-----END [^-]*-----|$)/gs, '…');
-  return shortLine(harmless, LONGEST);
+  return truncateLine(redacted, MAX_MESSAGE_LENGTH);
 }

@@ -34,17 +34,17 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
   /** Reads from the API server's cache. That is fast and usually milliseconds old, but the staleness has no bound. */
   readonly cached?: boolean;
   /** Reduces each listed object as its page arrives, to save memory on lists of thousands of pods. */
-  readonly narrowed?: (object: T) => T;
+  readonly transform?: (object: T) => T;
 }
 
 /** Options for a write. Without `subresource` the whole object is written. */
-export interface WriteOptions extends WriteAs {
+export interface WriteOptions extends WriteParameters {
   readonly subresource?: 'status';
-  readonly withinMs: number;
+  readonly timeoutMs: number;
 }
 
 /** The query parameters of a write. */
-export interface WriteAs {
+export interface WriteParameters {
   /** The manager that is recorded in `metadata.managedFields`. Defaults to etcd-guard. */
   readonly fieldManager?: string;
   /** Validates the write without storing it. */
@@ -62,18 +62,18 @@ export interface KubernetesApi {
   get<T extends KubernetesObject>(
     resource: Resource<T>,
     name: string,
-    withinMs: number,
+    timeoutMs: number,
   ): Promise<T | null>;
   list<T extends KubernetesObject>(
     resource: Resource<T>,
     options: ListOptions<T>,
-    withinMs: number,
+    timeoutMs: number,
   ): Promise<readonly T[]>;
   create<T extends KubernetesObject>(
     resource: Resource<T>,
     object: unknown,
-    withinMs: number,
-    as?: WriteAs,
+    timeoutMs: number,
+    as?: WriteParameters,
   ): Promise<T>;
   /** Replaces the object or its status (PUT). Rejects on a conflict or if the object does not exist. */
   replace<T extends KubernetesObject>(
@@ -95,7 +95,7 @@ export interface KubernetesApi {
   delete(
     resource: Resource,
     object: Pick<KubernetesObject, 'metadata'>,
-    withinMs: number,
+    timeoutMs: number,
   ): Promise<void>;
   /** Lists, then watches. Reconnects by itself, and lists again periodically and after 410 Gone. */
   watch<T extends KubernetesObject>(
@@ -107,7 +107,7 @@ export interface KubernetesApi {
 }
 
 /** The timeout of one request to the API server, in milliseconds. */
-export const API_MS = 3_000;
+export const API_TIMEOUT_MS = 3_000;
 
 /** The read-only subsets of the API. */
 export type ApiGetter = Pick<KubernetesApi, 'get'>;
@@ -117,7 +117,7 @@ export type ApiReader = Pick<KubernetesApi, 'get' | 'list'>;
 export interface WatchEvents<T extends KubernetesObject = KubernetesObject> {
   readonly onListed: (objects: readonly T[]) => void;
   readonly onChanged: (object: T) => void;
-  readonly onGone: (object: T) => void;
+  readonly onDeleted: (object: T) => void;
   /** Called when the connection fails. The watch retries by itself. */
   readonly onFailed: (error: ApiError) => void;
 }
@@ -161,7 +161,7 @@ export class ApiError extends Error {
 }
 
 /** Returns the error as an ApiError, so that background work can report it instead of crashing the process. */
-export function reportable(error: unknown, message: string): ApiError {
+export function toApiError(error: unknown, message: string): ApiError {
   return error instanceof ApiError ? error : new ApiError('refused', message, error);
 }
 
@@ -186,6 +186,6 @@ export function orApiError<T>(request: Promise<T>): Promise<T | ApiError> {
 }
 
 /** Returns the result of a read, or null if it fails as forbidden or not found. */
-export function readable<T>(reading: Promise<T>): Promise<T | null> {
-  return reading.catch(onApiError(null, 'forbidden', 'not-found'));
+export function nullIfUnreadable<T>(request: Promise<T>): Promise<T | null> {
+  return request.catch(onApiError(null, 'forbidden', 'not-found'));
 }

@@ -1,13 +1,13 @@
 import { parseJson } from '../../text/json.ts';
-import { refusal, saysNoSuchObject, type ApiReply } from './api-failure.ts';
-import type { KubernetesApi, KubernetesObject, WriteAs } from './api.ts';
+import { buildResponseError, isObjectNotFound, type ApiReply } from './api-failure.ts';
+import type { KubernetesApi, KubernetesObject, WriteParameters } from './api.ts';
 import { CredentialSource } from './credentials.ts';
 import { discover, type ResourceDiscovery } from './discovery.ts';
-import { dryRun, dryRunAction, type DryRunAnswer, type DryRunRequest } from './dry-run.ts';
+import { dryRun, getDryRunAction, type DryRunAnswer, type DryRunRequest } from './dry-run.ts';
 import type { ClusterAccess } from './kube-config.ts';
-import { listAll, objectIn, type TypedCall } from './objects.ts';
+import { listAll, parseObjectResponse, type TypedCall } from './objects.ts';
 import { untypedResource } from './resources.ts';
-import { readAnswer, Transport, type Call } from './transport.ts';
+import { readResponse, Transport, type Call } from './transport.ts';
 import { Watch, WATCH_TIMING } from './watch.ts';
 
 export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery {
@@ -17,7 +17,7 @@ export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery {
    * Sends a deletion or eviction as a dry run and returns the result of the whole admission chain. Does not retry,
    * even after Retry-After.
    */
-  dryRun(request: DryRunRequest, withinMs: number): Promise<DryRunAnswer>;
+  dryRun(request: DryRunRequest, timeoutMs: number): Promise<DryRunAnswer>;
   /**
    * Stops waiting for a long Retry-After, such as a starting API server sends. For callers that retry anyway and
    * report progress meanwhile.
@@ -36,62 +36,64 @@ export async function connectKubernetes(
 ): Promise<KubernetesConnection> {
   const credentials = await CredentialSource.open(access);
   const transport = new Transport(credentials);
-  const exchange = (call: Call, withinMs: number): Promise<ApiReply> =>
-    transport.within(call, withinMs, (deadline) => transport.exchange(call, deadline));
+  const exchange = (call: Call, timeoutMs: number): Promise<ApiReply> =>
+    transport.withDeadline(call, timeoutMs, (deadline) => transport.exchange(call, deadline));
   const write = async <T extends KubernetesObject>(
     call: TypedCall<T>,
-    withinMs: number,
-  ): Promise<T> => objectIn(call, await exchange(call, withinMs));
+    timeoutMs: number,
+  ): Promise<T> => parseObjectResponse(call, await exchange(call, timeoutMs));
   return {
     namespace: credentials.config.namespace,
-    async get(resource, name, withinMs) {
+    async get(resource, name, timeoutMs) {
       const call = { verb: 'get', resource, name } as const;
-      const answer = await exchange(call, withinMs);
-      return saysNoSuchObject(answer, name) ? null : objectIn(call, answer);
+      const response = await exchange(call, timeoutMs);
+      return isObjectNotFound(response, name) ? null : parseObjectResponse(call, response);
     },
-    async list(resource, options, withinMs) {
+    async list(resource, options, timeoutMs) {
       const call = { verb: 'list', resource } as const;
-      const { objects } = await transport.within(call, withinMs, (deadline) =>
+      const { objects } = await transport.withDeadline(call, timeoutMs, (deadline) =>
         listAll(transport, call, options, deadline),
       );
       return objects;
     },
-    create: (resource, body, withinMs, as = {}) =>
-      write({ verb: 'create', resource, body, ...queryOf(as) }, withinMs),
-    replace(resource, body, { subresource, withinMs }) {
+    create: (resource, body, timeoutMs, as = {}) =>
+      write({ verb: 'create', resource, body, ...buildWriteQuery(as) }, timeoutMs),
+    replace(resource, body, { subresource, timeoutMs }) {
       const { name, namespace = null } = body.metadata;
       const place = { ...resource, namespace: resource.namespace ?? namespace };
-      return write({ verb: 'update', resource: place, name, subresource, body }, withinMs);
+      return write({ verb: 'update', resource: place, name, subresource, body }, timeoutMs);
     },
-    patch(resource, name, body, { subresource, withinMs, ...as }) {
+    patch(resource, name, body, { subresource, timeoutMs, ...as }) {
       const contentType = subresource && 'application/strategic-merge-patch+json';
       const call = { verb: 'patch', resource, name, subresource, body, contentType } as const;
-      return write({ ...call, ...queryOf(as) }, withinMs);
+      return write({ ...call, ...buildWriteQuery(as) }, timeoutMs);
     },
-    async delete(resource, { metadata: { name, uid, resourceVersion } }, withinMs) {
+    async delete(resource, { metadata: { name, uid, resourceVersion } }, timeoutMs) {
       const preconditions = { uid, resourceVersion };
       const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions };
       const call: Call = { verb: 'delete', resource, name, body };
-      const answer = await exchange(call, withinMs);
-      if (answer.status >= 300 && !saysNoSuchObject(answer, name)) throw refusal(call, answer);
+      const response = await exchange(call, timeoutMs);
+      if (response.status >= 300 && !isObjectNotFound(response, name))
+        throw buildResponseError(call, response);
     },
     watch(resource, options, events) {
       const watch = new Watch(transport, { resource, options, timing }, events);
       void watch.run();
       return watch;
     },
-    dryRun: (request, withinMs) =>
-      transport.within(dryRunAction(request), withinMs, ({ signal }) =>
-        dryRun(request, (call) => transport.open(call, signal, readAnswer)),
+    dryRun: (request, timeoutMs) =>
+      transport.withDeadline(getDryRunAction(request), timeoutMs, ({ signal }) =>
+        dryRun(request, (call) => transport.open(call, signal, readResponse)),
       ),
-    served(group, withinMs) {
+    listResources(group, timeoutMs) {
       const prefix = group === '' ? '/api/v1' : `/apis/${group}`;
       const call: Call = { verb: 'get', resource: untypedResource(prefix, 'API', null) };
-      return transport.within(call, withinMs, (deadline) =>
+      return transport.withDeadline(call, timeoutMs, (deadline) =>
         discover(group, async (path) => {
-          const answer = await transport.exchange({ ...call, path }, deadline);
-          if (answer.status >= 300 && answer.status !== 404) throw refusal(call, answer);
-          return parseJson(answer.text);
+          const response = await transport.exchange({ ...call, path }, deadline);
+          if (response.status >= 300 && response.status !== 404)
+            throw buildResponseError(call, response);
+          return parseJson(response.text);
         }),
       );
     },
@@ -100,6 +102,6 @@ export async function connectKubernetes(
   };
 }
 
-function queryOf(as: WriteAs): Pick<Call, 'query'> {
+function buildWriteQuery(as: WriteParameters): Pick<Call, 'query'> {
   return { query: { fieldManager: as.fieldManager, dryRun: as.dryRun ? 'All' : undefined } };
 }

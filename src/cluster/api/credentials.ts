@@ -3,8 +3,8 @@ import { Agent as TlsAgent, type AgentOptions, type RequestOptions } from 'node:
 import { isIP } from 'node:net';
 import { KubeConfig } from '@kubernetes/client-node';
 import { checkIdentity } from '../../sharing/server-identity.ts';
-import { readText, utf8 } from '../../text/decode.ts';
-import { withoutSecrets } from './api-failure.ts';
+import { readText, toUtf8 } from '../../text/decode.ts';
+import { redactSecrets } from './api-failure.ts';
 import { ApiError } from './api.ts';
 import { readClusterAccess, type ClusterAccess, type ResolvedConfig } from './kube-config.ts';
 
@@ -17,24 +17,24 @@ export interface ApiCredentials {
   readonly auth: RequestOptions['auth'];
 }
 
-interface Loaded {
+interface LoadedConfig {
   readonly resolved: ResolvedConfig;
   /** Runs credential plugins and caches their results until they expire. */
   readonly config: KubeConfig;
 }
 
-interface Derived extends ApiCredentials {
+interface CachedCredentials extends ApiCredentials {
   /** Fingerprints to detect changes: of all inputs, and of the inputs of the agent. */
-  readonly from: string;
-  readonly agentFrom: string;
+  readonly fingerprint: string;
+  readonly agentFingerprint: string;
 }
 
 /** How long certificate and token files are cached. */
-const FRESH_MS = 1_000;
+const FILE_CACHE_MS = 1_000;
 /** If a credential plugin takes longer than this, the next request runs it again. */
-const PLUGIN_MS = 30_000;
+const PLUGIN_TIMEOUT_MS = 30_000;
 /** The minimum interval between reloads after a 401. A reload runs the credential plugin again. */
-const RELOAD_MS = 10_000;
+const RELOAD_INTERVAL_MS = 10_000;
 
 /**
  * Provides credentials through client-node: certificates, tokens and credential plugins. client-node creates a TLS
@@ -42,14 +42,14 @@ const RELOAD_MS = 10_000;
  */
 export class CredentialSource {
   readonly #access: ClusterAccess;
-  #loaded: Loaded;
-  #derived: Derived | null = null;
+  #loaded: LoadedConfig;
+  #derived: CachedCredentials | null = null;
   #derivedAt = -Infinity;
-  #deriving: { readonly promise: Promise<Derived>; readonly since: number } | null = null;
+  #deriving: { readonly promise: Promise<CachedCredentials>; readonly since: number } | null = null;
   #reload = false;
   #reloadedAt = -Infinity;
 
-  private constructor(access: ClusterAccess, loaded: Loaded) {
+  private constructor(access: ClusterAccess, loaded: LoadedConfig) {
     this.#access = access;
     this.#loaded = loaded;
   }
@@ -69,8 +69,8 @@ export class CredentialSource {
    */
   async current(): Promise<ApiCredentials> {
     const now = performance.now();
-    if (this.#derived !== null && now - this.#derivedAt < FRESH_MS) return this.#derived;
-    if (this.#deriving === null || now - this.#deriving.since > PLUGIN_MS) {
+    if (this.#derived !== null && now - this.#derivedAt < FILE_CACHE_MS) return this.#derived;
+    if (this.#deriving === null || now - this.#deriving.since > PLUGIN_TIMEOUT_MS) {
       const promise = this.#derive();
       const deriving = { promise, since: now };
       this.#deriving = deriving;
@@ -83,17 +83,17 @@ export class CredentialSource {
   }
 
   /** Refreshes the credentials after a 401. Returns null if they have not changed. */
-  async insteadOf(refused: ApiCredentials): Promise<ApiCredentials | null> {
-    if (this.#derived === refused) {
+  async refresh(rejected: ApiCredentials): Promise<ApiCredentials | null> {
+    if (this.#derived === rejected) {
       const now = performance.now();
       this.#derivedAt = -Infinity;
-      if (now - this.#reloadedAt >= RELOAD_MS) {
+      if (now - this.#reloadedAt >= RELOAD_INTERVAL_MS) {
         this.#reloadedAt = now;
         this.#reload = true;
       }
     }
     const next = await this.current();
-    return next === refused ? null : next;
+    return next === rejected ? null : next;
   }
 
   /** Closes the idle connections. If one connection was dead, the others may be too. */
@@ -105,7 +105,7 @@ export class CredentialSource {
     this.#derived?.agent.destroy();
   }
 
-  async #derive(): Promise<Derived> {
+  async #derive(): Promise<CachedCredentials> {
     const reload = this.#reload;
     this.#reload = false;
     try {
@@ -123,7 +123,7 @@ export class CredentialSource {
   }
 }
 
-async function load(access: ClusterAccess): Promise<Loaded> {
+async function load(access: ClusterAccess): Promise<LoadedConfig> {
   const resolved = await readClusterAccess(access);
   const config = new KubeConfig();
   try {
@@ -134,7 +134,10 @@ async function load(access: ClusterAccess): Promise<Loaded> {
   return { resolved, config };
 }
 
-async function derive({ resolved, config }: Loaded, before: Derived | null): Promise<Derived> {
+async function derive(
+  { resolved, config }: LoadedConfig,
+  before: CachedCredentials | null,
+): Promise<CachedCredentials> {
   const options: RequestOptions & { headers: OutgoingHttpHeaders } = { headers: {} };
   await config.applyToHTTPSOptions(options);
   const { headers, auth } = options;
@@ -143,28 +146,29 @@ async function derive({ resolved, config }: Loaded, before: Derived | null): Pro
     const token = await readText(resolved.tokenFile);
     headers['Authorization'] = `Bearer ${token.trim()}`;
   }
-  const tls = tlsOptions(options);
-  const agentFrom = JSON.stringify([tls, resolved.proxy]);
-  const from = JSON.stringify([agentFrom, headers, auth]);
-  if (before?.from === from) return before;
-  const agent = before?.agentFrom === agentFrom ? before.agent : await agentFor(resolved, tls);
-  return { agent, headers, auth, from, agentFrom };
+  const tls = pickTlsOptions(options);
+  const agentFingerprint = JSON.stringify([tls, resolved.proxy]);
+  const fingerprint = JSON.stringify([agentFingerprint, headers, auth]);
+  if (before?.fingerprint === fingerprint) return before;
+  const agent =
+    before?.agentFingerprint === agentFingerprint ? before.agent : await createAgent(resolved, tls);
+  return { agent, headers, auth, fingerprint, agentFingerprint };
 }
 
 /** Picks the TLS options, and decodes the PEM files, which may be in any encoding. */
-function tlsOptions({ ca, cert, key, rejectUnauthorized, servername }: RequestOptions) {
+function pickTlsOptions({ ca, cert, key, rejectUnauthorized, servername }: RequestOptions) {
   return {
-    ca: text(ca),
-    cert: text(cert),
-    key: text(key),
+    ca: decodePem(ca),
+    cert: decodePem(cert),
+    key: decodePem(key),
     // An explicit undefined would override the default.
     ...(rejectUnauthorized !== undefined && { rejectUnauthorized }),
     servername,
   };
 }
 
-function text(pem: unknown): string | undefined {
-  if (Buffer.isBuffer(pem)) return utf8(pem).toString();
+function decodePem(pem: unknown): string | undefined {
+  if (Buffer.isBuffer(pem)) return toUtf8(pem).toString();
   return typeof pem === 'string' ? pem : undefined;
 }
 
@@ -182,7 +186,7 @@ function retire(agent: Agent): void {
 
 function asApiError(error: unknown): ApiError {
   if (error instanceof ApiError) return error;
-  const why = error instanceof Error ? withoutSecrets(error.message) : 'unknown error';
+  const why = error instanceof Error ? redactSecrets(error.message) : 'unknown error';
   return new ApiError('unreachable', `no credentials for the API server: ${why}`, error);
 }
 
@@ -190,7 +194,7 @@ function asApiError(error: unknown): ApiError {
 const IDLE_MS = 50_000;
 
 /** Creates the agent, which pools the connections that use these TLS options. */
-async function agentFor(
+async function createAgent(
   { server, proxy }: Pick<ResolvedConfig, 'server' | 'proxy'>,
   { servername, ...tls }: AgentOptions,
 ): Promise<Agent> {
@@ -213,6 +217,6 @@ async function agentFor(
   }
   // NO_PROXY has already been applied.
   const proxyEnv = proxy === null ? {} : { HTTP_PROXY: proxy, HTTPS_PROXY: proxy };
-  const made = { ...options, proxyEnv };
-  return server.startsWith('http:') ? new Agent(made) : new TlsAgent(made);
+  const agentOptions = { ...options, proxyEnv };
+  return server.startsWith('http:') ? new Agent(agentOptions) : new TlsAgent(agentOptions);
 }

@@ -6,7 +6,10 @@ export interface ResourceDiscovery {
    * Returns the namespaced resources of a group ('' for the core group) by plural name, or null if the group does
    * not exist.
    */
-  served(group: string, withinMs: number): Promise<ReadonlyMap<string, ServedResource> | null>;
+  listResources(
+    group: string,
+    timeoutMs: number,
+  ): Promise<ReadonlyMap<string, ServedResource> | null>;
 }
 
 /** A resource, in the version that the API server prefers. */
@@ -24,27 +27,29 @@ const resourcesSchema = z.object({
 /** Implements `ResourceDiscovery`. The callback returns the unchecked JSON at a path, or rejects with an ApiError. */
 export async function discover(
   group: string,
-  ask: (path: string) => Promise<unknown>,
+  fetchJson: (path: string) => Promise<unknown>,
 ): Promise<ReadonlyMap<string, ServedResource> | null> {
   const root = group === '' ? '/api' : `/apis/${group}`;
-  const versions = group === '' ? ['v1'] : versionsIn(await ask(root));
+  const versions = group === '' ? ['v1'] : parseVersions(await fetchJson(root));
   if (versions === null) return null;
-  const found = new Map<string, ServedResource>();
+  const resources = new Map<string, ServedResource>();
   // The preferred version comes last, so that it overwrites the others.
-  for (const one of versions.toReversed()) {
-    const { data } = resourcesSchema.safeParse(await ask(`${root}/${one}`));
+  for (const entry of versions.toReversed()) {
+    const { data } = resourcesSchema.safeParse(await fetchJson(`${root}/${entry}`));
     for (const { name, kind, namespaced } of data?.resources ?? []) {
-      if (namespaced && !name.includes('/')) found.set(name, { version: one, kind });
+      if (namespaced && !name.includes('/')) resources.set(name, { version: entry, kind });
     }
   }
-  return found;
+  return resources;
 }
 
 /** Returns the versions of an APIGroup, the preferred one first, or null if the content is not an APIGroup. */
-function versionsIn(content: unknown): readonly string[] | null {
+function parseVersions(content: unknown): readonly string[] | null {
   const group = groupSchema.safeParse(content).data;
   if (group === undefined) return null;
   const preferred = group.preferredVersion?.version;
-  const all = group.versions.map((one) => one.version);
-  return preferred === undefined ? all : [preferred, ...all.filter((one) => one !== preferred)];
+  const versions = group.versions.map((entry) => entry.version);
+  return preferred === undefined
+    ? versions
+    : [preferred, ...versions.filter((entry) => entry !== preferred)];
 }

@@ -1,12 +1,12 @@
 import { z } from 'zod';
-import { noticedReason } from '../../webhook/admission/response.ts';
+import { parseDryRunNotice } from '../../webhook/admission/response.ts';
 import { REASONS, type Operation, type Reason } from '../../decision/situation.ts';
-import { oneLine, onlyLines } from '../../text/plain.ts';
+import { toSingleLine, stripControlCharacters } from '../../text/plain.ts';
 import { parseJson } from '../../text/json.ts';
 import {
-  refusal,
-  saysNoSuchObject,
-  statusOf,
+  buildResponseError,
+  isObjectNotFound,
+  parseApiStatus,
   type ApiReply,
   type ApiAction,
 } from './api-failure.ts';
@@ -44,7 +44,7 @@ export type DryRunAnswer =
 type Send = (call: Call) => Promise<ApiReply>;
 
 /** Returns the request in RBAC terms. */
-export function dryRunAction({ namespace, name, operation }: DryRunRequest): ApiAction {
+export function getDryRunAction({ namespace, name, operation }: DryRunRequest): ApiAction {
   const resource = podsIn(namespace);
   return operation === 'delete'
     ? { verb: 'delete', resource, name }
@@ -53,7 +53,7 @@ export function dryRunAction({ namespace, name, operation }: DryRunRequest): Api
 
 /** Sends the request as a dry run. Rejects with an ApiError if the caller lacks permission or gets no response. */
 export async function dryRun(request: DryRunRequest, send: Send): Promise<DryRunAnswer> {
-  const action = dryRunAction(request);
+  const action = getDryRunAction(request);
   const { namespace, name, uid, operation } = request;
   // Set dryRun in both the query and the body, so that the pod survives if a proxy drops one of them.
   const query = { dryRun: 'All' };
@@ -62,12 +62,12 @@ export async function dryRun(request: DryRunRequest, send: Send): Promise<DryRun
     operation === 'delete'
       ? { apiVersion: 'v1', kind: 'DeleteOptions', ...options }
       : {
-          apiVersion: await evictionVersion(action, send),
+          apiVersion: await readEvictionVersion(action, send),
           kind: 'Eviction',
           metadata: { name, namespace },
           deleteOptions: options,
         };
-  return read(await send({ ...action, query, body }), request, action);
+  return parseDryRunResponse(await send({ ...action, query, body }), request, action);
 }
 
 const resourcesSchema = z.object({
@@ -77,66 +77,70 @@ const resourcesSchema = z.object({
 });
 
 /** Finds the version of evictions: policy/v1 from Kubernetes 1.22 on, policy/v1beta1 before. */
-async function evictionVersion(action: ApiAction, send: Send): Promise<string> {
-  const answer = await send({ ...action, path: '/api/v1' });
-  const list = resourcesSchema.safeParse(parseJson(answer.text)).data;
-  const found = list?.resources.find(({ name }) => name === 'pods/eviction');
-  return `${found?.group ?? 'policy'}/${found?.version ?? 'v1'}`;
+async function readEvictionVersion(action: ApiAction, send: Send): Promise<string> {
+  const response = await send({ ...action, path: '/api/v1' });
+  const list = resourcesSchema.safeParse(parseJson(response.text)).data;
+  const eviction = list?.resources.find(({ name }) => name === 'pods/eviction');
+  return `${eviction?.group ?? 'policy'}/${eviction?.version ?? 'v1'}`;
 }
 
-const BY_WEBHOOK = /^admission webhook ".*?" denied the request: /s;
-const NO_WEBHOOK = /failed (calling|to call) webhook/;
+const WEBHOOK_DENIAL = /^admission webhook ".*?" denied the request: /s;
+const WEBHOOK_FAILURE = /failed (calling|to call) webhook/;
 /** Matches the conflict that means another pod now has the name. */
-const ANOTHER_POD = /UID in (the )?precondition/i;
+const UID_CONFLICT = /UID in (the )?precondition/i;
 /** Matches RBAC's message, to tell it from a 403 of admission. */
-const NO_RIGHT = / cannot \w+ resource /;
+const RBAC_DENIAL = / cannot \w+ resource /;
 
-function read(answer: ApiReply, { name }: DryRunRequest, action: ApiAction): DryRunAnswer {
-  if (answer.status < 300) {
-    const warnings = warningsIn(answer);
-    const reasons = warnings.map(noticedReason);
+function parseDryRunResponse(
+  response: ApiReply,
+  { name }: DryRunRequest,
+  action: ApiAction,
+): DryRunAnswer {
+  if (response.status < 300) {
+    const warnings = parseWarnings(response);
+    const reasons = warnings.map(parseDryRunNotice);
     return {
       kind: 'allowed',
-      warnings: warnings.filter((_warning, at) => reasons[at] === null),
+      warnings: warnings.filter((_warning, index) => reasons[index] === null),
       reason: reasons.find((reason) => reason !== null) ?? null,
     };
   }
-  const { message = '', details } = statusOf(parseJson(answer.text));
-  const said = onlyLines(message);
-  const isAnother = answer.status === 409 && ANOTHER_POD.test(said);
-  if (isAnother || saysNoSuchObject(answer, name)) return { kind: 'gone' };
+  const { message = '', details } = parseApiStatus(parseJson(response.text));
+  const text = stripControlCharacters(message);
+  const isAnother = response.status === 409 && UID_CONFLICT.test(text);
+  if (isAnother || isObjectNotFound(response, name)) return { kind: 'gone' };
   const causes = new Set(details?.causes.map(({ reason }) => reason));
-  const refused = refusedBy(answer, said, causes);
-  if (refused === null) throw refusal(action, answer);
-  return refused;
+  const denial = parseDenial(response, text, causes);
+  if (denial === null) throw buildResponseError(action, response);
+  return denial;
 }
 
 /** Parses a denial. Returns null if the error did not come from admission. */
-function refusedBy(
-  answer: ApiReply,
-  said: string,
+function parseDenial(
+  response: ApiReply,
+  text: string,
   causes: ReadonlySet<string | undefined>,
 ): DryRunAnswer | null {
-  const message = said.replace(BY_WEBHOOK, '');
-  const byWebhook = message !== said;
-  if (NO_WEBHOOK.test(said) || (byWebhook && answer.status >= 500)) {
-    return { kind: 'unanswered', message: oneLine(message) };
+  const message = text.replace(WEBHOOK_DENIAL, '');
+  const byWebhook = message !== text;
+  if (WEBHOOK_FAILURE.test(text) || (byWebhook && response.status >= 500)) {
+    return { kind: 'unanswered', message: toSingleLine(message) };
   }
-  if (!byWebhook && !causes.has('DisruptionBudget') && !isPolicy(answer, said)) return null;
-  const reason = REASONS.find((one) => byWebhook && causes.has(one)) ?? null;
+  if (!byWebhook && !causes.has('DisruptionBudget') && !isPolicyDenial(response, text)) return null;
+  const reason = REASONS.find((candidate) => byWebhook && causes.has(candidate)) ?? null;
   // Keep line breaks only in the guard's own messages.
-  const shown = reason === null ? oneLine(message) : message;
-  return { kind: 'refused', reason, message: shown, warnings: warningsIn(answer) };
+  const shown = reason === null ? toSingleLine(message) : message;
+  return { kind: 'refused', reason, message: shown, warnings: parseWarnings(response) };
 }
 
 /** True if built-in admission denied the request, such as a quota or a ValidatingAdmissionPolicy. */
-function isPolicy({ status }: ApiReply, said: string): boolean {
-  return status === 422 || (status === 403 && !NO_RIGHT.test(said));
+function isPolicyDenial({ status }: ApiReply, text: string): boolean {
+  return status === 422 || (status === 403 && !RBAC_DENIAL.test(text));
 }
 
 /** Parses the Warning headers, each of the form `299 - "text"`. Node joins repeated headers with commas. */
-function warningsIn({ headers }: ApiReply): readonly string[] {
+function parseWarnings({ headers }: ApiReply): readonly string[] {
   const { warning: header = '' } = headers;
-  const found = header.matchAll(/\d{3} \S+ "((?:[^"\\]|\\.)*)"/g);
-  return [...found].map(([, text = '']) => oneLine(text.replaceAll(/\\(.)/g, '$1')));
+  const matches = header.matchAll(/\d{3} \S+ "((?:[^"\\]|\\.)*)"/g);
+  return [...matches].map(([, text = '']) => toSingleLine(text.replaceAll(/\\(.)/g, '$1')));
 }

@@ -13,7 +13,7 @@ type ObjectName = Pick<ObjectMeta, 'namespace' | 'name'>;
 export interface InformerEvents<T> {
   /** `before` is null for a new object. An object that is recreated under the same name counts as changed. */
   readonly onChanged: (now: T, before: T | null) => void;
-  readonly onGone: (last: T) => void;
+  readonly onDeleted: (last: T) => void;
   /** Called after all objects of a list have been reported. */
   readonly onListed?: () => void;
   readonly onFailed: (error: ApiError) => void;
@@ -41,7 +41,7 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   readonly #source: InformerSource<T, Kind>;
   readonly #events: InformerEvents<T>;
   /** By namespace, then by name. */
-  readonly #kept = new Map<string, Map<string, Cached<T>>>();
+  readonly #cache = new Map<string, Map<string, Cached<T>>>();
   #watch: { stop(): void } | null = null;
   #complete = false;
 
@@ -58,9 +58,9 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   start(): void {
     const { resource, options = {} } = this.#source;
     this.#watch = this.#api.watch(resource, options, {
-      onListed: (objects) => this.#listed(objects),
-      onChanged: (object) => this.#changed(object),
-      onGone: ({ metadata }) => this.#gone(metadata),
+      onListed: (objects) => this.#handleList(objects),
+      onChanged: (object) => this.#handleChange(object),
+      onDeleted: ({ metadata }) => this.#handleDelete(metadata),
       onFailed: (error) => this.#events.onFailed(error),
     });
   }
@@ -76,56 +76,56 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   }
 
   get count(): number {
-    return [...this.#kept.values()].reduce((sum, { size }) => sum + size, 0);
+    return [...this.#cache.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
   get namespaces(): readonly string[] {
-    return [...this.#kept.keys()];
+    return [...this.#cache.keys()];
   }
 
   get all(): readonly T[] {
-    return this.namespaces.flatMap((namespace) => this.in(namespace));
+    return this.namespaces.flatMap((namespace) => this.listInNamespace(namespace));
   }
 
-  in(namespace: string): readonly T[] {
-    return [...(this.#kept.get(namespace)?.values() ?? [])].map(({ value }) => value);
+  listInNamespace(namespace: string): readonly T[] {
+    return [...(this.#cache.get(namespace)?.values() ?? [])].map(({ value }) => value);
   }
 
   get({ namespace = '', name }: ObjectName): T | null {
-    return this.#kept.get(namespace)?.get(name)?.value ?? null;
+    return this.#cache.get(namespace)?.get(name)?.value ?? null;
   }
 
-  #listed(objects: readonly Kind[]): void {
+  #handleList(objects: readonly Kind[]): void {
     const listed = new Set(
       objects.map(({ metadata: { namespace = '', name } }) => `${namespace}/${name}`),
     );
     this.#complete = true;
-    for (const [namespace, neighbours] of this.#kept) {
-      for (const name of neighbours.keys()) {
-        if (!listed.has(`${namespace}/${name}`)) this.#gone({ namespace, name });
+    for (const [namespace, byName] of this.#cache) {
+      for (const name of byName.keys()) {
+        if (!listed.has(`${namespace}/${name}`)) this.#handleDelete({ namespace, name });
       }
     }
-    for (const object of objects) this.#changed(object);
+    for (const object of objects) this.#handleChange(object);
     this.#events.onListed?.();
   }
 
-  #changed(object: Kind): void {
+  #handleChange(object: Kind): void {
     const { namespace = '', name, uid, resourceVersion: version } = object.metadata;
-    const neighbours = this.#kept.get(namespace) ?? new Map<string, Cached<T>>();
-    const before = neighbours.get(name);
+    const byName = this.#cache.get(namespace) ?? new Map<string, Cached<T>>();
+    const before = byName.get(name);
     if (before?.uid === uid && before.version === version) return;
     const value = this.#source.read(object);
-    if (value === null) return this.#gone({ namespace, name });
-    this.#kept.set(namespace, neighbours.set(name, { uid, version, value }));
+    if (value === null) return this.#handleDelete({ namespace, name });
+    this.#cache.set(namespace, byName.set(name, { uid, version, value }));
     this.#events.onChanged(value, before?.value ?? null);
   }
 
-  #gone({ namespace = '', name }: ObjectName): void {
-    const neighbours = this.#kept.get(namespace);
-    const last = neighbours?.get(name);
-    if (neighbours === undefined || last === undefined) return;
-    neighbours.delete(name);
-    if (neighbours.size === 0) this.#kept.delete(namespace);
-    this.#events.onGone(last.value);
+  #handleDelete({ namespace = '', name }: ObjectName): void {
+    const byName = this.#cache.get(namespace);
+    const last = byName?.get(name);
+    if (byName === undefined || last === undefined) return;
+    byName.delete(name);
+    if (byName.size === 0) this.#cache.delete(namespace);
+    this.#events.onDeleted(last.value);
   }
 }

@@ -3,10 +3,10 @@ import { delimiter, dirname, join, resolve } from 'node:path';
 import { parse, YAMLParseError } from 'yaml';
 import { z } from 'zod';
 import { readText } from '../../text/decode.ts';
-import { withCause } from '../../text/pasted.ts';
-import { errorCode } from '../../text/error.ts';
+import { appendLikelyCause } from '../../text/pasted.ts';
+import { getErrorCode } from '../../text/error.ts';
 import { ApiError } from './api.ts';
-import { isProxyUrl, proxyFor } from './proxy.ts';
+import { isProxyUrl, findProxy } from './proxy.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -41,18 +41,18 @@ export function findClusterAccess(
   environment: Environment,
 ): ClusterAccess | null {
   if (kubeconfig !== null) return { kind: 'kubeconfig', files: [kubeconfig], environment };
-  const of = (name: string): string => environment[name] ?? '';
-  const named = of('KUBECONFIG')
+  const getVariable = (name: string): string => environment[name] ?? '';
+  const files = getVariable('KUBECONFIG')
     .split(delimiter)
     .filter((file) => file !== '');
-  if (named.length > 0) return { kind: 'kubeconfig', files: named, environment };
-  const host = of('KUBERNETES_SERVICE_HOST');
-  const port = of('KUBERNETES_SERVICE_PORT');
+  if (files.length > 0) return { kind: 'kubeconfig', files: files, environment };
+  const host = getVariable('KUBERNETES_SERVICE_HOST');
+  const port = getVariable('KUBERNETES_SERVICE_PORT');
   if (host !== '' && port !== '') {
     const server = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
     return { kind: 'service-account', server, directory: SERVICE_ACCOUNT, environment };
   }
-  const home = of('HOME');
+  const home = getVariable('HOME');
   if (home === '') return null;
   return { kind: 'kubeconfig', files: [join(home, '.kube', 'config')], environment };
 }
@@ -76,9 +76,9 @@ export async function readClusterAccess(access: ClusterAccess): Promise<Resolved
 }
 
 /** Returns the schema of a kubeconfig. It resolves relative paths against the file's directory. */
-function fileSchema(directory: string) {
+function buildFileSchema(directory: string) {
   const text = z.string().nullish();
-  const path = text.transform((given) => (given ? resolve(directory, given) : null));
+  const path = text.transform((value) => (value ? resolve(directory, value) : null));
   const cluster = z.looseObject({
     server: z.string(),
     'certificate-authority': path,
@@ -87,7 +87,7 @@ function fileSchema(directory: string) {
   const exec = z.looseObject({
     apiVersion: text,
     // A command without a slash is looked up in PATH.
-    command: z.string().transform((one) => (one.includes('/') ? resolve(directory, one) : one)),
+    command: z.string().transform((item) => (item.includes('/') ? resolve(directory, item) : item)),
     env: z.array(z.object({ name: z.string(), value: z.string() })).nullish(),
   });
   const user = z.looseObject({
@@ -95,7 +95,10 @@ function fileSchema(directory: string) {
     'client-key': path,
     tokenFile: path,
     exec: exec
-      .transform((one) => ({ ...one, env: [askedOf(one.apiVersion), ...(one.env ?? [])] }))
+      .transform((item) => ({
+        ...item,
+        env: [buildExecInfo(item.apiVersion), ...(item.env ?? [])],
+      }))
       .nullish(),
   });
   const context = z.looseObject({ cluster: z.string(), user: text, namespace: text });
@@ -108,7 +111,7 @@ function fileSchema(directory: string) {
 }
 
 /** Builds the KUBERNETES_EXEC_INFO variable for a credential plugin, which client-node does not set. */
-function askedOf(apiVersion: string | null | undefined) {
+function buildExecInfo(apiVersion: string | null | undefined) {
   const info = {
     apiVersion: apiVersion ?? 'client.authentication.k8s.io/v1',
     kind: 'ExecCredential',
@@ -117,7 +120,7 @@ function askedOf(apiVersion: string | null | undefined) {
   return { name: 'KUBERNETES_EXEC_INFO', value: JSON.stringify(info) };
 }
 
-type Kubeconfig = z.infer<ReturnType<typeof fileSchema>>;
+type Kubeconfig = z.infer<ReturnType<typeof buildFileSchema>>;
 type Contexts = NonNullable<Kubeconfig['contexts']>;
 type Cluster = NonNullable<Kubeconfig['clusters']>[number]['cluster'];
 
@@ -128,59 +131,72 @@ async function readKubeconfig({
 }: Extract<ClusterAccess, { kind: 'kubeconfig' }>): Promise<ResolvedConfig> {
   const where = files.join(delimiter);
   const read = await Promise.all(files.map((file) => readFile(file, files.length > 1)));
-  const parsed = read.filter((one) => one !== null);
-  if (parsed.length === 0) throw unusable(where, `none of these files is there; ${ANOTHER}`);
-  const { context } = contextOf(parsed, wanted, where);
-  const clusters = parsed.flatMap((one) => one.clusters ?? []);
-  const users = parsed.flatMap((one) => one.users ?? []);
-  const { cluster } = namedBy('cluster', context.cluster, clusters, where);
-  const user = context.user ? namedBy('user', context.user, users, where).user : null;
+  const parsed = read.filter((item) => item !== null);
+  if (parsed.length === 0)
+    throw buildKubeconfigError(where, `none of these files is there; ${KUBECONFIG_HINT}`);
+  const { context } = selectContext(parsed, wanted, where);
+  const clusters = parsed.flatMap((item) => item.clusters ?? []);
+  const users = parsed.flatMap((item) => item.users ?? []);
+  const { cluster } = getEntry('cluster', context.cluster, clusters, where);
+  const user = context.user ? getEntry('user', context.user, users, where).user : null;
   checkUrls(cluster, where);
-  return resolved({ cluster, user: user ?? {}, namespace: context.namespace ?? null, environment });
+  return buildResolvedConfig({
+    cluster,
+    user: user ?? {},
+    namespace: context.namespace ?? null,
+    environment,
+  });
 }
 
 /** Returns the first entry with this name across all files. Throws an ApiError if there is none. */
-function namedBy<E extends { readonly name: string }>(
+function getEntry<E extends { readonly name: string }>(
   kind: string,
   name: string,
   entries: readonly E[],
   where: string,
 ): E {
-  const found = entries.find((entry) => entry.name === name);
-  if (found !== undefined) return found;
-  throw unusable(where, `it has no ${kind} '${name}', which its context names`);
+  const match = entries.find((entry) => entry.name === name);
+  if (match !== undefined) return match;
+  throw buildKubeconfigError(where, `it has no ${kind} '${name}', which its context names`);
 }
 
 function checkUrls({ server, 'proxy-url': proxy }: Cluster, where: string): void {
-  if (!URL.canParse(server)) throw unusable(where, 'its server is not a URL');
+  if (!URL.canParse(server)) throw buildKubeconfigError(where, 'its server is not a URL');
   if (!proxy || isProxyUrl(proxy)) return;
   const why = 'its proxy-url is no URL that begins with http://, https:// or socks5://';
-  throw unusable(where, why);
+  throw buildKubeconfigError(where, why);
 }
 
-function contextOf(parsed: readonly Kubeconfig[], wanted: string, where: string): Contexts[number] {
-  const contexts = parsed.flatMap((one) => one.contexts ?? []);
-  const name = wanted || parsed.map((one) => one['current-context']).find(Boolean);
+function selectContext(
+  parsed: readonly Kubeconfig[],
+  wanted: string,
+  where: string,
+): Contexts[number] {
+  const contexts = parsed.flatMap((item) => item.contexts ?? []);
+  const name = wanted || parsed.map((item) => item['current-context']).find(Boolean);
   if (!name) {
-    throw unusable(
+    throw buildKubeconfigError(
       where,
-      `it has no current-context; ${namesOf(contexts)}. kubectl config use-context NAME sets one, and status and check take --context NAME`,
+      `it has no current-context; ${describeContexts(contexts)}. kubectl config use-context NAME sets one, and status and check take --context NAME`,
     );
   }
   const context = contexts.find((entry) => entry.name === name);
   if (context !== undefined) return context;
-  const whence = wanted === '' ? ', which its current-context names' : '';
-  throw unusable(where, `it has no context '${name}'${whence}; ${namesOf(contexts)}`);
+  const origin = wanted === '' ? ', which its current-context names' : '';
+  throw buildKubeconfigError(
+    where,
+    `it has no context '${name}'${origin}; ${describeContexts(contexts)}`,
+  );
 }
 
-const MOST_NAMES = 20;
+const MAX_NAMES_SHOWN = 20;
 
-function namesOf(contexts: Contexts): string {
+function describeContexts(contexts: Contexts): string {
   const names = [...new Set(contexts.map(({ name }) => name))].toSorted();
   if (names.length === 0) return 'it has no contexts at all';
-  const rest = names.length - MOST_NAMES;
+  const rest = names.length - MAX_NAMES_SHOWN;
   const more = rest > 0 ? ` and ${rest} more` : '';
-  return `its contexts are ${names.slice(0, MOST_NAMES).join(', ')}${more}`;
+  return `its contexts are ${names.slice(0, MAX_NAMES_SHOWN).join(', ')}${more}`;
 }
 
 async function readServiceAccount({
@@ -189,7 +205,7 @@ async function readServiceAccount({
   environment = {},
 }: Extract<ClusterAccess, { kind: 'service-account' }>): Promise<ResolvedConfig> {
   const namespace = await readText(join(directory, 'namespace')).catch(() => '');
-  return resolved({
+  return buildResolvedConfig({
     cluster: { server, 'certificate-authority': join(directory, 'ca.crt') },
     user: { tokenFile: join(directory, 'token') },
     namespace: namespace.trim(),
@@ -197,7 +213,7 @@ async function readServiceAccount({
   });
 }
 
-function resolved(parts: {
+function buildResolvedConfig(parts: {
   readonly cluster: Cluster;
   readonly user: { readonly tokenFile?: string | null };
   readonly namespace: string | null;
@@ -213,7 +229,7 @@ function resolved(parts: {
     namespace: parts.namespace || null,
     tokenFile: tokenFile || null,
     // The kubeconfig's proxy-url takes precedence over the environment.
-    proxy: proxy || proxyFor(new URL(server), parts.environment),
+    proxy: proxy || findProxy(new URL(server), parts.environment),
     kubeconfig: {
       clusters: [{ name: 'cluster', cluster: { ...cluster, ...plain } }],
       users: [{ name: 'user', user }],
@@ -223,22 +239,22 @@ function resolved(parts: {
   };
 }
 
-const ANOTHER = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
+const KUBECONFIG_HINT = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
 
 /** Reads one kubeconfig. Returns null if the file does not exist and `mayBeMissing` is set. */
 async function readFile(file: string, mayBeMissing: boolean): Promise<Kubeconfig | null> {
   const text = await readText(file).catch((error: unknown) => {
-    const code = errorCode(error);
-    if (code !== 'ENOENT') throw unusable(file, `it can't be read (${code})`);
+    const code = getErrorCode(error);
+    if (code !== 'ENOENT') throw buildKubeconfigError(file, `it can't be read (${code})`);
     if (mayBeMissing) return null;
-    throw unusable(file, `there is no such file; ${ANOTHER}`);
+    throw buildKubeconfigError(file, `there is no such file; ${KUBECONFIG_HINT}`);
   });
   if (text === null) return null;
-  const found = fileSchema(dirname(resolve(file))).safeParse(parseYaml(file, text));
-  if (found.success) return found.data;
-  const path = found.error.issues[0]?.path.join('.') ?? '';
+  const result = buildFileSchema(dirname(resolve(file))).safeParse(parseYaml(file, text));
+  if (result.success) return result.data;
+  const path = result.error.issues[0]?.path.join('.') ?? '';
   const why = path === '' ? 'it is no kubeconfig' : `${path} is missing or malformed`;
-  throw unusable(file, withCause(why, text));
+  throw buildKubeconfigError(file, appendLikelyCause(why, text));
 }
 
 function parseYaml(file: string, text: string): unknown {
@@ -246,12 +262,12 @@ function parseYaml(file: string, text: string): unknown {
     return parse(text, { prettyErrors: false, logLevel: 'error' });
   } catch (error) {
     // The parser's message may quote the line, which may contain a private key.
-    const at = error instanceof YAMLParseError ? error.pos[0] : 0;
-    const why = `it is not YAML from line ${text.slice(0, at).split('\n').length} on`;
-    throw unusable(file, withCause(why, text, error));
+    const offset = error instanceof YAMLParseError ? error.pos[0] : 0;
+    const why = `it is not YAML from line ${text.slice(0, offset).split('\n').length} on`;
+    throw buildKubeconfigError(file, appendLikelyCause(why, text, error));
   }
 }
 
-function unusable(file: string, why: string): ApiError {
+function buildKubeconfigError(file: string, why: string): ApiError {
   return new ApiError('unreachable', `can't use the kubeconfig ${file}: ${why}`);
 }

@@ -1,7 +1,7 @@
 import type { Lease as LeaseObject } from '../../objects/kinds.ts';
 import { WorkQueue } from '../../sharing/work-queue.ts';
 import {
-  reportable,
+  toApiError,
   type ApiError,
   type KubernetesApi,
   type Resource,
@@ -20,7 +20,7 @@ const RENEW_DEADLINE_MS = 10_000;
 /** The interval between attempts to acquire or renew the Lease. */
 const RETRY_MS = 2_000;
 
-export interface LeaseClaim {
+export interface LeaseConfig {
   readonly namespace: string;
   readonly name: string;
   /** Must be unique to the process, or two processes would both consider the Lease theirs. */
@@ -44,10 +44,10 @@ type LeaseSpec = NonNullable<LeaseObject['spec']>;
  */
 export class Lease {
   readonly #api: KubernetesApi;
-  readonly #claim: LeaseClaim;
+  readonly #config: LeaseConfig;
   readonly #events: LeaseEvents;
-  readonly #place: Resource<StoredLease>;
-  readonly #queue = new WorkQueue(() => (this.#attempt = this.#try()));
+  readonly #resource: Resource<StoredLease>;
+  readonly #queue = new WorkQueue(() => (this.#attempt = this.#runAttempt()));
   #expiry: NodeJS.Timeout | undefined;
   /** The attempt in progress. It never rejects. */
   #attempt = Promise.resolve(0);
@@ -61,11 +61,11 @@ export class Lease {
   /** The latest resourceVersion of the Lease, and when this process first saw it. */
   #seen: { readonly version: string; readonly at: number } | null = null;
 
-  constructor(api: KubernetesApi, claim: LeaseClaim, events: LeaseEvents) {
+  constructor(api: KubernetesApi, config: LeaseConfig, events: LeaseEvents) {
     this.#api = api;
-    this.#claim = claim;
+    this.#config = config;
     this.#events = events;
-    this.#place = leasesIn(claim.namespace);
+    this.#resource = leasesIn(config.namespace);
   }
 
   /**
@@ -77,7 +77,7 @@ export class Lease {
   }
 
   start(): void {
-    this.#queue.changed(this.#claim.name);
+    this.#queue.markChanged(this.#config.name);
   }
 
   /** Releases the Lease, so that another replica need not wait for it to expire. Never rejects. */
@@ -86,48 +86,50 @@ export class Lease {
     this.#queue.clear();
     await this.#attempt;
     const held = this.held;
-    this.#lose();
+    this.#stopLeading();
     if (held) await this.#release();
   }
 
   /** Makes one attempt, and returns the delay before the next in milliseconds. */
-  async #try(): Promise<number> {
-    await this.#getOrRenew().catch((error: unknown) => this.#failed(error));
+  async #runAttempt(): Promise<number> {
+    await this.#acquireOrRenew().catch((error: unknown) => this.#reportFailure(error));
     // Candidates add jitter, as in client-go, so that replicas don't retry in step.
     return this.#renewedAt === null ? RETRY_MS * (1 + 0.2 * Math.random()) : RETRY_MS;
   }
 
-  #failed(error: unknown): void {
-    const failure = reportable(error, 'the Lease could not be used');
+  #reportFailure(error: unknown): void {
+    const failure = toApiError(error, 'the Lease could not be used');
     // Another replica was quicker.
     const lost = failure.code === 'conflict' || failure.code === 'exists';
     if (!lost && !this.#stopped) this.#events.onFailed(failure);
   }
 
-  async #getOrRenew(): Promise<void> {
-    const { namespace, name, identity } = this.#claim;
+  async #acquireOrRenew(): Promise<void> {
+    const { namespace, name, identity } = this.#config;
     const startedAt = performance.now();
-    const object = await this.#api.get(this.#place, name, this.#withinMs());
+    const object = await this.#api.get(this.#resource, name, this.#getTimeoutMs());
     const before = object?.spec ?? {};
     const isOwn = before.holderIdentity === identity;
     if (object !== null && !isOwn && !this.#isFree(object, before)) {
-      this.#lose();
+      this.#stopLeading();
       return;
     }
-    const spec = renewed(before, identity);
-    const withinMs = this.#withinMs();
+    const spec = buildRenewedSpec(before, identity);
+    const timeoutMs = this.#getTimeoutMs();
     if (object === null) {
       const type = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease' };
-      const made = {
+      const lease = {
         ...type,
         metadata: { namespace, name },
         spec: { ...spec, leaseTransitions: 0 },
       };
-      this.#written = await this.#api.create(this.#place, made, withinMs);
+      this.#written = await this.#api.create(this.#resource, lease, timeoutMs);
     } else {
-      this.#written = await this.#api.replace(this.#place, withSpec(object, spec), { withinMs });
+      this.#written = await this.#api.replace(this.#resource, withSpec(object, spec), {
+        timeoutMs,
+      });
     }
-    this.#renewed(startedAt);
+    this.#recordRenewal(startedAt);
   }
 
   /** True if the Lease has no holder or has expired. */
@@ -143,24 +145,24 @@ export class Lease {
   }
 
   /** Returns a request timeout that does not extend past the renew deadline. */
-  #withinMs(): number {
+  #getTimeoutMs(): number {
     if (this.#renewedAt === null) return RENEW_DEADLINE_MS / 2;
-    const left = this.#renewedAt + RENEW_DEADLINE_MS - performance.now();
-    return Math.max(0, Math.min(RENEW_DEADLINE_MS / 2, left));
+    const remainingMs = this.#renewedAt + RENEW_DEADLINE_MS - performance.now();
+    return Math.max(0, Math.min(RENEW_DEADLINE_MS / 2, remainingMs));
   }
 
-  #renewed(startedAt: number): void {
+  #recordRenewal(startedAt: number): void {
     this.#renewedAt = startedAt;
     clearTimeout(this.#expiry);
-    const leftMs = startedAt + RENEW_DEADLINE_MS - performance.now();
-    this.#expiry = setTimeout(() => this.#lose(), Math.max(0, leftMs));
+    const remainingMs = startedAt + RENEW_DEADLINE_MS - performance.now();
+    this.#expiry = setTimeout(() => this.#stopLeading(), Math.max(0, remainingMs));
     this.#expiry.unref();
     if (this.#isLeading || this.#stopped) return;
     this.#isLeading = true;
     this.#events.onStartedLeading();
   }
 
-  #lose(): void {
+  #stopLeading(): void {
     clearTimeout(this.#expiry);
     this.#renewedAt = null;
     if (!this.#isLeading) return;
@@ -170,16 +172,25 @@ export class Lease {
 
   async #release(): Promise<void> {
     if (this.#written === null) return;
-    const nobody = { holderIdentity: '', leaseDurationSeconds: 1, renewTime: microTime() };
-    const released = withSpec(this.#written, nobody);
+    const releasedSpec = {
+      holderIdentity: '',
+      leaseDurationSeconds: 1,
+      renewTime: formatMicroTime(),
+    };
+    const released = withSpec(this.#written, releasedSpec);
     // If the release fails, the Lease expires by itself.
-    await this.#api.replace(this.#place, released, { withinMs: RETRY_MS }).catch(() => undefined);
+    await this.#api
+      .replace(this.#resource, released, { timeoutMs: RETRY_MS })
+      .catch(() => undefined);
   }
 }
 
 /** Returns the spec after this identity has acquired or renewed the Lease. */
-function renewed({ holderIdentity, acquireTime, leaseTransitions }: LeaseSpec, identity: string) {
-  const now = microTime();
+function buildRenewedSpec(
+  { holderIdentity, acquireTime, leaseTransitions }: LeaseSpec,
+  identity: string,
+) {
+  const now = formatMicroTime();
   const isOwn = holderIdentity === identity;
   return {
     holderIdentity: identity,
@@ -195,6 +206,6 @@ function withSpec(object: StoredLease, spec: LeaseSpec): StoredLease {
 }
 
 /** Returns the current time as a metav1.MicroTime, which requires six fractional digits. */
-function microTime(): string {
+function formatMicroTime(): string {
   return new Date().toISOString().replace('Z', '000Z');
 }

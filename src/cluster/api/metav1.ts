@@ -34,7 +34,7 @@ function isNotEmpty(value: object): boolean {
 }
 
 /** A metav1.LabelSelector with no empty part, since an empty selector would match everything. */
-export const selectorOfSome = labelSelector
+export const nonEmptySelector = labelSelector
   .extend({
     matchLabels: z
       .record(labelKey, labelValue)
@@ -53,14 +53,14 @@ export interface ConditionState {
   readonly message: string;
 }
 
-export function isTrue(reason: string, message: string): ConditionState {
+export function buildTrueCondition(reason: string, message: string): ConditionState {
   return { status: 'True', reason, message };
 }
 
-export function isFalse(reason: string, message: string): ConditionState {
+export function buildFalseCondition(reason: string, message: string): ConditionState {
   return { status: 'False', reason, message };
 }
 
-export function isUnknown(reason: string, message: string): ConditionState {
+export function buildUnknownCondition(reason: string, message: string): ConditionState {
   return { status: 'Unknown', reason, message };
 }

@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { parseAnyObject, type AnyObject } from '../../objects/metadata.ts';
 import { parseJson } from '../../text/json.ts';
-import { nonsense, refusal, type ApiReply } from './api-failure.ts';
+import { buildMalformedError, buildResponseError, type ApiReply } from './api-failure.ts';
 import type { KubernetesObject, ListOptions, Resource } from './api.ts';
 import type { Call, CallDeadline, Query, Transport } from './transport.ts';
 
-const PAGE = '500';
+const PAGE_SIZE = '500';
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
 const listSchema = z.object({
@@ -36,29 +36,33 @@ function isStored(object: AnyObject): object is KubernetesObject {
 export type TypedCall<T extends KubernetesObject> = Call & { readonly resource: Resource<T> };
 
 /** Parses the object in a response. Throws an ApiError if the request failed or the response is malformed. */
-export function objectIn<T extends KubernetesObject>(call: TypedCall<T>, answer: ApiReply): T {
-  const content = contentOf(call, answer);
-  if (call.query?.['dryRun'] === undefined) return checked(call, content);
+export function parseObjectResponse<T extends KubernetesObject>(
+  call: TypedCall<T>,
+  response: ApiReply,
+): T {
+  const content = parseBody(call, response);
+  if (call.query?.['dryRun'] === undefined) return requireObject(call, content);
   // The result of a dry run was never stored, so it has no resourceVersion.
   const object = parseAnyObject(content);
-  return checked(call, { ...object, metadata: { resourceVersion: '', ...object.metadata } });
+  return requireObject(call, { ...object, metadata: { resourceVersion: '', ...object.metadata } });
 }
 
-function checked<T extends KubernetesObject>(call: TypedCall<T>, content: unknown): T {
+function requireObject<T extends KubernetesObject>(call: TypedCall<T>, content: unknown): T {
   const object = parseStored<T>(call.resource, content);
-  if (object === null) throw nonsense(call, 'no object with name, uid and resourceVersion');
+  if (object === null)
+    throw buildMalformedError(call, 'no object with name, uid and resourceVersion');
   return object;
 }
 
-function contentOf(call: Call, answer: ApiReply): unknown {
-  if (answer.status >= 300) throw refusal(call, answer);
-  const content = parseJson(answer.text);
-  if (content === undefined) throw nonsense(call, 'not JSON');
+function parseBody(call: Call, response: ApiReply): unknown {
+  if (response.status >= 300) throw buildResponseError(call, response);
+  const content = parseJson(response.text);
+  if (content === undefined) throw buildMalformedError(call, 'not JSON');
   return content;
 }
 
 /** The objects of a list, and the list's resourceVersion. */
-export interface Listed<T> {
+export interface ListResult<T> {
   readonly objects: readonly T[];
   readonly resourceVersion: string;
 }
@@ -69,37 +73,37 @@ export async function listAll<T extends KubernetesObject>(
   call: TypedCall<T>,
   options: ListOptions<T>,
   deadline: CallDeadline,
-): Promise<Listed<T>> {
+): Promise<ListResult<T>> {
   const objects: T[] = [];
   const { labelSelector, fieldSelector } = options;
   const selected = { labelSelector, fieldSelector };
   const accept = options.metadataOnly === true ? METADATA_ONLY : undefined;
   let query: Query = {
     ...selected,
-    ...(options.cached ? { resourceVersion: '0' } : { limit: PAGE }),
+    ...(options.cached ? { resourceVersion: '0' } : { limit: PAGE_SIZE }),
   };
   for (;;) {
-    const answer = await transport.exchange({ ...call, query, accept }, deadline);
-    if (answer.status === 410 && query['continue'] !== undefined) {
+    const response = await transport.exchange({ ...call, query, accept }, deadline);
+    if (response.status === 410 && query['continue'] !== undefined) {
       // The continue token has expired. Start again without paging, which can't expire.
       objects.length = 0;
       query = selected;
       continue;
     }
-    const page = pageIn(call, answer);
-    for (const object of page.objects) objects.push(options.narrowed?.(object) ?? object);
+    const page = parsePage(call, response);
+    for (const object of page.objects) objects.push(options.transform?.(object) ?? object);
     if (page.next === '') return { objects, resourceVersion: page.resourceVersion };
     query = { ...query, continue: page.next };
   }
 }
 
 /** Parses one page of a list. `next` is the continue token, which is empty on the last page. */
-function pageIn<T extends KubernetesObject>(
+function parsePage<T extends KubernetesObject>(
   call: TypedCall<T>,
-  answer: ApiReply,
-): Listed<T> & { readonly next: string } {
-  const list = listSchema.safeParse(contentOf(call, answer)).data;
-  if (list === undefined) throw nonsense(call, 'no list');
+  response: ApiReply,
+): ListResult<T> & { readonly next: string } {
+  const list = listSchema.safeParse(parseBody(call, response)).data;
+  if (list === undefined) throw buildMalformedError(call, 'no list');
   const { apiVersion, kind, items, metadata } = list;
   // List items have no apiVersion and kind. Add them, so that an object is the same from a list and from a get.
   const type = {
@@ -107,7 +111,7 @@ function pageIn<T extends KubernetesObject>(
     ...(kind.endsWith('List') && { kind: kind.slice(0, -'List'.length) }),
   };
   return {
-    objects: (items ?? []).map((item) => ({ ...type, ...checked(call, item) })),
+    objects: (items ?? []).map((item) => ({ ...type, ...requireObject(call, item) })),
     resourceVersion: metadata.resourceVersion,
     next: metadata.continue,
   };

@@ -5,14 +5,15 @@ import { domainToASCII } from 'node:url';
  * Returns the URL of the proxy that kubectl would use for this server, or null. Follows Go's httpproxy, because
  * Node does not support CIDR ranges in NO_PROXY, and cluster addresses are usually given that way.
  */
-export function proxyFor(
+export function findProxy(
   server: URL,
   environment: Readonly<Record<string, string | undefined>>,
 ): string | null {
-  const of = (name: string): string => environment[name] || environment[name.toLowerCase()] || '';
-  const named = of(server.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY');
-  if (named === '' || isExempt(server, of('NO_PROXY'))) return null;
-  const url = SCHEMES.test(named) ? named : `http://${named}`;
+  const getVariable = (name: string): string =>
+    environment[name] || environment[name.toLowerCase()] || '';
+  const proxy = getVariable(server.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY');
+  if (proxy === '' || isExempt(server, getVariable('NO_PROXY'))) return null;
+  const url = SCHEMES.test(proxy) ? proxy : `http://${proxy}`;
   return isProxyUrl(url) ? url : null;
 }
 
@@ -29,7 +30,7 @@ interface Target {
 }
 
 /** True if the server is on loopback or matches NO_PROXY, a comma-separated list of addresses, ranges and domains. */
-function isExempt(server: URL, none: string): boolean {
+function isExempt(server: URL, noProxy: string): boolean {
   const target = {
     // An IPv6 address without its brackets.
     host: server.hostname.replace(/^\[(.*)\]$/, '$1'),
@@ -37,7 +38,7 @@ function isExempt(server: URL, none: string): boolean {
   };
   const isLoopback = ['127.0.0.0/8', '::1/128'].some((range) => isInRange(target.host, range));
   if (target.host === 'localhost' || isLoopback) return true;
-  return none.split(',').some((entry) => matches(target, entry.trim().toLowerCase()));
+  return noProxy.split(',').some((entry) => matches(target, entry.trim().toLowerCase()));
 }
 
 function matches({ host, port }: Target, entry: string): boolean {
@@ -60,14 +61,14 @@ function isInDomain(host: string, name: string): boolean {
 function isInRange(host: string, range: string): boolean {
   const [net = '', bits, ...rest] = range.split('/');
   if (isIP(net) === 0 || isIP(host) === 0 || rest.length > 0) return false;
-  const most = isIPv6(net) ? 128 : 32;
-  const prefix = bits === undefined ? most : Number(/^\d+$/.exec(bits)?.[0] ?? Number.NaN);
-  if (!(prefix <= most)) return false;
+  const maxBits = isIPv6(net) ? 128 : 32;
+  const prefix = bits === undefined ? maxBits : Number(/^\d+$/.exec(bits)?.[0] ?? Number.NaN);
+  if (!(prefix <= maxBits)) return false;
   const list = new BlockList();
-  list.addSubnet(net, prefix, family(net));
-  return list.check(host, family(host));
+  list.addSubnet(net, prefix, getIpFamily(net));
+  return list.check(host, getIpFamily(host));
 }
 
-function family(address: string): 'ipv4' | 'ipv6' {
+function getIpFamily(address: string): 'ipv4' | 'ipv6' {
   return isIPv6(address) ? 'ipv6' : 'ipv4';
 }

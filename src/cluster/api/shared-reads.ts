@@ -12,16 +12,16 @@ export function withSharedReads(api: GuardsApi, forMs: number): GuardsApi {
   const lists = new ExpiringCache<Promise<readonly KubernetesObject[]>>(forMs);
   // The caches hold objects of all kinds, so `parse` gives them their type back.
   return {
-    async get(resource, name, withinMs) {
+    async get(resource, name, timeoutMs) {
       const key = JSON.stringify([resource, name]);
-      const object = await gets.get(key, () => api.get(resource, name, withinMs));
+      const object = await gets.get(key, () => api.get(resource, name, timeoutMs));
       return object && resource.parse(object);
     },
-    async list(resource, options, withinMs) {
+    async list(resource, options, timeoutMs) {
       const key = JSON.stringify([resource, options]);
-      const objects = await lists.get(key, () => api.list(resource, options, withinMs));
+      const objects = await lists.get(key, () => api.list(resource, options, timeoutMs));
       return objects.map(resource.parse);
     },
-    replace: (...given) => api.replace(...given),
+    replace: (...args) => api.replace(...args),
   };
 }

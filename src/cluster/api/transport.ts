@@ -1,10 +1,15 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
-import { onAbort, unlessAborted } from '../../sharing/abort.ts';
+import { onAbort, raceWithSignal } from '../../sharing/abort.ts';
 import { Semaphore } from '../../sharing/semaphore.ts';
-import { errorCode } from '../../text/error.ts';
-import { noAnswer, unreachable, type ApiReply, type ApiAction } from './api-failure.ts';
+import { getErrorCode } from '../../text/error.ts';
+import {
+  buildTimeoutError,
+  buildUnreachableError,
+  type ApiReply,
+  type ApiAction,
+} from './api-failure.ts';
 import { ApiError } from './api.ts';
 import type { ApiCredentials, CredentialSource } from './credentials.ts';
 
@@ -42,7 +47,7 @@ export interface CallDeadline {
 }
 
 /** The error codes of an established connection that was closed. */
-const BROKEN = new Set(['ECONNRESET', 'EPIPE']);
+const CONNECTION_CLOSED_CODES = new Set(['ECONNRESET', 'EPIPE']);
 const RETRY_MS = 100;
 const FAIL_FAST_WAIT_MS = 1_000;
 
@@ -50,7 +55,7 @@ const FAIL_FAST_WAIT_MS = 1_000;
  * The limit on concurrent requests. In a burst, a TLS handshake for each request would cost more than waiting for
  * a free connection.
  */
-const MOST_AT_ONCE = 32;
+const MAX_CONCURRENT_REQUESTS = 32;
 
 /**
  * Sends requests over pooled connections. Rejects only with ApiErrors; an HTTP error status is returned as a
@@ -61,7 +66,7 @@ export class Transport {
   /** The server's URL without credentials or a trailing slash. */
   readonly #server: string;
   readonly #closed = new AbortController();
-  readonly #slots = new Semaphore(MOST_AT_ONCE);
+  readonly #semaphore = new Semaphore(MAX_CONCURRENT_REQUESTS);
   #longestWaitMs = Infinity;
 
   constructor(credentials: CredentialSource) {
@@ -81,23 +86,23 @@ export class Transport {
   }
 
   /** Runs `work` with a deadline. Its signal aborts on timeout, on `close`, and when `stop` aborts. */
-  async within<T>(
+  async withDeadline<T>(
     action: ApiAction,
-    withinMs: number,
+    timeoutMs: number,
     work: (deadline: CallDeadline) => Promise<T>,
     stop: AbortSignal = this.closing,
   ): Promise<T> {
-    const ms = Math.max(0, Math.round(withinMs));
+    const ms = Math.max(0, Math.round(timeoutMs));
     const controller = new AbortController();
-    const forget = onAbort([this.closing, stop], (reason) => controller.abort(reason));
-    const timer = setTimeout(() => controller.abort(noAnswer(action, ms)), ms);
+    const removeListener = onAbort([this.closing, stop], (reason) => controller.abort(reason));
+    const timer = setTimeout(() => controller.abort(buildTimeoutError(action, ms)), ms);
     // A nearby server could answer before a timer of 0 ms fires.
-    if (ms === 0) controller.abort(noAnswer(action, ms));
+    if (ms === 0) controller.abort(buildTimeoutError(action, ms));
     try {
       return await work({ signal: controller.signal, atMs: performance.now() + ms });
     } finally {
       clearTimeout(timer);
-      forget();
+      removeListener();
     }
   }
 
@@ -107,14 +112,14 @@ export class Transport {
    */
   async exchange(call: Call, deadline: CallDeadline): Promise<ApiReply> {
     const first = await this.#attempt(call, deadline).catch((error: unknown) => {
-      if (!brokeHarmlessly(call, error)) throw error;
+      if (!isStaleConnection(call, error)) throw error;
       this.#credentials.dropIdle();
       return null;
     });
     if (first !== null) {
-      const waitMs = retryAfterMs(call, first);
-      const most = Math.min(this.#longestWaitMs, deadline.atMs - performance.now());
-      if (waitMs === null || waitMs >= most) return first;
+      const waitMs = getRetryDelayMs(call, first);
+      const maxWaitMs = Math.min(this.#longestWaitMs, deadline.atMs - performance.now());
+      if (waitMs === null || waitMs >= maxWaitMs) return first;
       const { signal } = deadline;
       await delay(waitMs, undefined, { signal }).catch(() => signal.throwIfAborted());
     }
@@ -131,7 +136,7 @@ export class Transport {
       return await read(await this.#open(call, signal));
     } catch (error) {
       signal.throwIfAborted();
-      throw this.failure(call, error);
+      throw this.toApiError(call, error);
     }
   }
 
@@ -139,12 +144,12 @@ export class Transport {
    * Converts a network error to an ApiError. It names both the server and the proxy, since either may be
    * unreachable.
    */
-  failure(action: ApiAction, error: unknown): ApiError {
+  toApiError(action: ApiAction, error: unknown): ApiError {
     if (error instanceof ApiError) return error;
     const { proxy } = this.#credentials.config;
     const { protocol, host } = new URL(proxy ?? this.#server);
     const through = proxy === null ? '' : ` through the proxy ${protocol}//${host}`;
-    return unreachable(action, `${this.#server}${through}`, error);
+    return buildUnreachableError(action, `${this.#server}${through}`, error);
   }
 
   close(): void {
@@ -153,63 +158,64 @@ export class Transport {
   }
 
   async #open(call: Call, signal: AbortSignal): Promise<IncomingMessage> {
-    const credentials = await unlessAborted(this.#credentials.current(), signal);
+    const credentials = await raceWithSignal(this.#credentials.current(), signal);
     const response = await this.#send(call, credentials, signal);
     if (response.statusCode !== 401) return response;
-    let others: ApiCredentials | null = credentials;
+    let refreshed: ApiCredentials | null = credentials;
     try {
-      others = await unlessAborted(this.#credentials.insteadOf(credentials), signal);
+      refreshed = await raceWithSignal(this.#credentials.refresh(credentials), signal);
     } finally {
-      if (others !== null) response.destroy();
+      if (refreshed !== null) response.destroy();
     }
-    return others === null ? response : this.#send(call, others, signal);
+    return refreshed === null ? response : this.#send(call, refreshed, signal);
   }
 
   async #attempt(call: Call, deadline: CallDeadline): Promise<ApiReply> {
-    await this.#slots.acquire(deadline.signal);
+    await this.#semaphore.acquire(deadline.signal);
     try {
-      return await this.open(call, deadline.signal, readAnswer);
+      return await this.open(call, deadline.signal, readResponse);
     } catch (error) {
       if (deadline.signal.aborted) this.#credentials.dropIdle();
       throw error;
     } finally {
-      this.#slots.release();
+      this.#semaphore.release();
     }
   }
 
   #send(call: Call, credentials: ApiCredentials, signal: AbortSignal): Promise<IncomingMessage> {
     const { agent, auth, headers } = credentials;
     const { accept = 'application/json' } = call;
-    const method = methodOf(call);
-    const usual = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const method = getMethod(call);
+    const defaultContentType =
+      method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
     const body = call.body === undefined ? undefined : JSON.stringify(call.body);
     const server = new URL(this.#server);
-    const make = server.protocol === 'http:' ? httpRequest : httpsRequest;
-    const request = make(server, {
+    const createRequest = server.protocol === 'http:' ? httpRequest : httpsRequest;
+    const request = createRequest(server, {
       agent,
       auth,
       method,
       // Pass the path separately: a URL would normalise an object named `..` away.
-      path: `${server.pathname.replace(/\/$/, '')}${pathOf(call)}`,
+      path: `${server.pathname.replace(/\/$/, '')}${buildPath(call)}`,
       headers: {
         ...headers,
         accept,
         'user-agent': 'etcd-guard',
         // Node sends no length for a DELETE, and the server would then parse the body as the next request.
         ...(body !== undefined && {
-          'content-type': call.contentType ?? usual,
+          'content-type': call.contentType ?? defaultContentType,
           'content-length': Buffer.byteLength(body),
         }),
       },
     });
     return new Promise((resolve, reject) => {
       // The request's own `signal` option has no effect while a proxy agent is still connecting.
-      const forget = onAbort([signal], (reason) => {
+      const removeListener = onAbort([signal], (reason) => {
         reject(reason);
         request.destroy();
       });
       request.on('error', reject);
-      request.on('close', forget);
+      request.on('close', removeListener);
       request.on('response', (response) => {
         // Without a listener, an error before the response is read would crash the process.
         response.on('error', () => undefined);
@@ -220,20 +226,20 @@ export class Transport {
   }
 }
 
-export function methodOf({ verb, path }: Call): string {
+export function getMethod({ verb, path }: Call): string {
   return path === undefined ? METHODS[verb] : 'GET';
 }
 
 /** Returns the path and query of a request, relative to the server's URL. */
-export function pathOf(call: Call): string {
-  const { path = pathTo(call), query = {} } = call;
-  const given = Object.entries(query).filter(
-    (one): one is [string, string] => one[1] !== undefined,
+export function buildPath(call: Call): string {
+  const { path = buildResourcePath(call), query = {} } = call;
+  const parameters = Object.entries(query).filter(
+    (entry): entry is [string, string] => entry[1] !== undefined,
   );
-  return given.length === 0 ? path : `${path}?${new URLSearchParams(given).toString()}`;
+  return parameters.length === 0 ? path : `${path}?${new URLSearchParams(parameters).toString()}`;
 }
 
-function pathTo({ resource, name, subresource }: ApiAction): string {
+function buildResourcePath({ resource, name, subresource }: ApiAction): string {
   const { prefix, plural, namespace } = resource;
   const place = namespace === null ? [] : ['namespaces', encodeURIComponent(namespace)];
   const which = name === undefined ? [] : [encodeURIComponent(name)];
@@ -241,23 +247,25 @@ function pathTo({ resource, name, subresource }: ApiAction): string {
 }
 
 /** True if a GET failed because the server closed a pooled connection just as the request was sent. */
-function brokeHarmlessly(call: Call, error: unknown): boolean {
+function isStaleConnection(call: Call, error: unknown): boolean {
   return (
-    methodOf(call) === 'GET' && error instanceof ApiError && BROKEN.has(errorCode(error.cause))
+    getMethod(call) === 'GET' &&
+    error instanceof ApiError &&
+    CONNECTION_CLOSED_CODES.has(getErrorCode(error.cause))
   );
 }
 
-export async function readAnswer(response: IncomingMessage): Promise<ApiReply> {
+export async function readResponse(response: IncomingMessage): Promise<ApiReply> {
   let text = '';
   for await (const chunk of response.setEncoding('utf8')) text += String(chunk);
   return { status: response.statusCode ?? 0, headers: response.headers, text };
 }
 
 /** Returns the delay before a retry, or null if the request should not be retried. */
-function retryAfterMs(call: Call, { status, headers }: ApiReply): number | null {
+function getRetryDelayMs(call: Call, { status, headers }: ApiReply): number | null {
   const seconds = Number(headers['retry-after'] ?? Number.NaN);
   // A 429 means that nothing was done, so any method is safe to retry.
   if (status === 429) return seconds >= 0 ? seconds * 1_000 : null;
-  if (status < 500 || methodOf(call) !== 'GET') return null;
+  if (status < 500 || getMethod(call) !== 'GET') return null;
   return seconds >= 0 ? seconds * 1_000 : RETRY_MS * (1 + Math.random());
 }

@@ -1,5 +1,5 @@
 /** Returns the lower-case host of `host:port`, `host`, `[v6]:port` or `[v6]`, or null for any other text. */
-export function hostOf(address: string): string | null {
+export function parseHost(address: string): string | null {
   const match = /^(?:\[(?<v6>[0-9a-fA-F:.]+)\]|(?<name>[^\s:/[\]]+))(?::(?<port>\d{1,5}))?$/.exec(
     address,
   );
@@ -10,9 +10,9 @@ export function hostOf(address: string): string | null {
 }
 
 /** Returns the address in lower case, and appends `port` if it has none. */
-export function withPort(address: string, port: number): string {
-  const host = hostOf(address);
+export function withDefaultPort(address: string, port: number): string {
+  const host = parseHost(address);
   if (host === null) return address;
-  const given = address.toLowerCase();
-  return /:\d+$/.test(given.replace(/^\[.*\]/, '')) ? given : `${given}:${port}`;
+  const lowerCased = address.toLowerCase();
+  return /:\d+$/.test(lowerCased.replace(/^\[.*\]/, '')) ? lowerCased : `${lowerCased}:${port}`;
 }

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import type { ConfigMap } from '../../objects/kinds.ts';
-import { utf8 } from '../../text/decode.ts';
+import { toUtf8 } from '../../text/decode.ts';
 import { ApiError, isTransient, orApiError, type ApiGetter } from '../api/api.ts';
-import { errorCode } from '../../text/error.ts';
+import { getErrorCode } from '../../text/error.ts';
 import { configMapsIn, secretsIn } from '../api/resources.ts';
 
 /** One key of a Secret, a ConfigMap or the node's own files. */
@@ -26,7 +26,7 @@ export interface Sources {
 }
 
 /** The connection settings can't be built. The message is safe to show in a denial. */
-export class Unusable extends Error {
+export class SettingsError extends Error {
   override readonly name = 'Unusable';
   /** True if the cause may go away by itself, such as a slow API server. */
   readonly isTransient: boolean;
@@ -50,57 +50,66 @@ export async function readSources(
   { api, nodeFiles }: SourceReaders,
   namespace: string,
   sources: readonly Source[],
-  withinMs: number,
+  timeoutMs: number,
 ): Promise<Sources> {
   const get = ({ kind, name }: Source): Promise<Contents | null> => {
     if (kind === 'NodeFiles') return nodeFiles();
-    if (kind === 'Secret') return api.get(secretsIn(namespace), name, withinMs);
-    return api.get(configMapsIn(namespace), name, withinMs);
+    if (kind === 'Secret') return api.get(secretsIn(namespace), name, timeoutMs);
+    return api.get(configMapsIn(namespace), name, timeoutMs);
   };
-  const distinct = new Map(sources.map((source) => [idOf(source), source]));
-  const reads = [...distinct].map(async ([id, one]) => [id, await orApiError(get(one))] as const);
-  const read = new Map(await Promise.all(reads));
-  const objectOf = (source: Source): Contents => {
-    const object = read.get(idOf(source)) ?? null;
+  const distinct = new Map(sources.map((source) => [getObjectId(source), source]));
+  const reads = [...distinct].map(
+    async ([id, reference]) => [id, await orApiError(get(reference))] as const,
+  );
+  const objects = new Map(await Promise.all(reads));
+  const getObject = (source: Source): Contents => {
+    const object = objects.get(getObjectId(source)) ?? null;
     if (object instanceof ApiError) {
-      throw new Unusable(`${source.title} can't be read: ${whyNot(object)}`, isTransient(object));
+      throw new SettingsError(
+        `${source.title} can't be read: ${describeReadError(object)}`,
+        isTransient(object),
+      );
     }
     if (object !== null) return object;
-    const keys = sources.filter((one) => idOf(one) === idOf(source)).map(({ key }) => key);
-    throw new Unusable(`${source.title} does not exist; it is to have ${listed(keys)}`);
+    const keys = sources
+      .filter((reference) => getObjectId(reference) === getObjectId(source))
+      .map(({ key }) => key);
+    throw new SettingsError(`${source.title} does not exist; it is to have ${formatKeys(keys)}`);
   };
-  const find = (source: Source): Buffer | null => dataOf(objectOf(source), source);
+  const find = (source: Source): Buffer | null => getContent(getObject(source), source);
   return {
     find,
     require: (source) => {
       const data = find(source);
       if (data !== null) return data;
-      throw new Unusable(`${source.title} lacks ${source.key}${keysOf(objectOf(source))}`);
+      throw new SettingsError(
+        `${source.title} lacks ${source.key}${describeExistingKeys(getObject(source))}`,
+      );
     },
   };
 }
 
-function idOf({ kind, name }: Source): string {
+function getObjectId({ kind, name }: Source): string {
   return `${kind}/${name}`;
 }
 
-function listed(keys: readonly string[]): string {
+function formatKeys(keys: readonly string[]): string {
   const [last = '', ...others] = [...new Set(keys)].toReversed();
   if (others.length === 0) return `the key ${last}`;
   return `the keys ${others.toReversed().join(', ')} and ${last}`;
 }
 
 /** Describes a failed read. For a 403 it says how to grant the permission, which the API server's message does not. */
-function whyNot({ code, message }: ApiError): string {
+function describeReadError({ code, message }: ApiError): string {
   if (code !== 'forbidden') return message;
   return 'no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)';
 }
 
-function dataOf({ data, binaryData }: Contents, { kind, key }: Source): Buffer | null {
+function getContent({ data, binaryData }: Contents, { kind, key }: Source): Buffer | null {
   const text = getValue(data, key);
-  if (text !== '') return utf8(Buffer.from(text, kind === 'Secret' ? 'base64' : 'utf8'));
+  if (text !== '') return toUtf8(Buffer.from(text, kind === 'Secret' ? 'base64' : 'utf8'));
   const binary = kind === 'ConfigMap' ? getValue(binaryData, key) : '';
-  return binary === '' ? null : utf8(Buffer.from(binary, 'base64'));
+  return binary === '' ? null : toUtf8(Buffer.from(binary, 'base64'));
 }
 
 /** Returns the value of a key, or an empty string. A key such as `constructor` must not find the prototype's. */
@@ -108,18 +117,18 @@ function getValue(data: Contents['data'], key: string): string {
   return data !== undefined && Object.hasOwn(data, key) ? (data[key] ?? '') : '';
 }
 
-const MOST_KEYS = 8;
+const MAX_LISTED_KEYS = 8;
 
 /**
  * Lists the non-empty keys for an error message. Usually the guard names the wrong key, and the right one is among
  * them.
  */
-function keysOf(object: Contents): string {
+function describeExistingKeys(object: Contents): string {
   const data = { ...object.data, ...object.binaryData };
   const keys = Object.keys(data).filter((key) => data[key] !== '');
   if (keys.length === 0) return ' (it is empty)';
-  const more = keys.length > MOST_KEYS ? ', …' : '';
-  return ` (it has ${keys.slice(0, MOST_KEYS).join(', ')}${more})`;
+  const more = keys.length > MAX_LISTED_KEYS ? ', …' : '';
+  return ` (it has ${keys.slice(0, MAX_LISTED_KEYS).join(', ')}${more})`;
 }
 
 /** The paths of the node's etcd certificates. They come from the guard's flags, never from an EtcdGuard. */
@@ -133,26 +142,26 @@ interface NodeFiles {
 export type ReadNodeFiles = () => Promise<Contents>;
 
 /** Returns a reader that reads the files on every call, so that renewed certificates take effect at once. */
-export function nodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadNodeFiles {
+export function createNodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadNodeFiles {
   return async () => {
     const [ca, cert, key] = await Promise.all([
-      contentOf(caFile),
-      contentOf(certFile),
-      contentOf(keyFile),
+      readNodeFile(caFile),
+      readNodeFile(certFile),
+      readNodeFile(keyFile),
     ]);
     return { data: { 'ca.crt': ca, 'tls.crt': cert, 'tls.key': key } };
   };
 }
 
 /** The reader for commands, and for a guard without the node's files. Always rejects. */
-export function noNodeFiles(): Promise<never> {
+export function rejectNodeFiles(): Promise<never> {
   const message =
     'only a guard that runs on the control plane has them (the component control-plane); commands ask it with --via=webhook';
   return Promise.reject(new ApiError('invalid', message));
 }
 
 /** The most likely cause of each error code. `etcd-guard init` knows the paths of each distribution. */
-const IN_THE_WAY: Readonly<Record<string, string>> = {
+const LIKELY_CAUSES: Readonly<Record<string, string>> = {
   ENOENT:
     "etcd's certificates are in another folder of the node than the guard's Deployment mounts",
   EACCES: "it is not root's, or SELinux keeps the guard from it (its pod needs the type spc_t)",
@@ -168,16 +177,16 @@ const BAD_PATH: ReadonlySet<string> = new Set([
   'ELOOP',
 ]);
 
-async function contentOf(path: string): Promise<string> {
+async function readNodeFile(path: string): Promise<string> {
   try {
     return (await readFile(path)).toString('latin1');
   } catch (error) {
-    const code = errorCode(error);
-    const why = IN_THE_WAY[code];
+    const code = getErrorCode(error);
+    const likelyCause = LIKELY_CAUSES[code];
     const advice =
-      why === undefined
+      likelyCause === undefined
         ? ''
-        : `: ${why}; apply what etcd-guard init control-plane -n kube-system prints`;
+        : `: ${likelyCause}; apply what etcd-guard init control-plane -n kube-system prints`;
     throw new ApiError(BAD_PATH.has(code) ? 'invalid' : 'refused', `${path}: ${code}${advice}`);
   }
 }

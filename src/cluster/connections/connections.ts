@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ConnectionSettings, EtcdCluster, TlsSettings } from '../../etcd/port.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../guards/guard-name.ts';
-import { faultOfLine, faultOfTls, lineIn } from './credentials.ts';
+import { findLineProblem, findTlsProblem, decodeLine } from './credentials.ts';
 import type { ApiGetter } from '../api/api.ts';
 import {
   readSources,
-  Unusable,
+  SettingsError,
   type SourceReaders,
   type Source,
   type Sources,
-  noNodeFiles,
+  rejectNodeFiles,
   type ReadNodeFiles,
 } from './connection-sources.ts';
 import type { EtcdGuard, GuardSpec } from '../guards/guard-resource.ts';
@@ -25,14 +25,14 @@ interface PooledConnection {
   readonly timer: NodeJS.Timeout;
 }
 
-const NOT_THERE = `spec.members.tls.fromNode is for EtcdGuards of the namespace ${CONTROL_PLANE_NAMESPACE} alone`;
+const FROM_NODE_NOT_ALLOWED = `spec.members.tls.fromNode is for EtcdGuards of the namespace ${CONTROL_PLANE_NAMESPACE} alone`;
 
 /** Otherwise anyone who can write an EtcdGuard could have any Secret of its namespace sent to any address. */
-const NO_PASSWORD =
+const PASSWORD_NOT_ALLOWED =
   'no password is sent to spec.members.addresses while etcd-guard may read all Secrets (autoProtect.secrets): leave out the addresses, or use a client certificate';
 
 /** How long idle connections to a guard are kept. */
-const FORGET_AFTER_MS = 15 * 60_000;
+const IDLE_TIMEOUT_MS = 15 * 60_000;
 
 /**
  * Caches one etcd client for each guard, by uid. The referenced Secrets and ConfigMaps are read on every call, so that
@@ -42,12 +42,12 @@ export class Connections {
   readonly #readers: SourceReaders;
   readonly #connect: (settings: ConnectionSettings) => EtcdCluster;
   readonly #readsAllSecrets: boolean;
-  readonly #kept = new Map<string, PooledConnection>();
+  readonly #pool = new Map<string, PooledConnection>();
 
   constructor(
     api: ApiGetter,
     connect: (settings: ConnectionSettings) => EtcdCluster,
-    nodeFiles: ReadNodeFiles = noNodeFiles,
+    nodeFiles: ReadNodeFiles = rejectNodeFiles,
     readsAllSecrets = false,
   ) {
     this.#readsAllSecrets = readsAllSecrets;
@@ -56,50 +56,54 @@ export class Connections {
   }
 
   /** Returns the guard's client. A missing, invalid or unreadable object is returned as `fault` and not thrown. */
-  async to(guard: EtcdGuard, withinMs: number): Promise<EtcdConnection> {
+  async connectTo(guard: EtcdGuard, timeoutMs: number): Promise<EtcdConnection> {
     const { namespace, spec } = guard;
     if (spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE) {
-      return { fault: NOT_THERE, isTransient: false };
+      return { fault: FROM_NODE_NOT_ALLOWED, isTransient: false };
     }
     if (this.#readsAllSecrets && spec.members.auth && spec.members.addresses) {
-      return { fault: NO_PASSWORD, isTransient: false };
+      return { fault: PASSWORD_NOT_ALLOWED, isTransient: false };
     }
-    const named = sourcesNamed(namespace, spec.members);
-    const all = Object.values(named).filter((source) => source !== null);
-    const sources = await readSources(this.#readers, namespace, all, withinMs);
+    const references = getSourceReferences(namespace, spec.members);
+    const configured = Object.values(references).filter((source) => source !== null);
+    const sources = await readSources(this.#readers, namespace, configured, timeoutMs);
     try {
-      const settings = settingsFrom(spec.members, named, sources, this.#readsAllSecrets);
-      return { etcd: this.#connection(guard.uid, settings, named) };
+      const settings = buildSettings(spec.members, references, sources, this.#readsAllSecrets);
+      return { etcd: this.#getOrConnect(guard.uid, settings, references) };
     } catch (error) {
-      if (error instanceof Unusable)
+      if (error instanceof SettingsError)
         return { fault: error.message, isTransient: error.isTransient };
       throw error;
     }
   }
 
   close(): void {
-    for (const uid of this.#kept.keys()) this.#forget(uid);
+    for (const uid of this.#pool.keys()) this.#evict(uid);
   }
 
-  #connection(uid: string, settings: ConnectionSettings, named: NamedSources): EtcdCluster {
-    const kept = this.#kept.get(uid);
-    if (kept !== undefined && isDeepStrictEqual(kept.settings, settings)) {
-      kept.timer.refresh();
-      return kept.etcd;
+  #getOrConnect(
+    uid: string,
+    settings: ConnectionSettings,
+    references: SourceReferences,
+  ): EtcdCluster {
+    const pooled = this.#pool.get(uid);
+    if (pooled !== undefined && isDeepStrictEqual(pooled.settings, settings)) {
+      pooled.timer.refresh();
+      return pooled.etcd;
     }
-    if (settings.tls !== null) checkTls(settings.tls, named);
-    this.#forget(uid);
+    if (settings.tls !== null) checkTls(settings.tls, references);
+    this.#evict(uid);
     const etcd = this.#connect(settings);
-    const timer = setTimeout(() => this.#forget(uid), FORGET_AFTER_MS).unref();
-    this.#kept.set(uid, { settings, etcd, timer });
+    const timer = setTimeout(() => this.#evict(uid), IDLE_TIMEOUT_MS).unref();
+    this.#pool.set(uid, { settings, etcd, timer });
     return etcd;
   }
 
-  #forget(uid: string): void {
-    const kept = this.#kept.get(uid);
-    this.#kept.delete(uid);
-    clearTimeout(kept?.timer);
-    kept?.etcd.close();
+  #evict(uid: string): void {
+    const pooled = this.#pool.get(uid);
+    this.#pool.delete(uid);
+    clearTimeout(pooled?.timer);
+    pooled?.etcd.close();
   }
 }
 
@@ -110,59 +114,76 @@ type KeyOfObject = Pick<Source, 'name' | 'key'>;
 const DEFAULT_USER = 'root';
 
 /** References to a guard's certificates and credentials. Each is null if the guard does not configure it. */
-type NamedSources = Readonly<
+type SourceReferences = Readonly<
   Record<'ca' | 'cert' | 'key' | 'username' | 'password', Source | null>
 >;
 
 /** Collects the references in `spec.members.tls` and `spec.members.auth`. */
-function sourcesNamed(namespace: string, { tls = {}, auth = {} }: MembersSpec): NamedSources {
-  const at = (kind: 'Secret' | 'ConfigMap', of: KeyOfObject | undefined, field: string) =>
-    of === undefined
+function getSourceReferences(
+  namespace: string,
+  { tls = {}, auth = {} }: MembersSpec,
+): SourceReferences {
+  const toSource = (
+    kind: 'Secret' | 'ConfigMap',
+    reference: KeyOfObject | undefined,
+    field: string,
+  ) =>
+    reference === undefined
       ? null
-      : { ...of, kind, title: `${kind} ${namespace}/${of.name} (spec.members.${field})` };
-  const certificate = (of: Tls['ca'], field: string): Source | null =>
-    at('Secret', of?.secret, field) ?? at('ConfigMap', of?.configMap, field);
+      : {
+          ...reference,
+          kind,
+          title: `${kind} ${namespace}/${reference.name} (spec.members.${field})`,
+        };
+  const toCertificateSource = (reference: Tls['ca'], field: string): Source | null =>
+    toSource('Secret', reference?.secret, field) ??
+    toSource('ConfigMap', reference?.configMap, field);
   // A guard references either one Secret with the standard keys, or each key separately.
-  const usual = (name: string | undefined, key: string, field: string): Source | null =>
-    name === undefined ? null : at('Secret', { name, key }, field);
-  const inTls = (key: string): Source | null =>
-    tls.fromNode === true ? nodeFile(key) : usual(tls.secretName, key, 'tls');
+  const toStandardKeySource = (
+    name: string | undefined,
+    key: string,
+    field: string,
+  ): Source | null => (name === undefined ? null : toSource('Secret', { name, key }, field));
+  const findTlsSource = (key: string): Source | null =>
+    tls.fromNode === true ? toNodeFileSource(key) : toStandardKeySource(tls.secretName, key, 'tls');
   return {
-    ca: inTls('ca.crt') ?? certificate(tls.ca, 'tls.ca'),
-    cert: inTls('tls.crt') ?? certificate(tls.cert, 'tls.cert'),
-    key: inTls('tls.key') ?? at('Secret', tls.keySecret, 'tls.keySecret'),
+    ca: findTlsSource('ca.crt') ?? toCertificateSource(tls.ca, 'tls.ca'),
+    cert: findTlsSource('tls.crt') ?? toCertificateSource(tls.cert, 'tls.cert'),
+    key: findTlsSource('tls.key') ?? toSource('Secret', tls.keySecret, 'tls.keySecret'),
     username:
-      usual(auth.secretName, 'username', 'auth') ?? at('Secret', auth.username, 'auth.username'),
+      toStandardKeySource(auth.secretName, 'username', 'auth') ??
+      toSource('Secret', auth.username, 'auth.username'),
     password:
-      usual(auth.secretName, 'password', 'auth') ?? at('Secret', auth.password, 'auth.password'),
+      toStandardKeySource(auth.secretName, 'password', 'auth') ??
+      toSource('Secret', auth.password, 'auth.password'),
   };
 }
 
-function nodeFile(key: string): Source {
+function toNodeFileSource(key: string): Source {
   const title = 'what the node has for its etcd (spec.members.tls.fromNode)';
   return { kind: 'NodeFiles', name: 'node', key, title };
 }
 
-/** Builds the connection settings. Throws an `Unusable` that names the object and key with the problem. */
-function settingsFrom(
+/** Builds the connection settings. Throws an `SettingsError` that names the object and key with the problem. */
+function buildSettings(
   members: MembersSpec,
-  named: NamedSources,
+  references: SourceReferences,
   sources: Sources,
   readsAllSecrets: boolean,
 ): ConnectionSettings {
   const { tls, auth } = members;
-  const { username, password } = named;
-  const line = (source: Source): string => {
+  const { username, password } = references;
+  const requireLine = (source: Source): string => {
     const content = sources.require(source);
-    const fault = faultOfLine(content);
-    if (fault === null) return lineIn(content);
-    throw new Unusable(`${source.title} has a ${source.key} that ${fault}`);
+    const problem = findLineProblem(content);
+    if (problem === null) return decodeLine(content);
+    throw new SettingsError(`${source.title} has a ${source.key} that ${problem}`);
   };
   return {
-    tls: tls === undefined ? null : tlsSettings(tls, named, sources),
+    tls: tls === undefined ? null : buildTlsSettings(tls, references, sources),
     auth: password && {
-      username: username === null ? (auth?.user ?? DEFAULT_USER) : line(username),
-      password: line(password),
+      username: username === null ? (auth?.user ?? DEFAULT_USER) : requireLine(username),
+      password: requireLine(password),
       // Otherwise anyone who can write an EtcdGuard could read any Secret of its namespace from the status.
       ...(readsAllSecrets &&
         username && { shownAs: `(${username.key} of Secret ${username.name})` }),
@@ -170,26 +191,29 @@ function settingsFrom(
   };
 }
 
-function tlsSettings(tls: Tls, named: NamedSources, sources: Sources): TlsSettings {
-  const given = (source: Source | null): Buffer | null => source && sources.require(source);
-  const ca = given(named.ca);
+function buildTlsSettings(tls: Tls, references: SourceReferences, sources: Sources): TlsSettings {
+  const requireIfConfigured = (source: Source | null): Buffer | null =>
+    source && sources.require(source);
+  const ca = requireIfConfigured(references.ca);
   // The Secret with the standard keys may omit the client certificate and its key, but not just one of them.
   const isMissing =
     tls.secretName !== undefined &&
-    [named.cert, named.key].every((source) => source === null || sources.find(source) === null);
-  const cert = given(isMissing ? null : named.cert);
-  const key = given(isMissing ? null : named.key);
+    [references.cert, references.key].every(
+      (source) => source === null || sources.find(source) === null,
+    );
+  const cert = requireIfConfigured(isMissing ? null : references.cert);
+  const key = requireIfConfigured(isMissing ? null : references.key);
   const { serverName = null, insecureSkipVerify = false } = tls;
   return { ca, cert, key, serverName, ...(insecureSkipVerify && { insecureSkipVerify }) };
 }
 
-/** Throws an `Unusable` if OpenSSL rejects the certificates or the key. Too slow to call for every request. */
-function checkTls(tls: TlsSettings, named: NamedSources): void {
-  const fault = faultOfTls(tls);
-  if (fault === null) return;
-  const source = named[fault.part];
-  const why = REASONS.find(([pattern]) => pattern.test(fault.message))?.[1] ?? fault.message;
-  throw new Unusable(`${source?.title} has an unusable ${source?.key}: ${why}`);
+/** Throws an `SettingsError` if OpenSSL rejects the certificates or the key. Too slow to call for every request. */
+function checkTls(tls: TlsSettings, references: SourceReferences): void {
+  const problem = findTlsProblem(tls);
+  if (problem === null) return;
+  const source = references[problem.part];
+  const reason = REASONS.find(([pattern]) => pattern.test(problem.message))?.[1] ?? problem.message;
+  throw new SettingsError(`${source?.title} has an unusable ${source?.key}: ${reason}`);
 }
 
 const REASONS: readonly (readonly [RegExp, string])[] = [

@@ -1,16 +1,16 @@
 import { isUtf8 } from 'node:buffer';
 import { createSecureContext } from 'node:tls';
 import type { TlsSettings } from '../../etcd/port.ts';
-import { checkAuthorities } from '../../sharing/server-identity.ts';
-import { messageOf } from '../../text/error.ts';
+import { validateCaBundle } from '../../sharing/server-identity.ts';
+import { getErrorMessage } from '../../text/error.ts';
 
 /**
  * Returns the first of CA, certificate and key that OpenSSL rejects, with its message, or null if all are valid. The
  * message contains nothing of the content.
  */
-export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, PemName>) {
+export function findTlsProblem({ ca, cert, key }: Pick<TlsSettings, PemName>) {
   const checks: Readonly<Record<PemName, () => unknown>> = {
-    ca: () => ca !== null && checkAuthorities(ca.toString('latin1')),
+    ca: () => ca !== null && validateCaBundle(ca.toString('latin1')),
     cert: () => cert !== null && createSecureContext({ cert }),
     key: () => cert !== null && key !== null && checkKey(cert, key),
   };
@@ -18,7 +18,7 @@ export function faultOfTls({ ca, cert, key }: Pick<TlsSettings, PemName>) {
     try {
       checks[part]();
     } catch (error) {
-      return { part, message: messageOf(error) };
+      return { part, message: getErrorMessage(error) };
     }
   }
   return null;
@@ -38,13 +38,13 @@ function checkKey(cert: Buffer, key: Buffer): void {
  * Returns a user name or password without the trailing newline that editors, `echo` and `kubectl create secret --from-
  * file` leave.
  */
-export function lineIn(content: Buffer): string {
+export function decodeLine(content: Buffer): string {
   return content.toString('utf8').replace(/\r?\n$/, '');
 }
 
 /** Returns why the content is no valid user name or password, such as "is empty", or null if it is valid. */
-export function faultOfLine(content: Buffer): string | null {
+export function findLineProblem(content: Buffer): string | null {
   // In another encoding it would be a different password, and etcd's error would not explain why.
   if (!isUtf8(content)) return 'is not in UTF-8: save it so';
-  return lineIn(content) === '' ? 'is empty' : null;
+  return decodeLine(content) === '' ? 'is empty' : null;
 }

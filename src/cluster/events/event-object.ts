@@ -3,11 +3,11 @@ import type { CoreV1Event } from '@kubernetes/client-node';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { Wire } from '../../objects/shape.ts';
-import { unfolded } from '../../text/refusal.ts';
+import { flattenDenial } from '../../text/refusal.ts';
 import { API_VERSION } from '../guards/guard-resource.ts';
 
 /** The occurrences that one Event aggregates. They have the same object, reason and type. */
-export interface Series {
+export interface EventSeries {
   /** The name of the Event object, which stays the same across updates. */
   readonly name: string;
   readonly on: ObjectReference;
@@ -23,10 +23,10 @@ type EventPatch = Pick<Wire<CoreV1Event>, 'action' | 'message' | 'lastTimestamp'
 
 const COMPONENT = 'etcd-guard';
 /** The API server's limits, in bytes, for the message and for the reporting instance. */
-const LONGEST_MESSAGE = 1_024;
-const LONGEST_INSTANCE = 128;
+const MAX_MESSAGE_BYTES = 1_024;
+const MAX_INSTANCE_LENGTH = 128;
 /** The maximum length of an Event's name before its random suffix. The whole name may have 253 bytes. */
-const LONGEST_NAME = 200;
+const MAX_NAME_LENGTH = 200;
 
 /** The apiVersion for object references that have none. */
 const API_VERSIONS: Readonly<Record<string, string>> = {
@@ -35,14 +35,14 @@ const API_VERSIONS: Readonly<Record<string, string>> = {
 };
 
 /** Generates a unique name for an Event on this object. */
-export function newEventName({ name }: ObjectReference): string {
+export function generateEventName({ name }: ObjectReference): string {
   const legal = name.toLowerCase().replaceAll(/[^-.a-z0-9]+/g, '-');
   // The part before a dot must end in a letter or digit.
-  const head = legal.slice(0, LONGEST_NAME).replace(/[^a-z0-9]+$/, '');
+  const head = legal.slice(0, MAX_NAME_LENGTH).replace(/[^a-z0-9]+$/, '');
   return `${head}.${randomBytes(8).toString('hex')}`;
 }
 
-export function eventObject(series: Series, instance: string): Wire<CoreV1Event> {
+export function buildEvent(series: EventSeries, instance: string): Wire<CoreV1Event> {
   const { on, newEvent } = series;
   const { kind, namespace, name, uid } = on;
   const apiVersion = on.apiVersion ?? API_VERSIONS[kind];
@@ -59,36 +59,36 @@ export function eventObject(series: Series, instance: string): Wire<CoreV1Event>
     },
     type: newEvent.type,
     reason: newEvent.reason,
-    firstTimestamp: timestamp(series.firstMs),
+    firstTimestamp: formatTimestamp(series.firstMs),
     source: { component: COMPONENT },
     reportingComponent: COMPONENT,
-    reportingInstance: instance.slice(0, LONGEST_INSTANCE),
-    ...eventPatch(series),
+    reportingInstance: instance.slice(0, MAX_INSTANCE_LENGTH),
+    ...buildEventPatch(series),
   };
 }
 
 /** Builds the fields of an Event that change with each occurrence. */
-export function eventPatch({ newEvent, lastMs, count }: Series): EventPatch {
+export function buildEventPatch({ newEvent, lastMs, count }: EventSeries): EventPatch {
   return {
     action: newEvent.action,
-    message: cutToBytes(unfolded(newEvent.message), LONGEST_MESSAGE),
-    lastTimestamp: timestamp(lastMs),
+    message: truncateToBytes(flattenDenial(newEvent.message), MAX_MESSAGE_BYTES),
+    lastTimestamp: formatTimestamp(lastMs),
     count,
   };
 }
 
 /** Formats a metav1.Time, which has no fractions of a second. */
-function timestamp(ms: number): string {
+function formatTimestamp(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19)}Z`;
 }
 
 const ELLIPSIS = '…';
 
 /** Truncates a text to a number of UTF-8 bytes, at a character boundary. A truncated text ends in an ellipsis. */
-export function cutToBytes(text: string, most: number): string {
+export function truncateToBytes(text: string, maxBytes: number): string {
   const bytes = Buffer.from(text.toWellFormed());
-  if (bytes.length <= most) return bytes.toString();
-  const kept = bytes.subarray(0, most - Buffer.byteLength(ELLIPSIS));
+  if (bytes.length <= maxBytes) return bytes.toString();
+  const prefix = bytes.subarray(0, maxBytes - Buffer.byteLength(ELLIPSIS));
   // With `stream`, the decoder omits an incomplete last character instead of replacing it.
-  return new TextDecoder('utf-8', { ignoreBOM: true }).decode(kept, { stream: true }) + ELLIPSIS;
+  return new TextDecoder('utf-8', { ignoreBOM: true }).decode(prefix, { stream: true }) + ELLIPSIS;
 }

@@ -3,7 +3,12 @@ import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import { WorkQueue } from '../../sharing/work-queue.ts';
 import { ApiError, isTransient, type KubernetesApi, onApiError } from '../api/api.ts';
-import { eventObject, eventPatch, newEventName, type Series } from './event-object.ts';
+import {
+  buildEvent,
+  buildEventPatch,
+  generateEventName,
+  type EventSeries,
+} from './event-object.ts';
 import { eventsIn } from '../api/resources.ts';
 
 /** Is notified about Events that can't be written. */
@@ -17,29 +22,29 @@ interface EventsObserver {
 }
 
 interface QueuedSeries {
-  series: Series;
+  series: EventSeries;
   /** The count that the API server has stored, or 0 if it does not have this Event. */
   written: number;
   /** The number of occurrences since the series was last written or dropped. */
   waiting: number;
   /** The backoff after the next write. It doubles with each write. */
-  gapMs: number;
+  backoffMs: number;
   /** When the current backoff ends. */
   dueMs: number;
   failures: number;
 }
 
-const WRITE_MS = 5_000;
-const AT_ONCE = 2;
-const SPEAK_EVERY_MS = 60_000;
-const FIRST_GAP_MS = 5_000;
-const LONGEST_GAP_MS = 60_000;
+const WRITE_TIMEOUT_MS = 5_000;
+const CONCURRENCY = 2;
+const REPORT_INTERVAL_MS = 60_000;
+const INITIAL_BACKOFF_MS = 5_000;
+const MAX_BACKOFF_MS = 60_000;
 /** The maximum number of attempts while failures are transient. */
-const ATTEMPTS = 10;
+const MAX_ATTEMPTS = 10;
 /** The maximum number of Events that wait to be written. Further ones are dropped. */
-export const MOST_WAITING = 256;
+export const MAX_PENDING = 256;
 /** The maximum number of series that are remembered for aggregation. The least recently used are evicted. */
-const MOST_KEPT = 1_024;
+const MAX_SERIES = 1_024;
 
 /**
  * Writes Kubernetes Events in the background, so recording never blocks or fails. Repeated occurrences update the
@@ -50,13 +55,13 @@ export class Events {
   readonly #observer: EventsObserver;
   readonly #instance: string;
   // Writes never start inside `recordEvent`, so that the review's response goes out first.
-  readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: AT_ONCE });
+  readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: CONCURRENCY });
   /** The series by object, reason and type, least recently used first. */
-  readonly #kept = new Map<string, QueuedSeries>();
+  readonly #entries = new Map<string, QueuedSeries>();
   #closing = false;
   #dropped = 0;
   #failing = false;
-  #spokeMs = -Infinity;
+  #reportedAtMs = -Infinity;
 
   /** The default instance includes the pid, because replicas on one machine share a host name. */
   constructor(
@@ -71,101 +76,101 @@ export class Events {
 
   recordEvent(newEvent: NewEvent): void {
     for (const on of newEvent.about) {
-      if (this.#closing || !this.#note(on, newEvent)) this.#drop(newEvent);
+      if (this.#closing || !this.#enqueue(on, newEvent)) this.#drop(newEvent);
     }
   }
 
   /** Flushes the pending Events within the timeout, and accepts no new ones. Never rejects. */
-  async close(withinMs: number): Promise<void> {
+  async close(timeoutMs: number): Promise<void> {
     this.#closing = true;
-    await this.#queue.close(withinMs);
+    await this.#queue.close(timeoutMs);
   }
 
   /** Adds the occurrence to its series. Returns false if the queue is full. */
-  #note(on: ObjectReference, newEvent: NewEvent): boolean {
+  #enqueue(on: ObjectReference, newEvent: NewEvent): boolean {
     const { kind, namespace, name, uid } = on;
     const { type, reason } = newEvent;
     const key = [kind, namespace, name, uid, type, reason].join('/');
     const lastMs = Date.now();
-    const kept = this.#kept.get(key) ?? {
-      series: { name: newEventName(on), on, newEvent, firstMs: lastMs, lastMs, count: 0 },
+    const entry = this.#entries.get(key) ?? {
+      series: { name: generateEventName(on), on, newEvent, firstMs: lastMs, lastMs, count: 0 },
       written: 0,
       waiting: 0,
-      gapMs: FIRST_GAP_MS,
+      backoffMs: INITIAL_BACKOFF_MS,
       dueMs: 0,
       failures: 0,
     };
-    if (!isWaiting(kept) && [...this.#kept.values()].filter(isWaiting).length >= MOST_WAITING) {
+    if (!isWaiting(entry) && [...this.#entries.values()].filter(isWaiting).length >= MAX_PENDING) {
       return false;
     }
-    kept.series = { ...kept.series, newEvent, lastMs, count: kept.series.count + 1 };
-    kept.waiting += 1;
-    this.#keep(key, kept);
+    entry.series = { ...entry.series, newEvent, lastMs, count: entry.series.count + 1 };
+    entry.waiting += 1;
+    this.#remember(key, entry);
     this.#queue.add(key);
     return true;
   }
 
-  #keep(key: string, kept: QueuedSeries): void {
-    this.#kept.delete(key);
-    this.#kept.set(key, kept);
-    for (const [oldest, one] of this.#kept) {
-      if (this.#kept.size <= MOST_KEPT) return;
-      if (isWaiting(one)) continue;
-      this.#kept.delete(oldest);
+  #remember(key: string, entry: QueuedSeries): void {
+    this.#entries.delete(key);
+    this.#entries.set(key, entry);
+    for (const [oldest, candidate] of this.#entries) {
+      if (this.#entries.size <= MAX_SERIES) return;
+      if (isWaiting(candidate)) continue;
+      this.#entries.delete(oldest);
       this.#queue.forget(oldest);
     }
   }
 
   /** Writes the series, and returns the milliseconds until it may be written again. */
   async #write(key: string): Promise<number> {
-    const kept = this.#kept.get(key);
-    if (kept === undefined || !isWaiting(kept)) {
+    const entry = this.#entries.get(key);
+    if (entry === undefined || !isWaiting(entry)) {
       this.#queue.forget(key);
       return 0;
     }
     // Reset the backoff after a long quiet period.
-    if (performance.now() - kept.dueMs >= LONGEST_GAP_MS) kept.gapMs = FIRST_GAP_MS;
-    const { gapMs, waiting } = kept;
-    if (await this.#isOver(kept)) kept.waiting -= waiting;
-    kept.gapMs = Math.min(gapMs * 2, LONGEST_GAP_MS);
-    kept.dueMs = performance.now() + gapMs;
-    return gapMs;
+    if (performance.now() - entry.dueMs >= MAX_BACKOFF_MS) entry.backoffMs = INITIAL_BACKOFF_MS;
+    const { backoffMs, waiting } = entry;
+    if (await this.#tryWrite(entry)) entry.waiting -= waiting;
+    entry.backoffMs = Math.min(backoffMs * 2, MAX_BACKOFF_MS);
+    entry.dueMs = performance.now() + backoffMs;
+    return backoffMs;
   }
 
   /** Tries to write the series. Returns true if it was written or dropped, and false if it should be retried. */
-  async #isOver(kept: QueuedSeries): Promise<boolean> {
+  async #tryWrite(entry: QueuedSeries): Promise<boolean> {
     try {
-      await this.#put(kept);
-      this.#succeeded();
+      await this.#put(entry);
+      this.#recordSuccess();
     } catch (error) {
-      this.#failed(error);
-      kept.failures += 1;
-      const isUnclear = error instanceof ApiError && isTransient(error);
+      this.#recordFailure(error);
+      entry.failures += 1;
+      const canRetry = error instanceof ApiError && isTransient(error);
       // There is no time for a retry during shutdown.
-      if (isUnclear && kept.failures < ATTEMPTS && !this.#closing) return false;
-      this.#drop(kept.series.newEvent);
+      if (canRetry && entry.failures < MAX_ATTEMPTS && !this.#closing) return false;
+      this.#drop(entry.series.newEvent);
     }
-    kept.failures = 0;
+    entry.failures = 0;
     return true;
   }
 
-  async #put(kept: QueuedSeries): Promise<void> {
-    let sent = kept.series;
-    if (kept.written > 0 && !(await this.#patch(sent))) {
+  async #put(entry: QueuedSeries): Promise<void> {
+    let sent = entry.series;
+    if (entry.written > 0 && !(await this.#patch(sent))) {
       // Events expire after about an hour. The new one counts only the occurrences that the old one did not.
-      const count = kept.series.count - kept.written;
-      sent = { ...kept.series, name: newEventName(sent.on), firstMs: sent.lastMs, count };
-      kept.series = sent;
-      kept.written = 0;
+      const count = entry.series.count - entry.written;
+      sent = { ...entry.series, name: generateEventName(sent.on), firstMs: sent.lastMs, count };
+      entry.series = sent;
+      entry.written = 0;
     }
-    if (kept.written === 0) await this.#create(sent);
-    kept.written = sent.count;
+    if (entry.written === 0) await this.#create(sent);
+    entry.written = sent.count;
   }
 
-  async #create(series: Series): Promise<void> {
+  async #create(series: EventSeries): Promise<void> {
     const resource = eventsIn(series.on.namespace);
     try {
-      await this.#api.create(resource, eventObject(series, this.#instance), WRITE_MS);
+      await this.#api.create(resource, buildEvent(series, this.#instance), WRITE_TIMEOUT_MS);
     } catch (error) {
       // The Event already exists if the response to the previous attempt was lost.
       const exists = error instanceof ApiError && error.code === 'exists';
@@ -174,10 +179,10 @@ export class Events {
   }
 
   /** Updates the Event. Returns false if it no longer exists. */
-  async #patch(series: Series): Promise<boolean> {
+  async #patch(series: EventSeries): Promise<boolean> {
     const resource = eventsIn(series.on.namespace);
-    const patching = this.#api.patch(resource, series.name, eventPatch(series), {
-      withinMs: WRITE_MS,
+    const patching = this.#api.patch(resource, series.name, buildEventPatch(series), {
+      timeoutMs: WRITE_TIMEOUT_MS,
     });
     return patching.then(() => true, onApiError(false, 'not-found'));
   }
@@ -187,15 +192,15 @@ export class Events {
     this.#observer.onDropped(newEvent, this.#dropped);
   }
 
-  #failed(error: unknown): void {
+  #recordFailure(error: unknown): void {
     const nowMs = performance.now();
-    if (this.#failing || nowMs - this.#spokeMs < SPEAK_EVERY_MS) return;
+    if (this.#failing || nowMs - this.#reportedAtMs < REPORT_INTERVAL_MS) return;
     this.#failing = true;
-    this.#spokeMs = nowMs;
+    this.#reportedAtMs = nowMs;
     this.#observer.onFailing(error);
   }
 
-  #succeeded(): void {
+  #recordSuccess(): void {
     if (!this.#failing) return;
     this.#failing = false;
     this.#observer.onWrittenAgain();

@@ -1,12 +1,12 @@
 import type { KubernetesObject, ObjectMeta } from '../api/api.ts';
 import type { LivePod } from '../members/live-pod.ts';
-import { decodeGuard, type EtcdGuard } from './guard-resource.ts';
+import { parseGuard, type EtcdGuard } from './guard-resource.ts';
 
 const LABEL_KEY = 'etcd-guard.io/made-by';
 const LABEL_VALUE = 'auto-protect';
 
 /** The label of the EtcdGuards that auto-protect creates. All other guards are called user guards. */
-export const AUTO_MADE: Readonly<Record<string, string>> = { [LABEL_KEY]: LABEL_VALUE };
+export const AUTO_MADE_LABELS: Readonly<Record<string, string>> = { [LABEL_KEY]: LABEL_VALUE };
 
 /** True if auto-protect created this EtcdGuard. */
 export function isAutoMade({ labels }: Pick<ObjectMeta, 'labels'>): boolean {
@@ -22,7 +22,7 @@ interface HasGuardObject {
  * The exception is a user guard that has never seen a quorum: it may have a wrong port or selector, so it does not
  * replace an auto-made guard that has seen one.
  */
-export function prevailing<T extends HasGuardObject>(guards: readonly T[]): readonly T[] {
+export function applyPrecedence<T extends HasGuardObject>(guards: readonly T[]): readonly T[] {
   const autoMade = guards.filter(({ object }) => isAutoMade(object.metadata));
   if (autoMade.length === 0 || autoMade.length === guards.length) return guards;
   const userGuards = preferUserGuards(guards);
@@ -40,20 +40,20 @@ export function mayYield({
   object,
   guard,
 }: HasGuardObject & { readonly guard: EtcdGuard | null }): boolean {
-  return isAutoMade(object.metadata) || guard?.seen !== true;
+  return isAutoMade(object.metadata) || guard?.hasSeenQuorum !== true;
 }
 
 /** True if the guard has seen a quorum, or a user has suspended it: neither happens by a mistake in its spec. */
 export function isEstablished({ object }: HasGuardObject): boolean {
-  const { guard } = decodeGuard(object);
-  return guard !== undefined && (guard.seen || guard.spec.suspend === true);
+  const { guard } = parseGuard(object);
+  return guard !== undefined && (guard.hasSeenQuorum || guard.spec.suspend === true);
 }
 
 /**
  * Returns the pods with only the IPs that the guard may connect to. An auto-made guard gets none for pods on the host
  * network, so that a tenant's pod can't point it at the ports of a node.
  */
-export function askableBy(
+export function hideHostNetworkIps(
   { metadata }: KubernetesObject,
   pods: readonly LivePod[],
 ): readonly LivePod[] {

@@ -3,8 +3,8 @@ import { GuardSourceError } from '../../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { Guard, Policy } from '../../decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../etcd/port.ts';
-import { matchesLabels, selectorText } from './label-selector.ts';
-import { isOfJob } from '../members/pod-facts.ts';
+import { matchesLabels, formatSelector } from './label-selector.ts';
+import { isJobPod } from '../members/pod-facts.ts';
 import { policy } from './schema.ts';
 import {
   ApiError,
@@ -14,36 +14,36 @@ import {
   type KubernetesObject,
   type ApiGetter,
   type ApiReader,
-  API_MS,
+  API_TIMEOUT_MS,
 } from '../api/api.ts';
-import { askableBy } from './auto-made.ts';
-import { ClaimReads } from '../members/claims.ts';
+import { hideHostNetworkIps } from './auto-made.ts';
+import { ClaimCache } from '../members/claims.ts';
 import { Connections } from '../connections/connections.ts';
-import { losingPods } from '../members/data-fate.ts';
+import { readDataLossReasons } from '../members/data-fate.ts';
 import {
-  activeReservations,
-  reservationsOf,
+  getActiveEntries,
+  toReservations,
   ResourceLedger,
   type LedgerReading,
-  type ReadGuard,
-  type ReadTarget,
+  type LoadedGuard,
+  type ReservationTarget,
 } from './resource-ledger.ts';
 import { findPodRecord, parseVolumeRecords } from './volume-records.ts';
-import { formerVotersOf } from '../members/former-voters.ts';
-import { decodeGuard, type EtcdGuard, shownIn } from './guard-resource.ts';
+import { getFormerVoters } from '../members/former-voters.ts';
+import { parseGuard, type EtcdGuard, parseGuardStatus } from './guard-resource.ts';
 import {
-  explanationsOf,
+  explainStoppedMembers,
   isCordoned,
-  livePod,
-  memberPort,
-  podFacts,
+  toLivePod,
+  getMemberPort,
+  getPodFacts,
   withoutReusedIps,
   type LivePod,
 } from '../members/live-pod.ts';
 import type { ReadNodeFiles } from '../connections/connection-sources.ts';
-import { explainingSilence } from '../members/stopped-member.ts';
+import { withExplanations } from '../members/stopped-member.ts';
 import { podsIn, NODES } from '../api/resources.ts';
-import type { TimeLeft } from '../../webhook/admission/deadline.ts';
+import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 import type { Node } from '../../objects/kinds.ts';
 
 export interface ClusterReaderContext {
@@ -59,27 +59,27 @@ export interface ClusterReaderContext {
   /** Wall-clock time in milliseconds since the epoch, so that replicas can compare timestamps. */
   readonly nowMs: () => number;
   /** Called with the view from every round. */
-  readonly viewed: (guard: Guard, view: ClusterView) => void;
+  readonly onView: (guard: Guard, view: ClusterView) => void;
 }
 
 /** The timeout for reading a Node. It is short because no decision requires the Node. */
-const NODE_MS = 1_000;
+const NODE_TIMEOUT_MS = 1_000;
 
 /** A guard, and the pods and connection settings that were read after it. */
 export interface ClusterReading extends LedgerReading {
-  readonly live: readonly LivePod[];
+  readonly livePods: readonly LivePod[];
   readonly mayLackPods: boolean;
-  readonly connection: Awaited<ReturnType<Connections['to']>>;
+  readonly connection: Awaited<ReturnType<Connections['connectTo']>>;
   /** For each pod whose data would be lost with it, the reason, by pod name. */
-  readonly losing: ReadonlyMap<string, string>;
+  readonly dataLossReasons: ReadonlyMap<string, string>;
   /** An API reader that reuses the claims already read with the pods. */
   readonly reads: ApiGetter;
 }
 
-const NOBODY: ReadTarget = { uid: '', name: '' };
+const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 
 /** A guard and its cluster, read without a target pod. */
-export interface ResolvedGuard extends NamedGuard {
+export interface ResolvedGuard extends GuardCandidate {
   /** The stored status. */
   readonly recorded: EtcdGuard['status'];
   /** The cluster. If it can't be asked, its `fault` says why. */
@@ -105,7 +105,7 @@ export class ClusterReader {
       context.nodeFiles,
       context.readsAllSecrets,
     );
-    this.#ledger = new ResourceLedger(context.api, context.nowMs, API_MS);
+    this.#ledger = new ResourceLedger(context.api, context.nowMs, API_TIMEOUT_MS);
   }
 
   /** Returns the wall-clock time used for ledger entries. */
@@ -121,16 +121,16 @@ export class ClusterReader {
    * Reads the pods and Secrets of a freshly read guard, without asking etcd. An invalid guard or a
    * failed read is reported in the result.
    */
-  async resolve(object: KubernetesObject, left: TimeLeft): Promise<ResolvedGuard> {
+  async resolve(object: KubernetesObject, remainingMs: TimeBudget): Promise<ResolvedGuard> {
     const readAtMs = this.#context.nowMs();
-    const { guard = null, fault = '' } = decodeGuard(object);
-    const decoded = { object, guard, fault, recorded: guard?.status ?? shownIn(object) };
-    if (guard === null) return { ...decoded, cluster: unreadCluster(decoded), reading: null };
-    const read = { object, guard, readAtMs };
-    const reading = await this.read(read, left);
+    const { guard = null, problem = '' } = parseGuard(object);
+    const decoded = { object, guard, problem, recorded: guard?.status ?? parseGuardStatus(object) };
+    if (guard === null) return { ...decoded, cluster: buildUnreadCluster(decoded), reading: null };
+    const loadedGuard = { object, guard, readAtMs };
+    const reading = await this.read(loadedGuard, remainingMs);
     return reading instanceof ApiError
-      ? { ...decoded, cluster: withoutPods(read, reading), reading: null }
-      : { ...decoded, cluster: this.cluster(reading), reading };
+      ? { ...decoded, cluster: buildClusterWithoutPods(loadedGuard, reading), reading: null }
+      : { ...decoded, cluster: this.buildCluster(reading), reading };
   }
 
   /**
@@ -139,80 +139,97 @@ export class ClusterReader {
    * null.
    */
   async read(
-    read: ReadGuard,
-    left: TimeLeft,
+    loadedGuard: LoadedGuard,
+    remainingMs: TimeBudget,
     target: LivePod | null = null,
     names: ReadonlySet<string> | null = null,
   ): Promise<ClusterReading | ApiError> {
-    const { namespace, spec } = read.guard;
-    const claims = new ClaimReads(this.reads, namespace);
-    const [found, connection] = await Promise.all([
-      orApiError(this.#podsOf(read.guard, names, left())),
-      this.#connections.to(read.guard, left()),
-      target !== null && claims.fetchLike(target, memberPort(spec, target), names, left()),
+    const { namespace, spec } = loadedGuard.guard;
+    const claims = new ClaimCache(this.reads, namespace);
+    const [fetchedPods, connection] = await Promise.all([
+      orApiError(this.#readPods(loadedGuard.guard, names, remainingMs())),
+      this.#connections.connectTo(loadedGuard.guard, remainingMs()),
+      target !== null &&
+        claims.prefetchSiblings(target, getMemberPort(spec, target), names, remainingMs()),
     ]);
-    if (found instanceof ApiError) return found;
+    if (fetchedPods instanceof ApiError) return fetchedPods;
     const { selector } = spec;
-    const selected = found.filter(
-      (pod) => !isOfJob(pod) && (names === null || matchesLabels(selector, pod.labels)),
+    const selected = fetchedPods.filter(
+      (pod) => !isJobPod(pod) && (names === null || matchesLabels(selector, pod.labels)),
     );
-    const live = target === null ? selected : withTarget(selected, target);
-    const losing = await losingPods(live, read, claims, left);
+    const livePods = target === null ? selected : withTarget(selected, target);
+    const dataLossReasons = await readDataLossReasons(livePods, loadedGuard, claims, remainingMs);
     // Include unselected pods: one that lost its labels may still have a reservation.
-    const pods = [...found, ...live];
-    return { ...read, pods, live, losing, reads: claims, connection, mayLackPods: names !== null };
+    const pods = [...fetchedPods, ...livePods];
+    return {
+      ...loadedGuard,
+      pods,
+      livePods,
+      dataLossReasons,
+      reads: claims,
+      connection,
+      mayLackPods: names !== null,
+    };
   }
 
   /** Reads a Node. Returns null if it does not exist or the read fails or times out. */
-  async node(name: string, withinMs: number): Promise<Node | null> {
-    return this.reads.get(NODES, name, Math.min(NODE_MS, withinMs)).catch(() => null);
+  async readNode(name: string, timeoutMs: number): Promise<Node | null> {
+    return this.reads.get(NODES, name, Math.min(NODE_TIMEOUT_MS, timeoutMs)).catch(() => null);
   }
 
   /** Builds the cluster that a review works with. Without a target, `reserve` rejects. */
-  cluster(reading: ClusterReading, target: ReadTarget = NOBODY): GuardedCluster {
-    const { guard, live, connection, readAtMs } = reading;
-    const decided = decisionGuard(guard);
-    const askable = withoutReusedIps(askableBy(reading.object, live), decided.membersRunOnNodes);
+  buildCluster(reading: ClusterReading, target: ReservationTarget = NO_TARGET): GuardedCluster {
+    const { guard, livePods, connection, readAtMs } = reading;
+    const guardFacts = toDecisionGuard(guard);
+    const askablePods = withoutReusedIps(
+      hideHostNetworkIps(reading.object, livePods),
+      guardFacts.membersRunOnNodes,
+    );
     const records = parseVolumeRecords(reading.object);
-    const pods = askable.map((one) => {
-      const losing = reading.losing.get(one.name);
-      const recorded = findPodRecord(records, one, memberPort(guard.spec, one));
+    const pods = askablePods.map((pod) => {
+      const dataLossReason = reading.dataLossReasons.get(pod.name);
+      const recorded = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
       return {
-        ...podFacts(one, guard.spec),
-        ...(losing !== undefined && { losing }),
+        ...getPodFacts(pod, guard.spec),
+        ...(dataLossReason !== undefined && { dataLossReason }),
         ...(recorded !== null && { recorded }),
       };
     });
     return {
-      guard: decided,
+      guard: guardFacts,
       uid: guard.uid,
       mayLackPods: reading.mayLackPods,
       pods,
-      withCordons: async (withinMs) => {
-        const others = live.filter(({ name }) => name !== target.name);
-        const cordoned = await this.#onCordonedNodes(others, withinMs);
-        return pods.map((one) => ({ ...one, cordoned: cordoned.has(one.name) }));
+      withCordons: async (timeoutMs) => {
+        const otherPods = livePods.filter(({ name }) => name !== target.name);
+        const cordoned = await this.#readCordonedPods(otherPods, timeoutMs);
+        return pods.map((pod) => ({ ...pod, cordoned: cordoned.has(pod.name) }));
       },
-      ...formerVotersOf(guard, live, this.reads),
-      endpoints: pods.map(({ name, address }, at) => ({
+      ...getFormerVoters(guard, livePods, this.reads),
+      endpoints: pods.map(({ name, address }, index) => ({
         pod: name,
         address,
-        dnsNames: askable[at]?.dnsNames ?? [],
+        dnsNames: askablePods[index]?.dnsNames ?? [],
       })),
       ...(connection.fault === undefined
-        ? { etcd: explainingSilence(connection.etcd, explanationsOf(live, guard.spec, readAtMs)) }
-        : { etcd: UNREACHABLE, fault: connection.fault, isTransient: connection.isTransient }),
-      reservations: reservationsOf(
-        activeReservations(guard.ledger, reading.pods, readAtMs),
+        ? {
+            etcd: withExplanations(
+              connection.etcd,
+              explainStoppedMembers(livePods, guard.spec, readAtMs),
+            ),
+          }
+        : { etcd: NO_CONNECTION, failure: connection.fault, isTransient: connection.isTransient }),
+      reservations: toReservations(
+        getActiveEntries(guard.ledger, reading.pods, readAtMs),
         target.uid,
         readAtMs,
       ),
       reserve: (entry) =>
-        target === NOBODY ? refuseToWrite() : this.#ledger.reserve(reading, target, entry),
+        target === NO_TARGET ? rejectWrite() : this.#ledger.reserve(reading, target, entry),
       confirmReservation: () => this.#ledger.confirm(reading, target.uid),
-      ...(!guard.seen && { recordQuorum: () => this.#ledger.recordQuorum(reading) }),
+      ...(!guard.hasSeenQuorum && { recordQuorum: () => this.#ledger.recordQuorum(reading) }),
       endReservations: (_answers, view) => {
-        this.#context.viewed(decided, view);
+        this.#context.onView(guardFacts, view);
         // Only the state of its pod in the API server ends an entry, never etcd's answers.
         return false;
       },
@@ -220,36 +237,39 @@ export class ClusterReader {
   }
 
   /** Lists the pods that the guard selects or, given `names`, reads those regardless of labels. */
-  async #podsOf(
+  async #readPods(
     { namespace, spec }: EtcdGuard,
     names: ReadonlySet<string> | null,
-    withinMs: number,
+    timeoutMs: number,
   ): Promise<readonly LivePod[]> {
     const pods = podsIn(namespace);
     const objects =
       names === null
-        ? await this.reads.list(pods, { labelSelector: selectorText(spec.selector) }, withinMs)
-        : await Promise.all([...names].map((name) => this.reads.get(pods, name, withinMs)));
-    return objects.flatMap((object) => (object === null ? [] : (livePod(object) ?? [])));
+        ? await this.reads.list(pods, { labelSelector: formatSelector(spec.selector) }, timeoutMs)
+        : await Promise.all([...names].map((name) => this.reads.get(pods, name, timeoutMs)));
+    return objects.flatMap((object) => (object === null ? [] : (toLivePod(object) ?? [])));
   }
 
   /** Returns the names of the pods on cordoned nodes. Each node is read once. */
-  async #onCordonedNodes(pods: readonly LivePod[], withinMs: number): Promise<ReadonlySet<string>> {
+  async #readCordonedPods(
+    pods: readonly LivePod[],
+    timeoutMs: number,
+  ): Promise<ReadonlySet<string>> {
     const byNode = Map.groupBy(pods, ({ nodeName }) => nodeName);
-    const found = await Promise.all(
-      [...byNode].map(async ([name, onIt]) => {
-        const node = name === null ? null : await this.node(name, withinMs);
-        return node !== null && isCordoned(node) ? onIt : [];
+    const podsByNode = await Promise.all(
+      [...byNode].map(async ([name, nodePods]) => {
+        const node = name === null ? null : await this.readNode(name, timeoutMs);
+        return node !== null && isCordoned(node) ? nodePods : [];
       }),
     );
-    return new Set(found.flat().map(({ name }) => name));
+    return new Set(podsByNode.flat().map(({ name }) => name));
   }
 }
 
 /** Adds the target if it is missing, because it was deleted or its labels changed. */
 function withTarget(pods: readonly LivePod[], target: LivePod): readonly LivePod[] {
-  const known = pods.some(({ name }) => name === target.name);
-  return known ? pods : [...pods, target];
+  const isListed = pods.some(({ name }) => name === target.name);
+  return isListed ? pods : [...pods, target];
 }
 
 const DEFAULT_POLICY: Policy = policy.parse({});
@@ -257,7 +277,7 @@ const DEFAULT_POLICY: Policy = policy.parse({});
 /**
  * A placeholder for when no connection can be made. `fault` is then set, so no decision uses it.
  */
-const UNREACHABLE: EtcdCluster = {
+const NO_CONNECTION: EtcdCluster = {
   ask: () => Promise.resolve(new Map()),
   prove: () => Promise.resolve(new Map()),
   moveLeader: () => Promise.reject(new GuardSourceError('there is no connection')),
@@ -265,51 +285,57 @@ const UNREACHABLE: EtcdCluster = {
 };
 
 /** An EtcdGuard object that may be invalid. */
-export interface NamedGuard {
+export interface GuardCandidate {
   readonly object: KubernetesObject;
   readonly guard: EtcdGuard | null;
   /** Why the guard can't be used. Empty if it can. */
-  readonly fault: string;
+  readonly problem: string;
 }
 
 /**
  * Builds a cluster without pods or a connection, for a guard that is invalid or overlaps another.
  */
-export function unreadCluster({ object, guard, fault }: NamedGuard): GuardedCluster {
+export function buildUnreadCluster({ object, guard, problem }: GuardCandidate): GuardedCluster {
   const { namespace = '', name, uid } = object.metadata;
   return {
     uid,
-    guard: guard === null ? { namespace, name, policy: DEFAULT_POLICY } : decisionGuard(guard),
-    ...(fault !== '' && { fault }),
+    guard: guard === null ? { namespace, name, policy: DEFAULT_POLICY } : toDecisionGuard(guard),
+    ...(problem !== '' && { failure: problem }),
     pods: [],
     endpoints: [],
-    etcd: UNREACHABLE,
+    etcd: NO_CONNECTION,
     reservations: [],
-    reserve: refuseToWrite,
+    reserve: rejectWrite,
     confirmReservation: () => Promise.resolve('conflict'),
     endReservations: () => false,
   };
 }
 
 /** Builds the cluster of a guard whose pods could not be read. */
-export function withoutPods({ object, guard }: ReadGuard, error: ApiError): GuardedCluster {
+export function buildClusterWithoutPods(
+  { object, guard }: LoadedGuard,
+  error: ApiError,
+): GuardedCluster {
   const fault = `its pods can't be read: ${error.message}`;
-  return { ...unreadCluster({ object, guard, fault }), isTransient: isTransient(error) };
+  return {
+    ...buildUnreadCluster({ object, guard, problem: fault }),
+    isTransient: isTransient(error),
+  };
 }
 
 /** Without the pod list, a write would drop every reservation. */
-function refuseToWrite(): Promise<never> {
+function rejectWrite(): Promise<never> {
   return Promise.reject(new GuardSourceError('its pods were not read'));
 }
 
-function decisionGuard({ namespace, name, spec, seen }: EtcdGuard): Guard {
+function toDecisionGuard({ namespace, name, spec, hasSeenQuorum }: EtcdGuard): Guard {
   const { voters, runOn } = spec.members;
   return {
     namespace,
     name,
     policy: spec.policy,
     ...(spec.suspend === true && { suspended: true }),
-    ...(!seen && { neverSeen: true }),
+    ...(!hasSeenQuorum && { neverSeen: true }),
     ...(voters !== undefined && { voters }),
     ...(runOn === 'Nodes' && { membersRunOnNodes: true }),
   };

@@ -1,113 +1,123 @@
 import { z } from 'zod';
 import { editDistance } from '../../text/edit-distance.ts';
-import { fieldOf } from '../../text/json.ts';
+import { getField } from '../../text/json.ts';
 
 /** A problem in a spec, at a path such as `spec.policy.quorum` or `spec.selector.matchExpressions[0].values`. */
-export interface Fault {
+export interface SpecProblem {
   readonly path: string;
   readonly message: string;
 }
 
 /** Turns zod's issues into messages for an operator, and adds the problems that the schema does not detect. */
-export function faultsIn(
+export function listSpecProblems(
   content: unknown,
   issues: readonly z.core.$ZodIssue[],
   schema?: z.ZodType,
-): readonly Fault[] {
-  const faults = [
-    ...hiddenKeys(content),
-    ...issues.flatMap((issue) => describe(issue, content, schema)),
+): readonly SpecProblem[] {
+  const problems = [
+    ...findProtoKeys(content),
+    ...issues.flatMap((issue) => describeIssue(issue, content, schema)),
   ];
-  return faults.length > 0 ? faults : misreadTexts(fieldOf(content, 'spec'), ['spec']);
+  return problems.length > 0
+    ? problems
+    : findSuspiciousStrings(getField(content, 'spec'), ['spec']);
 }
 
-const MISREAD = /^[\u2018-\u201F\u00AB\u00BB]|[\u00AD\u200B\u2060\uFEFF]/;
+const SUSPICIOUS_CHARACTERS = /^[\u2018-\u201F\u00AB\u00BB]|[\u00AD\u200B\u2060\uFEFF]/;
 
 /** Finds typographic quotes and invisible characters. YAML keeps them in the string, which then matches no name. */
-function misreadTexts(value: unknown, path: readonly PropertyKey[], seen = new Set()): Fault[] {
-  if (typeof value === 'string' && MISREAD.test(value)) {
+function findSuspiciousStrings(
+  value: unknown,
+  path: readonly PropertyKey[],
+  seen = new Set(),
+): SpecProblem[] {
+  if (typeof value === 'string' && SUSPICIOUS_CHARACTERS.test(value)) {
     const message = 'has a typographic quote or an invisible character in it: type it by hand';
-    return [{ path: pathText(path), message }];
+    return [{ path: formatPath(path), message }];
   }
   // YAML aliases can form a cycle.
   if (typeof value !== 'object' || value === null || seen.has(value)) return [];
   seen.add(value);
   return Object.entries(value).flatMap(([key, inner]) =>
-    misreadTexts(inner, [...path, Array.isArray(value) ? Number(key) : key], seen),
+    findSuspiciousStrings(inner, [...path, Array.isArray(value) ? Number(key) : key], seen),
   );
 }
 
 /** `__proto__` in the maps with arbitrary keys. Elsewhere it is reported like any other unknown field. */
-const HIDDEN_KEYS = [
+const PROTO_KEY_PATHS = [
   ['spec', 'selector', 'matchLabels', '__proto__'],
   ['spec', 'members', 'addresses', '__proto__'],
 ];
 
 /** Reports keys named `__proto__`. zod drops them, which would make a selector match more pods. */
-function hiddenKeys(content: unknown): readonly Fault[] {
-  const hidden = HIDDEN_KEYS.filter((path) => valueAt(path, content) !== undefined);
-  return hidden.map((path) => ({ path: pathText(path), message: 'is not a usable name' }));
+function findProtoKeys(content: unknown): readonly SpecProblem[] {
+  const hidden = PROTO_KEY_PATHS.filter((path) => getValueAt(path, content) !== undefined);
+  return hidden.map((path) => ({ path: formatPath(path), message: 'is not a usable name' }));
 }
 
-function describe(issue: z.core.$ZodIssue, content: unknown, schema: unknown): readonly Fault[] {
-  const path = pathText(issue.path);
+function describeIssue(
+  issue: z.core.$ZodIssue,
+  content: unknown,
+  schema: unknown,
+): readonly SpecProblem[] {
+  const path = formatPath(issue.path);
   switch (issue.code) {
     case 'unrecognized_keys':
       return issue.keys.map((key) => ({
-        path: pathText([...issue.path, key]),
-        message: `unknown field${hintFor(path, key, schema)}`,
+        path: formatPath([...issue.path, key]),
+        message: `unknown field${suggestField(path, key, schema)}`,
       }));
     case 'invalid_value':
       return [
         {
           path,
-          message: `must be ${issue.values.map(String).join(' or ')}${found(issue.path, content)}`,
+          message: `must be ${issue.values.map(String).join(' or ')}${formatFoundValue(issue.path, content)}`,
         },
       ];
     case 'invalid_type':
-      return [{ path, message: missingOrWrong(issue.path, issue.expected, content) }];
+      return [{ path, message: describeWrongType(issue.path, issue.expected, content) }];
     case 'too_small':
-      return [{ path, message: atLeast(issue) + found(issue.path, content) }];
+      return [{ path, message: describeMinimum(issue) + formatFoundValue(issue.path, content) }];
     case 'too_big':
-      return [{ path, message: atMost(issue) + found(issue.path, content) }];
+      return [{ path, message: describeMaximum(issue) + formatFoundValue(issue.path, content) }];
     case 'invalid_key':
       return issue.issues.map((inner) => ({ path, message: `the key ${inner.message}` }));
     default:
-      return [{ path, message: lowerFirst(issue.message) + found(issue.path, content) }];
+      return [{ path, message: lowerFirst(issue.message) + formatFoundValue(issue.path, content) }];
   }
 }
 
-function atLeast({ origin, minimum }: z.core.$ZodIssueTooSmall): string {
+function describeMinimum({ origin, minimum }: z.core.$ZodIssueTooSmall): string {
   return origin === 'number' || origin === 'int'
     ? `must be at least ${minimum}`
     : 'must not be empty';
 }
 
-function atMost({ origin, maximum }: z.core.$ZodIssueTooBig): string {
+function describeMaximum({ origin, maximum }: z.core.$ZodIssueTooBig): string {
   if (origin === 'string') return `must have at most ${maximum} characters`;
   if (origin === 'array') return `must have at most ${maximum} entries`;
   return `must be at most ${maximum}`;
 }
 
-function missingOrWrong(path: readonly PropertyKey[], type: string, content: unknown): string {
+function describeWrongType(path: readonly PropertyKey[], type: string, content: unknown): string {
   const expected = type === 'record' ? 'object' : type;
-  if (valueAt(path, content) === undefined) return `is missing (${expected})`;
-  return `must be ${expected}${found(path, content)}`;
+  if (getValueAt(path, content) === undefined) return `is missing (${expected})`;
+  return `must be ${expected}${formatFoundValue(path, content)}`;
 }
 
 /** Formats the offending value for a message. Values under `auth` and `tls` are omitted, as they may be credentials. */
-function found(path: readonly PropertyKey[], content: unknown): string {
+function formatFoundValue(path: readonly PropertyKey[], content: unknown): string {
   if (path[2] === 'auth' || path[2] === 'tls') return '';
-  const value = valueAt(path, content);
+  const value = getValueAt(path, content);
   if (value === undefined || (typeof value === 'object' && value !== null)) return '';
   return ` (found ${JSON.stringify(value).slice(0, 60)})`;
 }
 
-function valueAt(path: readonly PropertyKey[], content: unknown): unknown {
-  return path.reduce((value, key) => fieldOf(value, String(key)), content);
+function getValueAt(path: readonly PropertyKey[], content: unknown): unknown {
+  return path.reduce((value, key) => getField(value, String(key)), content);
 }
 
-function pathText(path: readonly PropertyKey[]): string {
+function formatPath(path: readonly PropertyKey[]): string {
   return path.reduce<string>((text, key) => {
     if (typeof key === 'number') return `${text}[${key}]`;
     const name = String(key);
@@ -120,29 +130,31 @@ function lowerFirst(text: string): string {
   return text.charAt(0).toLowerCase() + text.slice(1);
 }
 
-const MOST = 2;
-const SHORTEST = 4;
+const MAX_EDIT_DISTANCE = 2;
+const MIN_FIELD_LENGTH = 4;
 
 /** Suggests what an unknown field may have been meant to be. Returns an empty string if there is no suggestion. */
-export function hintFor(place: string, field: string, schema: unknown): string {
-  const known = fieldsAt(place, schema);
-  const files = known.filter((one) => one.endsWith('File'));
+export function suggestField(path: string, field: string, schema: unknown): string {
+  const known = listFieldsAt(path, schema);
+  const files = known.filter((name) => name.endsWith('File'));
   if (field === 'secretName' && files.length > 0) return ` (in files: ${files.join(', ')})`;
-  if (field.length < SHORTEST) return '';
-  const near = known.find((one) => editDistance(field.toLowerCase(), one.toLowerCase()) <= MOST);
-  return near === undefined ? '' : ` (did you mean ${near}?)`;
+  if (field.length < MIN_FIELD_LENGTH) return '';
+  const similar = known.find(
+    (name) => editDistance(field.toLowerCase(), name.toLowerCase()) <= MAX_EDIT_DISTANCE,
+  );
+  return similar === undefined ? '' : ` (did you mean ${similar}?)`;
 }
 
-function fieldsAt(place: string, root: unknown): readonly string[] {
-  const steps = place === '' ? [] : place.split('.');
-  const schema = steps.reduce<unknown>((outer, step) => shapeOf(outer)[step], root);
-  return Object.keys(shapeOf(schema));
+function listFieldsAt(path: string, root: unknown): readonly string[] {
+  const steps = path === '' ? [] : path.split('.');
+  const schema = steps.reduce<unknown>((outer, step) => getShape(outer)[step], root);
+  return Object.keys(getShape(schema));
 }
 
 /** Returns the fields of an object schema, or an empty record for any other schema. */
-function shapeOf(schema: unknown): Readonly<Record<string, unknown>> {
+function getShape(schema: unknown): Readonly<Record<string, unknown>> {
   if (schema instanceof z.ZodOptional || schema instanceof z.ZodPrefault) {
-    return shapeOf(schema.unwrap());
+    return getShape(schema.unwrap());
   }
   return schema instanceof z.ZodObject ? schema.shape : {};
 }

@@ -5,12 +5,12 @@ export interface GuardName {
 }
 
 /** Returns `namespace/name`. Neither part can contain a slash. */
-export function guardKey({ namespace, name }: GuardName): string {
+export function toGuardKey({ namespace, name }: GuardName): string {
   return `${namespace}/${name}`;
 }
 
-/** The inverse of `guardKey`. */
-export function guardOf(key: string): GuardName {
+/** The inverse of `toGuardKey`. */
+export function parseGuardKey(key: string): GuardName {
   const [namespace = '', name = ''] = key.split('/');
   return { namespace, name };
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { memberId } from '../../decision/member-id.ts';
-import { address, isSatisfiableBy, objectName, policy, voters } from './schema.ts';
-import { condition, conditionReason, count, dateTime, selectorOfSome } from '../api/metav1.ts';
+import { parseMemberId } from '../../decision/member-id.ts';
+import { address, requireSatisfiable, objectName, policy, voters } from './schema.ts';
+import { condition, conditionReason, count, dateTime, nonEmptySelector } from '../api/metav1.ts';
 
 /*
  * These schemas mirror deploy/webhook/10-crd.yaml, which describes the fields. `meta` states a
@@ -9,7 +9,7 @@ import { condition, conditionReason, count, dateTime, selectorOfSome } from '../
  */
 
 /** A reference to one key of a Secret or ConfigMap in the guard's namespace. */
-const keyOfObject = z.strictObject({
+const keyReference = z.strictObject({
   name: objectName,
   key: z
     .string()
@@ -18,12 +18,12 @@ const keyOfObject = z.strictObject({
 });
 
 const certificate = z
-  .strictObject({ secret: keyOfObject.optional(), configMap: keyOfObject.optional() })
+  .strictObject({ secret: keyReference.optional(), configMap: keyReference.optional() })
   .refine(({ secret, configMap }) => (secret === undefined) !== (configMap === undefined), {
     message: 'name either secret or configMap',
   });
 
-const given = (...fields: readonly unknown[]): boolean =>
+const isAnySet = (...fields: readonly unknown[]): boolean =>
   fields.some((field) => field !== undefined);
 
 /**
@@ -35,7 +35,7 @@ const tls = z
     secretName: objectName.optional(),
     ca: certificate.optional(),
     cert: certificate.optional(),
-    keySecret: keyOfObject.optional(),
+    keySecret: keyReference.optional(),
     fromNode: z.boolean().optional(),
     insecureSkipVerify: z.boolean().optional(),
     serverName: z
@@ -45,7 +45,8 @@ const tls = z
       .optional(),
   })
   .refine(
-    ({ secretName, ca, cert, keySecret }) => !given(secretName) || !given(ca, cert, keySecret),
+    ({ secretName, ca, cert, keySecret }) =>
+      !isAnySet(secretName) || !isAnySet(ca, cert, keySecret),
     {
       message:
         'secretName stands for a Secret with ca.crt, tls.crt and tls.key: leave it out, or leave out ca, cert and keySecret',
@@ -53,18 +54,18 @@ const tls = z
   )
   .refine(
     ({ fromNode = false, secretName, ca, cert, insecureSkipVerify }) =>
-      !fromNode || !given(secretName, ca, cert, insecureSkipVerify),
+      !fromNode || !isAnySet(secretName, ca, cert, insecureSkipVerify),
     {
       message:
         'fromNode stands for the CA and the client certificate of the node: leave it out, or leave out secretName, ca, cert, keySecret and insecureSkipVerify',
     },
   )
-  .refine(({ cert, keySecret }) => given(cert) === given(keySecret), {
+  .refine(({ cert, keySecret }) => isAnySet(cert) === isAnySet(keySecret), {
     message: 'a client certificate needs both cert and keySecret: add the one that is missing',
   })
   .refine(
     ({ insecureSkipVerify = false, secretName, ca }) =>
-      !insecureSkipVerify || !given(secretName, ca),
+      !insecureSkipVerify || !isAnySet(secretName, ca),
     {
       message:
         'with insecureSkipVerify no CA is used: leave it out, or leave out ca and name a client certificate by cert and keySecret, not by secretName',
@@ -78,27 +79,27 @@ const tls = z
 const auth = z
   .strictObject({
     secretName: objectName.optional(),
-    username: keyOfObject.optional(),
+    username: keyReference.optional(),
     user: z
       .string()
       .min(1)
       .max(512)
       .regex(/^\S(.*\S)?$/, 'must not begin or end with a blank')
       .optional(),
-    password: keyOfObject.optional(),
+    password: keyReference.optional(),
   })
   .refine(
     ({ secretName, username, user, password }) =>
-      !given(secretName) || !given(username, user, password),
+      !isAnySet(secretName) || !isAnySet(username, user, password),
     {
       message:
         'secretName stands for a Secret with username and password: leave it out, or leave out username, user and password',
     },
   )
-  .refine(({ secretName, password }) => given(secretName, password), {
+  .refine(({ secretName, password }) => isAnySet(secretName, password), {
     message: 'a password is missing: name its Secret and key in password',
   })
-  .refine(({ username, user }) => !given(username) || !given(user), {
+  .refine(({ username, user }) => !isAnySet(username) || !isAnySet(user), {
     message: 'username and user both name the user: leave one out',
   });
 
@@ -149,10 +150,10 @@ const inject = z.strictObject({
     .max(MAX_FILES)
     .superRefine((files, context) => {
       const paths = files.map((file) => file.mountPath);
-      const twice = paths.findIndex((path, index) => paths.indexOf(path) !== index);
-      if (twice === -1) return;
+      const duplicateIndex = paths.findIndex((path, index) => paths.indexOf(path) !== index);
+      if (duplicateIndex === -1) return;
       const message = 'must not be that of another file';
-      context.addIssue({ code: 'custom', path: [twice, 'mountPath'], message });
+      context.addIssue({ code: 'custom', path: [duplicateIndex, 'mountPath'], message });
     })
     .default([]),
   readinessGate: z.boolean().default(false),
@@ -162,7 +163,7 @@ const inject = z.strictObject({
 /** `spec`. The port has no default, because it is detected from each pod if the spec omits it. */
 export const guardSpec = z.strictObject({
   // An empty selector is rejected, because it would also guard pods that are not etcd.
-  selector: selectorOfSome.superRefine(isSatisfiableBy('pod')),
+  selector: nonEmptySelector.superRefine(requireSatisfiable('pod')),
   // No default, or older versions would report the field as ignored.
   suspend: z.boolean().optional(),
   members: members.prefault({}),
@@ -173,7 +174,7 @@ export const guardSpec = z.strictObject({
 const hexId = z
   .string()
   .regex(/^[1-9a-f][0-9a-f]{0,15}$/, 'must be a member id, hexadecimal')
-  .transform(memberId);
+  .transform(parseMemberId);
 
 const memberStatus = z.object({
   pod: z.string().optional(),
@@ -185,7 +186,7 @@ const memberStatus = z.object({
 });
 
 /** The informational fields of `status`, for users and their tools. */
-export const shownStatus = z.object({
+export const statusSchema = z.object({
   observedGeneration: count.optional(),
   // The reason of the most severe condition that is not True. Absent if all are True.
   reason: conditionReason.optional(),
@@ -211,7 +212,7 @@ export const shownStatus = z.object({
 export const STATUS_COLUMNS: readonly {
   readonly title: string;
   readonly field: Exclude<
-    keyof typeof shownStatus.shape,
+    keyof typeof statusSchema.shape,
     'observedGeneration' | 'members' | 'conditions' | 'quorumSeenTime'
   >;
   readonly description: string;

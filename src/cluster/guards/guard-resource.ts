@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { recordOf, stringOf, type Json } from '../../text/json.ts';
-import { faultsIn, type Fault } from './faults.ts';
+import { toRecord, toText, type Json } from '../../text/json.ts';
+import { listSpecProblems, type SpecProblem } from './faults.ts';
 import type { LabelSelector } from './label-selector.ts';
 import type { KubernetesObject, Resource } from '../api/api.ts';
-import { guardSpec, ledger, shownStatus } from './guard-resource-schema.ts';
+import { guardSpec, ledger, statusSchema } from './guard-resource-schema.ts';
 import { untypedResource } from '../api/resources.ts';
 
 export const API_VERSION = 'etcd-guard.io/v1alpha1';
@@ -18,7 +18,7 @@ export function guardsIn(namespace: string | null): Resource {
 export type GuardSpec = z.output<typeof guardSpec>;
 
 /** `status`. The Lease holder writes it, except that reviews add to `disruptedPods`. */
-export type GuardStatus = z.output<typeof shownStatus> & { disruptedPods?: Ledger };
+export type GuardStatus = z.output<typeof statusSchema> & { disruptedPods?: Ledger };
 
 /** `status.disruptedPods`, by pod uid. */
 export type Ledger = Readonly<Record<string, LedgerEntry>>;
@@ -45,28 +45,28 @@ export interface EtcdGuard {
   /**
    * True if a quorum has ever been seen. Earlier versions recorded that only by storing `voters`.
    */
-  readonly seen: boolean;
+  readonly hasSeenQuorum: boolean;
   /** The stored status, without fields that another version wrote in a different format. */
-  readonly status: z.output<typeof shownStatus>;
+  readonly status: z.output<typeof statusSchema>;
   /** Paths in `spec` that only a newer version knows. This version ignores them. */
-  readonly ignored: readonly string[];
+  readonly ignoredFields: readonly string[];
 }
 
 /** A valid guard, or the list of its problems. */
-export type DecodedGuard = {
+export type ParsedGuard = {
   /** The selector, or null if it is invalid. An otherwise invalid guard still protects its pods. */
   readonly selector: LabelSelector | null;
 } & (
-  | { readonly guard: EtcdGuard; readonly problems?: never; readonly fault?: never }
+  | { readonly guard: EtcdGuard; readonly problems?: never; readonly problem?: never }
   | {
-      readonly problems: readonly Fault[];
+      readonly problems: readonly SpecProblem[];
       /** The first problem, as a message for users. */
-      readonly fault: string;
+      readonly problem: string;
       readonly guard?: never;
     }
 );
 
-const resource = z.object({
+const guardSchema = z.object({
   apiVersion: z.literal(API_VERSION).optional(),
   kind: z.literal(KIND).optional(),
   metadata: z.object({
@@ -89,27 +89,31 @@ const resource = z.object({
 });
 
 /** Parses only the selector, for guards whose other fields are invalid. */
-const selectorOnly = z.object({ spec: z.object({ selector: guardSpec.shape.selector }) });
+const selectorOnlySchema = z.object({ spec: z.object({ selector: guardSpec.shape.selector }) });
 
 /** Parses an EtcdGuard without relying on the API server's validation. Never throws. */
-export function decodeGuard(object: unknown): DecodedGuard {
-  return readGuard(object, []);
+export function parseGuard(object: unknown): ParsedGuard {
+  return parseKnownFields(object, []);
 }
 
-function readGuard(content: unknown, ignored: readonly string[]): DecodedGuard {
-  const read = resource.safeParse(content);
-  const issues = read.error?.issues ?? [];
-  const unknown = issues.filter(isUnknownField);
-  if (unknown.length > 0) {
-    const paths = unknown.flatMap(({ path, keys }) => keys.map((key) => [...path, key]));
-    const names = faultsIn(null, unknown).map(({ path }) => path);
-    return readGuard(paths.reduce(without, content), [...ignored, ...names]);
+function parseKnownFields(content: unknown, ignoredFields: readonly string[]): ParsedGuard {
+  const result = guardSchema.safeParse(content);
+  const issues = result.error?.issues ?? [];
+  const unknownFieldIssues = issues.filter(isUnknownField);
+  if (unknownFieldIssues.length > 0) {
+    const paths = unknownFieldIssues.flatMap(({ path, keys }) => keys.map((key) => [...path, key]));
+    const names = listSpecProblems(null, unknownFieldIssues).map(({ path }) => path);
+    return parseKnownFields(paths.reduce(omitPath, content), [...ignoredFields, ...names]);
   }
-  const problems = faultsIn(content, issues, resource);
-  if (!read.success || problems.length > 0) {
-    return { problems, fault: faultOf(content, problems), selector: selectorIn(content) };
+  const problems = listSpecProblems(content, issues, guardSchema);
+  if (!result.success || problems.length > 0) {
+    return {
+      problems,
+      problem: describeFirstProblem(content, problems),
+      selector: parseSelector(content),
+    };
   }
-  const { metadata, spec, status } = read.data;
+  const { metadata, spec, status } = result.data;
   const { deletionTimestamp, ...identity } = metadata;
   return {
     selector: spec.selector,
@@ -118,9 +122,9 @@ function readGuard(content: unknown, ignored: readonly string[]): DecodedGuard {
       terminating: deletionTimestamp !== undefined,
       spec,
       ledger: status.disruptedPods,
-      seen: status.quorumSeenTime !== undefined || status.voters !== undefined,
-      status: shownIn(content),
-      ignored,
+      hasSeenQuorum: status.quorumSeenTime !== undefined || status.voters !== undefined,
+      status: parseGuardStatus(content),
+      ignoredFields,
     },
   };
 }
@@ -134,62 +138,65 @@ function isUnknownField(issue: z.core.$ZodIssue): issue is z.core.$ZodIssueUnrec
   return issue.code === 'unrecognized_keys' && issue.path[1] !== 'selector';
 }
 
-function without(value: unknown, [step, ...rest]: readonly PropertyKey[]): unknown {
+function omitPath(value: unknown, [step, ...rest]: readonly PropertyKey[]): unknown {
   if (typeof value !== 'object' || value === null || step === undefined) return value;
-  if (Array.isArray(value)) return value.map((one, at) => (at === step ? without(one, rest) : one));
+  if (Array.isArray(value))
+    return value.map((item, index) => (index === step ? omitPath(item, rest) : item));
   const { [step]: inner, ...others }: Readonly<Record<PropertyKey, unknown>> = { ...value };
-  return rest.length === 0 ? others : { ...others, [step]: without(inner, rest) };
+  return rest.length === 0 ? others : { ...others, [step]: omitPath(inner, rest) };
 }
 
-function selectorIn(content: unknown): LabelSelector | null {
-  const read = selectorOnly.safeParse(content);
-  const hidden = faultsIn(content, []).some(({ path }) => path.startsWith('spec.selector'));
-  return read.success && !hidden ? read.data.spec.selector : null;
+function parseSelector(content: unknown): LabelSelector | null {
+  const result = selectorOnlySchema.safeParse(content);
+  const hasSelectorProblem = listSpecProblems(content, []).some(({ path }) =>
+    path.startsWith('spec.selector'),
+  );
+  return result.success && !hasSelectorProblem ? result.data.spec.selector : null;
 }
 
-function faultOf(content: unknown, [first]: readonly Fault[]): string {
-  const { namespace, name } = recordOf(recordOf(content)['metadata']);
+function describeFirstProblem(content: unknown, [first]: readonly SpecProblem[]): string {
+  const { namespace, name } = toRecord(toRecord(content)['metadata']);
   const { path = '', message = "its spec can't be read" } = first ?? {};
-  const what = path === '' ? message : `${path}: ${message}`;
-  return `EtcdGuard ${stringOf(namespace)}/${stringOf(name)} is not valid: ${what}`;
+  const detail = path === '' ? message : `${path}: ${message}`;
+  return `EtcdGuard ${toText(namespace)}/${toText(name)} is not valid: ${detail}`;
 }
 
 /** True if this version writes this field of `status`. */
-export function isShown(field: string): boolean {
+export function isKnownStatusField(field: string): boolean {
   return (
-    field === 'disruptedPods' || field === 'volumes' || Object.hasOwn(shownStatus.shape, field)
+    field === 'disruptedPods' || field === 'volumes' || Object.hasOwn(statusSchema.shape, field)
   );
 }
 
 /** Parses `status` without `disruptedPods`. Invalid fields are dropped, and later overwritten. */
-export function shownIn(content: unknown): EtcdGuard['status'] {
-  return readableFields(shownStatus, recordOf(content)['status']);
+export function parseGuardStatus(content: unknown): EtcdGuard['status'] {
+  return parseValidFields(statusSchema, toRecord(content)['status']);
 }
 
 /** Returns `status` unparsed, so that a write preserves what other versions have stored there. */
 export function getRawStatus(object: KubernetesObject): Json {
-  return recordOf(object['status']);
+  return toRecord(object['status']);
 }
 
 /** Returns `status.disruptedPods` unparsed, for the same purpose as `getRawStatus`. */
 export function getRawLedger(object: KubernetesObject): Json {
-  return recordOf(getRawStatus(object)['disruptedPods']);
+  return toRecord(getRawStatus(object)['disruptedPods']);
 }
 
 /** True if `spec.inject` is set, even if the guard is invalid. */
 export function hasInjectSpec(object: KubernetesObject): boolean {
-  return (recordOf(object['spec'])['inject'] ?? null) !== null;
+  return (toRecord(object['spec'])['inject'] ?? null) !== null;
 }
 
 /**
  * Parses an object whose fields are all optional. Drops invalid fields, which another version may
  * have written.
  */
-export function readableFields<T>(schema: z.ZodType<T>, given: unknown): Partial<T> {
-  const fields = recordOf(given);
-  const whole = schema.safeParse(fields);
-  if (whole.success) return whole.data;
-  const broken = new Set(whole.error.issues.map(({ path }) => path[0]));
-  const rest = Object.entries(fields).filter(([field]) => !broken.has(field));
-  return schema.safeParse(Object.fromEntries(rest)).data ?? {};
+export function parseValidFields<T>(schema: z.ZodType<T>, value: unknown): Partial<T> {
+  const fields = toRecord(value);
+  const result = schema.safeParse(fields);
+  if (result.success) return result.data;
+  const invalidFields = new Set(result.error.issues.map(({ path }) => path[0]));
+  const validFields = Object.entries(fields).filter(([field]) => !invalidFields.has(field));
+  return schema.safeParse(Object.fromEntries(validFields)).data ?? {};
 }

@@ -19,14 +19,17 @@ export function matchesLabels(
   selector: LabelSelector,
   labels: Readonly<Record<string, string>>,
 ): boolean {
-  return unmetBy(labels, selector).length === 0;
+  return findUnmetRequirements(labels, selector).length === 0;
 }
 
-function valueOf(labels: Readonly<Record<string, string>>, key: string): string | undefined {
+function getLabel(labels: Readonly<Record<string, string>>, key: string): string | undefined {
   return Object.hasOwn(labels, key) ? labels[key] : undefined;
 }
 
-function meets({ operator, values = [] }: LabelRequirement, value: string | undefined): boolean {
+function meetsRequirement(
+  { operator, values = [] }: LabelRequirement,
+  value: string | undefined,
+): boolean {
   switch (operator) {
     case 'In':
       return value !== undefined && values.includes(value);
@@ -43,39 +46,44 @@ function meets({ operator, values = [] }: LabelRequirement, value: string | unde
  * Returns the requirements that the labels don't meet. `matchLabels` entries become In
  * requirements.
  */
-export function unmetBy(
+export function findUnmetRequirements(
   labels: Readonly<Record<string, string>>,
   selector: LabelSelector,
 ): readonly LabelRequirement[] {
-  return requirementsOf(selector).filter((one) => !meets(one, valueOf(labels, one.key)));
+  return toRequirements(selector).filter(
+    (requirement) => !meetsRequirement(requirement, getLabel(labels, requirement.key)),
+  );
 }
 
 /** Returns a label key whose requirements contradict each other, or null if there is none. */
-export function contradiction(selector: LabelSelector): string | null {
+export function findContradictoryKey(selector: LabelSelector): string | null {
   // The schema reports an In without values separately.
-  const all = requirementsOf(selector).filter(
+  const requirements = toRequirements(selector).filter(
     ({ operator, values = [] }) => operator !== 'In' || values.length > 0,
   );
-  const keys = [...new Set(all.map(({ key }) => key))];
-  return keys.find((key) => !canBeMet(all.filter((one) => one.key === key))) ?? null;
+  const keys = [...new Set(requirements.map(({ key }) => key))];
+  return (
+    keys.find((key) => !canBeMet(requirements.filter((requirement) => requirement.key === key))) ??
+    null
+  );
 }
 
 /** True if some set of labels matches both selectors. */
 export function mayOverlap(a: LabelSelector, b: LabelSelector): boolean {
-  const both = [...requirementsOf(a), ...requirementsOf(b)];
-  return contradiction({ matchExpressions: both }) === null;
+  const requirements = [...toRequirements(a), ...toRequirements(b)];
+  return findContradictoryKey({ matchExpressions: requirements }) === null;
 }
 
-function requirementsOf({
+function toRequirements({
   matchLabels = {},
   matchExpressions = [],
 }: LabelSelector): readonly LabelRequirement[] {
-  const equal = Object.entries(matchLabels).map(([key, value]): LabelRequirement => ({
+  const equalities = Object.entries(matchLabels).map(([key, value]): LabelRequirement => ({
     key,
     operator: 'In',
     values: [value],
   }));
-  return [...equal, ...matchExpressions];
+  return [...equalities, ...matchExpressions];
 }
 
 /**
@@ -83,10 +91,10 @@ function requirementsOf({
  * unlisted value.
  */
 function canBeMet(requirements: readonly LabelRequirement[]): boolean {
-  const named = requirements.flatMap(({ values = [] }) => values);
-  const unnamed = `${named.join('')}x`;
-  return [undefined, ...named, unnamed].some((value) =>
-    requirements.every((requirement) => meets(requirement, value)),
+  const listedValues = requirements.flatMap(({ values = [] }) => values);
+  const unlistedValue = `${listedValues.join('')}x`;
+  return [undefined, ...listedValues, unlistedValue].some((value) =>
+    requirements.every((requirement) => meetsRequirement(requirement, value)),
   );
 }
 
@@ -94,12 +102,12 @@ function canBeMet(requirements: readonly LabelRequirement[]): boolean {
  * Formats a selector for list and watch requests. The selector must be validated first: the API
  * server would read a comma in a key or value as a separator.
  */
-export function selectorText({ matchLabels = {}, matchExpressions = [] }: LabelSelector): string {
-  const equal = Object.entries(matchLabels).map(([key, value]) => `${key}=${value}`);
-  return [...equal, ...matchExpressions.map(requirementText)].join(',');
+export function formatSelector({ matchLabels = {}, matchExpressions = [] }: LabelSelector): string {
+  const equalities = Object.entries(matchLabels).map(([key, value]) => `${key}=${value}`);
+  return [...equalities, ...matchExpressions.map(formatRequirement)].join(',');
 }
 
-function requirementText({ key, operator, values = [] }: LabelRequirement): string {
+function formatRequirement({ key, operator, values = [] }: LabelRequirement): string {
   if (operator === 'Exists') return key;
   if (operator === 'DoesNotExist') return `!${key}`;
   return `${key} ${operator.toLowerCase()} (${values.join(',')})`;

@@ -1,7 +1,7 @@
 import type { EtcdGuard } from './guard-resource.ts';
 
 /** Above this number of pods, one LIST is faster than separate GETs. */
-const MOST_GETS = 12;
+const MAX_GETS = 12;
 
 const OBJECT_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
@@ -10,15 +10,15 @@ const OBJECT_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
  * null if the pods must be listed instead: the status is outdated or has no members, a name is
  * invalid, or there are too many.
  */
-export function podNamesOf(
+export function getKnownPodNames(
   { generation, status, ledger }: EtcdGuard,
   target: string,
 ): ReadonlySet<string> | null {
   const { observedGeneration, members = [] } = status;
   if (observedGeneration !== generation || members.length === 0) return null;
-  const others = [...members, ...Object.values(ledger)].flatMap(({ pod }) => pod ?? []);
-  const names = new Set([target, ...others].toSorted());
-  return names.size <= MOST_GETS && [...names].every((name) => OBJECT_NAME.test(name))
+  const knownNames = [...members, ...Object.values(ledger)].flatMap(({ pod }) => pod ?? []);
+  const names = new Set([target, ...knownNames].toSorted());
+  return names.size <= MAX_GETS && [...names].every((name) => OBJECT_NAME.test(name))
     ? names
     : null;
 }

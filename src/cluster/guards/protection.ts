@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { PATHS } from '../../webhook/admission/review-handler.ts';
-import { matchesLabels, unmetBy, type LabelRequirement } from './label-selector.ts';
+import { matchesLabels, findUnmetRequirements, type LabelRequirement } from './label-selector.ts';
 import { labelSelector } from './schema.ts';
 import {
   type KubernetesObject,
@@ -9,12 +9,12 @@ import {
   orApiError,
   type ApiGetter,
   type ApiReader,
-  API_MS,
+  API_TIMEOUT_MS,
 } from '../api/api.ts';
 import { NAMESPACES, VALIDATING_WEBHOOKS } from '../api/resources.ts';
 
 /** Why deletions are not reviewed, and how to fix that. The message has no trailing full stop. */
-export interface Unprotected {
+export interface ProtectionGap {
   readonly reason: 'NamespaceNotLabelled' | 'WebhookNotRegistered' | 'NoSignOfEtcd';
   readonly message: string;
   /**
@@ -36,17 +36,20 @@ type ClientConfig = z.infer<typeof clientConfig>;
  * True unless the webhook points to one of etcd-guard's other endpoints. An unknown path counts as
  * a match, because a proxy may rewrite paths.
  */
-function isAskedFor(wanted: keyof typeof PATHS, client: ClientConfig): boolean {
-  const end = lastSegment(pathOf(client));
-  return end === lastSegment(PATHS[wanted]) || !Object.values(PATHS).map(lastSegment).includes(end);
+function targetsEndpoint(endpoint: keyof typeof PATHS, client: ClientConfig): boolean {
+  const segment = getLastSegment(getPath(client));
+  return (
+    segment === getLastSegment(PATHS[endpoint]) ||
+    !Object.values(PATHS).map(getLastSegment).includes(segment)
+  );
 }
 
-function pathOf({ service, url = '' }: ClientConfig): string {
+function getPath({ service, url = '' }: ClientConfig): string {
   if (service !== undefined) return service.path ?? '';
   return URL.canParse(url) ? new URL(url).pathname : '';
 }
 
-function lastSegment(path: string): string {
+function getLastSegment(path: string): string {
   return path.replace(/\/+$/, '').split('/').at(-1) ?? '';
 }
 
@@ -71,17 +74,17 @@ const webhookConfiguration = z.object({ webhooks: z.array(webhook).default([]) }
 type Webhook = z.output<typeof webhook>;
 
 /** The requests that a ValidatingWebhookConfiguration sends to etcd-guard. */
-export interface Scope {
+export interface WebhookScope {
   readonly configuration: string;
   /** etcd-guard's webhooks. If empty, the API server sends no requests. */
   readonly webhooks: readonly Webhook[];
 }
 
-const EVERYTHING = { apiGroups: ['*'], operations: ['*'], resources: ['*'] };
+const MATCH_ALL_RULE = { apiGroups: ['*'], operations: ['*'], resources: ['*'] };
 /**
  * etcd-guard sets `auto` itself. Pods in those namespaces can be deleted while the webhook is down.
  */
-const PROTECTED = {
+const PROTECTED_NAMESPACE_SELECTOR = {
   matchExpressions: [{ key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] }],
 };
 /**
@@ -91,77 +94,84 @@ const PROTECTED = {
 export const LOOKS_LIKE_ETCD = 'looks-like-etcd';
 
 /** Returns the webhook to assume if the configuration can't be read or parsed. */
-function assumed(wanted: keyof typeof PATHS): Webhook {
-  const ofPods = { namespaceSelector: PROTECTED, matchConditions: [{ name: LOOKS_LIKE_ETCD }] };
-  return webhook.parse({ rules: [EVERYTHING], ...(wanted === 'reviews' && ofPods) });
+function buildAssumedWebhook(endpoint: keyof typeof PATHS): Webhook {
+  const podFilters = {
+    namespaceSelector: PROTECTED_NAMESPACE_SELECTOR,
+    matchConditions: [{ name: LOOKS_LIKE_ETCD }],
+  };
+  return webhook.parse({ rules: [MATCH_ALL_RULE], ...(endpoint === 'reviews' && podFilters) });
 }
 
 /** Parses the scope from a webhook configuration, which is null if it does not exist. */
-export function scopeOf(
+export function parseWebhookScope(
   object: KubernetesObject | null,
   configuration: string,
-  wanted: keyof typeof PATHS = 'reviews',
-): Scope {
+  endpoint: keyof typeof PATHS = 'reviews',
+): WebhookScope {
   if (object === null) return { configuration, webhooks: [] };
   const { webhooks } = webhookConfiguration.safeParse(object).data ?? {};
-  const ours = webhooks?.filter((one) => isAskedFor(wanted, one.clientConfig));
-  return { configuration, webhooks: ours ?? [assumed(wanted)] };
+  const ownWebhooks = webhooks?.filter((candidate) =>
+    targetsEndpoint(endpoint, candidate.clientConfig),
+  );
+  return { configuration, webhooks: ownWebhooks ?? [buildAssumedWebhook(endpoint)] };
 }
 
 /**
  * Reads the scope of the named configuration. Uses `fallback` if reading is forbidden, as it is
  * when certificates are managed externally. Rejects with any other ApiError.
  */
-export async function readScope(
+export async function readWebhookScope(
   api: ApiGetter,
   configuration: string,
-  wanted: keyof typeof PATHS = 'reviews',
-  unread: Scope['webhooks'] = [assumed(wanted)],
-): Promise<Scope> {
+  endpoint: keyof typeof PATHS = 'reviews',
+  fallback: WebhookScope['webhooks'] = [buildAssumedWebhook(endpoint)],
+): Promise<WebhookScope> {
   return api
-    .get(VALIDATING_WEBHOOKS, configuration, API_MS)
-    .then((object) => scopeOf(object, configuration, wanted))
-    .catch(onApiError({ configuration, webhooks: unread }, 'forbidden'));
+    .get(VALIDATING_WEBHOOKS, configuration, API_TIMEOUT_MS)
+    .then((object) => parseWebhookScope(object, configuration, endpoint))
+    .catch(onApiError({ configuration, webhooks: fallback }, 'forbidden'));
 }
 
 /**
  * Reads the combined scope of the default configuration and of all others with an etcd-guard
  * webhook.
  */
-export async function findScope(api: ApiReader): Promise<Scope> {
+export async function discoverWebhookScope(api: ApiReader): Promise<WebhookScope> {
   const configuration = 'etcd-guard';
-  const all = await orApiError(api.list(VALIDATING_WEBHOOKS, {}, API_MS));
-  if (all instanceof ApiError) {
-    const unread = { configuration, webhooks: [assumed('reviews')] };
+  const configurations = await orApiError(api.list(VALIDATING_WEBHOOKS, {}, API_TIMEOUT_MS));
+  if (configurations instanceof ApiError) {
+    const fallback = { configuration, webhooks: [buildAssumedWebhook('reviews')] };
     // Commands run in the guard's pod use its service account, which may read only its own
     // configuration.
-    return all.code === 'forbidden'
-      ? readScope(api, configuration).catch(onApiError(unread))
-      : unread;
+    return configurations.code === 'forbidden'
+      ? readWebhookScope(api, configuration).catch(onApiError(fallback))
+      : fallback;
   }
-  const webhooks = all.flatMap((one) => {
-    const found = scopeOf(one, configuration).webhooks;
-    const isOurs = found.some(({ name }) => name.endsWith('.etcd-guard.io'));
-    return isOurs || one.metadata.name === configuration ? found : [];
+  const webhooks = configurations.flatMap((object) => {
+    const candidates = parseWebhookScope(object, configuration).webhooks;
+    const hasOwnWebhook = candidates.some(({ name }) => name.endsWith('.etcd-guard.io'));
+    return hasOwnWebhook || object.metadata.name === configuration ? candidates : [];
   });
   return { configuration, webhooks };
 }
 
 /** True if the webhook's rules match the operation on this resource. */
-export function isAskedAbout(
+export function matchesRules(
   { rules }: Webhook,
   operation: string,
   { group, resource }: { readonly group: string; readonly resource: string },
 ): boolean {
   return rules.some(
     ({ apiGroups, operations, resources }) =>
-      names(apiGroups, group) && names(operations, operation) && names(resources, resource, '*/*'),
+      listMatches(apiGroups, group) &&
+      listMatches(operations, operation) &&
+      listMatches(resources, resource, '*/*'),
   );
 }
 
 /** True if a rule's list contains `*` or one of the values. */
-function names(all: readonly string[], ...wanted: readonly string[]): boolean {
-  return all.some((one) => one === '*' || wanted.includes(one));
+function listMatches(entries: readonly string[], ...values: readonly string[]): boolean {
+  return entries.some((entry) => entry === '*' || values.includes(entry));
 }
 
 export interface NamespaceLabels {
@@ -170,62 +180,73 @@ export interface NamespaceLabels {
 }
 
 /** Returns the webhooks whose rules match pod deletions, in any namespace. */
-function askedAboutPods({ webhooks }: Scope): readonly Webhook[] {
-  return webhooks.filter((one) => isAskedAbout(one, 'DELETE', { group: '', resource: 'pods' }));
+function getPodDeleteWebhooks({ webhooks }: WebhookScope): readonly Webhook[] {
+  return webhooks.filter((candidate) =>
+    matchesRules(candidate, 'DELETE', { group: '', resource: 'pods' }),
+  );
 }
 
 /**
  * True if, in this namespace, the API server calls the webhook only for pods that look like etcd.
  */
-export function looksForEtcdIn(scope: Scope, { labels }: NamespaceLabels): boolean {
-  const asked = askedAboutPods(scope).filter((one) => matchesLabels(one.namespaceSelector, labels));
-  return asked.every(({ matchConditions }) =>
+export function filtersForEtcdPods(scope: WebhookScope, { labels }: NamespaceLabels): boolean {
+  const podWebhooks = getPodDeleteWebhooks(scope).filter((candidate) =>
+    matchesLabels(candidate.namespaceSelector, labels),
+  );
+  return podWebhooks.every(({ matchConditions }) =>
     matchConditions.some(({ name }) => name === LOOKS_LIKE_ETCD),
   );
 }
 
 /** Returns why the webhook is not called in a namespace, or null if it is. */
-export function unprotectedIn(scope: Scope, namespace: NamespaceLabels): Unprotected | null {
+export function findNamespaceGap(
+  scope: WebhookScope,
+  namespace: NamespaceLabels,
+): ProtectionGap | null {
   const { configuration } = scope;
-  const asked = askedAboutPods(scope);
-  if (asked.length === 0) {
+  const podWebhooks = getPodDeleteWebhooks(scope);
+  if (podWebhooks.length === 0) {
     const message = `there is no ValidatingWebhookConfiguration ${configuration} for deletions of pods, so they are not checked: install it again, by helm upgrade or kubectl apply`;
     return { reason: 'WebhookNotRegistered', message };
   }
-  const unmet = asked.map((one) => unmetBy(namespace.labels, one.namespaceSelector));
+  const unmet = podWebhooks.map((candidate) =>
+    findUnmetRequirements(namespace.labels, candidate.namespaceSelector),
+  );
   if (unmet.some(({ length }) => length === 0)) return null;
-  const message = notSelected(unmet[0] ?? [], namespace, SO);
+  const message = describeExcludedNamespace(unmet[0] ?? [], namespace, NOT_CALLED_CONSEQUENCE);
   return { reason: 'NamespaceNotLabelled', message };
 }
 
 /** The API server sets this label, and users can't change it. */
 const NAME_LABEL = 'kubernetes.io/metadata.name';
-const SO = 'so the API server does not ask the guard about its pods';
+const NOT_CALLED_CONSEQUENCE = 'so the API server does not ask the guard about its pods';
 
 /** Describes why a webhook's selector excludes a namespace, the consequence, and the fix. */
-export function notSelected(
+export function describeExcludedNamespace(
   unmet: readonly LabelRequirement[],
   { name, labels }: NamespaceLabels,
-  so: string,
+  consequence: string,
 ): string {
   if (unmet.length === 0 || unmet.some(({ key }) => key === NAME_LABEL)) {
-    return `namespace ${name} is left out by the webhook's namespaceSelector, ${so}`;
+    return `namespace ${name} is left out by the webhook's namespaceSelector, ${consequence}`;
   }
   const missing = unmet.filter(isPositive);
-  const surplus = unmet.filter((one) => !isPositive(one)).map(({ key }) => key);
-  const added = missing.map(({ key, values = [] }) => `${key}=${values[0] ?? 'enabled'}`);
-  const what =
-    added.length > 0
-      ? `is not labelled ${added.join(', ')}`
-      : `is left out because of its label ${surplus.join(', ')}`;
+  const labelsToRemove = unmet
+    .filter((requirement) => !isPositive(requirement))
+    .map(({ key }) => key);
+  const labelsToAdd = missing.map(({ key, values = [] }) => `${key}=${values[0] ?? 'enabled'}`);
+  const problem =
+    labelsToAdd.length > 0
+      ? `is not labelled ${labelsToAdd.join(', ')}`
+      : `is left out because of its label ${labelsToRemove.join(', ')}`;
   const overwrite = missing.some(({ key }) => Object.hasOwn(labels, key));
   const command = [
     `kubectl label namespace ${name}`,
     ...(overwrite ? ['--overwrite'] : []),
-    ...added,
-    ...surplus.map((key) => `${key}-`),
+    ...labelsToAdd,
+    ...labelsToRemove.map((key) => `${key}-`),
   ];
-  return `namespace ${name} ${what}, ${so}: ${command.join(' ')}`;
+  return `namespace ${name} ${problem}, ${consequence}: ${command.join(' ')}`;
 }
 
 function isPositive({ operator }: LabelRequirement): boolean {
@@ -240,8 +261,8 @@ function isPositive({ operator }: LabelRequirement): boolean {
 export async function isNamespaceTerminating(
   reads: ApiGetter,
   namespace: string,
-  withinMs: number,
+  timeoutMs: number,
 ): Promise<boolean> {
-  const object = await reads.get(NAMESPACES, namespace, withinMs).catch(onApiError(null));
+  const object = await reads.get(NAMESPACES, namespace, timeoutMs).catch(onApiError(null));
   return object?.metadata.deletionTimestamp !== undefined;
 }

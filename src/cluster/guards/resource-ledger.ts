@@ -6,7 +6,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import { REASONS, type Reason, type Reservation } from '../../decision/situation.ts';
 import { ApiError, isTransient, type KubernetesApi, type KubernetesObject } from '../api/api.ts';
 import {
-  decodeGuard,
+  parseGuard,
   getRawStatus,
   guardsIn,
   type EtcdGuard,
@@ -15,14 +15,14 @@ import {
 } from './guard-resource.ts';
 
 /** The maximum attempts to release an entry. With many concurrent reviews, most may conflict. */
-const RELEASE_ATTEMPTS = 20;
+const MAX_RELEASE_ATTEMPTS = 20;
 /** The backoff after a transient failure, multiplied by the attempt number. */
-const RELEASE_PAUSE_MS = 50;
+const RELEASE_BACKOFF_MS = 50;
 /** Longer user names are truncated, because all entries share one object's size limit. */
-const LONGEST_NAME = 256;
+const MAX_USER_NAME_LENGTH = 256;
 
 /** An EtcdGuard object together with its parsed form. */
-export interface ReadGuard {
+export interface LoadedGuard {
   readonly object: KubernetesObject;
   readonly guard: EtcdGuard;
   /**
@@ -32,12 +32,12 @@ export interface ReadGuard {
 }
 
 /** What a reservation is based on: the guard, and its pods as read after it. */
-export interface LedgerReading extends ReadGuard {
+export interface LedgerReading extends LoadedGuard {
   readonly pods: readonly LedgerPod[];
 }
 
 /** The pod to be deleted. If one of its data claims is to be deleted, `uid` is the claim's. */
-export interface ReadTarget {
+export interface ReservationTarget {
   readonly uid: string;
   readonly name: string;
   readonly claim?: string;
@@ -45,7 +45,7 @@ export interface ReadTarget {
 
 type LedgerApi = Pick<KubernetesApi, 'get' | 'replace'>;
 
-interface Written {
+interface WrittenEntry {
   readonly entry: LedgerEntry;
   readonly replaced: LedgerEntry | undefined;
 }
@@ -57,14 +57,14 @@ interface Written {
 export class ResourceLedger {
   readonly #api: LedgerApi;
   readonly #nowMs: () => number;
-  readonly #withinMs: number;
+  readonly #timeoutMs: number;
   /** The writes in flight, by the guard's uid and the resourceVersion that they are based on. */
-  readonly #swaps = new Map<string, Promise<unknown>>();
+  readonly #pendingWrites = new Map<string, Promise<unknown>>();
 
-  constructor(api: LedgerApi, nowMs: () => number, withinMs: number) {
+  constructor(api: LedgerApi, nowMs: () => number, timeoutMs: number) {
     this.#api = api;
     this.#nowMs = nowMs;
-    this.#withinMs = withinMs;
+    this.#timeoutMs = timeoutMs;
   }
 
   /**
@@ -73,27 +73,27 @@ export class ResourceLedger {
    */
   async reserve(
     { object, guard, pods, readAtMs }: LedgerReading,
-    target: ReadTarget,
+    target: ReservationTarget,
     { reason, by, handOffTo }: NewReservation,
   ): Promise<OwnReservation | 'conflict'> {
     const entry: LedgerEntry = {
       pod: target.name,
-      time: entryTime(this.#nowMs()),
-      by: by.slice(0, LONGEST_NAME),
+      time: formatEntryTime(this.#nowMs()),
+      by: by.slice(0, MAX_USER_NAME_LENGTH),
       reason,
       ...(handOffTo !== null && { handOffTo }),
       ...(target.claim !== undefined && { claim: target.claim }),
     };
-    const active = activeReservations(guard.ledger, pods, readAtMs);
+    const active = getActiveEntries(guard.ledger, pods, readAtMs);
     const release = () => this.#release(guard, target.uid, { entry, replaced: active[target.uid] });
     try {
-      const swapped = await this.#swap(object, { ...active, [target.uid]: entry });
-      return swapped === 'conflict' ? swapped : { release };
+      const result = await this.#compareAndSwap(object, { ...active, [target.uid]: entry });
+      return result === 'conflict' ? result : { release };
     } catch (error) {
       // The write may have succeeded. Release a hand-off entry, or it would hold its successor for
       // a hand-off that never happens. Leave any other entry to expire, because another review may
       // already rely on it.
-      if (handOffTo !== null && isUnclear(error)) void release();
+      if (handOffTo !== null && mayHaveSucceeded(error)) void release();
       throw error;
     }
   }
@@ -103,84 +103,96 @@ export class ResourceLedger {
    * that its original writer can't release it if the leadership transfer fails.
    */
   async confirm({ guard }: LedgerReading, uid: string): Promise<'kept' | 'conflict'> {
-    const object = await this.#get(guard);
-    const now = object === null ? undefined : decodeGuard(object).guard?.ledger;
-    const entry = now?.[uid];
+    const object = await this.#readGuard(guard);
+    const ledger = object === null ? undefined : parseGuard(object).guard?.ledger;
+    const entry = ledger?.[uid];
     if (object === null || entry === undefined || !isSameEntry(entry, guard.ledger[uid])) {
       return 'conflict';
     }
     if (entry.handOffTo === undefined) return 'kept';
-    return this.#swap(object, { ...now, [uid]: rewritten(entry) });
+    return this.#compareAndSwap(object, { ...ledger, [uid]: withNewTimestamp(entry) });
   }
 
   /** Records in the status that a quorum of the cluster has been seen. */
   async recordQuorum({ object, guard }: LedgerReading): Promise<'recorded' | 'conflict'> {
     const quorumSeenTime = new Date(this.#nowMs()).toISOString();
-    const written = await this.#swap(object, guard.ledger, { quorumSeenTime });
-    return written === 'kept' ? 'recorded' : written;
+    const result = await this.#compareAndSwap(object, guard.ledger, { quorumSeenTime });
+    return result === 'kept' ? 'recorded' : result;
   }
 
   /** Removes an entry, with retries. If they all fail, the entry expires after two minutes. */
-  async #release(guard: EtcdGuard, uid: string, written: Written): Promise<void> {
-    for (let attempt = 1; attempt <= RELEASE_ATTEMPTS; attempt += 1) {
+  async #release(guard: EtcdGuard, uid: string, written: WrittenEntry): Promise<void> {
+    for (let attempt = 1; attempt <= MAX_RELEASE_ATTEMPTS; attempt += 1) {
       try {
-        if ((await this.#takeBack(guard, uid, written)) === 'kept') return;
+        if ((await this.#tryRelease(guard, uid, written)) === 'kept') return;
       } catch (error) {
-        if (!isUnclear(error)) return;
-        await delay(attempt * RELEASE_PAUSE_MS, undefined, { ref: false });
+        if (!mayHaveSucceeded(error)) return;
+        await delay(attempt * RELEASE_BACKOFF_MS, undefined, { ref: false });
       }
     }
   }
 
-  async #takeBack(
+  async #tryRelease(
     guard: EtcdGuard,
     uid: string,
-    { entry, replaced }: Written,
+    { entry, replaced }: WrittenEntry,
   ): Promise<'kept' | 'conflict'> {
-    const object = await this.#get(guard);
-    const ledger = object === null ? undefined : decodeGuard(object).guard?.ledger;
+    const object = await this.#readGuard(guard);
+    const ledger = object === null ? undefined : parseGuard(object).guard?.ledger;
     if (object === null || !ledger || !isSameEntry(ledger[uid], entry)) return 'kept';
     const { [uid]: _own, ...others } = ledger;
-    return this.#swap(object, replaced === undefined ? others : { ...others, [uid]: replaced });
+    return this.#compareAndSwap(
+      object,
+      replaced === undefined ? others : { ...others, [uid]: replaced },
+    );
   }
 
-  #get({ namespace, name }: EtcdGuard): Promise<KubernetesObject | null> {
-    return this.#api.get(guardsIn(namespace), name, this.#withinMs);
+  #readGuard({ namespace, name }: EtcdGuard): Promise<KubernetesObject | null> {
+    return this.#api.get(guardsIn(namespace), name, this.#timeoutMs);
   }
 
   /**
    * Writes the ledger if the guard is unchanged since it was read. Only one write per
    * resourceVersion can succeed, so concurrent ones wait for the first and then return 'conflict'.
    */
-  #swap(object: KubernetesObject, ledger: Ledger, more: Json = {}): Promise<'kept' | 'conflict'> {
-    const base = `${object.metadata.uid} ${object.metadata.resourceVersion}`;
-    const rival = this.#swaps.get(base);
-    if (rival !== undefined) return Promise.allSettled([rival]).then(() => 'conflict');
-    const swap = this.#put(object, { ...more, disruptedPods: ledger }).finally(() =>
-      this.#swaps.delete(base),
+  #compareAndSwap(
+    object: KubernetesObject,
+    ledger: Ledger,
+    extraFields: Json = {},
+  ): Promise<'kept' | 'conflict'> {
+    const versionKey = `${object.metadata.uid} ${object.metadata.resourceVersion}`;
+    const pendingWrite = this.#pendingWrites.get(versionKey);
+    if (pendingWrite !== undefined)
+      return Promise.allSettled([pendingWrite]).then(() => 'conflict');
+    const write = this.#replaceStatus(object, { ...extraFields, disruptedPods: ledger }).finally(
+      () => this.#pendingWrites.delete(versionKey),
     );
-    this.#swaps.set(base, swap);
-    return swap;
+    this.#pendingWrites.set(versionKey, write);
+    return write;
   }
 
   /** Replaces the whole status, with the object's resourceVersion as the precondition. */
-  async #put(object: KubernetesObject, changed: Json): Promise<'kept' | 'conflict'> {
-    const status = { ...getRawStatus(object), ...changed };
+  async #replaceStatus(
+    object: KubernetesObject,
+    changedFields: Json,
+  ): Promise<'kept' | 'conflict'> {
+    const status = { ...getRawStatus(object), ...changedFields };
     const resource = guardsIn(object.metadata.namespace ?? null);
     try {
-      const options = { subresource: 'status', withinMs: this.#withinMs } as const;
+      const options = { subresource: 'status', timeoutMs: this.#timeoutMs } as const;
       await this.#api.replace(resource, { ...object, status }, options);
       return 'kept';
     } catch (error) {
-      const lost = error instanceof ApiError && ['conflict', 'not-found'].includes(error.code);
-      if (lost) return 'conflict';
+      const isConflict =
+        error instanceof ApiError && ['conflict', 'not-found'].includes(error.code);
+      if (isConflict) return 'conflict';
       throw error;
     }
   }
 }
 
 /** True if the request may have been applied despite the error. */
-function isUnclear(error: unknown): boolean {
+function mayHaveSucceeded(error: unknown): boolean {
   return error instanceof ApiError && isTransient(error);
 }
 
@@ -190,7 +202,7 @@ export type LedgerPod = Pick<PodSnapshot, 'uid' | 'terminating'>;
  * How long an entry lasts. An API request may take 60 s and other webhooks up to 30 s, so by then
  * an allowed deletion has either happened or been denied.
  */
-const ENTRY_MS = 120_000;
+const ENTRY_TTL_MS = 120_000;
 
 /**
  * Returns the entries that still count: those less than 120 s old when the ledger was read, for a
@@ -198,39 +210,41 @@ const ENTRY_MS = 120_000;
  * anyway. Ages are taken at `readAtMs`, because a later time could expire an entry whose pod was
  * read just before its deletion. Replicas' clocks differ, so a time in the future counts as now.
  */
-export function activeReservations(
+export function getActiveEntries(
   ledger: Ledger,
   pods: readonly LedgerPod[],
   readAtMs: number,
 ): Ledger {
-  const waiting = new Set(pods.filter(({ terminating }) => !terminating).map(({ uid }) => uid));
+  const remainingUids = new Set(
+    pods.filter(({ terminating }) => !terminating).map(({ uid }) => uid),
+  );
   return Object.fromEntries(
     Object.entries(ledger).filter(([uid, entry]) => {
-      const isThere = waiting.has(uid) || entry.claim !== undefined;
-      return isThere && ageMs(entry, readAtMs) < ENTRY_MS;
+      const hasTarget = remainingUids.has(uid) || entry.claim !== undefined;
+      return hasTarget && getAgeMs(entry, readAtMs) < ENTRY_TTL_MS;
     }),
   );
 }
 
 /** Converts ledger entries into the reservations that a decision takes. */
-export function reservationsOf(
+export function toReservations(
   ledger: Ledger,
   targetUid: string,
   readAtMs: number,
 ): readonly Reservation[] {
-  // Deleting a claim removes no pod. `losingPods` handles those entries.
-  const ofPods = Object.entries(ledger).filter(([, { claim }]) => claim === undefined);
-  return ofPods.map(([uid, entry]) => ({
+  // Deleting a claim removes no pod. `readDataLossReasons` handles those entries.
+  const podEntries = Object.entries(ledger).filter(([, { claim }]) => claim === undefined);
+  return podEntries.map(([uid, entry]) => ({
     pod: entry.pod,
     own: uid === targetUid,
-    ageMs: ageMs(entry, readAtMs),
-    endsInMs: Math.max(0, ENTRY_MS - ageMs(entry, readAtMs)),
-    reason: knownReason(entry.reason),
+    ageMs: getAgeMs(entry, readAtMs),
+    expiresInMs: Math.max(0, ENTRY_TTL_MS - getAgeMs(entry, readAtMs)),
+    reason: parseReason(entry.reason),
     handOffTo: entry.handOffTo ?? null,
   }));
 }
 
-/** True if both entries come from the same write. `entryTime` makes timestamps unique. */
+/** True if both entries come from the same write. `formatEntryTime` makes timestamps unique. */
 export function isSameEntry(a: LedgerEntry | undefined, b: LedgerEntry | undefined): boolean {
   return a?.time === b?.time && a?.by === b?.by && a?.handOffTo === b?.handOffTo;
 }
@@ -239,26 +253,26 @@ export function isSameEntry(a: LedgerEntry | undefined, b: LedgerEntry | undefin
  * Returns an RFC 3339 timestamp with random digits below the millisecond. They distinguish entries
  * that two replicas write for the same user and pod in the same millisecond.
  */
-export function entryTime(atMs: number): string {
+export function formatEntryTime(atMs: number): string {
   const digits = String(randomInt(1_000_000)).padStart(6, '0');
   return new Date(atMs).toISOString().replace('Z', `${digits}Z`);
 }
 
 /** Returns a copy with new random timestamp digits, which the original writer won't recognise. */
-export function rewritten(entry: LedgerEntry): LedgerEntry {
-  return { ...entry, time: entryTime(Date.parse(entry.time)) };
+export function withNewTimestamp(entry: LedgerEntry): LedgerEntry {
+  return { ...entry, time: formatEntryTime(Date.parse(entry.time)) };
 }
 
 /**
  * Returns an entry's age. An invalid time counts as age 0, so the entry stays until its pod is
  * deleted or the time is fixed.
  */
-function ageMs({ time }: LedgerEntry, atMs: number): number {
+function getAgeMs({ time }: LedgerEntry, atMs: number): number {
   const writtenMs = Date.parse(time);
   return Number.isNaN(writtenMs) ? 0 : Math.max(0, atMs - writtenMs);
 }
 
 /** Parses a stored reason. One that only another version knows becomes 'Spared'. */
-function knownReason(text: string): Reason {
+function parseReason(text: string): Reason {
   return REASONS.find((reason) => reason === text) ?? 'Spared';
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { hostOf } from '../connections/address.ts';
-import { contradiction, type LabelSelector } from './label-selector.ts';
+import { parseHost } from '../connections/address.ts';
+import { findContradictoryKey, type LabelSelector } from './label-selector.ts';
 
 const DNS_SUBDOMAIN = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 
@@ -12,7 +12,7 @@ export const objectName = z
 
 /** host or host:port, IPv6 in brackets. */
 export const address = z.string().superRefine((value, context) => {
-  if (hostOf(value) === null) {
+  if (parseHost(value) === null) {
     context.addIssue({ code: 'custom', message: 'must be host:port or host, IPv6 in brackets' });
   }
 });
@@ -45,12 +45,12 @@ export const requirement = z
     values: z.array(labelValue).optional(),
   })
   .superRefine(({ operator, values }, context) => {
-    const wants = operator === 'In' || operator === 'NotIn';
-    if (wants === (values ?? []).length > 0) return;
+    const needsValues = operator === 'In' || operator === 'NotIn';
+    if (needsValues === (values ?? []).length > 0) return;
     context.addIssue({
       code: 'custom',
       path: ['values'],
-      message: wants ? `must not be empty for ${operator}` : `must be empty for ${operator}`,
+      message: needsValues ? `must not be empty for ${operator}` : `must be empty for ${operator}`,
     });
   });
 
@@ -61,11 +61,11 @@ export const labelSelector = z.strictObject({
 });
 
 /** Returns a refinement that rejects a selector that no set of labels can match. */
-export function isSatisfiableBy(what: 'pod' | 'object') {
+export function requireSatisfiable(kind: 'pod' | 'object') {
   return (selector: LabelSelector, context: z.RefinementCtx): void => {
-    const key = contradiction(selector);
+    const key = findContradictoryKey(selector);
     if (key === null) return;
-    const message = `no ${what} can meet all that it asks of the label ${key}`;
+    const message = `no ${kind} can meet all that it asks of the label ${key}`;
     context.addIssue({ code: 'custom', message, input: selector });
   };
 }
@@ -76,8 +76,8 @@ export const voters = z.int().min(1).max(1_000);
 /**
  * Misspellings of Evictions and Controllers, which would be taken as user names and never match.
  */
-const NEAR_MISS = /^(eviction|controller)s?$/i;
-const CALLERS: ReadonlySet<string> = new Set(['Evictions', 'Controllers']);
+const KEYWORD_MISSPELLING = /^(eviction|controller)s?$/i;
+const CALLER_KEYWORDS: ReadonlySet<string> = new Set(['Evictions', 'Controllers']);
 
 /**
  * A user name or `group:NAME`. Rejects `group:` alone or before a space, which would never match.
@@ -90,12 +90,12 @@ const caller = z
   .refine((entry) => !/^group:(\s|$)/.test(entry), 'needs the name of a group right after group:');
 
 const handOffEntry = caller.refine(
-  (entry) => CALLERS.has(entry) || !NEAR_MISS.test(entry),
+  (entry) => CALLER_KEYWORDS.has(entry) || !KEYWORD_MISSPELLING.test(entry),
   'is no user: the words are Evictions and Controllers',
 );
 
 const exemptEntry = caller.refine(
-  (entry) => !NEAR_MISS.test(entry),
+  (entry) => !KEYWORD_MISSPELLING.test(entry),
   'is no user: callers are exempt by name, or by group:NAME',
 );
 

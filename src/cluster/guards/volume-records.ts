@@ -2,9 +2,9 @@ import { z } from 'zod';
 import type { Answer, DataRecord } from '../../decision/situation.ts';
 import { onApiError, type ApiGetter } from '../api/api.ts';
 import { claimsIn } from '../api/resources.ts';
-import { claimNamesOf } from '../members/claims.ts';
-import { memberPort, type LivePod } from '../members/live-pod.ts';
-import type { TimeLeft } from '../../webhook/admission/deadline.ts';
+import { getClaimNames } from '../members/claims.ts';
+import { getMemberPort, type LivePod } from '../members/live-pod.ts';
+import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 import type { EtcdGuard } from './guard-resource.ts';
 import { volumes } from './guard-resource-schema.ts';
 
@@ -39,7 +39,7 @@ export function findPodRecord(
 ): DataRecord | null {
   const own = Object.entries(records).filter(([, record]) => record.pod === pod.name);
   const entry = own.find(([uid, { claim }]) =>
-    claim === undefined ? uid === pod.uid : claimNamesOf(pod, port).includes(claim),
+    claim === undefined ? uid === pod.uid : getClaimNames(pod, port).includes(claim),
   );
   return entry === undefined ? null : toDataRecord(entry[1]);
 }
@@ -47,7 +47,7 @@ export function findPodRecord(
 /** A guard with its pods, and a reader that has cached their claims. */
 interface GuardWithPods {
   readonly guard: EtcdGuard;
-  readonly live: readonly LivePod[];
+  readonly livePods: readonly LivePod[];
   readonly reads: ApiGetter;
 }
 
@@ -57,9 +57,9 @@ interface GuardWithPods {
  */
 export async function updateVolumeRecords(
   records: VolumeRecords,
-  { guard: { namespace, spec }, live, reads }: GuardWithPods,
+  { guard: { namespace, spec }, livePods, reads }: GuardWithPods,
   answers: ReadonlyMap<string, Answer>,
-  timeLeft: TimeLeft,
+  timeLeft: TimeBudget,
 ): Promise<VolumeRecords> {
   // Stand-in pods hold no etcd data.
   if (spec.members.runOn === 'Nodes') return {};
@@ -70,15 +70,15 @@ export async function updateVolumeRecords(
     const exists =
       volume === 'unreadable' ||
       volume?.metadata.uid === uid ||
-      live.some((pod) => pod.uid === uid);
+      livePods.some((pod) => pod.uid === uid);
     return exists ? { [uid]: record } : {};
   });
-  const fresh = live.flatMap((pod): readonly Promise<VolumeRecords>[] => {
+  const fresh = livePods.flatMap((pod): readonly Promise<VolumeRecords>[] => {
     const answer = answers.get(pod.name);
     if (answer?.kind !== 'status' || pod.uid === null) return [];
     const { id: member, clusterId, raftIndex } = answer;
     const record = { pod: pod.name, member, clusterId, raftIndex: String(raftIndex) };
-    const claims = claimNamesOf(pod, memberPort(spec, pod));
+    const claims = getClaimNames(pod, getMemberPort(spec, pod));
     if (claims.length === 0) return [Promise.resolve({ [pod.uid]: record })];
     return claims.map(async (claim) => {
       const volume = await readClaim(claim);

@@ -12,24 +12,24 @@ import {
   type ApiGetter,
 } from '../api/api.ts';
 import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
-import type { TimeLeft } from '../../webhook/admission/deadline.ts';
+import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 
 /** Overrides what the pod spec implies about a claim's volume. Null if the claim outlives the pod as usual. */
-type Fate =
+type ClaimState =
   (Pick<Mount['volume'], 'outlivesPod' | 'type'> & { readonly isOwnedByPod?: boolean }) | null;
 
 const OWNED_BY_POD = 'which goes with the pod';
 
 /** The states of a pod's claims, by claim name. */
-export type Fates = ReadonlyMap<string, Fate>;
+export type ClaimStates = ReadonlyMap<string, ClaimState>;
 
 /** Returns the names of the claims that may hold the pod's etcd data. Most pods have one. */
-export function claimNamesOf(pod: PodSnapshot, memberPort: number): readonly string[] {
+export function getClaimNames(pod: PodSnapshot, memberPort: number): readonly string[] {
   const mounts = listDataMounts(pod, memberPort);
-  return [...new Set(mounts.flatMap((mount) => claimOf(mount) ?? []))];
+  return [...new Set(mounts.flatMap((mount) => getClaimName(mount) ?? []))];
 }
 
-function claimOf({ volume }: Mount): string | null {
+function getClaimName({ volume }: Mount): string | null {
   return nonEmpty(volume.definition.persistentVolumeClaim?.claimName);
 }
 
@@ -37,10 +37,10 @@ function claimOf({ volume }: Mount): string | null {
  * Reads and caches the claims of one etcd cluster, and related objects. Most claims are prefetched in parallel
  * with the pods.
  */
-export class ClaimReads {
+export class ClaimCache {
   readonly #api: ApiReader;
   readonly #claims: Resource;
-  readonly #found = new Map<string, Promise<KubernetesObject | null>>();
+  readonly #cache = new Map<string, Promise<KubernetesObject | null>>();
 
   constructor(api: ApiReader, namespace: string) {
     this.#api = api;
@@ -53,15 +53,15 @@ export class ClaimReads {
     withinMs: number,
   ): Promise<T | null> {
     const key = `${resource.plural}/${name}`;
-    const found = this.#found.get(key) ?? this.#api.get(resource, name, withinMs);
-    this.#found.set(key, found);
-    const object = await found;
+    const pending = this.#cache.get(key) ?? this.#api.get(resource, name, withinMs);
+    this.#cache.set(key, pending);
+    const object = await pending;
     return object && resource.parse(object);
   }
 
   /** Prefetches claims with one LIST if more than one of them is not cached yet. Never rejects. */
   async fetch(names: readonly string[], withinMs: number): Promise<void> {
-    const missing = names.filter((name) => !this.#found.has(`${this.#claims.plural}/${name}`));
+    const missing = names.filter((name) => !this.#cache.has(`${this.#claims.plural}/${name}`));
     if (missing.length > 1) await this.#fetchAll(withinMs);
   }
 
@@ -69,18 +69,20 @@ export class ClaimReads {
    * Prefetches the claims of the named pods, guessing their names from the target's by the StatefulSet convention
    * (`data-etcd-0`, `data-etcd-1`). Lists all claims if `pods` is null. Never rejects.
    */
-  async fetchLike(
+  async prefetchSiblings(
     target: PodSnapshot,
     memberPort: number,
     pods: Iterable<string> | null,
     withinMs: number,
   ): Promise<void> {
-    const own = claimNamesOf(target, memberPort);
-    if (own.length === 0) return;
+    const targetClaims = getClaimNames(target, memberPort);
+    if (targetClaims.length === 0) return;
     if (pods === null) return this.#fetchAll(withinMs);
-    const end = `-${target.name}`;
+    const suffix = `-${target.name}`;
     const names = [...pods].flatMap((other) =>
-      own.map((name) => (name.endsWith(end) ? `${name.slice(0, -end.length)}-${other}` : name)),
+      targetClaims.map((name) =>
+        name.endsWith(suffix) ? `${name.slice(0, -suffix.length)}-${other}` : name,
+      ),
     );
     await Promise.allSettled(names.map((name) => this.get(this.#claims, name, withinMs)));
   }
@@ -89,31 +91,31 @@ export class ClaimReads {
   async #fetchAll(withinMs: number): Promise<void> {
     const objects = await this.#api.list(this.#claims, {}, withinMs).catch(() => []);
     for (const object of objects) {
-      this.#found.set(`${this.#claims.plural}/${object.metadata.name}`, Promise.resolve(object));
+      this.#cache.set(`${this.#claims.plural}/${object.metadata.name}`, Promise.resolve(object));
     }
   }
 }
 
 /** Reads the states of a pod's claims in parallel. Never rejects because of an ApiError. */
-export async function readFates(
+export async function readClaimStates(
   reads: ApiGetter,
   pod: PodSnapshot,
   memberPort: number,
-  left: TimeLeft,
-): Promise<Fates> {
-  const found = claimNamesOf(pod, memberPort).map(
-    async (name): Promise<readonly [string, Fate]> => {
+  remainingMs: TimeBudget,
+): Promise<ClaimStates> {
+  const entries = getClaimNames(pod, memberPort).map(
+    async (name): Promise<readonly [string, ClaimState]> => {
       try {
-        const claim = await reads.get(claimsIn(pod.namespace), name, left());
-        const why = await whyItGoes(claim, reads, left);
+        const claim = await reads.get(claimsIn(pod.namespace), name, remainingMs());
+        const reason = await readClaimLossReason(claim, reads, remainingMs);
         return [
           name,
-          why === null
+          reason === null
             ? null
             : {
                 outlivesPod: false,
-                type: `claim ${name}, ${why}`,
-                isOwnedByPod: why === OWNED_BY_POD,
+                type: `claim ${name}, ${reason}`,
+                isOwnedByPod: reason === OWNED_BY_POD,
               },
         ];
       } catch (error) {
@@ -124,14 +126,14 @@ export async function readFates(
       }
     },
   );
-  return new Map(await Promise.all(found));
+  return new Map(await Promise.all(entries));
 }
 
 /** Returns why a claim will not outlive its pod, or null if it will. */
-async function whyItGoes(
+async function readClaimLossReason(
   claim: Stored<PersistentVolumeClaim> | null,
   reads: ApiGetter,
-  left: TimeLeft,
+  remainingMs: TimeBudget,
 ): Promise<string | null> {
   if (claim === null) return 'which is gone';
   const { namespace = '', deletionTimestamp, ownerReferences: owners = [] } = claim.metadata;
@@ -140,7 +142,7 @@ async function whyItGoes(
   // persistentVolumeClaimRetentionPolicy sets an owner, and the claim is deleted with that owner.
   if (owners.some(({ kind }) => kind === 'Pod')) return OWNED_BY_POD;
   for (const { name, uid } of owners.filter(isStatefulSet)) {
-    const set = await reads.get(statefulSetsIn(namespace), name, left());
+    const set = await reads.get(statefulSetsIn(namespace), name, remainingMs());
     if (!isAlive(set, uid)) return 'which goes with its StatefulSet';
   }
   return null;
@@ -152,17 +154,20 @@ function isAlive(object: KubernetesObject | null, uid: string): boolean {
 }
 
 /** True if all claims are expected to outlive the pod. */
-export function areLasting(fates: Fates): boolean {
-  return [...fates.values()].every((fate) => fate === null);
+export function allOutlivePod(states: ClaimStates): boolean {
+  return [...states.values()].every((state) => state === null);
 }
 
 /** Returns the pod with the states of its claims applied to its volumes. */
-export function withFates<Pod extends PodSnapshot>(pod: Pod, fates: Fates): Pod {
-  if (areLasting(fates)) return pod;
-  const known = (mount: Mount): Mount => {
-    const fate = fates.get(claimOf(mount) ?? '') ?? null;
-    return fate === null ? mount : { ...mount, volume: { ...mount.volume, ...fate } };
+export function withClaimStates<Pod extends PodSnapshot>(pod: Pod, states: ClaimStates): Pod {
+  if (allOutlivePod(states)) return pod;
+  const applyState = (mount: Mount): Mount => {
+    const state = states.get(getClaimName(mount) ?? '') ?? null;
+    return state === null ? mount : { ...mount, volume: { ...mount.volume, ...state } };
   };
-  const containers = pod.containers.map((one) => ({ ...one, mounts: one.mounts.map(known) }));
+  const containers = pod.containers.map((container) => ({
+    ...container,
+    mounts: container.mounts.map(applyState),
+  }));
   return { ...pod, containers };
 }

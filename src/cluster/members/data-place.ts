@@ -1,22 +1,27 @@
 import { posix } from 'node:path';
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import type { ContainerSnapshot, PodSnapshot } from '../../pods/pod.ts';
-import { mountAbove, type Mount } from '../../pods/volumes.ts';
-import type { DataPlace } from '../../decision/situation.ts';
+import { findContainingMount, type Mount } from '../../pods/volumes.ts';
+import type { DataLocation } from '../../decision/situation.ts';
 
 /** The data location of a pod of which only the name is known. */
-export const NOT_SHOWN: DataPlace = { kind: 'unknown', why: 'its pod does not show it' };
+export const UNKNOWN_DATA_PLACE: DataLocation = {
+  kind: 'unknown',
+  why: 'its pod does not show it',
+};
 
-const ON_NO_VOLUME: DataPlace = {
+const ON_NO_VOLUME: DataLocation = {
   kind: 'goes',
   where: 'in its container, on no volume',
   inContainer: true,
 };
 
 /** Returns what happens to a member's data when its pod is deleted. `memberPort` identifies the etcd container. */
-export function dataPlaceOf(pod: PodSnapshot, memberPort: number | null): DataPlace {
-  const places = etcdContainers(pod, memberPort).map((one) => placeIn(one, pod.containers));
-  return worst(places);
+export function getDataPlace(pod: PodSnapshot, memberPort: number | null): DataLocation {
+  const places = getEtcdContainers(pod, memberPort).map((container) =>
+    getContainerDataPlace(container, pod.containers),
+  );
+  return getWorstPlace(places);
 }
 
 /**
@@ -24,18 +29,20 @@ export function dataPlaceOf(pod: PodSnapshot, memberPort: number | null): DataPl
  * file option, else all. A sidecar may declare the port instead of etcd, so a container with listen URLs is preferred
  * to one without any etcd options.
  */
-export function etcdContainers(
+export function getEtcdContainers(
   { containers }: PodSnapshot,
   memberPort: number | null,
 ): readonly ContainerSnapshot[] {
-  const declaring = containers.filter(
+  const declaringPort = containers.filter(
     ({ ports }) => memberPort !== null && ports.includes(memberPort),
   );
   const listening = containers.filter(({ etcd }) => etcd.listenClientUrls !== null);
-  const isDeclaredBySidecar = listening.length > 0 && !declaring.some(hasEtcdOptions);
-  if (declaring.length > 0) return isDeclaredBySidecar ? listening : declaring;
-  const told = containers.filter(({ etcd }) => etcd.dataDir !== null || etcd.configFile !== null);
-  return told.length > 0 ? told : containers;
+  const isDeclaredBySidecar = listening.length > 0 && !declaringPort.some(hasEtcdOptions);
+  if (declaringPort.length > 0) return isDeclaredBySidecar ? listening : declaringPort;
+  const withDataOptions = containers.filter(
+    ({ etcd }) => etcd.dataDir !== null || etcd.configFile !== null,
+  );
+  return withDataOptions.length > 0 ? withDataOptions : containers;
 }
 
 function hasEtcdOptions({ etcd }: ContainerSnapshot): boolean {
@@ -44,7 +51,7 @@ function hasEtcdOptions({ etcd }: ContainerSnapshot): boolean {
 
 /** Returns the mounts that may hold etcd's data or WAL. If the pod does not show where these are, any mount may. */
 export function listDataMounts(pod: PodSnapshot, memberPort: number): readonly Mount[] {
-  return etcdContainers(pod, memberPort).flatMap((container) => {
+  return getEtcdContainers(pod, memberPort).flatMap((container) => {
     const { mounts } = container;
     const dataMounts = findDataMounts(container, pod.containers);
     if (dataMounts !== null) return dataMounts;
@@ -63,7 +70,7 @@ function findDataMounts(
   if (etcd.configFile !== null) return null;
   const paths = getDataPaths(container);
   const candidates = paths?.flatMap((path) => listMountsAt(path, mounts)) ?? [
-    sharedWithBackup(mounts, containers),
+    findMountSharedWithBackup(mounts, containers),
   ];
   if (!candidates.every((mount) => mount !== undefined)) return null;
   const isGuessed = paths !== null && etcd.dataDir === null;
@@ -76,38 +83,41 @@ function isPersistent({ volume }: Mount): boolean {
 
 /** Returns the directories of etcd's snapshots and of its WAL; null if only the image knows them. */
 function getDataPaths({ etcd }: ContainerSnapshot): readonly string[] | null {
-  const directory = absolute(etcd.dataDir, etcd.workingDir);
+  const directory = toAbsolutePath(etcd.dataDir, etcd.workingDir);
   if (directory === null) return null;
-  const walDir = etcd.walDir === null ? null : absolute(etcd.walDir, etcd.workingDir);
+  const walDir = etcd.walDir === null ? null : toAbsolutePath(etcd.walDir, etcd.workingDir);
   return [`${directory}/member/snap`, walDir ?? `${directory}/member/wal`];
 }
 
-function placeIn(container: ContainerSnapshot, all: readonly ContainerSnapshot[]): DataPlace {
+function getContainerDataPlace(
+  container: ContainerSnapshot,
+  containers: readonly ContainerSnapshot[],
+): DataLocation {
   const { etcd, mounts } = container;
   // With a config file, etcd ignores its flags and environment variables.
   if (etcd.configFile !== null)
-    return unknown(`its config file ${shown(etcd.configFile)} is not read`);
+    return buildUnknownPlace(`its config file ${formatPath(etcd.configFile)} is not read`);
   const paths = getDataPaths(container);
-  if (paths === null) return withoutDirectory(container, all);
-  return worst(paths.map((path) => placeAt(path, mounts)));
+  if (paths === null) return guessDataPlace(container, containers);
+  return getWorstPlace(paths.map((path) => getPathDataPlace(path, mounts)));
 }
 
 /** Makes a path absolute. Returns null if it is missing or relative, and only the image knows the working directory. */
-function absolute(path: string | null, workingDir: string | null): string | null {
+function toAbsolutePath(path: string | null, workingDir: string | null): string | null {
   if (path !== null && (path.startsWith('/') || path.startsWith(UNKNOWN_VALUE)))
     return posix.normalize(path);
   return workingDir === null ? null : posix.join(workingDir, path ?? 'default.etcd');
 }
 
-function withoutDirectory(
+function guessDataPlace(
   { mounts }: ContainerSnapshot,
-  all: readonly ContainerSnapshot[],
-): DataPlace {
-  const mount = sharedWithBackup(mounts, all);
-  if (mount !== undefined) return placeOn(mount);
+  containers: readonly ContainerSnapshot[],
+): DataLocation {
+  const mount = findMountSharedWithBackup(mounts, containers);
+  if (mount !== undefined) return getMountDataPlace(mount);
   // The data may be on any of the mounts, or on none.
   if (mounts.some(({ volume }) => volume.outlivesPod !== false)) {
-    return unknown('it names no data directory, and its image may have any');
+    return buildUnknownPlace('it names no data directory, and its image may have any');
   }
   return ON_NO_VOLUME;
 }
@@ -115,58 +125,60 @@ function withoutDirectory(
 /**
  * Finds the mount that etcd shares with a backup sidecar, whose options name the data directory even if etcd's don't.
  */
-function sharedWithBackup(
+function findMountSharedWithBackup(
   mounts: readonly Mount[],
-  all: readonly ContainerSnapshot[],
+  containers: readonly ContainerSnapshot[],
 ): Mount | undefined {
-  const theirs = new Set(
-    all.flatMap((one) => {
-      const { dataDir, workingDir } = one.etcd;
-      const directory = dataDir === null ? null : absolute(dataDir, workingDir);
-      return directory === null ? [] : (mountAbove(directory, one.mounts)?.volume.name ?? []);
+  const dataVolumeNames = new Set(
+    containers.flatMap((container) => {
+      const { dataDir, workingDir } = container.etcd;
+      const directory = dataDir === null ? null : toAbsolutePath(dataDir, workingDir);
+      return directory === null
+        ? []
+        : (findContainingMount(directory, container.mounts)?.volume.name ?? []);
     }),
   );
-  return mounts.find(({ volume }) => theirs.has(volume.name));
+  return mounts.find(({ volume }) => dataVolumeNames.has(volume.name));
 }
 
-function placeAt(path: string, mounts: readonly Mount[]): DataPlace {
-  const [place = ON_NO_VOLUME, ...others] = listMountsAt(path, mounts).map(placeOn);
+function getPathDataPlace(path: string, mounts: readonly Mount[]): DataLocation {
+  const [place = ON_NO_VOLUME, ...others] = listMountsAt(path, mounts).map(getMountDataPlace);
   return others.every(({ kind }) => kind === place.kind)
     ? place
-    : unknown('its data directory depends on what its pod does not show');
+    : buildUnknownPlace('its data directory depends on what its pod does not show');
 }
 
 /** Returns the mounts that a path may be on, several if part of it is unknown. `undefined` stands for no volume. */
 function listMountsAt(path: string, mounts: readonly Mount[]): readonly (Mount | undefined)[] {
-  const known = path.split(UNKNOWN_VALUE, 1).join('');
-  if (known === path) return [mountAbove(path, mounts)];
-  const folder = known.slice(0, known.lastIndexOf('/') + 1);
-  const below = mounts.filter((mount) => `${mount.path}/`.startsWith(folder));
-  return [mountAbove(posix.resolve('/', folder), mounts), ...below];
+  const knownPrefix = path.split(UNKNOWN_VALUE, 1).join('');
+  if (knownPrefix === path) return [findContainingMount(path, mounts)];
+  const folder = knownPrefix.slice(0, knownPrefix.lastIndexOf('/') + 1);
+  const mountsBelow = mounts.filter((mount) => `${mount.path}/`.startsWith(folder));
+  return [findContainingMount(posix.resolve('/', folder), mounts), ...mountsBelow];
 }
 
-function placeOn(mount: Mount | undefined): DataPlace {
+function getMountDataPlace(mount: Mount | undefined): DataLocation {
   if (mount === undefined) return ON_NO_VOLUME;
   const { outlivesPod, type } = mount.volume;
-  if (outlivesPod === null) return unknown(`it is on ${type}`);
+  if (outlivesPod === null) return buildUnknownPlace(`it is on ${type}`);
   return outlivesPod ? { kind: 'stays' } : { kind: 'goes', where: `on ${type}` };
 }
 
 /** Returns the worst of the locations: data that is lost, then unknown, then kept. */
-function worst(places: readonly DataPlace[]): DataPlace {
+function getWorstPlace(places: readonly DataLocation[]): DataLocation {
   return (
     places.find((place) => place === ON_NO_VOLUME) ??
     places.find(({ kind }) => kind === 'goes') ??
     places.find(({ kind }) => kind === 'unknown') ??
     places[0] ??
-    NOT_SHOWN
+    UNKNOWN_DATA_PLACE
   );
 }
 
-function unknown(why: string): DataPlace {
+function buildUnknownPlace(why: string): DataLocation {
   return { kind: 'unknown', why };
 }
 
-function shown(path: string): string {
+function formatPath(path: string): string {
   return path.replaceAll(UNKNOWN_VALUE, '…');
 }

@@ -1,37 +1,37 @@
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
-import { type ApiGetter, readable } from '../api/api.ts';
+import { type ApiGetter, nullIfUnreadable } from '../api/api.ts';
 import type { EtcdGuard } from '../guards/guard-resource.ts';
 import type { LivePod } from './live-pod.ts';
 import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 
 /** The timeout for reading a StatefulSet. If it expires, only the member list counts. */
-const STATEFUL_SET_MS = 1_000;
+const STATEFUL_SET_TIMEOUT_MS = 1_000;
 
 /** Returns the voter count that the guard's status recorded. Returns nothing if the spec sets `members.voters`. */
-export function formerVotersOf(
+export function getFormerVoters(
   { namespace, spec, status }: EtcdGuard,
   pods: readonly LivePod[],
   reads: ApiGetter,
 ): Pick<GuardedCluster, 'formerVoters'> {
   const { voters = 0, expectedVoters: count = voters } = status;
   if (spec.members.voters !== undefined || count === 0) return {};
-  const replicas = (withinMs: number) =>
-    replicasOwning(pods, (name) =>
-      reads.get(statefulSetsIn(namespace), name, Math.min(STATEFUL_SET_MS, withinMs)),
+  const replicas = (timeoutMs: number) =>
+    readOwnerReplicas(pods, (name) =>
+      reads.get(statefulSetsIn(namespace), name, Math.min(STATEFUL_SET_TIMEOUT_MS, timeoutMs)),
     ).catch(() => null);
-  return { formerVoters: { count, replicas } };
+  return { formerVoters: { count, readReplicas: replicas } };
 }
 
 /** Sums the replicas of the pods' StatefulSets. Returns 0 if there is none, or if one is missing or forbidden. */
-async function replicasOwning(
+async function readOwnerReplicas(
   pods: readonly LivePod[],
   read: (name: string) => Promise<StatefulSet | null>,
 ): Promise<number> {
   const names = new Set(
     pods.flatMap(({ owner }) => (owner && isStatefulSet(owner) ? owner.name : [])),
   );
-  const sets = await Promise.all([...names].map((name) => readable(read(name))));
+  const sets = await Promise.all([...names].map((name) => nullIfUnreadable(read(name))));
   const counts = sets.map((set) => set?.spec?.replicas);
   return counts.every((count) => count !== undefined) ? counts.reduce((a, b) => a + b, 0) : 0;
 }

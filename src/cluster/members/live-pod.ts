@@ -1,13 +1,13 @@
 import type { Node } from '../../objects/kinds.ts';
 import type { Pod, PodSpec, PodStatus } from '../../objects/pod.ts';
 import { getOwn, nonEmpty } from '../../text/json.ts';
-import { lastingContainers } from '../../pods/containers.ts';
+import { getLongRunningContainers } from '../../pods/containers.ts';
 import { toPodSnapshot, type PodSnapshot, isFinished } from '../../pods/pod.ts';
 import type { PodFacts } from '../../decision/situation.ts';
-import { hostOf, withPort } from '../connections/address.ts';
+import { parseHost, withDefaultPort } from '../connections/address.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { formatAddress } from '../../webhook/server/listen.ts';
-import { explanationOf, type Explained } from './stopped-member.ts';
+import { explainStoppedMember, type Explanation } from './stopped-member.ts';
 
 /** The client port if neither the guard nor the pod names one. */
 const CLIENT_PORT = 2379;
@@ -32,15 +32,15 @@ export interface LivePod extends PodSnapshot {
 }
 
 /** Builds a LivePod. Returns null if the pod has no name or namespace, which a stored pod always has. */
-export function livePod(object: Pod): LivePod | null {
+export function toLivePod(object: Pod): LivePod | null {
   const pod = toPodSnapshot(object);
   if (pod === null) return null;
   const { spec = {}, status } = object;
   return {
     ...pod,
     podIps: listPodIps(status),
-    namedPort: namedPortOf(spec),
-    dnsNames: dnsNamesOf(spec, pod.namespace),
+    namedPort: findNamedPort(spec),
+    dnsNames: buildDnsNames(spec, pod.namespace),
     status,
     readinessGates: (spec.readinessGates ?? []).map(({ conditionType }) => conditionType),
     ...(spec.hostNetwork && { hostNetwork: true }),
@@ -52,7 +52,7 @@ function listPodIps({ podIP, podIPs = [] }: PodStatus = {}): readonly string[] {
   return [...new Set(ips.flatMap((ip) => nonEmpty(ip) ?? []))];
 }
 
-function dnsNamesOf(
+function buildDnsNames(
   { hostname = '', subdomain = '' }: PodSpec,
   namespace: string,
 ): readonly string[] {
@@ -64,7 +64,7 @@ function dnsNamesOf(
 }
 
 /** Returns a condition of a pod or a node, or null if it has none of this type. */
-export function conditionOf({ status }: Pod | Node | LivePod, type: string) {
+export function findCondition({ status }: Pod | Node | LivePod, type: string) {
   const condition = status?.conditions?.find((candidate) => candidate.type === type);
   return condition === undefined
     ? null
@@ -72,35 +72,35 @@ export function conditionOf({ status }: Pod | Node | LivePod, type: string) {
 }
 
 /** Returns the member's client port: the guard's if it names one, then the pod's, then etcd's default. */
-export function memberPort(
+export function getMemberPort(
   { members }: Pick<GuardSpec, 'members'>,
   { containers, namedPort }: LivePod,
 ): number {
-  const [listensAt] = containers.flatMap(({ etcd }) => portsIn(etcd.listenClientUrls));
-  return members.port ?? listensAt ?? namedPort ?? CLIENT_PORT;
+  const [listenPort] = containers.flatMap(({ etcd }) => parsePorts(etcd.listenClientUrls));
+  return members.port ?? listenPort ?? namedPort ?? CLIENT_PORT;
 }
 
 /** True if the pod has a Ready condition that is not True, as all pods on a lost node do. */
 export function isUnready(pod: LivePod): boolean {
-  const ready = conditionOf(pod, 'Ready');
+  const ready = findCondition(pod, 'Ready');
   return ready !== null && ready.status !== 'True';
 }
 
 /** Returns what a decision needs to know about a guarded pod. The node is not consulted, so `cordoned` is false. */
-export function podFacts(pod: LivePod, spec: GuardSpec): PodFacts {
+export function getPodFacts(pod: LivePod, spec: GuardSpec): PodFacts {
   const { name, terminating } = pod;
-  const port = memberPort(spec, pod);
-  const given = givenAddress(pod, spec);
+  const port = getMemberPort(spec, pod);
+  const configured = findConfiguredAddress(pod, spec);
   const [ip] = pod.podIps;
-  const own = ip === undefined ? null : formatAddress({ host: ip, port });
-  const host = given === null ? null : hostOf(given);
+  const podAddress = ip === undefined ? null : formatAddress({ host: ip, port });
+  const host = configured === null ? null : parseHost(configured);
   return {
     name,
-    address: given === null ? own : withPort(given, port),
+    address: configured === null ? podAddress : withDefaultPort(configured, port),
     hosts: [...new Set([...pod.podIps, ...(host === null ? [] : [host]), name])],
     terminating,
     cordoned: false,
-    ...(conditionOf(pod, 'Ready')?.status === 'True' && { ready: true }),
+    ...(findCondition(pod, 'Ready')?.status === 'True' && { ready: true }),
     ...(spec.members.runOn === 'Nodes' && pod.phase !== 'Running' && { pending: true }),
   };
 }
@@ -109,13 +109,13 @@ export function podFacts(pod: LivePod, spec: GuardSpec): PodFacts {
  * Looks up the address in `spec.members.addresses`, by node name for a stand-in and otherwise by pod name. Returns
  * null for a pod that has stopped or not yet started: a force-deleted predecessor might still answer there.
  */
-function givenAddress(pod: LivePod, { members }: GuardSpec): string | null {
+function findConfiguredAddress(pod: LivePod, { members }: GuardSpec): string | null {
   const { name, nodeName, phase, podIps } = pod;
   const { addresses, runOn } = members;
   // A stand-in without an IP does not represent the member on its node; another pod does, or will.
   const isOnNode = runOn === 'Nodes' && podIps.length > 0;
-  const ofNode = isOnNode ? getOwn(addresses, nodeName ?? '') : undefined;
-  if (ofNode !== undefined) return ofNode;
+  const nodeAddress = isOnNode ? getOwn(addresses, nodeName ?? '') : undefined;
+  if (nodeAddress !== undefined) return nodeAddress;
   if (hasEnded(pod) || (phase === 'Pending' && podIps.length === 0)) return null;
   return getOwn(addresses, name) ?? null;
 }
@@ -150,43 +150,43 @@ function hasEnded(pod: LivePod): boolean {
  * True if the containers that declare the member's port (or all, if none does) are waiting or terminated. A
  * container without a status may be running.
  */
-export function containersAreDown(pod: LivePod, port: number): boolean {
-  const matter = containersAt(pod, port);
+export function areContainersDown(pod: LivePod, port: number): boolean {
+  const containers = getMemberContainers(pod, port);
   return (
-    matter.length > 0 &&
-    matter.every(({ name }) => {
+    containers.length > 0 &&
+    containers.every(({ name }) => {
       const state = pod.containerStatuses.find((status) => status.name === name)?.state;
       return state === 'waiting' || state === 'terminated';
     })
   );
 }
 
-function containersAt({ containers }: PodSnapshot, port: number): PodSnapshot['containers'] {
+function getMemberContainers({ containers }: PodSnapshot, port: number): PodSnapshot['containers'] {
   const declaring = containers.filter(({ ports }) => ports.includes(port));
   return declaring.length > 0 ? declaring : containers;
 }
 
 /** Returns, by pod name, the reasons in the pods' status why their members may not answer. */
-export function explanationsOf(
+export function explainStoppedMembers(
   pods: readonly LivePod[],
   spec: GuardSpec,
   nowMs: number,
-): ReadonlyMap<string, Explained> {
-  const found = new Map<string, Explained>();
+): ReadonlyMap<string, Explanation> {
+  const explanations = new Map<string, Explanation>();
   for (const pod of pods) {
-    const port = memberPort(spec, pod);
+    const port = getMemberPort(spec, pod);
     // A stand-in's containers do not run the member.
-    const hasStopped = spec.members.runOn !== 'Nodes' && containersAreDown(pod, port);
-    const stopped = hasStopped ? containersAt(pod, port).map(({ name }) => name) : [];
-    const explained = explanationOf(pod.status, new Set(stopped), nowMs);
-    if (explained !== null) found.set(pod.name, explained);
+    const hasStopped = spec.members.runOn !== 'Nodes' && areContainersDown(pod, port);
+    const stopped = hasStopped ? getMemberContainers(pod, port).map(({ name }) => name) : [];
+    const explained = explainStoppedMember(pod.status, new Set(stopped), nowMs);
+    if (explained !== null) explanations.set(pod.name, explained);
   }
-  return found;
+  return explanations;
 }
 
 /** True if the node's Ready condition is True. */
 export function isReady(node: Node): boolean {
-  return conditionOf(node, 'Ready')?.status === 'True';
+  return findCondition(node, 'Ready')?.status === 'True';
 }
 
 /** True if the node has the out-of-service taint, by which an administrator declares it shut down. */
@@ -203,16 +203,16 @@ export function isCordoned(node: Node): boolean {
  * Returns the ports of a comma-separated URL list. Non-loopback ports come first, since only they are reachable
  * from outside the pod.
  */
-function portsIn(urls: string | null): readonly number[] {
-  const all = urls?.split(',') ?? [];
-  const outside = all.filter((url) => !/\/\/(127\.|localhost\b|\[::1\])/.test(url));
-  return [...outside, ...all]
+function parsePorts(urls: string | null): readonly number[] {
+  const allUrls = urls?.split(',') ?? [];
+  const externalUrls = allUrls.filter((url) => !/\/\/(127\.|localhost\b|\[::1\])/.test(url));
+  return [...externalUrls, ...allUrls]
     .map((url) => Number(/:(\d{1,5})\/?$/.exec(url.trim())?.[1]))
     .filter((port) => port >= 1 && port <= 65_535);
 }
 
-function namedPortOf(spec: PodSpec): number | null {
-  const numbers = lastingContainers(spec)
+function findNamedPort(spec: PodSpec): number | null {
+  const numbers = getLongRunningContainers(spec)
     .flatMap(({ ports = [] }) => ports)
     .filter(({ name }) => name === 'client')
     .flatMap(({ containerPort }) => containerPort ?? []);

@@ -1,12 +1,12 @@
 import type { AnyObject } from '../../objects/metadata.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
-import { stringsOf } from '../../text/json.ts';
-import { getCommandLine, lastingContainers } from '../../pods/containers.ts';
+import { toStringMap } from '../../text/json.ts';
+import { getCommandLine, getLongRunningContainers } from '../../pods/containers.ts';
 import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import type { Stored } from '../api/api.ts';
-import { isOfJob } from './pod-facts.ts';
-import { settingsOf, type ConfigMaps, type EtcdSettings } from './etcd-settings.ts';
+import { isJobPod } from './pod-facts.ts';
+import { getEtcdSettings, type ConfigMaps, type EtcdSettings } from './etcd-settings.ts';
 
 export interface Member {
   readonly pod: PodSnapshot;
@@ -33,34 +33,34 @@ export function mayRunEtcd(object: Pod): boolean {
  * Reduces a pod that runs no etcd to its metadata. Its labels are still needed to build a selector that excludes
  * it.
  */
-export function narrowed(pod: Stored<Pod>): Stored<Pod> {
+export function stripUnlessEtcd(pod: Stored<Pod>): Stored<Pod> {
   return mayRunEtcd(pod) ? pod : { metadata: pod.metadata };
 }
 
 /** Returns the etcd member that a pod runs, or null if it runs none, whatever its labels say. */
-export function memberIn(object: Pod, configMaps: ConfigMaps): Member | null {
+export function findMember(object: Pod, configMaps: ConfigMaps): Member | null {
   const pod = toPodSnapshot(object);
   // Pods of Jobs take snapshots or defragment; they are not members.
-  if (pod === null || isOfJob(pod)) return null;
-  const owner = ownerOf(object);
-  const candidates = lastingContainers(object.spec)
+  if (pod === null || isJobPod(pod)) return null;
+  const owner = formatOwner(object);
+  const candidates = getLongRunningContainers(object.spec)
     .filter((container) => !isProxy(container))
     .map((container) => {
-      const settings = settingsOf(container, object, configMaps);
+      const settings = getEtcdSettings(container, object, configMaps);
       return { pod, object, container, settings, owner, certain: isServer(container, settings) };
     });
-  const certain = candidates.find((one) => one.certain);
-  if (certain !== undefined || !isRestarted(object)) return certain ?? null;
+  const certain = candidates.find((candidate) => candidate.certain);
+  if (certain !== undefined || !restartsAlways(object)) return certain ?? null;
   return candidates.find(({ container }) => seemsMember(container, pod)) ?? null;
 }
 
 /** Returns the labels of an object as a map that inherits no keys. */
-export function labelsOf({ metadata }: AnyObject): Readonly<Record<string, string>> {
-  return stringsOf(metadata?.labels);
+export function getLabels({ metadata }: AnyObject): Readonly<Record<string, string>> {
+  return toStringMap(metadata?.labels);
 }
 
 /** Returns the pod's controller, or else its first owner, as `Kind/name`. */
-function ownerOf(object: Pod): string | null {
+function formatOwner(object: Pod): string | null {
   const owners = object.metadata?.ownerReferences ?? [];
   const owner = owners.find(({ controller }) => controller) ?? owners[0];
   return owner === undefined ? null : `${owner.kind}/${owner.name}`;
@@ -70,26 +70,27 @@ function ownerOf(object: Pod): string | null {
  * True if the restart policy is Always. Other pods are mostly one-off tasks such as snapshots, though some
  * operators run members that way.
  */
-function isRestarted(object: Pod): boolean {
+function restartsAlways(object: Pod): boolean {
   return (object.spec?.restartPolicy || 'Always') === 'Always';
 }
 
-const OF_SERVERS = [
+const SERVER_OPTIONS = [
   'listen-client-urls',
   'initial-advertise-peer-urls',
   'listen-peer-urls',
   'initial-cluster',
 ];
 
-function isServer(container: Container, { text, hidden }: EtcdSettings): boolean {
+function isServer(container: Container, { text, unreadableConfigFile }: EtcdSettings): boolean {
   return (
-    OF_SERVERS.some((name) => text(name) !== null) || (hidden !== null && startsEtcd(container))
+    SERVER_OPTIONS.some((name) => text(name) !== null) ||
+    (unreadableConfigFile !== null && startsEtcd(container))
   );
 }
 
 /** True for `etcd gateway` and `etcd grpc-proxy`, which forward requests and store nothing. */
 function isProxy(container: Container): boolean {
-  return /(^|[\s/])etcd\s+(gateway|grpc-proxy)\b/.test(commandOf(container));
+  return /(^|[\s/])etcd\s+(gateway|grpc-proxy)\b/.test(formatCommand(container));
 }
 
 /** True if there are at least two signs of a member. Clients and backups also use etcd's image, ports or labels. */
@@ -101,13 +102,13 @@ function seemsMember(container: Container, { labels }: PodSnapshot): boolean {
 
 /** True if the container runs the etcd binary directly, not a wrapper that starts etcd in its own way. */
 export function startsEtcd(container: Container): boolean {
-  const command = commandOf(container);
+  const command = formatCommand(container);
   // An explicit command overrides the image's entrypoint.
   return command === ''
     ? /(^|\/)etcd(?![-\w])/.test(container.image ?? '')
     : /(^|[\s/])etcd(\s|$)/.test(command);
 }
 
-function commandOf(container: Container): string {
+function formatCommand(container: Container): string {
   return getCommandLine(container).join(' ');
 }

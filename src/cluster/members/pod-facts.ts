@@ -5,10 +5,10 @@ import {
 } from '../../decision/rules/break-glass.ts';
 import type { BreakGlass, TargetFacts } from '../../decision/situation.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
-import { dataPlaceOf, NOT_SHOWN } from './data-place.ts';
+import { getDataPlace, UNKNOWN_DATA_PLACE } from './data-place.ts';
 
 /** Returns the facts for a pod of which only the name is known. Everything else counts as absent. */
-export function factsOfName(namespace: string, name: string): TargetFacts {
+export function getFactsByName(namespace: string, name: string): TargetFacts {
   return {
     namespace,
     name,
@@ -19,7 +19,7 @@ export function factsOfName(namespace: string, name: string): TargetFacts {
     finished: false,
     breakGlass: null,
     down: null,
-    data: NOT_SHOWN,
+    data: UNKNOWN_DATA_PLACE,
     looksLikeEtcd: false,
   };
 }
@@ -28,32 +28,32 @@ export function factsOfName(namespace: string, name: string): TargetFacts {
  * Returns the facts that the pod object shows. `memberPort` identifies the etcd container. `down` is always null,
  * because it depends on the state of the Node.
  */
-export function factsOfPod(pod: PodSnapshot, memberPort: number | null): TargetFacts {
+export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): TargetFacts {
   const { labels } = pod;
   return {
-    ...factsOfName(pod.namespace, pod.name),
+    ...getFactsByName(pod.namespace, pod.name),
     uid: pod.uid,
     terminating: pod.terminating,
     mirror: pod.mirror,
     ...(pod.nodeName !== null && { node: pod.nodeName }),
     unscheduled: pod.neverScheduled,
     finished: isFinished(pod),
-    breakGlass: breakGlassIn(pod.annotations),
-    data: dataPlaceOf(pod, memberPort),
-    looksLikeEtcd: isLabelledAsEtcd(labels) && !isOfJob(pod),
+    breakGlass: getBreakGlass(pod.annotations),
+    data: getDataPlace(pod, memberPort),
+    looksLikeEtcd: isLabelledAsEtcd(labels) && !isJobPod(pod),
     // A pod without a spec proves nothing.
     ...(pod.containers.length > 0 && !looksLikeMember(pod) && { noSignOfEtcd: true as const }),
   };
 }
 
 /** Returns the break-glass annotations of a pod or a claim, or null if there are none. */
-export function breakGlassIn(annotations: PodSnapshot['annotations']): BreakGlass | null {
+export function getBreakGlass(annotations: PodSnapshot['annotations']): BreakGlass | null {
   const reason = annotations[BREAK_GLASS_ANNOTATION] ?? null;
   const until = annotations[BREAK_GLASS_UNTIL_ANNOTATION] ?? null;
   return reason === null && until === null ? null : { reason, until };
 }
 
 /** True if a Job owns the pod. Backup and defragmentation Jobs carry etcd's labels but are not members. */
-export function isOfJob({ owner }: PodSnapshot): boolean {
+export function isJobPod({ owner }: PodSnapshot): boolean {
   return owner?.kind === 'Job';
 }

@@ -6,11 +6,11 @@ import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 export async function isShutDown(
   { namespace, owner }: Pick<PodSnapshot, 'namespace' | 'owner'>,
   reads: ApiGetter,
-  withinMs: number,
+  timeoutMs: number,
 ): Promise<boolean> {
   if (owner === null || !isStatefulSet(owner)) return false;
   try {
-    const set = await reads.get(statefulSetsIn(namespace), owner.name, withinMs);
+    const set = await reads.get(statefulSetsIn(namespace), owner.name, timeoutMs);
     if (set?.metadata.uid !== owner.uid) return true;
     if (set.metadata.deletionTimestamp === undefined) return set.spec?.replicas === 0;
     return !set.metadata.finalizers?.includes('orphan');

@@ -4,21 +4,21 @@ import { NODE_CORDONED, type SilentAnswer } from '../../decision/situation.ts';
 import type { EtcdCluster } from '../../etcd/port.ts';
 
 /** After this long, or this many restarts, a member is unlikely to recover by itself. */
-const LASTING_MS = 180_000;
-const LASTING_RESTARTS = 5;
+const STUCK_AFTER_MS = 180_000;
+const STUCK_AFTER_RESTARTS = 5;
 
 /** Why a member does not answer, according to its pod's status. */
-export type Explained = Pick<SilentAnswer, 'cause' | 'ended'>;
+export type Explanation = Pick<SilentAnswer, 'cause' | 'ended'>;
 
 /**
  * Explains why a member does not answer. Returns null if the pod is scheduled and none of the named containers is
  * known to be stopped.
  */
-export function explanationOf(
+export function explainStoppedMember(
   status: PodStatus | undefined,
   names: ReadonlySet<string>,
   nowMs: number,
-): Explained | null {
+): Explanation | null {
   const unscheduled = findFalseCondition(status, 'PodScheduled');
   // The scheduler's message is `0/1 nodes are available: 1 node(s) were unschedulable.`
   if (/\bunschedulable\b/.test(unscheduled?.message ?? '')) return { cause: NODE_CORDONED };
@@ -29,7 +29,7 @@ export function explanationOf(
   );
   // NaN if the time is missing or malformed; NaN never counts as long.
   const unreadySinceMs = Date.parse(findFalseCondition(status, 'Ready')?.lastTransitionTime ?? '');
-  return stopped === undefined ? null : explanationOfOne(stopped, nowMs - unreadySinceMs);
+  return stopped === undefined ? null : explainStoppedContainer(stopped, nowMs - unreadySinceMs);
 }
 
 function findFalseCondition(status: PodStatus | undefined, type: string) {
@@ -42,14 +42,14 @@ function isStopped({ state }: ContainerStatus): boolean {
   return state?.terminated !== undefined || state?.waiting !== undefined;
 }
 
-function explanationOfOne(container: ContainerStatus, unreadyMs: number): Explained {
+function explainStoppedContainer(container: ContainerStatus, unreadyMs: number): Explanation {
   const { name, state = {}, lastState, restartCount: restarts = 0 } = container;
   const terminated = state.terminated ?? lastState?.terminated;
   if (terminated === undefined) {
     const reason = getReason(state.waiting);
     return { cause: `its container has not started${reason === '' ? '' : `: ${reason}`}` };
   }
-  const isLasting = unreadyMs >= LASTING_MS || restarts >= LASTING_RESTARTS;
+  const isLasting = unreadyMs >= STUCK_AFTER_MS || restarts >= STUCK_AFTER_RESTARTS;
   return {
     cause: `its container has ended with ${describeExit(terminated)}${describeRestarts(restarts)}`,
     ended: { container: name, isLasting },
@@ -79,14 +79,14 @@ function getReason({ reason = '' }: { readonly reason?: string } = {}): string {
  * Wraps an etcd cluster so that a member that does not answer gets the explanation from its pod's status as the
  * cause.
  */
-export function explainingSilence(
+export function withExplanations(
   etcd: EtcdCluster,
-  explanations: ReadonlyMap<string, Explained>,
+  explanations: ReadonlyMap<string, Explanation>,
 ): EtcdCluster {
   if (explanations.size === 0) return etcd;
   return {
-    async ask(...asked) {
-      const answers = new Map(await etcd.ask(...asked));
+    async ask(...args) {
+      const answers = new Map(await etcd.ask(...args));
       for (const [pod, explained] of explanations) {
         const answer = answers.get(pod);
         if (answer?.kind === 'silent') {
@@ -95,8 +95,8 @@ export function explainingSilence(
       }
       return answers;
     },
-    prove: (...asked) => etcd.prove(...asked),
-    moveLeader: (...asked) => etcd.moveLeader(...asked),
+    prove: (...args) => etcd.prove(...args),
+    moveLeader: (...args) => etcd.moveLeader(...args),
     close: () => etcd.close(),
   };
 }

@@ -1,5 +1,5 @@
-import { pod } from '../words/wording.ts';
-import { allow, type Rule, type Words } from './rule.ts';
+import { getTargetName } from '../words/wording.ts';
+import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'already-going',
@@ -9,6 +9,6 @@ export const rule: Rule = {
   outcome: () => allow('AlreadyGoing', 'no'),
 };
 
-export const words: Words = {
-  message: (c) => `${pod(c)} is terminating already.`,
+export const messages: RuleMessages = {
+  message: (context) => `${getTargetName(context)} is terminating already.`,
 };

@@ -1,6 +1,6 @@
-import { refusal } from '../words/advice.ts';
-import { names, ONE_GUARD_ONLY, pod } from '../words/wording.ts';
-import { deny, type Rule, type Words } from './rule.ts';
+import { formatPodDenial } from '../words/advice.ts';
+import { formatNames, SINGLE_GUARD_ADVICE, getTargetName } from '../words/wording.ts';
+import { deny, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'ambiguous-guard',
@@ -10,10 +10,12 @@ export const rule: Rule = {
   outcome: () => deny('AmbiguousGuard'),
 };
 
-export const words: Words = {
-  message: (c) => {
-    const all = c.situation.guards.map(({ namespace, name }) => `${namespace}/${name}`);
-    const why = `${pod(c)} is selected by ${all.length} EtcdGuards: ${names(all)}. Only one may select it.`;
-    return refusal(c, { why: [why], next: [ONE_GUARD_ONLY] });
+export const messages: RuleMessages = {
+  message: (context) => {
+    const guardNames = context.situation.guards.map(
+      ({ namespace, name }) => `${namespace}/${name}`,
+    );
+    const why = `${getTargetName(context)} is selected by ${guardNames.length} EtcdGuards: ${formatNames(guardNames)}. Only one may select it.`;
+    return formatPodDenial(context, { why: [why], next: [SINGLE_GUARD_ADVICE] });
   },
 };

@@ -1,6 +1,6 @@
 import { isExempt } from '../callers.ts';
-import { pod } from '../words/wording.ts';
-import { allow, type Rule, type Words } from './rule.ts';
+import { getTargetName } from '../words/wording.ts';
+import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'exempt-caller',
@@ -10,7 +10,10 @@ export const rule: Rule = {
   outcome: () => allow('ExemptCaller', 'ifPossible'),
 };
 
-export const words: Words = {
-  message: (c) => `${pod(c)} may go, whatever etcd says: policy.exempt names the caller.`,
-  warnings: (c) => [`etcd-guard lets ${pod(c)} go unchecked: policy.exempt names the caller.`],
+export const messages: RuleMessages = {
+  message: (context) =>
+    `${getTargetName(context)} may go, whatever etcd says: policy.exempt names the caller.`,
+  warnings: (context) => [
+    `etcd-guard lets ${getTargetName(context)} go unchecked: policy.exempt names the caller.`,
+  ],
 };

@@ -1,7 +1,7 @@
-import { findLastCopyRisk, hasTooFewVoters, losesVolume, type Case } from '../case.ts';
+import { findLastCopyRisk, hasTooFewVoters, losesVolume, type RuleContext } from '../case.ts';
 import type { DownCause } from '../situation.ts';
-import { cluster, pod } from '../words/wording.ts';
-import { askedFirst, allow, type Rule, type Words } from './rule.ts';
+import { formatClusterName, getTargetName } from '../words/wording.ts';
+import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'known-down',
@@ -9,12 +9,13 @@ export const rule: Rule = {
   why: 'its container is down on a Ready node, or its node is out of service, and its member is silent; its data outlives it, or a quorum of healthy voters is left',
   // If the claim is deleted too, later rules must require a proof: the other members may lag behind
   // this one.
-  applies: (c) => isProvenDown(c) && !losesVolume(c) && askedFirst(c, canBeReplaced),
+  applies: (context) =>
+    isProvenDown(context) && !losesVolume(context) && evaluateAfterQuery(context, canBeReplaced),
   outcome: () => allow('KnownDown', 'ifPossible'),
 };
 
 /** True if the member is known to be down. A stand-in's container state says nothing about its member. */
-function isProvenDown({ guard, situation: { target } }: Case): boolean {
+function isProvenDown({ guard, situation: { target } }: RuleContext): boolean {
   return (
     target.down === 'NodeOutOfService' ||
     (target.down !== null && guard?.membersRunOnNodes !== true)
@@ -25,10 +26,13 @@ function isProvenDown({ guard, situation: { target } }: Case): boolean {
  * True if the member is silent and its data either outlives the pod or can be restored by a quorum
  * of the other members.
  */
-function canBeReplaced(c: Case): boolean {
-  if (c.answer?.kind !== 'silent') return false;
-  const othersHaveIt = c.view?.leader.kind === 'confirmed' && !hasTooFewVoters(c);
-  return c.situation.target.data.kind === 'stays' || (othersHaveIt && findLastCopyRisk(c) === null);
+function canBeReplaced(context: RuleContext): boolean {
+  if (context.answer?.kind !== 'silent') return false;
+  const quorumRemains = context.view?.leader.kind === 'confirmed' && !hasTooFewVoters(context);
+  return (
+    context.situation.target.data.kind === 'stays' ||
+    (quorumRemains && findLastCopyRisk(context) === null)
+  );
 }
 
 const CAUSES: Readonly<Record<DownCause, string>> = {
@@ -36,10 +40,10 @@ const CAUSES: Readonly<Record<DownCause, string>> = {
   NodeOutOfService: 'its node is out of service',
 };
 
-export const words: Words = {
-  message: (c) => {
-    const { down } = c.situation.target;
+export const messages: RuleMessages = {
+  message: (context) => {
+    const { down } = context.situation.target;
     const cause = down === null ? '' : `${CAUSES[down]}, `;
-    return `${pod(c)} of ${cluster(c)} is down already (${cause}its member does not answer).`;
+    return `${getTargetName(context)} of ${formatClusterName(context)} is down already (${cause}its member does not answer).`;
   },
 };

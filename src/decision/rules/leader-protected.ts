@@ -2,20 +2,38 @@ import type { Advice } from '../../text/refusal.ts';
 import {
   acceptsDowntime,
   isConfirmedLeader,
-  isOverdue,
+  hasStaleReservation,
   hasTooFewVoters,
-  type Case,
+  type RuleContext,
 } from '../case.ts';
-import { getsHandOff } from '../callers.ts';
+import { isEligibleForHandOff } from '../callers.ts';
 import { UNNAMED_CORRUPTION } from '../last-copy.ts';
-import { lagDecides, proofOf, proveAll, quorumCanProve } from '../proof.ts';
+import {
+  dependsOnLaggingVoters,
+  evaluateProof,
+  buildProofStep,
+  canRequestProof,
+} from '../proof.ts';
 import type { Reason, Situation } from '../situation.ts';
-import type { Candidate, HandOff, Prove } from '../verdict.ts';
-import { dataAtStake, refusal, shortage, wouldKeep, type PodRefusal } from '../words/advice.ts';
-import { guardCommand } from '../words/guard-command.ts';
-import { asked, thenRetry, whyNotHealthy, cluster, names, pod } from '../words/wording.ts';
-import { allow, deny, type RuleResult, type Rule, type Words } from './rule.ts';
-import { unverifiable } from './unverifiable.ts';
+import type { LeaderRef, HandOffStep, ProofStep } from '../verdict.ts';
+import {
+  describeDataAtRisk,
+  formatPodDenial,
+  describeVoterShortage,
+  describeVotersKept,
+  type PodDenial,
+} from '../words/advice.ts';
+import { formatGuardCommand } from '../words/guard-command.ts';
+import {
+  describeRequest,
+  formatRetrySuffix,
+  describeUnhealthyTarget,
+  formatClusterName,
+  formatNames,
+  getTargetName,
+} from '../words/wording.ts';
+import { allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
+import { applyUnknownPolicy } from './unverifiable.ts';
 
 export const leader: Rule = {
   id: 'leader',
@@ -29,7 +47,7 @@ export const handOffTarget: Rule = {
   id: 'hand-off-candidate',
   reason: 'LeaderProtected',
   why: 'leadership is being handed to it',
-  applies: isCandidate,
+  applies: isHandOffTarget,
   outcome: () => deny('LeaderProtected'),
 };
 
@@ -37,31 +55,31 @@ export const namesItselfLeader: Rule = {
   id: 'names-itself-leader',
   reason: 'LeaderProtected',
   why: 'it names itself leader, and the proof does not stand for another',
-  applies: (c) => {
-    if (c.member?.namesItselfLeader !== true) return false;
-    if (quorumCanProve(c)) return proveAll(c);
-    return hasTooFewVoters(c) || !proofOf(c).stands;
+  applies: (context) => {
+    if (context.member?.namesItselfLeader !== true) return false;
+    if (canRequestProof(context)) return buildProofStep(context);
+    return hasTooFewVoters(context) || !evaluateProof(context).holds;
   },
   outcome: () => deny('LeaderProtected'),
 };
 
-function isCandidate({ situation, memberId }: Case): boolean {
+function isHandOffTarget({ situation, memberId }: RuleContext): boolean {
   return situation.reservations.some(
     ({ handOffTo }) => handOffTo !== null && handOffTo === memberId,
   );
 }
 
-function handOffOrDeny(c: Case): RuleResult | HandOff | Prove {
-  const { request, target } = c.situation;
-  if (!mayMove(c)) return deny('LeaderProtected');
-  if (lagDecides(c)) return proveAll(c);
-  const candidate = spareableFor(c);
-  if (candidate === null || c.memberId === null) return deny('LeaderProtected');
-  if (request.dryRun) return rehearse(c, candidate.pod);
+function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofStep {
+  const { request, target } = context.situation;
+  if (!canAttemptHandOff(context)) return deny('LeaderProtected');
+  if (dependsOnLaggingVoters(context)) return buildProofStep(context);
+  const candidate = findSuccessor(context);
+  if (candidate === null || context.memberId === null) return deny('LeaderProtected');
+  if (request.dryRun) return evaluateDryRunHandOff(context, candidate.pod);
   return {
     kind: 'handOff',
-    reason: reasonAsFollower(c),
-    from: { pod: target.name, id: c.memberId },
+    reason: getFollowerReason(context),
+    from: { pod: target.name, id: context.memberId },
     to: candidate,
   };
 }
@@ -70,39 +88,48 @@ function handOffOrDeny(c: Case): RuleResult | HandOff | Prove {
  * Checks the conditions for a hand-off that don't depend on a proof, so that a denial need not wait
  * for one.
  */
-function mayMove(c: Case): boolean {
-  const { handOff, obstacle, request } = c.situation;
-  if (c.guard === null || !getsHandOff(c.guard.policy, request.operation, request.user)) {
+function canAttemptHandOff(context: RuleContext): boolean {
+  const { handOff, obstacle, request } = context.situation;
+  if (
+    context.guard === null ||
+    !isEligibleForHandOff(context.guard.policy, request.operation, request.user)
+  ) {
     return false;
   }
-  if (handOff.kind !== 'none' || obstacle !== null || isOverdue(c)) return false;
+  if (handOff.kind !== 'none' || obstacle !== null || hasStaleReservation(context)) return false;
   // The successor may be the damaged member.
-  if (c.view?.corruptUnnamed === true) return false;
-  return c.answer?.kind === 'status' && c.readings.length === 1 && !isCandidate(c);
+  if (context.view?.corruptUnnamed === true) return false;
+  return (
+    context.answer?.kind === 'status' &&
+    context.candidateIds.length === 1 &&
+    !isHandOffTarget(context)
+  );
 }
 
 /** True if the target is the leader, the caller gets a hand-off, and a successor exists. */
-export function comesToHandOff(c: Case): boolean {
-  return isConfirmedLeader(c) && mayMove(c) && spareableFor(c) !== null;
+export function wouldHandOff(context: RuleContext): boolean {
+  return (
+    isConfirmedLeader(context) && canAttemptHandOff(context) && findSuccessor(context) !== null
+  );
 }
 
 /** Returns the successor if the cluster could spare the leader as a follower; otherwise null. */
-function spareableFor(c: Case): Candidate | null {
-  if (hasTooFewVoters(c) && !acceptsDowntime(c)) return null;
-  return handOffCandidate(c);
+function findSuccessor(context: RuleContext): LeaderRef | null {
+  if (hasTooFewVoters(context) && !acceptsDowntime(context)) return null;
+  return chooseSuccessor(context);
 }
 
 /**
  * Chooses the next leader among the remaining healthy voters. Prefers an uncordoned node, then the
  * smallest lag.
  */
-export function handOffCandidate({
+export function chooseSuccessor({
   remainingHealthyVoters,
   situation: { pods },
-}: Pick<Case, 'remainingHealthyVoters'> & {
+}: Pick<RuleContext, 'remainingHealthyVoters'> & {
   readonly situation: Pick<Situation, 'pods'>;
-}): Candidate | null {
-  const cordoned = new Set(pods.filter((one) => one.cordoned).map(({ name }) => name));
+}): LeaderRef | null {
+  const cordoned = new Set(pods.filter((podFacts) => podFacts.cordoned).map(({ name }) => name));
   const [best] = remainingHealthyVoters
     .flatMap(({ id, lag, pods: [name] }) =>
       name === undefined ? [] : [{ name, id, lag: lag ?? 0n, rank: cordoned.has(name) ? 1 : 0 }],
@@ -112,77 +139,103 @@ export function handOffCandidate({
 }
 
 /** Evaluates a hand-off in a dry run. Leadership is not moved, but the allow still needs a proof. */
-function rehearse(c: Case, successor: string): RuleResult | Prove {
-  if (c.situation.proof === null) return proveAll(c);
-  if (!proofOf(c).stands) return unverifiable(c);
-  return { ...allow(reasonAsFollower(c), 'required'), successor };
+function evaluateDryRunHandOff(context: RuleContext, successor: string): RuleResult | ProofStep {
+  if (context.situation.proof === null) return buildProofStep(context);
+  if (!evaluateProof(context).holds) return applyUnknownPolicy(context);
+  return { ...allow(getFollowerReason(context), 'required'), successor };
 }
 
 /** Returns the reason the request would be allowed with if the leader were a follower. */
-function reasonAsFollower(c: Case): Reason {
-  if (hasTooFewVoters(c)) return 'QuorumAtRisk';
-  return c.member?.health === 'Healthy' ? 'Spared' : 'NothingToLose';
+function getFollowerReason(context: RuleContext): Reason {
+  if (hasTooFewVoters(context)) return 'QuorumAtRisk';
+  return context.member?.health === 'Healthy' ? 'Spared' : 'NothingToLose';
 }
 
-export const words: Words = {
-  message: (c) => refusal(c, isConfirmedLeader(c) ? leading(c) : notConfirmed(c)),
+export const messages: RuleMessages = {
+  message: (context) =>
+    formatPodDenial(
+      context,
+      isConfirmedLeader(context)
+        ? describeConfirmedLeader(context)
+        : describeUnconfirmedLeader(context),
+    ),
 };
 
-function notConfirmed(c: Case): PodRefusal {
+function describeUnconfirmedLeader(context: RuleContext): PodDenial {
   const why =
-    c.member?.namesItselfLeader === true
-      ? `${pod(c)} claims to lead ${cluster(c)}, and the others have not proven another leader.`
-      : `Leadership of ${cluster(c)} is being handed to ${pod(c)}.`;
+    context.member?.namesItselfLeader === true
+      ? `${getTargetName(context)} claims to lead ${formatClusterName(context)}, and the others have not proven another leader.`
+      : `Leadership of ${formatClusterName(context)} is being handed to ${getTargetName(context)}.`;
   return { why: [why], next: [['retry in a few seconds']] };
 }
 
-function leading(c: Case): PodRefusal {
-  const { handOff } = c.situation;
-  const { what, done } = asked(c);
-  const leads = `${what} ${c.readings.length > 1 ? 'may lead' : 'leads'} ${cluster(c)}`;
-  const failed = handOff.kind === 'failed' ? `Moving leadership failed (${handOff.cause}).` : '';
-  const goesOnceItFollows = acceptsDowntime(c) && c.remainingHealthyVoters.length > 0;
-  if (hasTooFewVoters(c) && !goesOnceItFollows) {
-    const { cause, ...advice } = shortage(c);
-    const without = `Without it, etcd ${wouldKeep(c)}. ${dataAtStake(c)}`;
-    return { ...advice, why: [`${leads} and can't be ${done}: ${cause}.`, failed, without] };
+function describeConfirmedLeader(context: RuleContext): PodDenial {
+  const { handOff } = context.situation;
+  const { subject, verb } = describeRequest(context);
+  const leaderClause = `${subject} ${context.candidateIds.length > 1 ? 'may lead' : 'leads'} ${formatClusterName(context)}`;
+  const handOffFailure =
+    handOff.kind === 'failed' ? `Moving leadership failed (${handOff.cause}).` : '';
+  const isAllowedAsFollower = acceptsDowntime(context) && context.remainingHealthyVoters.length > 0;
+  if (hasTooFewVoters(context) && !isAllowedAsFollower) {
+    const { cause, ...advice } = describeVoterShortage(context);
+    const consequence = `Without it, etcd ${describeVotersKept(context)}. ${describeDataAtRisk(context)}`;
+    return {
+      ...advice,
+      why: [`${leaderClause} and can't be ${verb}: ${cause}.`, handOffFailure, consequence],
+    };
   }
-  if (c.answer?.kind !== 'status') {
+  if (context.answer?.kind !== 'status') {
     // Only the leader itself can transfer leadership.
     return {
-      why: [`${leads}, say the others, but doesn't answer (${whyNotHealthy(c)}).`, failed],
+      why: [
+        `${leaderClause}, say the others, but doesn't answer (${describeUnhealthyTarget(context)}).`,
+        handOffFailure,
+      ],
       next: [['retry in a few seconds: if it is down, they elect another']],
     };
   }
-  if (c.view?.corruptUnnamed === true && c.guard !== null) {
+  if (context.view?.corruptUnnamed === true && context.guard !== null) {
     const { cause, next } = UNNAMED_CORRUPTION;
-    return { why: [`${leads}, and leadership is not handed off: ${cause}.`], next: next(c.guard) };
+    return {
+      why: [`${leaderClause}, and leadership is not handed off: ${cause}.`],
+      next: next(context.guard),
+    };
   }
-  const followers = c.remainingHealthyVoters.flatMap((member) => member.pods.slice(0, 1)).sort();
+  const followers = context.remainingHealthyVoters
+    .flatMap((member) => member.pods.slice(0, 1))
+    .sort();
   return {
-    why: [`${leads}.`, failed],
-    next: [evictInstead(c) ?? moveFirst(c), [`or delete a follower: ${names(followers)}`]],
+    why: [`${leaderClause}.`, handOffFailure],
+    next: [
+      buildEvictionAdvice(context) ?? buildHandOffAdvice(context),
+      [`or delete a follower: ${formatNames(followers)}`],
+    ],
   };
 }
 
 /** Suggests `etcd-guard handoff`. Unlike etcdctl, it takes the certificates, keys and user from the guard. */
-function moveFirst(c: Case): Advice {
-  const { namespace, name } = c.situation.target;
+function buildHandOffAdvice(context: RuleContext): Advice {
+  const { namespace, name } = context.situation.target;
   // The guard's pod has no terminal for a confirmation prompt.
-  const how = c.guard?.podsFrom === 'addresses' ? '--guards FILE' : '--yes';
-  const command = guardCommand(`handoff ${name} -n ${namespace} ${how}`, c.guard);
-  return [`move leadership${thenRetry(c)}`, command];
+  const flags = context.guard?.podsFrom === 'addresses' ? '--guards FILE' : '--yes';
+  const command = formatGuardCommand(`handoff ${name} -n ${namespace} ${flags}`, context.guard);
+  return [`move leadership${formatRetrySuffix(context)}`, command];
 }
 
 /**
  * Suggests an eviction, which needs access only to pods, not to etcd. Returns null if an eviction
  * would be denied too.
  */
-function evictInstead({ guard, own, situation: { request, target } }: Case): Advice | null {
-  if (guard === null || own !== null) return null;
-  const moves = getsHandOff(guard.policy, 'eviction', request.user);
+function buildEvictionAdvice({
+  guard,
+  ownReservation,
+  situation: { request, target },
+}: RuleContext): Advice | null {
+  if (guard === null || ownReservation !== null) return null;
+  const evictionGetsHandOff = isEligibleForHandOff(guard.policy, 'eviction', request.user);
   // If this request was already eligible for a hand-off, an eviction would fail in the same way.
-  if (!moves || getsHandOff(guard.policy, request.operation, request.user)) return null;
+  if (!evictionGetsHandOff || isEligibleForHandOff(guard.policy, request.operation, request.user))
+    return null;
   const { namespace, name } = target;
   // kubectl has no evict command, and drain affects the whole node.
   return [

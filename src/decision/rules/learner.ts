@@ -1,5 +1,5 @@
-import { numbers, cluster, pod } from '../words/wording.ts';
-import { allow, type Rule, type Words } from './rule.ts';
+import { formatClusterSummary, formatClusterName, getTargetName } from '../words/wording.ts';
+import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'learner',
@@ -9,6 +9,7 @@ export const rule: Rule = {
   outcome: () => allow('Learner', 'ifPossible'),
 };
 
-export const words: Words = {
-  message: (c) => `${pod(c)} is a learner of ${cluster(c)} (${numbers(c)}): it has no vote.`,
+export const messages: RuleMessages = {
+  message: (context) =>
+    `${getTargetName(context)} is a learner of ${formatClusterName(context)} (${formatClusterSummary(context)}): it has no vote.`,
 };

@@ -1,16 +1,22 @@
-import { isNeverSeen, type Case } from '../case.ts';
-import { cluster, guardName, names, pod } from '../words/wording.ts';
-import { allow, type Rule, type Words } from './rule.ts';
+import { hasNeverSeenQuorum, type RuleContext } from '../case.ts';
+import {
+  formatClusterName,
+  formatGuardName,
+  formatNames,
+  getTargetName,
+} from '../words/wording.ts';
+import { allow, type Rule, type RuleMessages } from './rule.ts';
 
-export const noSign: Rule = {
+export const noSignOfEtcd: Rule = {
   id: 'no-sign-of-etcd',
   reason: 'NotAMember',
   why: 'nothing in it hints at etcd, no pod of its guard answers, and the guard has never seen a quorum',
-  applies: (c) => {
-    const { target, obstacle, answers } = c.situation;
+  applies: (context) => {
+    const { target, obstacle, answers } = context.situation;
     // Stand-in pods never show any sign of etcd.
-    const isOrdinary = target.noSignOfEtcd === true && c.guard?.membersRunOnNodes !== true;
-    if (!isOrdinary || !isNeverSeen(c)) return false;
+    const isUnrelatedPod =
+      target.noSignOfEtcd === true && context.guard?.membersRunOnNodes !== true;
+    if (!isUnrelatedPod || !hasNeverSeenQuorum(context)) return false;
     if (answers === null) return obstacle === null ? { kind: 'ask' } : true;
     return [...answers.values()].every(({ kind }) => kind === 'silent');
   },
@@ -25,14 +31,14 @@ export const rule: Rule = {
   outcome: () => allow('NotAMember', 'no'),
 };
 
-export const words: Words = {
-  message: (c) =>
-    c.view?.list === 'agreed'
-      ? `${pod(c)} runs no member of ${cluster(c)}${listed(c)}.`
-      : `${pod(c)} has no sign of etcd, and EtcdGuard ${guardName(c)} has never seen one.`,
+export const messages: RuleMessages = {
+  message: (context) =>
+    context.view?.list === 'agreed'
+      ? `${getTargetName(context)} runs no member of ${formatClusterName(context)}${formatMemberPods(context)}.`
+      : `${getTargetName(context)} has no sign of etcd, and EtcdGuard ${formatGuardName(context)} has never seen one.`,
 };
 
-function listed({ view }: Case): string {
-  const others = (view?.members ?? []).flatMap((member) => member.pods.slice(0, 1)).sort();
-  return others.length === 0 ? '' : ` (its members are ${names(others)})`;
+function formatMemberPods({ view }: RuleContext): string {
+  const memberPods = (view?.members ?? []).flatMap((member) => member.pods.slice(0, 1)).sort();
+  return memberPods.length === 0 ? '' : ` (its members are ${formatNames(memberPods)})`;
 }

@@ -1,5 +1,5 @@
-import { pod } from '../words/wording.ts';
-import { allow, type Rule, type Words } from './rule.ts';
+import { getTargetName } from '../words/wording.ts';
+import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'not-guarded',
@@ -9,11 +9,13 @@ export const rule: Rule = {
   outcome: () => allow('NotGuarded', 'no'),
 };
 
-export const words: Words = {
+export const messages: RuleMessages = {
   message: ({ situation: { target } }) =>
     `No EtcdGuard selects ${target.namespace}/${target.name}.`,
-  warnings: (c) =>
-    c.situation.target.looksLikeEtcd
-      ? [`${pod(c)} looks like etcd, but no EtcdGuard selects it: it is not protected.`]
+  warnings: (context) =>
+    context.situation.target.looksLikeEtcd
+      ? [
+          `${getTargetName(context)} looks like etcd, but no EtcdGuard selects it: it is not protected.`,
+        ]
       : [],
 };

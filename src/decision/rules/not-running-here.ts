@@ -1,6 +1,6 @@
-import { losesVolume, type Case } from '../case.ts';
-import { pod } from '../words/wording.ts';
-import { askedFirst, allow, type Rule, type Words } from './rule.ts';
+import { losesVolume, type RuleContext } from '../case.ts';
+import { getTargetName } from '../words/wording.ts';
+import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const neverRan: Rule = {
   id: 'not-running-here',
@@ -14,7 +14,8 @@ export const finished: Rule = {
   id: 'finished',
   reason: 'NotRunningHere',
   why: 'Succeeded or Failed, while its member does not answer and no voter names it leader; and the claim of its data stays',
-  applies: (c) => mayHaveEnded(c) && askedFirst(c, finishedForGood),
+  applies: (context) =>
+    isFinishedMemberPod(context) && evaluateAfterQuery(context, isSilentAndNotLeader),
   outcome: () => allow('NotRunningHere', 'ifPossible'),
 };
 
@@ -22,26 +23,27 @@ export const finished: Rule = {
  * True if the pod has finished. Excludes stand-ins, whose phase says nothing about the member, and
  * pods whose volume would be deleted with them.
  */
-function mayHaveEnded(c: Case): boolean {
-  const { guard, situation } = c;
+function isFinishedMemberPod(context: RuleContext): boolean {
+  const { guard, situation } = context;
   const hasEnded = situation.target.finished && guard !== null && guard.membersRunOnNodes !== true;
-  return hasEnded && !losesVolume(c);
+  return hasEnded && !losesVolume(context);
 }
 
-function finishedForGood({ situation, view, answer, readings }: Case): boolean {
+function isSilentAndNotLeader({ situation, view, answer, candidateIds }: RuleContext): boolean {
   if (answer?.kind !== 'silent' || view === null) return false;
-  const named = [...(situation.answers ?? [])].flatMap(([, a]) =>
-    a.kind === 'status' && a.leader !== null ? [a.leader] : [],
+  const namedLeaders = [...(situation.answers ?? [])].flatMap(([, podAnswer]) =>
+    podAnswer.kind === 'status' && podAnswer.leader !== null ? [podAnswer.leader] : [],
   );
-  if (view.list !== 'agreed') return named.length === 0;
-  return !readings.some((id) => id !== null && named.includes(id));
+  if (view.list !== 'agreed') return namedLeaders.length === 0;
+  return !candidateIds.some((id) => id !== null && namedLeaders.includes(id));
 }
 
-export const words: Words = {
-  message: (c) => `${pod(c)} ${why(c)}: no etcd member goes with it.`,
+export const messages: RuleMessages = {
+  message: (context) =>
+    `${getTargetName(context)} ${describeCause(context)}: no etcd member goes with it.`,
 };
 
-function why({ situation: { target } }: Case): string {
+function describeCause({ situation: { target } }: RuleContext): string {
   if (target.mirror) return 'is the mirror of a static pod';
   return target.unscheduled ? 'has never been scheduled' : 'has ended, and its member is silent';
 }

@@ -1,16 +1,22 @@
 import { hasTooFewVoters } from '../case.ts';
-import { numbers, left, whyNotHealthy, cluster, pod } from '../words/wording.ts';
-import { allow, type Rule, type Words } from './rule.ts';
+import {
+  formatClusterSummary,
+  describeRemainingVoters,
+  describeUnhealthyTarget,
+  formatClusterName,
+  getTargetName,
+} from '../words/wording.ts';
+import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'nothing-to-lose',
   reason: 'NothingToLose',
   why: 'it does not answer or is not healthy, and enough others are',
-  applies: (c) => c.member?.health !== 'Healthy' && !hasTooFewVoters(c),
+  applies: (context) => context.member?.health !== 'Healthy' && !hasTooFewVoters(context),
   outcome: () => allow('NothingToLose', 'required'),
 };
 
-export const words: Words = {
-  message: (c) =>
-    `${pod(c)} of ${cluster(c)} is not healthy (${whyNotHealthy(c)}), and ${left(c)} without it (${numbers(c)}).`,
+export const messages: RuleMessages = {
+  message: (context) =>
+    `${getTargetName(context)} of ${formatClusterName(context)} is not healthy (${describeUnhealthyTarget(context)}), and ${describeRemainingVoters(context)} without it (${formatClusterSummary(context)}).`,
 };

@@ -1,6 +1,6 @@
-import { excerpt } from './break-glass.ts';
-import { pod } from '../words/wording.ts';
-import { allow, type Rule, type Words } from './rule.ts';
+import { formatExcerpt } from './break-glass.ts';
+import { getTargetName } from '../words/wording.ts';
+import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'precondition-stale',
@@ -13,7 +13,7 @@ export const rule: Rule = {
   outcome: () => allow('PreconditionStale', 'no'),
 };
 
-export const words: Words = {
-  message: (c) =>
-    `The request is for another pod of the name ${pod(c)} (uid ${excerpt(c.situation.request.preconditionUid ?? '?')}): the API server will refuse it.`,
+export const messages: RuleMessages = {
+  message: (context) =>
+    `The request is for another pod of the name ${getTargetName(context)} (uid ${formatExcerpt(context.situation.request.preconditionUid ?? '?')}): the API server will refuse it.`,
 };

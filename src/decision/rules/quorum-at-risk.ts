@@ -1,31 +1,37 @@
 import {
   acceptsDowntime,
   isOnlyVoter,
-  isOverdue,
+  hasStaleReservation,
   hasTooFewVoters,
   isBelowExpectedQuorum,
-  type Case,
+  type RuleContext,
 } from '../case.ts';
-import { lagDecides, proveAll } from '../proof.ts';
-import type { DataPlace, Reservation } from '../situation.ts';
-import { dataAtStake, refusal, shortage, wouldKeep, type PodRefusal } from '../words/advice.ts';
+import { dependsOnLaggingVoters, buildProofStep } from '../proof.ts';
+import type { DataLocation, Reservation } from '../situation.ts';
 import {
-  ago,
-  asked,
-  forExpected,
-  left,
-  numbers,
-  onceEnded,
-  cluster,
-  pod,
+  describeDataAtRisk,
+  formatPodDenial,
+  describeVoterShortage,
+  describeVotersKept,
+  type PodDenial,
+} from '../words/advice.ts';
+import {
+  formatReservationAge,
+  describeRequest,
+  formatExpectedVotersSuffix,
+  describeRemainingVoters,
+  formatClusterSummary,
+  formatReservationExpiry,
+  formatClusterName,
+  getTargetName,
 } from '../words/wording.ts';
-import { allow, deny, type Rule, type Words } from './rule.ts';
+import { allow, deny, type Rule, type RuleMessages } from './rule.ts';
 
 export const onlyVoterWarned: Rule = {
   id: 'only-voter-warned',
   reason: 'QuorumAtRisk',
   why: 'it is the only voter, so that no other could lead or prove anything, and the policy is to warn',
-  applies: (c) => isOnlyVoter(c) && acceptsDowntime(c),
+  applies: (context) => isOnlyVoter(context) && acceptsDowntime(context),
   outcome: () => allow('QuorumAtRisk', 'ifPossible'),
 };
 
@@ -33,7 +39,7 @@ export const lagUnproven: Rule = {
   id: 'lag-unproven',
   reason: 'QuorumAtRisk',
   why: 'only lag keeps the quorum from being spared; a linearizable read tells whether it is real',
-  applies: (c) => (lagDecides(c) ? proveAll(c) : false),
+  applies: (context) => (dependsOnLaggingVoters(context) ? buildProofStep(context) : false),
   outcome: () => deny('QuorumAtRisk'),
 };
 
@@ -41,7 +47,7 @@ export const tooFewLeft: Rule = {
   id: 'quorum-at-risk',
   reason: 'QuorumAtRisk',
   why: 'without it, fewer healthy voters than the quorum would be left',
-  applies: (c) => hasTooFewVoters(c) && !acceptsDowntime(c),
+  applies: (context) => hasTooFewVoters(context) && !acceptsDowntime(context),
   outcome: () => deny('QuorumAtRisk'),
 };
 
@@ -49,7 +55,7 @@ export const reservationUnused: Rule = {
   id: 'reservation-unused',
   reason: 'QuorumAtRisk',
   why: 'it was allowed more than a minute ago and has not gone; the slot has to come free',
-  applies: isOverdue,
+  applies: hasStaleReservation,
   outcome: () => deny('QuorumAtRisk'),
 };
 
@@ -61,59 +67,64 @@ export const tooFewLeftWarned: Rule = {
   outcome: () => allow('QuorumAtRisk', 'required'),
 };
 
-export const words: Words = {
-  message: (c) =>
-    refusal(c, c.own !== null && !hasTooFewVoters(c) ? hasNotGone(c, c.own) : isNeeded(c)),
-  byPolicy: (c) =>
-    `${pod(c)} is allowed by policy (quorum: Warn), although ${cluster(c)} needs it: without it ${left(c)} (${numbers(c)}).`,
-  warnings: (c) => [`${loss(c)} (policy quorum: Warn).`],
+export const messages: RuleMessages = {
+  message: (context) =>
+    formatPodDenial(
+      context,
+      context.ownReservation !== null && !hasTooFewVoters(context)
+        ? describeUnusedReservation(context, context.ownReservation)
+        : describeRequiredVoter(context),
+    ),
+  policyMessage: (context) =>
+    `${getTargetName(context)} is allowed by policy (quorum: Warn), although ${formatClusterName(context)} needs it: without it ${describeRemainingVoters(context)} (${formatClusterSummary(context)}).`,
+  warnings: (context) => [`${describeQuorumLoss(context)} (policy quorum: Warn).`],
 };
 
-function isNeeded(c: Case): PodRefusal {
-  const { what, done } = asked(c);
-  const { cause, passes = false, ...advice } = shortage(c);
-  const refused = `${what} ${passes ? 'has to wait' : `can't be ${done}`}: ${cause}.`;
-  const without = `Without ${what.replace('Node ', '')}, ${cluster(c)} ${wouldKeep(c)}. ${dataAtStake(c)}`;
-  return { ...advice, why: [refused, without] };
+function describeRequiredVoter(context: RuleContext): PodDenial {
+  const { subject, verb } = describeRequest(context);
+  const { cause, isTransient = false, ...advice } = describeVoterShortage(context);
+  const summary = `${subject} ${isTransient ? 'has to wait' : `can't be ${verb}`}: ${cause}.`;
+  const consequence = `Without ${subject.replace('Node ', '')}, ${formatClusterName(context)} ${describeVotersKept(context)}. ${describeDataAtRisk(context)}`;
+  return { ...advice, why: [summary, consequence] };
 }
 
-function hasNotGone(c: Case, own: Reservation): PodRefusal {
-  const { request, target } = c.situation;
-  const retry = `retry ${onceEnded(own)}`;
+function describeUnusedReservation(context: RuleContext, reservation: Reservation): PodDenial {
+  const { request, target } = context.situation;
+  const retry = `retry ${formatReservationExpiry(reservation)}`;
   if (request.restart === true) {
-    const why = `${pod(c)} has to wait: it was allowed to restart or go ${ago(own)}.`;
+    const why = `${getTargetName(context)} has to wait: it was allowed to restart or go ${formatReservationAge(reservation)}.`;
     return { why: [why], next: [[retry]] };
   }
   // A reservation with a successor may come from an interrupted hand-off, where no deletion was
   // allowed.
-  const before =
-    own.handOffTo === null
-      ? `The deletion of ${pod(c)} was allowed ${ago(own)}, but`
-      : `${pod(c)} was to hand over leadership and go ${ago(own)}, but that was cut short, or`;
+  const history =
+    reservation.handOffTo === null
+      ? `The deletion of ${getTargetName(context)} was allowed ${formatReservationAge(reservation)}, but`
+      : `${getTargetName(context)} was to hand over leadership and go ${formatReservationAge(reservation)}, but that was cut short, or`;
   return {
-    why: [`${before} a PodDisruptionBudget or another webhook refused it.`],
+    why: [`${history} a PodDisruptionBudget or another webhook refused it.`],
     next: [[`look at the budgets, and ${retry}`, `kubectl get pdb -n ${target.namespace}`]],
   };
 }
 
-function loss(c: Case): string {
-  if (isOnlyVoter(c)) {
-    return `${pod(c)} is the only voter of ${cluster(c)}: ${stop(c.situation.target.data)}`;
+function describeQuorumLoss(context: RuleContext): string {
+  if (isOnlyVoter(context)) {
+    return `${getTargetName(context)} is the only voter of ${formatClusterName(context)}: ${describeOnlyVoterLoss(context.situation.target.data)}`;
   }
-  return isBelowExpectedQuorum(c)
-    ? `${cluster(c)} has lost voters already, and loses ${pod(c)}: ${left(c)}, fewer than the quorum${forExpected(c)}`
-    : `${cluster(c)} loses its quorum without ${pod(c)}: ${left(c)}, quorum is ${c.view?.quorum ?? '?'}`;
+  return isBelowExpectedQuorum(context)
+    ? `${formatClusterName(context)} has lost voters already, and loses ${getTargetName(context)}: ${describeRemainingVoters(context)}, fewer than the quorum${formatExpectedVotersSuffix(context)}`
+    : `${formatClusterName(context)} loses its quorum without ${getTargetName(context)}: ${describeRemainingVoters(context)}, quorum is ${context.view?.quorum ?? '?'}`;
 }
 
 /** Describes what happens to a cluster when its only voter is deleted. */
-function stop(data: DataPlace): string {
-  const stops = 'etcd stops until its pod is back';
+function describeOnlyVoterLoss(data: DataLocation): string {
+  const outage = 'etcd stops until its pod is back';
   switch (data.kind) {
     case 'stays':
-      return stops;
+      return outage;
     case 'goes':
       return `etcd stops, and its data is lost with the pod, as it is ${data.where}`;
     case 'unknown':
-      return `${stops}, and it can't be told whether its data outlives the pod: ${data.why}`;
+      return `${outage}, and it can't be told whether its data outlives the pod: ${data.why}`;
   }
 }

@@ -1,7 +1,14 @@
-import type { Case } from '../case.ts';
-import { dataAtStake, refusal } from '../words/advice.ts';
-import { silentOnes, cluster, names, numbers, pod, SAVE_FIRST } from '../words/wording.ts';
-import { deny, type Rule, type Words } from './rule.ts';
+import type { RuleContext } from '../case.ts';
+import { describeDataAtRisk, formatPodDenial } from '../words/advice.ts';
+import {
+  describeSilentPods,
+  formatClusterName,
+  formatNames,
+  formatClusterSummary,
+  getTargetName,
+  SNAPSHOT_ADVICE,
+} from '../words/wording.ts';
+import { deny, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'quorum-lost',
@@ -11,24 +18,24 @@ export const rule: Rule = {
   outcome: () => deny('QuorumLost'),
 };
 
-export const words: Words = {
-  message: (c) => {
-    const { answering, missing } = survivors(c);
-    const answer = `${names(answering)} ${answering.length === 1 ? 'answers' : 'answer'}`;
-    const look = `kubectl get pods -n ${c.situation.target.namespace}`;
-    return refusal(c, {
+export const messages: RuleMessages = {
+  message: (context) => {
+    const { answering, missing } = groupPodsByAnswer(context);
+    const answer = `${formatNames(answering)} ${answering.length === 1 ? 'answers' : 'answer'}`;
+    const listPodsCommand = `kubectl get pods -n ${context.situation.target.namespace}`;
+    return formatPodDenial(context, {
       why: [
-        `${cluster(c)} has no leader${missing.length === 0 ? ', although' : ': only'} ${answer}.`,
-        `The last copy of the data may be in ${pod(c)}. ${dataAtStake(c)}`,
+        `${formatClusterName(context)} has no leader${missing.length === 0 ? ', although' : ': only'} ${answer}.`,
+        `The last copy of the data may be in ${getTargetName(context)}. ${describeDataAtRisk(context)}`,
       ],
       next: [
         missing.length === 0
           ? ['retry once the election has ended']
-          : [`bring back ${names(missing)}`, look],
-        SAVE_FIRST,
+          : [`bring back ${formatNames(missing)}`, listPodsCommand],
+        SNAPSHOT_ADVICE,
       ],
       offersOverride: true,
-      numbers: silentOnes(c) || numbers(c),
+      numbers: describeSilentPods(context) || formatClusterSummary(context),
     });
   },
 };
@@ -37,14 +44,14 @@ export const words: Words = {
  * Splits the pods into answering and missing ones. Also reports voters that the member lists
  * contain but that have no pod, because no election can succeed while most voters are missing.
  */
-function survivors({ situation: { answers, pods } }: Case) {
-  const all = pods.map(({ name }) => name);
-  const answering = all.filter((name) => answers?.get(name)?.kind === 'status');
-  const missing = all.filter((name) => !answering.includes(name));
-  const voting = [...(answers?.values() ?? [])].flatMap((answer) =>
+function groupPodsByAnswer({ situation: { answers, pods } }: RuleContext) {
+  const podNames = pods.map(({ name }) => name);
+  const answering = podNames.filter((name) => answers?.get(name)?.kind === 'status');
+  const missing = podNames.filter((name) => !answering.includes(name));
+  const listedVoters = [...(answers?.values() ?? [])].flatMap((answer) =>
     answer.kind === 'status' ? (answer.list ?? []).filter(({ learner }) => !learner) : [],
   );
-  const voters = new Set(voting.map(({ id }) => id)).size;
-  if (voters > all.length) missing.push('the members without a pod');
+  const voterCount = new Set(listedVoters.map(({ id }) => id)).size;
+  if (voterCount > podNames.length) missing.push('the members without a pod');
   return { answering, missing };
 }

@@ -1,6 +1,13 @@
-import { isConfirmedLeader, neededWithout, type Case } from '../case.ts';
-import { numbers, healthyVoters, left, forExpected, cluster, pod } from '../words/wording.ts';
-import { allow, type Rule, type Words } from './rule.ts';
+import { isConfirmedLeader, countRequiredVoters, type RuleContext } from '../case.ts';
+import {
+  formatClusterSummary,
+  formatHealthyVoterCount,
+  describeRemainingVoters,
+  formatExpectedVotersSuffix,
+  formatClusterName,
+  getTargetName,
+} from '../words/wording.ts';
+import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'spared',
@@ -10,18 +17,20 @@ export const rule: Rule = {
   outcome: () => allow('Spared', 'required'),
 };
 
-export const words: Words = {
-  message: (c) => `${pod(c)} ${standing(c)}, and ${left(c)} without it (${numbers(c)}).`,
-  warnings: (c) =>
-    c.remainingHealthyVoters.length === neededWithout(c)
+export const messages: RuleMessages = {
+  message: (context) =>
+    `${getTargetName(context)} ${describeRole(context)}, and ${describeRemainingVoters(context)} without it (${formatClusterSummary(context)}).`,
+  warnings: (context) =>
+    context.remainingHealthyVoters.length === countRequiredVoters(context)
       ? [
-          `Don't delete another member of ${cluster(c)} until ${pod(c)} is healthy again: ${healthyVoters(c.remainingHealthyVoters.length)} remain, the minimum${forExpected(c)}.`,
+          `Don't delete another member of ${formatClusterName(context)} until ${getTargetName(context)} is healthy again: ${formatHealthyVoterCount(context.remainingHealthyVoters.length)} remain, the minimum${formatExpectedVotersSuffix(context)}.`,
         ]
       : [],
 };
 
 /** Describes the target's role. A leader gets here only in a dry run, where it is evaluated as a follower. */
-function standing(c: Case): string {
-  if (isConfirmedLeader(c)) return `leads ${cluster(c)} but would hand over first`;
-  return `follows in ${cluster(c)}`;
+function describeRole(context: RuleContext): string {
+  if (isConfirmedLeader(context))
+    return `leads ${formatClusterName(context)} but would hand over first`;
+  return `follows in ${formatClusterName(context)}`;
 }

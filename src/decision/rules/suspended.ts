@@ -1,5 +1,5 @@
-import { cluster, pod } from '../words/wording.ts';
-import { allow, type Rule, type Words } from './rule.ts';
+import { formatClusterName, getTargetName } from '../words/wording.ts';
+import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
   id: 'suspended',
@@ -20,17 +20,20 @@ export const withStatefulSet: Rule = {
   outcome: () => allow('Suspended', 'ifPossible'),
 };
 
-export const words: Words = {
-  message: (c) => `${pod(c)} may go, whatever etcd says: ${shutDown(c)}.`,
-  warnings: (c) => [`etcd-guard lets ${pod(c)} go unchecked: ${shutDown(c)}.`],
+export const messages: RuleMessages = {
+  message: (context) =>
+    `${getTargetName(context)} may go, whatever etcd says: ${describeShutdown(context)}.`,
+  warnings: (context) => [
+    `etcd-guard lets ${getTargetName(context)} go unchecked: ${describeShutdown(context)}.`,
+  ],
 };
 
-function shutDown(c: Parameters<typeof cluster>[0]): string {
-  const { guards } = c.situation;
+function describeShutdown(context: Parameters<typeof formatClusterName>[0]): string {
+  const { guards } = context.situation;
   if (!guards.every(({ suspended }) => suspended === true)) {
     return 'its StatefulSet is deleted or scaled to 0 (policy.shutdown: Allow)';
   }
   return guards.length === 1
-    ? `${cluster(c)} is suspended (spec.suspend)`
+    ? `${formatClusterName(context)} is suspended (spec.suspend)`
     : 'every EtcdGuard that selects it is suspended (spec.suspend)';
 }

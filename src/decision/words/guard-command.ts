@@ -5,7 +5,10 @@ import type { Guard } from '../situation.ts';
  * For guards loaded from files it formats a plain command: there may be no such pod, but the user
  * has the binary.
  */
-export function guardCommand(words: string, guard: Pick<Guard, 'podsFrom'> | null = null): string {
+export function formatGuardCommand(
+  args: string,
+  guard: Pick<Guard, 'podsFrom'> | null = null,
+): string {
   const inPod = guard?.podsFrom !== 'addresses';
-  return `${inPod ? 'kubectl exec -n etcd-guard deploy/etcd-guard -- ' : ''}etcd-guard ${words}`;
+  return `${inPod ? 'kubectl exec -n etcd-guard deploy/etcd-guard -- ' : ''}etcd-guard ${args}`;
 }

@@ -2,7 +2,7 @@ import type { KubernetesApi } from '../../cluster/api/api.ts';
 import type { ServingCertificate } from '../../webhook/server/certificate.ts';
 
 /** A webhook configuration that points to this guard. */
-export interface Registration {
+export interface WebhookRegistration {
   readonly kind: 'ValidatingWebhookConfiguration' | 'MutatingWebhookConfiguration';
   readonly name: string;
   /** The consequence if the configuration is missing, for log messages: "nothing is guarded". */
@@ -10,7 +10,7 @@ export interface Registration {
 }
 
 /** Where the certificate is stored, and which webhook configurations must trust it. */
-export interface CertificatePlace {
+export interface CertificateLocation {
   /** The namespace of the Secret and the Service. */
   readonly namespace: string;
   readonly secret: string;
@@ -18,13 +18,13 @@ export interface CertificatePlace {
   /** The name of the ValidatingWebhookConfiguration. */
   readonly configuration: string;
   /** The webhook configurations of add-ons. */
-  readonly others?: readonly Registration[];
+  readonly others?: readonly WebhookRegistration[];
 }
 
 /** The dependencies of the CertificateRotator. */
 export interface RotatorOptions {
   readonly api: KubernetesApi;
-  readonly place: CertificatePlace;
+  readonly place: CertificateLocation;
   readonly log: CertificateLog;
   /** Called with the first certificate and with each replacement. */
   readonly serve: (certificate: ServingCertificate) => void;
@@ -41,7 +41,7 @@ export interface RotatorContext extends RotatorOptions {
 }
 
 /** The timeout of one request to the API server. */
-export const WITHIN_MS = 5_000;
+export const REQUEST_TIMEOUT_MS = 5_000;
 
 export interface CertificateLog {
   info(fields: object, message: string): void;
@@ -66,7 +66,7 @@ export class ProblemLog {
   }
 
   /** Logs a transient condition once, at info level. */
-  waiting(about: string, why: string): void {
+  reportWaiting(about: string, why: string): void {
     if (this.#isNew(about, why)) this.#log.info({ about, why }, 'waiting');
   }
 

@@ -10,10 +10,10 @@ import { hostname } from 'node:os';
 import type * as X509 from '@peculiar/x509';
 import { checkCertificate, type ServingCertificate } from '../../webhook/server/certificate.ts';
 import { AUTHORITY_NAME } from './pem.ts';
-import { succeeding, type Validity } from './validity.ts';
+import { buildNextValidity, type Validity } from './validity.ts';
 
 /** A certificate and its private key, in PEM. */
-interface Issued {
+interface PemKeyPair {
   readonly cert: string;
   readonly key: string;
 }
@@ -23,9 +23,9 @@ const YEAR_MS = 365 * 86_400_000;
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
 /** Creates a CA. Its name has a random suffix, so that an old and a new CA can be told apart. */
-export function newAuthority(validity: Validity): Promise<Issued> {
+export function createAuthority(validity: Validity): Promise<PemKeyPair> {
   const name = `CN=${AUTHORITY_NAME} ${randomBytes(4).toString('hex')}`;
-  return issued(name, validity, async (x509, publicKey) => [
+  return createCertificate(name, validity, async (x509, publicKey) => [
     new x509.BasicConstraintsExtension(true, 0, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
     await x509.SubjectKeyIdentifierExtension.create(publicKey),
@@ -36,52 +36,52 @@ export function newAuthority(validity: Validity): Promise<Issued> {
  * Creates a self-signed certificate for the local names and `host`, valid for a year. Clients must trust its
  * `cert` as their CA.
  */
-export async function selfSignedCertificate(
+export async function createSelfSignedCertificate(
   now: Date,
   host: string = hostname(),
 ): Promise<ServingCertificate> {
   const names = [...new Set(['localhost', 'etcd-guard', host, '127.0.0.1', '::1'])];
-  const validity = succeeding(undefined, YEAR_MS, now.getTime());
-  const { cert, key } = await issued(SERVING_NAME, validity, async (x509) => [
+  const validity = buildNextValidity(undefined, YEAR_MS, now.getTime());
+  const { cert, key } = await createCertificate(SERVING_NAME, validity, async (x509) => [
     new x509.BasicConstraintsExtension(true, 0, true),
     new x509.KeyUsagesExtension(
       x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyCertSign,
       true,
     ),
-    ...servingExtensions(x509, names),
+    ...buildServingExtensions(x509, names),
   ]);
   return checkCertificate(cert, key);
 }
 
 /** Issues a serving certificate for `names`. The CA's key is in PEM. */
-export async function issueServing(
+export async function issueServingCertificate(
   authority: { readonly certificate: X509Certificate; readonly key: string },
   names: readonly string[],
   validity: Validity,
 ): Promise<ServingCertificate> {
-  const x509 = await library();
+  const x509 = await loadX509();
   const certificate = new x509.X509Certificate(Uint8Array.from(authority.certificate.raw));
   const signingKey = createPrivateKey(authority.key).toCryptoKey(ALGORITHM, false, ['sign']);
   const extensions = async (): Promise<Extensions> => [
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-    ...servingExtensions(x509, names),
+    ...buildServingExtensions(x509, names),
     await x509.AuthorityKeyIdentifierExtension.create(certificate),
   ];
   const signer = { issuer: certificate.subjectName, signingKey };
-  const { cert, key } = await issued(SERVING_NAME, validity, extensions, signer);
+  const { cert, key } = await createCertificate(SERVING_NAME, validity, extensions, signer);
   return checkCertificate(cert, key);
 }
 
 type Extensions = X509.Extension[];
 
 /** Generates a key and its certificate, which is self-signed if there is no signer. */
-async function issued(
+async function createCertificate(
   subject: string,
   { validFromDate: notBefore, validToDate: notAfter }: Validity,
-  extensionsOf: (x509: Library, publicKey: webcrypto.CryptoKey) => Promise<Extensions>,
+  buildExtensions: (x509: X509Library, publicKey: webcrypto.CryptoKey) => Promise<Extensions>,
   signer?: { readonly issuer: X509.Name; readonly signingKey: webcrypto.CryptoKey },
-): Promise<Issued> {
-  const x509 = await library();
+): Promise<PemKeyPair> {
+  const x509 = await loadX509();
   const keys = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
   const certificate = await x509.X509CertificateGenerator.create({
     subject,
@@ -92,14 +92,14 @@ async function issued(
     signingAlgorithm: ALGORITHM,
     notBefore,
     notAfter,
-    extensions: await extensionsOf(x509, keys.publicKey),
+    extensions: await buildExtensions(x509, keys.publicKey),
   });
   const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' });
   return { cert: `${certificate.toString('pem')}\n`, key: key.toString() };
 }
 
 /** Builds the extensions of a server certificate for these DNS names and IP addresses. */
-function servingExtensions(x509: Library, names: readonly string[]): Extensions {
+function buildServingExtensions(x509: X509Library, names: readonly string[]): Extensions {
   return [
     new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
     new x509.SubjectAlternativeNameExtension(
@@ -108,10 +108,10 @@ function servingExtensions(x509: Library, names: readonly string[]): Extensions 
   ];
 }
 
-type Library = typeof X509;
+type X509Library = typeof X509;
 
 /** Imports the X.509 library lazily: it takes 0.1 s to load, and most starts don't need it. */
-async function library(): Promise<Library> {
+async function loadX509(): Promise<X509Library> {
   await import('reflect-metadata');
   return import('@peculiar/x509');
 }

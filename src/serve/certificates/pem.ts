@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { subjectOf } from '../../webhook/server/certificate.ts';
+import { getSubject } from '../../webhook/server/certificate.ts';
 
 const BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
@@ -7,28 +7,35 @@ const BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 export const AUTHORITY_NAME = 'etcd-guard CA';
 
 /** Parses the distinct certificates in a PEM text. `clean` is false if the text contains anything else. */
-export function certificatesIn(pem: string) {
+export function parseCertificates(pem: string) {
   const blocks = pem.match(BLOCK) ?? [];
-  const found = blocks.flatMap((block) => attempt(() => new X509Certificate(block)) ?? []);
-  const clean = pem.replaceAll(BLOCK, '').trim() === '' && found.length === blocks.length;
-  return { certificates: distinct(found), clean };
+  const parsed = blocks.flatMap((block) => tryParse(() => new X509Certificate(block)) ?? []);
+  const clean = pem.replaceAll(BLOCK, '').trim() === '' && parsed.length === blocks.length;
+  return { certificates: deduplicate(parsed), clean };
 }
 
-export function pemOf(certificates: readonly X509Certificate[]): string {
-  return certificates.map((one) => `${one.toString().trim()}\n`).join('');
+export function formatPem(certificates: readonly X509Certificate[]): string {
+  return certificates.map((certificate) => `${certificate.toString().trim()}\n`).join('');
 }
 
-export function isSame(one: X509Certificate, other: X509Certificate): boolean {
-  return one.fingerprint256 === other.fingerprint256;
+export function isSameCertificate(certificate: X509Certificate, other: X509Certificate): boolean {
+  return certificate.fingerprint256 === other.fingerprint256;
 }
 
-export function has(certificates: readonly X509Certificate[], one: X509Certificate): boolean {
-  return certificates.some((other) => isSame(one, other));
+export function includesCertificate(
+  certificates: readonly X509Certificate[],
+  certificate: X509Certificate,
+): boolean {
+  return certificates.some((other) => isSameCertificate(certificate, other));
 }
 
 /** Removes duplicates. */
-export function distinct(certificates: readonly X509Certificate[]): readonly X509Certificate[] {
-  return [...new Map(certificates.map((one) => [one.fingerprint256, one])).values()];
+export function deduplicate(certificates: readonly X509Certificate[]): readonly X509Certificate[] {
+  return [
+    ...new Map(
+      certificates.map((certificate) => [certificate.fingerprint256, certificate]),
+    ).values(),
+  ];
 }
 
 /** True if the CA signed the certificate. Verifies the signature, since a matching issuer name proves nothing. */
@@ -37,23 +44,23 @@ export function hasSigned(authority: X509Certificate, certificate: X509Certifica
 }
 
 /** True if the CA's name says that etcd-guard created it. */
-export function isOurs(authority: X509Certificate): boolean {
-  return subjectOf(authority).startsWith(`CN=${AUTHORITY_NAME} `);
+export function isOwnAuthority(authority: X509Certificate): boolean {
+  return getSubject(authority).startsWith(`CN=${AUTHORITY_NAME} `);
 }
 
 /** True if the key belongs to the CA and is ECDSA P-256, the only algorithm that we sign with. */
 export function isSigningKey(pem: string, authority: X509Certificate): boolean {
-  const key = attempt(() => createPrivateKey(pem));
+  const key = tryParse(() => createPrivateKey(pem));
   if (key === null || !authority.checkPrivateKey(key)) return false;
   return key.asymmetricKeyDetails?.namedCurve === 'prime256v1';
 }
 
 /** Formats a CA for messages: its subject and the start of its fingerprint. */
-export function nameOf(authority: X509Certificate): string {
-  return `${subjectOf(authority).replaceAll('\n', ', ')} (${authority.fingerprint256.slice(0, 11)})`;
+export function formatAuthority(authority: X509Certificate): string {
+  return `${getSubject(authority).replaceAll('\n', ', ')} (${authority.fingerprint256.slice(0, 11)})`;
 }
 
-function attempt<T>(parse: () => T): T | null {
+function tryParse<T>(parse: () => T): T | null {
   try {
     return parse();
   } catch {

@@ -1,21 +1,21 @@
 import type { KubernetesApi } from '../../cluster/api/api.ts';
 import { MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS } from '../../cluster/api/resources.ts';
-import type { CertificatePlace, Registration } from './context.ts';
+import type { CertificateLocation, WebhookRegistration } from './context.ts';
 
 /** The rate limit on change notifications: a burst size, and the time in which one more is allowed. */
-const AT_ONCE = 50;
-const ANOTHER_MS = 2_000;
+const BURST = 50;
+const REFILL_MS = 2_000;
 
 /** Lists the webhook configurations that must trust our certificate. The first is the one for pods. */
-export function registrationsOf({
+export function listRegistrations({
   configuration: name,
   others = [],
-}: CertificatePlace): readonly [Registration, ...Registration[]] {
+}: CertificateLocation): readonly [WebhookRegistration, ...WebhookRegistration[]] {
   const kind = 'ValidatingWebhookConfiguration';
   return [{ kind, name, without: 'nothing is guarded' }, ...others];
 }
 
-export function configurationsOf({ kind }: Registration) {
+export function getConfigurationResource({ kind }: WebhookRegistration) {
   return kind === 'ValidatingWebhookConfiguration' ? VALIDATING_WEBHOOKS : MUTATING_WEBHOOKS;
 }
 
@@ -26,24 +26,24 @@ export function configurationsOf({ kind }: Registration) {
  */
 export function watchRegistrations(
   api: Pick<KubernetesApi, 'watch'>,
-  registrations: readonly Registration[],
+  registrations: readonly WebhookRegistration[],
   { onChanged, monotonicMs }: { onChanged: () => void; monotonicMs: () => number },
 ): { stop(): void } {
-  let told = 0;
-  let sinceMs = monotonicMs();
-  const changed = (): void => {
+  let usedTokens = 0;
+  let lastChangeMs = monotonicMs();
+  const notify = (): void => {
     const nowMs = monotonicMs();
-    told = Math.max(0, told - (nowMs - sinceMs) / ANOTHER_MS);
-    sinceMs = nowMs;
-    if (told > AT_ONCE - 1) return;
-    told += 1;
+    usedTokens = Math.max(0, usedTokens - (nowMs - lastChangeMs) / REFILL_MS);
+    lastChangeMs = nowMs;
+    if (usedTokens > BURST - 1) return;
+    usedTokens += 1;
     onChanged();
   };
-  const watches = registrations.map((one) =>
+  const watches = registrations.map((registration) =>
     api.watch(
-      configurationsOf(one),
-      { fieldSelector: `metadata.name=${one.name}` },
-      { onListed: changed, onChanged: changed, onGone: changed, onFailed: () => undefined },
+      getConfigurationResource(registration),
+      { fieldSelector: `metadata.name=${registration.name}` },
+      { onListed: notify, onChanged: notify, onDeleted: notify, onFailed: () => undefined },
     ),
   );
   return { stop: () => watches.forEach((watch) => watch.stop()) };

@@ -2,14 +2,14 @@ import type { X509Certificate } from 'node:crypto';
 import { ApiError, orApiError, type Stored, type Resource } from '../../cluster/api/api.ts';
 import { checkCertificate, type ServingCertificate } from '../../webhook/server/certificate.ts';
 import type { Secret } from '../../objects/kinds.ts';
-import { messageOf } from '../../text/error.ts';
-import { WITHIN_MS, type RotatorContext } from './context.ts';
-import { certificatesIn, hasSigned, isSigningKey, pemOf } from './pem.ts';
+import { getErrorMessage } from '../../text/error.ts';
+import { REQUEST_TIMEOUT_MS, type RotatorContext } from './context.ts';
+import { parseCertificates, hasSigned, isSigningKey, formatPem } from './pem.ts';
 import { WriteBackoff } from './write-backoff.ts';
 import { secretsIn } from '../../cluster/api/resources.ts';
 
 /** The serving certificate in the Secret, and the CA that signed it. */
-export interface Serving extends ServingCertificate {
+export interface SignedCertificate extends ServingCertificate {
   readonly issuer: X509Certificate;
 }
 
@@ -19,34 +19,34 @@ export interface SecretContent {
   readonly authorities: readonly X509Certificate[];
   /** The private key of the first CA in PEM, or null if a new CA is needed. */
   readonly key: string | null;
-  readonly serving: Serving | null;
+  readonly serving: SignedCertificate | null;
   /** When the last certificate signed by any CA but the first expires, if known. */
   readonly retireAfter: Date | null;
 }
 
 const LABEL = 'app.kubernetes.io/managed-by';
-const OURS = 'etcd-guard';
+const MANAGER_NAME = 'etcd-guard';
 /** The label of Secrets that etcd-guard may write, in the syntax of `kubectl label`. */
-const MARK = `${LABEL}=${OURS}`;
+const MANAGED_LABEL = `${LABEL}=${MANAGER_NAME}`;
 const RETIRE_AFTER = 'etcd-guard.io/retire-after';
 
 /**
  * Parses the Secret. Invalid parts are skipped and described in the array passed in. Missing parts are not a
  * problem, since the rotator creates them.
  */
-function decodeSecret(secret: Stored<Secret> | null, faults: string[]): SecretContent {
-  const authorities = authoritiesIn(textOf(secret, 'ca.crt'), faults);
+function parseSecretContent(secret: Stored<Secret> | null, problems: string[]): SecretContent {
+  const authorities = parseAuthorities(getText(secret, 'ca.crt'), problems);
   const retireAfter = new Date(secret?.metadata.annotations?.[RETIRE_AFTER] ?? '');
   return {
     authorities,
-    key: keyOf(textOf(secret, 'ca.key'), authorities, faults),
-    serving: servingOf(secret, authorities, faults),
+    key: parseSigningKey(getText(secret, 'ca.key'), authorities, problems),
+    serving: parseServingCertificate(secret, authorities, problems),
     retireAfter: Number.isNaN(retireAfter.getTime()) ? null : retireAfter,
   };
 }
 
 /** Builds the Secret's labels, annotations and data for this content, preserving unrelated entries. */
-function secretContent(
+function buildSecretFields(
   { authorities, serving, key, retireAfter }: SecretContent,
   secret: Stored<Secret> | null,
 ) {
@@ -54,7 +54,7 @@ function secretContent(
   const { [RETIRE_AFTER]: _retire, ...annotations } = secret?.metadata.annotations ?? {};
   return {
     metadata: {
-      labels: { ...secret?.metadata.labels, [LABEL]: OURS },
+      labels: { ...secret?.metadata.labels, [LABEL]: MANAGER_NAME },
       annotations: {
         ...annotations,
         ...(retireAfter !== null && { [RETIRE_AFTER]: retireAfter.toISOString() }),
@@ -62,54 +62,61 @@ function secretContent(
     },
     data: {
       ...others,
-      'ca.crt': base64(pemOf(authorities)),
-      ...(key !== null && { 'ca.key': base64(key) }),
-      ...(serving !== null && { 'tls.crt': base64(serving.cert), 'tls.key': base64(serving.key) }),
+      'ca.crt': toBase64(formatPem(authorities)),
+      ...(key !== null && { 'ca.key': toBase64(key) }),
+      ...(serving !== null && {
+        'tls.crt': toBase64(serving.cert),
+        'tls.key': toBase64(serving.key),
+      }),
     },
   };
 }
 
-function authoritiesIn(pem: string, faults: string[]): readonly X509Certificate[] {
-  const { certificates, clean } = certificatesIn(pem);
-  if (!clean) faults.push('ca.crt is not only PEM certificates');
+function parseAuthorities(pem: string, problems: string[]): readonly X509Certificate[] {
+  const { certificates, clean } = parseCertificates(pem);
+  if (!clean) problems.push('ca.crt is not only PEM certificates');
   const authorities = certificates.filter(({ ca }) => ca);
   if (authorities.length < certificates.length) {
-    faults.push('ca.crt holds a certificate that is not one of an authority');
+    problems.push('ca.crt holds a certificate that is not one of an authority');
   }
   return authorities;
 }
 
-function keyOf(pem: string, [first]: readonly X509Certificate[], faults: string[]): string | null {
+function parseSigningKey(
+  pem: string,
+  [first]: readonly X509Certificate[],
+  problems: string[],
+): string | null {
   if (pem === '' || first === undefined) return null;
   if (isSigningKey(pem, first)) return pem;
-  faults.push('ca.key is not the ECDSA P-256 key of the first in ca.crt');
+  problems.push('ca.key is not the ECDSA P-256 key of the first in ca.crt');
   return null;
 }
 
-function servingOf(
+function parseServingCertificate(
   secret: Stored<Secret> | null,
   authorities: readonly X509Certificate[],
-  faults: string[],
-): Serving | null {
-  const [cert, key] = [textOf(secret, 'tls.crt'), textOf(secret, 'tls.key')];
+  problems: string[],
+): SignedCertificate | null {
+  const [cert, key] = [getText(secret, 'tls.crt'), getText(secret, 'tls.key')];
   if (cert === '' && key === '') return null;
   try {
     const certificate = checkCertificate(cert, key, { certFile: 'tls.crt', keyFile: 'tls.key' });
     const issuer = authorities.find((authority) => hasSigned(authority, certificate.leaf));
     if (issuer !== undefined) return { ...certificate, issuer };
-    faults.push('no authority of ca.crt has signed tls.crt');
+    problems.push('no authority of ca.crt has signed tls.crt');
   } catch (error) {
-    faults.push(messageOf(error));
+    problems.push(getErrorMessage(error));
   }
   return null;
 }
 
 /** Returns the decoded value of a key, or '' if it is missing. */
-function textOf(secret: Stored<Secret> | null, key: string): string {
+function getText(secret: Stored<Secret> | null, key: string): string {
   return Buffer.from(secret?.data?.[key] ?? '', 'base64').toString();
 }
 
-function base64(text: string): string {
+function toBase64(text: string): string {
   return Buffer.from(text).toString('base64');
 }
 
@@ -126,14 +133,14 @@ export interface SecretReading {
  */
 export class SecretStore {
   /** The name for messages, such as `Secret etcd-guard/etcd-guard-tls`. */
-  readonly named: string;
+  readonly displayName: string;
   readonly #context: RotatorContext;
   readonly #resource: Resource<Stored<Secret>>;
   readonly #backoff: WriteBackoff;
 
   constructor(context: RotatorContext) {
     const { namespace, secret } = context.place;
-    this.named = `Secret ${namespace}/${secret}`;
+    this.displayName = `Secret ${namespace}/${secret}`;
     this.#context = context;
     this.#resource = secretsIn(namespace);
     this.#backoff = new WriteBackoff(8, context.monotonicMs);
@@ -142,8 +149,8 @@ export class SecretStore {
   /** Reads the Secret. Logs the error and returns null if the request fails. */
   async read(): Promise<SecretReading | null> {
     const { api, place, problems } = this.#context;
-    const object = await orApiError(api.get(this.#resource, place.secret, WITHIN_MS));
-    if (!(object instanceof ApiError)) return { object, stored: this.#decode(object) };
+    const object = await orApiError(api.get(this.#resource, place.secret, REQUEST_TIMEOUT_MS));
+    if (!(object instanceof ApiError)) return { object, stored: this.#parse(object) };
     problems.report('secret', object.message);
     return null;
   }
@@ -168,7 +175,7 @@ export class SecretStore {
       this.#context.problems.report('secret-writes', `${error.message} (${consequence})`);
       return 'failed';
     }
-    if (object !== null) this.#backoff.written();
+    if (object !== null) this.#backoff.recordWrite();
     return 'written';
   }
 
@@ -177,44 +184,44 @@ export class SecretStore {
     if (object === null || this.#backoff.mayWrite) return true;
     this.#context.problems.report(
       'secret-writes',
-      `another client keeps changing ${this.named}: writing it less and less often`,
+      `another client keeps changing ${this.displayName}: writing it less and less often`,
     );
     return false;
   }
 
   /** Records that no write is needed, which resolves an earlier write problem. */
-  settled(): void {
+  markUpToDate(): void {
     if (this.#backoff.mayWrite) this.#context.problems.resolve('secret-writes');
   }
 
   async #put(object: Stored<Secret> | null, stored: SecretContent): Promise<void> {
     const { api, place } = this.#context;
-    const { metadata, data } = secretContent(stored, object);
+    const { metadata, data } = buildSecretFields(stored, object);
     if (object === null) {
       const named = { name: place.secret, namespace: place.namespace, ...metadata };
-      const made = { apiVersion: 'v1', kind: 'Secret', type: 'Opaque', metadata: named, data };
-      await api.create(this.#resource, made, WITHIN_MS);
+      const newSecret = { apiVersion: 'v1', kind: 'Secret', type: 'Opaque', metadata: named, data };
+      await api.create(this.#resource, newSecret, REQUEST_TIMEOUT_MS);
     } else {
       const changed = { ...object, metadata: { ...object.metadata, ...metadata }, data };
-      await api.replace(this.#resource, changed, { withinMs: WITHIN_MS });
+      await api.replace(this.#resource, changed, { timeoutMs: REQUEST_TIMEOUT_MS });
     }
   }
 
-  #decode(object: Stored<Secret> | null): SecretContent | null {
-    if (object !== null && object.metadata.labels?.[LABEL] !== OURS) {
-      this.#unusable(
-        `${this.named} is not etcd-guard's: delete it, or label it ${MARK} to have it replaced, or name another with --certificate-secret`,
+  #parse(object: Stored<Secret> | null): SecretContent | null {
+    if (object !== null && object.metadata.labels?.[LABEL] !== MANAGER_NAME) {
+      this.#reportUnusable(
+        `${this.displayName} is not etcd-guard's: delete it, or label it ${MANAGED_LABEL} to have it replaced, or name another with --certificate-secret`,
       );
       return null;
     }
-    const faults: string[] = [];
-    const stored = decodeSecret(object, faults);
-    if (faults.length === 0) this.#context.problems.resolve('secret');
-    else this.#unusable(`${this.named}: ${faults.join('; ')}`);
+    const problems: string[] = [];
+    const stored = parseSecretContent(object, problems);
+    if (problems.length === 0) this.#context.problems.resolve('secret');
+    else this.#reportUnusable(`${this.displayName}: ${problems.join('; ')}`);
     return stored;
   }
 
-  #unusable(why: string): void {
-    if (this.#context.problems.report('secret', why)) this.#context.onUnusable();
+  #reportUnusable(message: string): void {
+    if (this.#context.problems.report('secret', message)) this.#context.onUnusable();
   }
 }

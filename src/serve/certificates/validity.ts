@@ -6,14 +6,14 @@ export type Validity = Pick<X509Certificate, 'validFromDate' | 'validToDate'>;
 const DAY_MS = 86_400_000;
 
 /** The lifetimes of a CA and of a serving certificate. Each is renewed when a third of it remains. */
-export const AUTHORITY_MS = 3_652 * DAY_MS;
-export const SERVING_MS = 90 * DAY_MS;
+export const AUTHORITY_LIFETIME_MS = 3_652 * DAY_MS;
+export const SERVING_LIFETIME_MS = 90 * DAY_MS;
 
 /** Certificates are backdated by this much, for clients whose clock is behind. */
 const SKEW_MS = 3_600_000;
 
 /** Returns why the certificate must be renewed, or null. It goes by the remaining time, not by the age. */
-export function dueBecause(
+export function findRenewalReason(
   { validFromDate: from, validToDate: to }: Validity,
   lifetimeMs: number,
   nowMs: number,
@@ -29,7 +29,7 @@ export function dueBecause(
  * clock then can't break the others, and two replicas that disagree don't keep renewing each other's
  * certificates.
  */
-export function succeeding(
+export function buildNextValidity(
   previous: Validity | undefined,
   lifetimeMs: number,
   nowMs: number,

@@ -1,5 +1,5 @@
-const FIRST_MS = 10_000;
-const LONGEST_MS = 300_000;
+const INITIAL_BACKOFF_MS = 10_000;
+const MAX_BACKOFF_MS = 300_000;
 
 /** Backs off when another client keeps undoing our writes. */
 export class WriteBackoff {
@@ -15,13 +15,16 @@ export class WriteBackoff {
   }
 
   get mayWrite(): boolean {
-    const sinceMs = this.#monotonicMs() - this.#lastMs;
-    if (sinceMs >= 3 * LONGEST_MS) this.#count = 0;
-    const pauseMs = Math.min(LONGEST_MS, FIRST_MS * 2 ** (this.#count - this.#burst));
-    return this.#count < this.#burst || sinceMs >= pauseMs;
+    const elapsedMs = this.#monotonicMs() - this.#lastMs;
+    if (elapsedMs >= 3 * MAX_BACKOFF_MS) this.#count = 0;
+    const backoffMs = Math.min(
+      MAX_BACKOFF_MS,
+      INITIAL_BACKOFF_MS * 2 ** (this.#count - this.#burst),
+    );
+    return this.#count < this.#burst || elapsedMs >= backoffMs;
   }
 
-  written(): void {
+  recordWrite(): void {
     this.#count += 1;
     this.#lastMs = this.#monotonicMs();
   }

@@ -17,7 +17,7 @@ import {
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
-import { messageOf } from '../../text/error.ts';
+import { getErrorMessage } from '../../text/error.ts';
 
 export type Attributes = Readonly<Record<string, string | number | boolean>>;
 
@@ -30,12 +30,12 @@ export interface SpanResult {
 /** Tracing options. The exporter and the resource detector read the other OTEL_* variables themselves. */
 interface OpenTelemetryOptions {
   /** The fraction of reviews to trace, from 0 to 1. */
-  readonly share: number;
+  readonly sampleRatio: number;
   readonly version: string;
   readonly onFailed: (message: string) => void;
 }
 
-const CLOSE_MS = 2_000;
+const CLOSE_TIMEOUT_MS = 2_000;
 /** Only OpenTelemetry's errors are logged. */
 const ignore = (): void => undefined;
 
@@ -48,46 +48,56 @@ export class Tracing {
   readonly #tracer: Tracer;
   readonly #active = new AsyncLocalStorage<Span>();
 
-  constructor({ version, share, onFailed }: OpenTelemetryOptions) {
+  constructor({ version, sampleRatio, onFailed }: OpenTelemetryOptions) {
     diag.setLogger(
       { error: onFailed, warn: ignore, info: ignore, debug: ignore, verbose: ignore },
       { logLevel: DiagLogLevel.ERROR, suppressOverrideMessage: true },
     );
-    const ours = { 'service.name': 'etcd-guard', 'service.version': version };
+    const serviceAttributes = { 'service.name': 'etcd-guard', 'service.version': version };
     this.#provider = new TracerProvider({
-      resource: resourceFromAttributes(ours).merge(detectResources({ detectors: [envDetector] })),
-      sampler: new TraceIdRatioBasedSampler(share),
+      resource: resourceFromAttributes(serviceAttributes).merge(
+        detectResources({ detectors: [envDetector] }),
+      ),
+      sampler: new TraceIdRatioBasedSampler(sampleRatio),
       spanProcessors: [new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })],
     });
     this.#tracer = this.#provider.getTracer('etcd-guard', version);
   }
 
   /** Runs `work` in a server span. Spans started during it become its children. */
-  request<T>(name: string, work: () => Promise<T>, outcome: (result: T) => SpanResult): Promise<T> {
-    return this.#traced(this.#start(name, SpanKind.SERVER), work, outcome);
+  traceRequest<T>(
+    name: string,
+    work: () => Promise<T>,
+    outcome: (result: T) => SpanResult,
+  ): Promise<T> {
+    return this.#runInSpan(this.#start(name, SpanKind.SERVER), work, outcome);
   }
 
   /** Runs `work` in a child span of the current request. Outside a request, nothing is traced. */
-  part<T>(name: string, work: () => Promise<T>, outcome: (result: T) => SpanResult): Promise<T> {
+  traceStep<T>(
+    name: string,
+    work: () => Promise<T>,
+    outcome: (result: T) => SpanResult,
+  ): Promise<T> {
     if (this.#active.getStore() === undefined) return work();
-    return this.#traced(this.#start(name, SpanKind.INTERNAL), work, outcome);
+    return this.#runInSpan(this.#start(name, SpanKind.INTERNAL), work, outcome);
   }
 
   /**
    * Records a client span for an outgoing request that just ended after `seconds`. Does nothing outside a
    * request.
    */
-  asked(name: string, seconds: number, outcome: SpanResult): void {
+  recordClientSpan(name: string, seconds: number, outcome: SpanResult): void {
     if (this.#active.getStore() === undefined) return;
     const span = this.#start(name, SpanKind.CLIENT, Date.now() - seconds * 1_000);
-    finish(span, outcome);
+    recordResult(span, outcome);
     span.end();
   }
 
   /** Exports the pending spans, waiting at most CLOSE_MS. */
   async close(): Promise<void> {
-    const late = delay(CLOSE_MS, undefined, { ref: false });
-    await Promise.race([this.#provider.shutdown().catch(() => undefined), late]);
+    const timeout = delay(CLOSE_TIMEOUT_MS, undefined, { ref: false });
+    await Promise.race([this.#provider.shutdown().catch(() => undefined), timeout]);
   }
 
   #start(name: string, kind: SpanKind, startTime?: number): Span {
@@ -97,17 +107,17 @@ export class Tracing {
     return this.#tracer.startSpan(name, { kind, ...when }, context);
   }
 
-  async #traced<T>(
+  async #runInSpan<T>(
     span: Span,
     work: () => Promise<T>,
     outcome: (result: T) => SpanResult,
   ): Promise<T> {
     try {
       const result = await this.#active.run(span, work);
-      finish(span, outcome(result));
+      recordResult(span, outcome(result));
       return result;
     } catch (error) {
-      span.setStatus({ code: SpanStatusCode.ERROR, message: messageOf(error) });
+      span.setStatus({ code: SpanStatusCode.ERROR, message: getErrorMessage(error) });
       throw error;
     } finally {
       span.end();
@@ -115,7 +125,7 @@ export class Tracing {
   }
 }
 
-function finish(span: Span, { attributes, failed }: SpanResult): void {
+function recordResult(span: Span, { attributes, failed }: SpanResult): void {
   span.setAttributes(attributes);
   if (failed) span.setStatus({ code: SpanStatusCode.ERROR });
 }

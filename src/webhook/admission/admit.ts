@@ -1,38 +1,43 @@
-import { unfolded } from '../../text/refusal.ts';
-import { getsHandOff } from '../../decision/callers.ts';
+import { flattenDenial } from '../../text/refusal.ts';
+import { isEligibleForHandOff } from '../../decision/callers.ts';
 import type { Reason } from '../../decision/situation.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { HandOffOutcome, Metrics } from '../../telemetry/metrics.ts';
-import { eventsForFailure, eventsFor, type RecordEvent, type Decided } from './events.ts';
-import { deadlineFor } from './deadline.ts';
 import {
-  dryRunNotice,
+  buildFailureEvents,
+  buildPodEvents,
+  type RecordEvent,
+  type DecisionRecord,
+} from './events.ts';
+import { createDeadline } from './deadline.ts';
+import {
+  formatDryRunNotice,
   allowed,
   denied,
   errored,
   type ReviewId,
-  type ReviewAnswer,
+  type ReviewResponse,
 } from './response.ts';
-import { reviewRequest, type ReviewerContext, type ReviewResult } from './review.ts';
-import { reviewHandler, type ReceivedReview, type ReviewHandler } from './review-handler.ts';
-import { decodeRequest, type GuardedRequest } from './request.ts';
+import { reviewPodRequest, type PodReviewContext, type ReviewResult } from './review.ts';
+import { createReviewHandler, type ReceivedReview, type ReviewHandler } from './review-handler.ts';
+import { parsePodRequest, type GuardedRequest } from './request.ts';
 
 /** The dependencies of the pod webhook. */
-export interface AdmitContext extends ReviewerContext {
+export interface AdmitContext extends PodReviewContext {
   readonly metrics: Metrics;
   readonly log: Logger;
   readonly recordEvent: RecordEvent;
   /** Adds a decision to the list of recent ones, without blocking. Absent if no such list is kept. */
-  readonly keepDecision?: (decided: Decided) => void;
+  readonly keepDecision?: (record: DecisionRecord) => void;
   /** A monotonic clock in milliseconds; the same one that `arrivedAtMs` was read from. */
   readonly monotonicMs: () => number;
 }
 
-const REFUSED_BY_FAILURE =
+const INTERNAL_ERROR_DENIAL =
   'etcd-guard failed to judge this request, so it is refused. Next: retry; its log has the cause.';
 
 /** The reasons for allowing a request without having verified that etcd can spare the member. */
-const UNCHECKED: ReadonlySet<Reason> = new Set([
+const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set([
   'Suspended',
   'BreakGlass',
   'ExemptCaller',
@@ -42,71 +47,85 @@ const UNCHECKED: ReadonlySet<Reason> = new Set([
 /**
  * Creates the handler for reviews of pods, which also counts and logs each one. The handler never throws or rejects.
  */
-export function podReviewHandler(context: AdmitContext): ReviewHandler {
-  return reviewHandler<GuardedRequest>({
-    read: decodeRequest,
-    async judge(review) {
-      const { request, at } = review;
+export function createPodReviewHandler(context: AdmitContext): ReviewHandler {
+  return createReviewHandler<GuardedRequest>({
+    parse: parsePodRequest,
+    async evaluate(review) {
+      const { request, timing } = review;
       context.metrics.reviewStarted();
-      const deadline = deadlineFor(at.timeoutMs, at.arrivedAtMs, context.monotonicMs);
-      return conclude(review, await reviewRequest(request, context, deadline), context);
+      const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, context.monotonicMs);
+      return finishReview(review, await reviewPodRequest(request, context, deadline), context);
     },
-    failed: (review, error, message) => fail(review, error, message ?? REFUSED_BY_FAILURE, context),
-    unreadable: () => context.metrics.badRequest(),
+    onError: (review, error, message) =>
+      failReview(review, error, message ?? INTERNAL_ERROR_DENIAL, context),
+    onMalformed: () => context.metrics.recordBadRequest(),
   });
 }
 
-function conclude(
+function finishReview(
   review: ReceivedReview<GuardedRequest>,
   result: ReviewResult,
   context: AdmitContext,
-): ReviewAnswer {
-  const { asked, request } = review;
+): ReviewResponse {
+  const { reviewId, request } = review;
   const { verdict, guard } = result;
-  const answer = respond(asked, request, result);
+  const response = buildVerdictResponse(reviewId, request, result);
   const { kind: decision, reason } = verdict;
-  const durationMs = count(review, { guard, decision, reason }, context);
-  const outcome = handOffOutcome(request, result);
-  if (outcome !== null) context.metrics.handOff(guard, outcome);
-  tell(context, () => report(request, result, { outcome, durationMs }, context));
-  return answer;
+  const durationMs = recordMetrics(review, { guard, decision, reason }, context);
+  const outcome = getHandOffOutcome(request, result);
+  if (outcome !== null) context.metrics.recordHandOff(guard, outcome);
+  reportSafely(context, () => reportDecision(request, result, { outcome, durationMs }, context));
+  return response;
 }
 
-function fail(
+function failReview(
   review: ReceivedReview<GuardedRequest>,
   error: unknown,
   message: string,
   context: AdmitContext,
-): ReviewAnswer {
-  const { asked, request } = review;
-  const failed = { guard: null, decision: 'error', reason: 'InternalError' } as const;
-  count(review, failed, context);
-  tell(context, () => {
-    context.log.error({ ...described(request), err: error }, 'could not decide');
-    context.keepDecision?.({ ...whatOf(request), ...failed, message });
-    for (const one of eventsForFailure(request, message)) context.recordEvent(one);
+): ReviewResponse {
+  const { reviewId, request } = review;
+  const failure = { guard: null, decision: 'error', reason: 'InternalError' } as const;
+  recordMetrics(review, failure, context);
+  reportSafely(context, () => {
+    context.log.error({ ...getLogFields(request), err: error }, 'could not decide');
+    context.keepDecision?.({ ...getRecordFields(request), ...failure, message });
+    for (const event of buildFailureEvents(request, message)) context.recordEvent(event);
   });
-  return errored(asked, message);
+  return errored(reviewId, message);
 }
 
-function respond(asked: ReviewId, request: GuardedRequest, result: ReviewResult): ReviewAnswer {
+function buildVerdictResponse(
+  reviewId: ReviewId,
+  request: GuardedRequest,
+  result: ReviewResult,
+): ReviewResponse {
   const { verdict, guard } = result;
   const { kind, reason, message, warnings, member } = verdict;
-  const selecting = guard && { guard: `${guard.namespace}/${guard.name}` };
-  const audit = selecting && { decision: kind, reason, ...selecting, ...(member && { member }) };
-  const notes = { warnings, ...(audit && { audit }) };
-  if (kind === 'deny') return denied(asked, { operation: request.operation, message, ...notes });
-  if (guard === null || !request.dryRun) return allowed(asked, notes);
-  return allowed(asked, { ...notes, warnings: [dryRunNotice(request.name, reason), ...warnings] });
+  const guardAnnotation = guard && { guard: `${guard.namespace}/${guard.name}` };
+  const audit = guardAnnotation && {
+    decision: kind,
+    reason,
+    ...guardAnnotation,
+    ...(member && { member }),
+  };
+  const extras = { warnings, ...(audit && { audit }) };
+  if (kind === 'deny')
+    return denied(reviewId, { operation: request.operation, message, ...extras });
+  if (guard === null || !request.dryRun) return allowed(reviewId, extras);
+  return allowed(reviewId, {
+    ...extras,
+    warnings: [formatDryRunNotice(request.name, reason), ...warnings],
+  });
 }
 
 /** Records the metrics of a finished review and returns its duration in milliseconds. */
-function count(
-  { request, at }: ReceivedReview<GuardedRequest>,
-  { guard, decision, reason }: Pick<Decided, 'guard' | 'decision' | 'reason'>,
+function recordMetrics(
+  { request, timing }: ReceivedReview<GuardedRequest>,
+  { guard, decision, reason }: Pick<DecisionRecord, 'guard' | 'decision' | 'reason'>,
   { metrics, monotonicMs }: AdmitContext,
 ): number {
-  const durationMs = monotonicMs() - at.arrivedAtMs;
+  const durationMs = monotonicMs() - timing.arrivedAtMs;
   metrics.reviewEnded({
     operation: request.operation,
     decision,
@@ -118,7 +137,7 @@ function count(
   return durationMs;
 }
 
-function report(
+function reportDecision(
   request: GuardedRequest,
   result: ReviewResult,
   { outcome, durationMs }: { readonly outcome: HandOffOutcome | null; readonly durationMs: number },
@@ -127,29 +146,29 @@ function report(
   const { log } = context;
   const { verdict, guard } = result;
   const { kind: decision, reason, message } = verdict;
-  const line = {
-    ...described(request),
+  const fields = {
+    ...getLogFields(request),
     guard: guard === null ? null : `${guard.namespace}/${guard.name}`,
     decision,
     reason,
     ...(outcome !== null && { handOff: outcome }),
-    ...(needsWords(verdict) && { member: verdict.member, message: unfolded(message) }),
+    ...(shouldLogMessage(verdict) && { member: verdict.member, message: flattenDenial(message) }),
     durationMs: Math.round(durationMs * 1000) / 1000,
   };
   if (guard === null) {
     // Most pods are not etcd, and at info level their lines would drown out the relevant ones.
-    log.debug(line, 'decided');
+    log.debug(fields, 'decided');
     return;
   }
-  log.info(line, 'decided');
-  context.keepDecision?.({ ...whatOf(request), guard, decision, reason, message });
-  for (const one of eventsFor(request, result, outcome)) context.recordEvent(one);
+  log.info(fields, 'decided');
+  context.keepDecision?.({ ...getRecordFields(request), guard, decision, reason, message });
+  for (const event of buildPodEvents(request, result, outcome)) context.recordEvent(event);
 }
 
 /** Runs a callback that logs or records Events, and catches its errors so that they can't change the response. */
-function tell({ log }: AdmitContext, telling: () => void): void {
+function reportSafely({ log }: AdmitContext, callback: () => void): void {
   try {
-    telling();
+    callback();
   } catch (error) {
     try {
       log.error({ err: error }, 'could not announce a decision');
@@ -160,29 +179,29 @@ function tell({ log }: AdmitContext, telling: () => void): void {
 }
 
 /** True if the log line should include the message that the caller saw. */
-function needsWords({ kind, reason }: ReviewResult['verdict']): boolean {
-  return kind === 'deny' || UNCHECKED.has(reason);
+function shouldLogMessage({ kind, reason }: ReviewResult['verdict']): boolean {
+  return kind === 'deny' || UNVERIFIED_REASONS.has(reason);
 }
 
 /**
  * Returns the outcome of the hand-off, or null if none applied. `refused` means that the caller was entitled to one,
  * but the cluster could not spare the member even as a follower.
  */
-function handOffOutcome(
+function getHandOffOutcome(
   { operation, user, dryRun }: GuardedRequest,
   { verdict, guard, handOff }: ReviewResult,
 ): HandOffOutcome | null {
   if (handOff.kind !== 'none') return handOff.kind;
   if (guard === null || dryRun || verdict.kind !== 'deny') return null;
   if (verdict.reason !== 'LeaderProtected') return null;
-  return getsHandOff(guard.policy, operation, user) ? 'refused' : null;
+  return isEligibleForHandOff(guard.policy, operation, user) ? 'refused' : null;
 }
 
-function whatOf({ operation, namespace, name, dryRun }: GuardedRequest) {
+function getRecordFields({ operation, namespace, name, dryRun }: GuardedRequest) {
   return { operation, namespace, pod: name, dryRun };
 }
 
-function described(request: GuardedRequest) {
+function getLogFields(request: GuardedRequest) {
   const { uid, operation, namespace, name, user, dryRun, restart, endsAtMs } = request;
   return {
     requestId: uid,

@@ -1,16 +1,16 @@
 /** The upper limit of the timeout for one member, however long the review may take. */
-const MEMBER_LIMIT_MS = 2_000;
+const MAX_MEMBER_TIMEOUT_MS = 2_000;
 
 /** The time budget of one review, and the timeouts derived from it. */
 export class Deadline {
   /** The full timeout for one member: at most a third of the budget. */
-  readonly fullMemberMs: number;
+  readonly memberTimeoutMs: number;
   readonly #endsAtMs: number;
   readonly #nowMs: () => number;
 
-  constructor(allowedMs: number, startedAtMs: number, nowMs: () => number) {
-    this.fullMemberMs = Math.min(MEMBER_LIMIT_MS, allowedMs / 3);
-    this.#endsAtMs = startedAtMs + allowedMs;
+  constructor(budgetMs: number, startedAtMs: number, nowMs: () => number) {
+    this.memberTimeoutMs = Math.min(MAX_MEMBER_TIMEOUT_MS, budgetMs / 3);
+    this.#endsAtMs = startedAtMs + budgetMs;
     this.#nowMs = nowMs;
   }
 
@@ -20,8 +20,8 @@ export class Deadline {
   }
 
   /** Returns the timeout for any other single call: the member timeout, capped at the remaining time. */
-  callMs(): number {
-    return Math.min(this.fullMemberMs, this.remainingMs());
+  callTimeoutMs(): number {
+    return Math.min(this.memberTimeoutMs, this.remainingMs());
   }
 }
 
@@ -29,7 +29,11 @@ export class Deadline {
  * Creates the deadline of a review, leaving a tenth of the timeout (at most a second) for sending the response. On a
  * busy node timers fire half a second late, and a drain retries after a denial but gives up after a timeout.
  */
-export function deadlineFor(timeoutMs: number, arrivedAtMs: number, nowMs: () => number): Deadline {
+export function createDeadline(
+  timeoutMs: number,
+  arrivedAtMs: number,
+  nowMs: () => number,
+): Deadline {
   return new Deadline(timeoutMs - Math.min(1_000, timeoutMs / 10), arrivedAtMs, nowMs);
 }
 
@@ -39,34 +43,38 @@ export class OutOfTimeError extends Error {
 }
 
 /** Waits for `work`, or rejects with an OutOfTimeError at the deadline. The work is not cancelled. */
-export async function inTime<T>(deadline: Deadline, work: Promise<T>, what: string): Promise<T> {
-  const { promise: late, reject } = Promise.withResolvers<never>();
+export async function withDeadline<T>(
+  deadline: Deadline,
+  work: Promise<T>,
+  failureText: string,
+): Promise<T> {
+  const { promise: timeout, reject } = Promise.withResolvers<never>();
   const timer = setTimeout(
-    () => reject(new OutOfTimeError(`${what} in time`)),
+    () => reject(new OutOfTimeError(`${failureText} in time`)),
     deadline.remainingMs(),
   );
   try {
-    return await Promise.race([work, late]);
+    return await Promise.race([work, timeout]);
   } finally {
     clearTimeout(timer);
   }
 }
 
 /** Resolves after `ms` milliseconds. */
-export function passing(ms: number): Promise<void> {
+export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 /** Returns the timeout in milliseconds for the next of several requests. */
-export type TimeLeft = () => number;
+export type TimeBudget = () => number;
 
 /** Shares one timeout among several requests. Each gets the time that remains, up to a limit per request. */
-export function timeLeft(withinMs: number, mostMs: number): TimeLeft {
-  const endsAtMs = performance.now() + withinMs;
-  return () => Math.max(0, Math.min(mostMs, endsAtMs - performance.now()));
+export function createTimeBudget(totalMs: number, maxPerRequestMs: number): TimeBudget {
+  const endsAtMs = performance.now() + totalMs;
+  return () => Math.max(0, Math.min(maxPerRequestMs, endsAtMs - performance.now()));
 }
 
 /** Returns the timeout for each of two consecutive reads. */
-export function readMs({ timeoutMs }: { readonly timeoutMs: number }): number {
+export function getReadTimeoutMs({ timeoutMs }: { readonly timeoutMs: number }): number {
   return timeoutMs * 0.4;
 }

@@ -1,7 +1,7 @@
-import { leads } from '../../decision/cluster-view.ts';
+import { isLeader } from '../../decision/cluster-view.ts';
 import type { Guard, Operation, Reason } from '../../decision/situation.ts';
 import type { HandOffOutcome } from '../../telemetry/metrics.ts';
-import { shortLine } from '../../text/plain.ts';
+import { truncateLine } from '../../text/plain.ts';
 import type { ObjectReference } from './guard-source.ts';
 import type { ReviewResult } from './review.ts';
 import type { GuardedRequest } from './request.ts';
@@ -22,7 +22,7 @@ export interface NewEvent {
 export type RecordEvent = (newEvent: NewEvent) => void;
 
 /** The summary of a review of a guarded pod, or of a failed review, for the list of recent decisions. */
-export interface Decided {
+export interface DecisionRecord {
   readonly operation: Operation;
   readonly namespace: string;
   readonly pod: string;
@@ -57,7 +57,7 @@ export const EVENT_TYPES: Readonly<Record<string, NewEvent['type']>> = {
 };
 
 /** The Event reasons for allowed requests. Only those that were unverified or deserve attention get an Event. */
-const LET_THROUGH: Partial<Readonly<Record<ReviewResult['verdict']['reason'], string>>> = {
+const ALLOW_EVENT_REASONS: Partial<Readonly<Record<ReviewResult['verdict']['reason'], string>>> = {
   BreakGlass: 'BreakGlass',
   ExemptCaller: 'ExemptCaller',
   Suspended: 'Suspended',
@@ -68,10 +68,10 @@ const LET_THROUGH: Partial<Readonly<Record<ReviewResult['verdict']['reason'], st
 };
 
 /** Longer user names are truncated. */
-const LONGEST_USER = 100;
+const MAX_USER_LENGTH = 100;
 
 /** Builds the Events for a result. There are none for dry runs, unguarded pods and ordinary allows. */
-export function eventsFor(
+export function buildPodEvents(
   request: GuardedRequest,
   result: ReviewResult,
   handOff: HandOffOutcome | null,
@@ -79,18 +79,21 @@ export function eventsFor(
   if (request.dryRun || result.guard === null) return [];
   const { about, verdict } = result;
   const events: NewEvent[] = [];
-  if (handOff === 'moved') events.push(moved(request, result, result.guard));
-  const reason = verdict.kind === 'deny' ? refusal(verdict, handOff) : LET_THROUGH[verdict.reason];
+  if (handOff === 'moved') events.push(buildLeadershipMovedEvent(request, result, result.guard));
+  const reason =
+    verdict.kind === 'deny'
+      ? getDenialEventReason(verdict, handOff)
+      : ALLOW_EVENT_REASONS[verdict.reason];
   if (reason !== undefined) {
     const action = verdict.kind === 'deny' ? 'Refused' : 'Allowed';
-    const message = `${asked(request)} ${action.toLowerCase()}: ${verdict.message}`;
+    const message = `${describeRequest(request)} ${action.toLowerCase()}: ${verdict.message}`;
     events.push({ about, type: EVENT_TYPES[reason] ?? 'Warning', reason, action, message });
   }
   return events;
 }
 
 /** Builds the Event for a request that was denied because its review failed. There is none for a dry run. */
-export function eventsForFailure(request: GuardedRequest, message: string): readonly NewEvent[] {
+export function buildFailureEvents(request: GuardedRequest, message: string): readonly NewEvent[] {
   if (request.dryRun) return [];
   const { namespace, name, pod } = request;
   return [
@@ -99,39 +102,47 @@ export function eventsForFailure(request: GuardedRequest, message: string): read
       type: 'Warning',
       reason: 'InternalError',
       action: 'Refused',
-      message: `${asked(request)} refused: ${message}`,
+      message: `${describeRequest(request)} refused: ${message}`,
     },
   ];
 }
 
 /** Returns the Event reason for a denial. Failed and refused hand-offs have their own, as their causes differ. */
-function refusal({ reason }: ReviewResult['verdict'], handOff: HandOffOutcome | null): string {
+function getDenialEventReason(
+  { reason }: ReviewResult['verdict'],
+  handOff: HandOffOutcome | null,
+): string {
   if (handOff === 'failed') return 'HandOffFailed';
   return handOff === 'refused' ? 'HandOffRefused' : reason;
 }
 
-function moved(request: GuardedRequest, { about, view }: ReviewResult, guard: Guard): NewEvent {
-  const next = view?.members.find(({ id }) => leads(view, id));
-  const to = next === undefined ? '' : ` to ${next.pods[0] ?? `member ${next.id}`}`;
+function buildLeadershipMovedEvent(
+  request: GuardedRequest,
+  { about, view }: ReviewResult,
+  guard: Guard,
+): NewEvent {
+  const newLeader = view?.members.find(({ id }) => isLeader(view, id));
+  const toSuffix =
+    newLeader === undefined ? '' : ` to ${newLeader.pods[0] ?? `member ${newLeader.id}`}`;
   return {
     about,
     type: 'Normal',
     reason: 'LeadershipMoved',
     action: 'MovedLeadership',
-    message: `${asked(request)}: leadership of etcd cluster ${guard.namespace}/${guard.name} was moved from ${request.name}${to} first.`,
+    message: `${describeRequest(request)}: leadership of etcd cluster ${guard.namespace}/${guard.name} was moved from ${request.name}${toSuffix} first.`,
   };
 }
 
 /** Describes a request, for example `Eviction of etcd-0 by alice`. */
-function asked({ operation, name, user, restart, endsAtMs }: GuardedRequest): string {
-  const leaves = operation === 'delete' ? 'Delete' : 'Eviction';
-  const ends = endsAtMs === undefined ? leaves : 'Deadline';
-  const what = restart === true ? 'Restart' : ends;
-  const shown = shownUser(user.name);
-  return `${what} of ${name}${shown === '' ? '' : ` by ${shown}`}`;
+function describeRequest({ operation, name, user, restart, endsAtMs }: GuardedRequest): string {
+  const removalVerb = operation === 'delete' ? 'Delete' : 'Eviction';
+  const terminationVerb = endsAtMs === undefined ? removalVerb : 'Deadline';
+  const verb = restart === true ? 'Restart' : terminationVerb;
+  const userName = formatUserName(user.name);
+  return `${verb} of ${name}${userName === '' ? '' : ` by ${userName}`}`;
 }
 
 /** Formats a user name as one line of limited length. */
-export function shownUser(name: string): string {
-  return shortLine(name, LONGEST_USER);
+export function formatUserName(name: string): string {
+  return truncateLine(name, MAX_USER_LENGTH);
 }

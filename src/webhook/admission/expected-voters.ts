@@ -1,4 +1,4 @@
-import { viewOf, type ClusterView } from '../../decision/cluster-view.ts';
+import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, Guard } from '../../decision/situation.ts';
 import type { GuardedCluster } from './guard-source.ts';
 
@@ -9,28 +9,28 @@ export function hasLostVoters({ formerVoters }: GuardedCluster, view: ClusterVie
 
 /**
  * Returns the cluster's guard with the expected number of voters: as many as the cluster has had, unless it was scaled
- * down. `ifUnread` is used as the number of replicas if they can't be read.
+ * down. `fallbackReplicas` is used as the number of replicas if they can't be read.
  */
-export async function guardExpecting(
+export async function readGuardWithExpectedVoters(
   cluster: GuardedCluster,
   view: ClusterView | null,
-  withinMs: number,
-  ifUnread = 0,
+  timeoutMs: number,
+  fallbackReplicas = 0,
 ): Promise<Guard> {
   const { guard, formerVoters } = cluster;
   if (formerVoters === undefined || !hasLostVoters(cluster, view)) return guard;
-  const replicas = (await formerVoters.replicas(withinMs)) ?? ifUnread;
+  const replicas = (await formerVoters.readReplicas(timeoutMs)) ?? fallbackReplicas;
   return { ...guard, voters: Math.min(formerVoters.count, replicas) };
 }
 
 /** Builds the cluster view from a complete round of answers, using the expected number of voters. */
-export async function currentView(
+export async function readCurrentView(
   cluster: GuardedCluster,
   answers: ReadonlyMap<string, Answer>,
-  withinMs: number,
-  ifUnread = 0,
+  timeoutMs: number,
+  fallbackReplicas = 0,
 ): Promise<ClusterView> {
-  const view = viewOf(cluster, answers);
-  const guard = await guardExpecting(cluster, view, withinMs, ifUnread);
-  return guard === cluster.guard ? view : viewOf({ ...cluster, guard }, answers);
+  const view = buildClusterView(cluster, answers);
+  const guard = await readGuardWithExpectedVoters(cluster, view, timeoutMs, fallbackReplicas);
+  return guard === cluster.guard ? view : buildClusterView({ ...cluster, guard }, answers);
 }

@@ -10,7 +10,7 @@ import type {
   TargetFacts,
 } from '../../decision/situation.ts';
 import type { EtcdCluster, MemberEndpoint } from '../../etcd/port.ts';
-import type { Subject } from './request.ts';
+import type { TargetPod } from './request.ts';
 
 /** How guards and pods are read: by name, which may miss some, or by listing them, which misses none. */
 export type ReadBy = 'name' | 'list';
@@ -21,7 +21,7 @@ export interface GuardSource {
    * Reads everything about the pod that does not come from etcd. Each call reads afresh, the ledger before the pods.
    * Rejects with a GuardSourceError.
    */
-  read(subject: Subject, withinMs: number, readBy?: ReadBy): Promise<GuardedTarget>;
+  read(target: TargetPod, timeoutMs: number, readBy?: ReadBy): Promise<GuardedTarget>;
 }
 
 /** Guards or pods could not be read. The message is shown to the caller in the denial. */
@@ -47,17 +47,17 @@ export interface ObjectReference {
 }
 
 /** Returns a reference to the cluster's EtcdGuard. */
-export function referenceTo({ guard, uid }: GuardedCluster): ObjectReference {
+export function toGuardReference({ guard, uid }: GuardedCluster): ObjectReference {
   return { kind: 'EtcdGuard', namespace: guard.namespace, name: guard.name, uid: uid ?? null };
 }
 
 /** Returns the obstacle that prevents querying the cluster's etcd, or null if there is none. */
-export function faultOf({
-  fault,
+export function getObstacle({
+  failure,
   isTransient = false,
-}: Pick<GuardedCluster, 'fault' | 'isTransient'>): Obstacle | null {
-  if (fault === undefined) return null;
-  return { kind: isTransient ? 'Unread' : 'Misconfigured', cause: fault };
+}: Pick<GuardedCluster, 'failure' | 'isTransient'>): Obstacle | null {
+  if (failure === undefined) return null;
+  return { kind: isTransient ? 'Unread' : 'Misconfigured', cause: failure };
 }
 
 /** One guard with its pods, as they were read for one target. */
@@ -66,7 +66,7 @@ export interface GuardedCluster {
   /** The UID of the EtcdGuard; absent for a guard from a file. */
   readonly uid?: string;
   /** Why etcd can't be queried, whatever its state: for example, a Secret is missing or the guard is invalid. */
-  readonly fault?: string;
+  readonly failure?: string;
   /** True if that failure may go away by itself, so that the caller is told to retry. */
   readonly isTransient?: boolean;
   /** True if the pods were read by name, so that some may be missing. */
@@ -77,14 +77,14 @@ export interface GuardedCluster {
    * Returns `pods` with those on cordoned nodes marked (except the target), for choosing a successor. A node that can't
    * be read counts as not cordoned. Never rejects. Absent if the source knows no nodes.
    */
-  readonly withCordons?: (withinMs: number) => Promise<readonly PodFacts[]>;
+  readonly withCordons?: (timeoutMs: number) => Promise<readonly PodFacts[]>;
   /**
    * How many voters the cluster has had, and a function that reads the current replicas of its StatefulSets (it returns
    * null on failure and never rejects). Absent if the count is unknown or the guard specifies it.
    */
   readonly formerVoters?: {
     readonly count: number;
-    readonly replicas: (withinMs: number) => Promise<number | null>;
+    readonly readReplicas: (timeoutMs: number) => Promise<number | null>;
   };
   readonly endpoints: readonly MemberEndpoint[];
   readonly etcd: EtcdCluster;

@@ -1,20 +1,20 @@
 import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { HandOffState, Reservation, Situation } from '../../decision/situation.ts';
-import type { HandOff } from '../../decision/verdict.ts';
+import type { HandOffStep } from '../../decision/verdict.ts';
 import { EtcdRequestError } from '../../etcd/port.ts';
-import { inTime, passing, type Deadline } from './deadline.ts';
+import { withDeadline, sleep, type Deadline } from './deadline.ts';
 import type { GuardedCluster, NewReservation, OwnReservation } from './guard-source.ts';
-import { messageOf } from '../../text/error.ts';
+import { getErrorMessage } from '../../text/error.ts';
 
 /** The interval for polling etcd until a new leader is confirmed. */
-const CONFIRM_EVERY_MS = 20;
+const CONFIRM_INTERVAL_MS = 20;
 /** The interval for polling a hand-off that another review is making. Each poll reads everything again. */
-const AWAIT_EVERY_MS = 100;
+const OTHER_REVIEW_POLL_MS = 100;
 /**
  * The age at which a hand-off in the ledger counts as abandoned. No review lasts longer than 30 s, so its review was
  * interrupted before it could finish or release it. The extra 5 s allow for clock skew between replicas.
  */
-const ABANDONED_MS = 35_000;
+const ABANDONED_AFTER_MS = 35_000;
 
 /** Runs a new round to find the leader. Returns null if the round gives no result. */
 type AskLeader = (
@@ -28,7 +28,7 @@ export class LeadershipTransfer {
   readonly #askLeader: AskLeader;
   #state: HandOffState = { kind: 'none' };
   /** The reservation that was written for this transfer. */
-  #held: OwnReservation | null = null;
+  #reservation: OwnReservation | null = null;
 
   constructor(deadline: Deadline, askLeader: AskLeader) {
     this.#deadline = deadline;
@@ -43,81 +43,90 @@ export class LeadershipTransfer {
    * Reserves the leader and names its successor in one compare-and-swap, then moves leadership and waits for the new
    * leader. Never rejects: `state` shows a failure, and in any other case the caller has to read everything again.
    */
-  async make(
-    { from, to }: HandOff,
+  async run(
+    { from, to }: HandOffStep,
     entry: NewReservation,
     cluster: GuardedCluster,
     situation: Situation,
   ): Promise<void> {
     try {
-      if (situation.reservations.some(isUnderWay)) return await this.#awaitOther();
+      if (situation.reservations.some(isHandOffInProgress)) return await this.#waitForOtherReview();
       if ((await this.#reserve(cluster, entry)) === 'conflict') return;
       const leader = cluster.endpoints.find(({ pod }) => pod === from.pod);
       if (leader === undefined) throw new EtcdRequestError('unreachable', 'it has no address');
-      await cluster.etcd.moveLeader(leader, to.id, this.#deadline.callMs());
-      await this.#confirm(from, cluster, situation);
+      await cluster.etcd.moveLeader(leader, to.id, this.#deadline.callTimeoutMs());
+      await this.#waitForNewLeader(from, cluster, situation);
       this.#state = { kind: 'moved' };
     } catch (error) {
       await this.release();
-      this.#state = { kind: 'failed', cause: messageOf(error) };
+      this.#state = { kind: 'failed', cause: getErrorMessage(error) };
     }
   }
 
   /** Releases the reservation. Never rejects, and does not wait beyond the deadline. */
   async release(): Promise<void> {
-    const held = this.#held;
-    this.#held = null;
-    if (held === null) return;
-    const releasing = inTime(this.#deadline, held.release(), 'the reservation was not taken back');
-    await releasing.catch(() => undefined);
+    const reservation = this.#reservation;
+    this.#reservation = null;
+    if (reservation === null) return;
+    const pendingRelease = withDeadline(
+      this.#deadline,
+      reservation.release(),
+      'the reservation was not taken back',
+    );
+    await pendingRelease.catch(() => undefined);
   }
 
   /** Sleeps while another review of the same pod moves leadership. The next read shows the outcome. */
-  async #awaitOther(): Promise<void> {
+  async #waitForOtherReview(): Promise<void> {
     // Leave time for one more poll, or the denial would report a timeout instead of the hand-off.
-    const lookMs = this.#deadline.fullMemberMs / 4;
-    if (this.#deadline.remainingMs() <= AWAIT_EVERY_MS + lookMs) throw notConfirmed();
-    await passing(AWAIT_EVERY_MS);
+    const pollDurationMs = this.#deadline.memberTimeoutMs / 4;
+    if (this.#deadline.remainingMs() <= OTHER_REVIEW_POLL_MS + pollDurationMs)
+      throw createUnconfirmedError();
+    await sleep(OTHER_REVIEW_POLL_MS);
   }
 
   async #reserve(
     cluster: GuardedCluster,
     entry: NewReservation,
   ): Promise<OwnReservation | 'conflict'> {
-    const writing = cluster.reserve(entry);
+    const pendingWrite = cluster.reserve(entry);
     try {
-      const held = await inTime(this.#deadline, writing, 'the reservation was not written');
-      if (held !== 'conflict') this.#held = held;
-      return held;
+      const reservation = await withDeadline(
+        this.#deadline,
+        pendingWrite,
+        'the reservation was not written',
+      );
+      if (reservation !== 'conflict') this.#reservation = reservation;
+      return reservation;
     } catch (error) {
       // The write may still succeed. Release it then, or the ledger would announce a hand-off that never happens.
-      void writing.then(
-        (held) => (held === 'conflict' ? undefined : held.release()),
+      void pendingWrite.then(
+        (reservation) => (reservation === 'conflict' ? undefined : reservation.release()),
         () => undefined,
       );
       throw error;
     }
   }
 
-  async #confirm(
-    from: HandOff['from'],
+  async #waitForNewLeader(
+    from: HandOffStep['from'],
     cluster: GuardedCluster,
     situation: Situation,
   ): Promise<void> {
     for (;;) {
       const leader = await this.#askLeader(cluster, situation);
       if (leader?.kind === 'confirmed' && leader.id !== from.id) return;
-      if (this.#deadline.remainingMs() <= CONFIRM_EVERY_MS) throw notConfirmed();
-      await passing(CONFIRM_EVERY_MS);
+      if (this.#deadline.remainingMs() <= CONFIRM_INTERVAL_MS) throw createUnconfirmedError();
+      await sleep(CONFIRM_INTERVAL_MS);
     }
   }
 }
 
 /** True if another review is making a hand-off for the target. An abandoned one does not count. */
-function isUnderWay({ own, handOffTo, ageMs }: Reservation): boolean {
-  return own && handOffTo !== null && ageMs < ABANDONED_MS;
+function isHandOffInProgress({ own, handOffTo, ageMs }: Reservation): boolean {
+  return own && handOffTo !== null && ageMs < ABANDONED_AFTER_MS;
 }
 
-function notConfirmed(): EtcdRequestError {
+function createUnconfirmedError(): EtcdRequestError {
   return new EtcdRequestError('timeout', 'no new leader was confirmed in time');
 }

@@ -1,14 +1,14 @@
 import type { Obstacle, Situation } from '../../decision/situation.ts';
-import type { Allow, HandOff } from '../../decision/verdict.ts';
-import { inTime, type Deadline } from './deadline.ts';
+import type { Allow, HandOffStep } from '../../decision/verdict.ts';
+import { withDeadline, type Deadline } from './deadline.ts';
 import type { GuardedCluster, NewReservation } from './guard-source.ts';
 import type { GuardedRequest } from './request.ts';
-import { messageOf } from '../../text/error.ts';
+import { getErrorMessage } from '../../text/error.ts';
 
 /** Builds the ledger entry for a request that is allowed or gets a hand-off. */
-export function reservationFor(
+export function buildReservation(
   { user, gracePeriodSeconds }: GuardedRequest,
-  decision: Allow | HandOff,
+  decision: Allow | HandOffStep,
 ): NewReservation {
   const handOffTo = decision.kind === 'handOff' ? decision.to.id : null;
   return { reason: decision.reason, by: user.name, gracePeriodSeconds, handOffTo };
@@ -18,23 +18,23 @@ export function reservationFor(
  * Writes or confirms the ledger entry that an allow depends on. Returns `conflict` if the ledger has changed since it
  * was read, and an obstacle if it can't be written.
  */
-export async function secureAllow(
+export async function persistReservation(
   allow: Allow,
   situation: Situation & { readonly request: GuardedRequest },
   cluster: GuardedCluster,
   deadline: Deadline,
 ): Promise<'persisted' | 'conflict' | Obstacle> {
   const isOptional = allow.reserve === 'ifPossible';
-  if (allow.reserve === 'no' && !reliesOnOwnEntry(situation)) return 'persisted';
+  if (allow.reserve === 'no' && !reliesOnOwnReservation(situation)) return 'persisted';
   try {
-    const entry = reservationFor(situation.request, allow);
+    const entry = buildReservation(situation.request, allow);
     const outcome = await (allow.reserve === 'no'
-      ? inTime(deadline, cluster.confirmReservation(), 'it was not read')
-      : inTime(deadline, cluster.reserve(entry), 'it was not written'));
-    const givesUp = isOptional && deadline.remainingMs() <= 0;
-    return outcome === 'conflict' && !givesUp ? 'conflict' : 'persisted';
+      ? withDeadline(deadline, cluster.confirmReservation(), 'it was not read')
+      : withDeadline(deadline, cluster.reserve(entry), 'it was not written'));
+    const shouldGiveUp = isOptional && deadline.remainingMs() <= 0;
+    return outcome === 'conflict' && !shouldGiveUp ? 'conflict' : 'persisted';
   } catch (error) {
-    return isOptional ? 'persisted' : { kind: 'LedgerUnavailable', cause: messageOf(error) };
+    return isOptional ? 'persisted' : { kind: 'LedgerUnavailable', cause: getErrorMessage(error) };
   }
 }
 
@@ -42,7 +42,7 @@ export async function secureAllow(
  * True if a repeated request is allowed under the reservation of an earlier one. That reservation has to be confirmed,
  * since it may have ended or be about to be released.
  */
-function reliesOnOwnEntry({ request, reservations, answers, obstacle }: Situation): boolean {
-  const wasJudged = answers !== null && obstacle === null;
-  return !request.dryRun && wasJudged && reservations.some(({ own }) => own);
+function reliesOnOwnReservation({ request, reservations, answers, obstacle }: Situation): boolean {
+  const wasEvaluated = answers !== null && obstacle === null;
+  return !request.dryRun && wasEvaluated && reservations.some(({ own }) => own);
 }

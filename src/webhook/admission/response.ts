@@ -1,5 +1,5 @@
 import { REASONS, type Reason } from '../../decision/situation.ts';
-import { oneLine, shortLine } from '../../text/plain.ts';
+import { toSingleLine, truncateLine } from '../../text/plain.ts';
 
 /** The fields of a review that its response echoes. The API server may use either version. */
 export interface ReviewId {
@@ -8,25 +8,25 @@ export interface ReviewId {
 }
 
 /** Annotations for the API server's audit log. Values should not change between two reviews of one request. */
-export type AuditNotes = Partial<
+export type AuditAnnotations = Partial<
   Readonly<Record<'decision' | 'reason' | 'guard' | 'member' | 'lock', string>>
 >;
 
 /** Optional parts of any response: kubectl shows `warnings`, and `audit` goes to the audit log. */
-export interface Notes {
+export interface ResponseExtras {
   readonly warnings?: readonly string[];
-  readonly audit?: AuditNotes;
+  readonly audit?: AuditAnnotations;
 }
 
 /** A denial. `operation` selects the HTTP code, which makes the caller either fail or retry later. */
-export interface Refusal extends Notes {
+export interface Denial extends ResponseExtras {
   readonly operation: 'delete' | 'eviction';
-  /** Formatted by `refusalText`. Its line breaks are preserved. */
+  /** Formatted by `formatDenial`. Its line breaks are preserved. */
   readonly message: string;
 }
 
 /** An AdmissionReview response in its JSON form, ready to be sent with HTTP 200. */
-export type ReviewAnswer = ReturnType<typeof answer>;
+export type ReviewResponse = ReturnType<typeof buildResponse>;
 
 /** An HTTP response whose body is not yet serialised. */
 export interface Reply {
@@ -41,51 +41,63 @@ export interface Reply {
 const MAX_WARNING_UNITS = 256;
 
 /** Builds a response that allows the request. */
-export function allowed(asked: ReviewId, notes: Notes = {}): ReviewAnswer {
-  return answer(asked, undefined, notes);
+export function allowed(reviewId: ReviewId, extras: ResponseExtras = {}): ReviewResponse {
+  return buildResponse(reviewId, undefined, extras);
 }
 
 /** Builds a response that allows the request with a JSON Patch (RFC 6902). An empty patch is omitted. */
-export function patched(asked: ReviewId, operations: readonly unknown[], notes: Notes) {
-  const plain = allowed(asked, notes);
+export function patched(
+  reviewId: ReviewId,
+  operations: readonly unknown[],
+  extras: ResponseExtras,
+) {
+  const unpatched = allowed(reviewId, extras);
   const patch = Buffer.from(JSON.stringify(operations)).toString('base64');
-  const change = operations.length > 0 && { patch, patchType: 'JSONPatch' };
-  return { ...plain, response: { ...plain.response, ...change } };
+  const patchFields = operations.length > 0 && { patch, patchType: 'JSONPatch' };
+  return { ...unpatched, response: { ...unpatched.response, ...patchFields } };
 }
 
 /**
  * Builds a denial. A DELETE gets 403, which is final. An eviction gets 429, which drains and autoscalers retry as they
  * do for a PodDisruptionBudget.
  */
-export function denied(asked: ReviewId, refusal: Refusal): ReviewAnswer {
-  const { operation, audit } = refusal;
-  const message = refusal.message.replaceAll(/[^\n ][^\n]*/g, oneLine);
+export function denied(reviewId: ReviewId, denial: Denial): ReviewResponse {
+  const { operation, audit } = denial;
+  const message = denial.message.replaceAll(/[^\n ][^\n]*/g, toSingleLine);
   // Clients can't see audit annotations, so the reason is repeated as a cause for programs to read.
-  const why = audit?.reason === undefined ? [] : [{ reason: audit.reason }];
+  const reasonCauses = audit?.reason === undefined ? [] : [{ reason: audit.reason }];
   if (operation === 'delete')
-    return answer(asked, failure(message, 'Forbidden', 403, why), refusal);
+    return buildResponse(
+      reviewId,
+      buildFailureStatus(message, 'Forbidden', 403, reasonCauses),
+      denial,
+    );
   // Never set details.retryAfterSeconds: client-go would silently retry ten times.
-  const causes = [{ reason: 'DisruptionBudget', message }, ...why];
-  return answer(asked, failure(message, 'TooManyRequests', 429, causes), refusal);
+  const causes = [{ reason: 'DisruptionBudget', message }, ...reasonCauses];
+  return buildResponse(
+    reviewId,
+    buildFailureStatus(message, 'TooManyRequests', 429, causes),
+    denial,
+  );
 }
 
 /** Builds the denial for a review that has a uid but is otherwise malformed. */
-export function unusable(asked: ReviewId, message: string): ReviewAnswer {
-  return answer(asked, failure(oneLine(message), 'BadRequest', 400));
+export function badRequest(reviewId: ReviewId, message: string): ReviewResponse {
+  return buildResponse(reviewId, buildFailureStatus(toSingleLine(message), 'BadRequest', 400));
 }
 
 /** Builds the denial for an internal error. `message` must be written for users, never an exception's own text. */
-export function errored(asked: ReviewId, message: string): ReviewAnswer {
-  return answer(asked, failure(oneLine(message), 'InternalError', 500));
+export function errored(reviewId: ReviewId, message: string): ReviewResponse {
+  return buildResponse(reviewId, buildFailureStatus(toSingleLine(message), 'InternalError', 500));
 }
 
 /** Builds the HTTP 400 response for a body that has no uid to echo. */
-export function malformedReply(error: string): Reply {
+export function buildMalformedReply(error: string): Reply {
   return { status: 400, body: { error } };
 }
 
 /** Builds a metav1.Status in its JSON form. */
-function failure(
+function buildFailureStatus(
   message: string,
   reason: string,
   code: number,
@@ -95,15 +107,19 @@ function failure(
   return { status: 'Failure', message, reason, code, ...details };
 }
 
-function answer(
+function buildResponse(
   { apiVersion, uid }: ReviewId,
-  status: ReturnType<typeof failure> | undefined,
-  { warnings = [], audit = {} }: Notes = {},
+  status: ReturnType<typeof buildFailureStatus> | undefined,
+  { warnings = [], audit = {} }: ResponseExtras = {},
 ) {
-  const shown = warnings.map((text) => shortLine(text, MAX_WARNING_UNITS)).filter(Boolean);
+  const shortWarnings = warnings
+    .map((text) => truncateLine(text, MAX_WARNING_UNITS))
+    .filter(Boolean);
   // The API server prefixes each key with the webhook's name and a slash, so keys must not contain a slash.
-  const notes = Object.entries(audit).map(([key, value]) => [key, oneLine(value)] as const);
-  const annotations = notes.filter(([, value]) => value !== '');
+  const auditEntries = Object.entries(audit).map(
+    ([key, value]) => [key, toSingleLine(value)] as const,
+  );
+  const annotations = auditEntries.filter(([, value]) => value !== '');
   return {
     apiVersion,
     kind: 'AdmissionReview',
@@ -111,21 +127,21 @@ function answer(
       uid,
       allowed: status === undefined,
       ...(status && { status }),
-      ...(shown.length > 0 && { warnings: shown }),
+      ...(shortWarnings.length > 0 && { warnings: shortWarnings }),
       ...(annotations.length > 0 && { auditAnnotations: Object.fromEntries(annotations) }),
     },
   };
 }
 
 /** Formats the warning for an allowed dry run, which lets the caller tell it from a request that was not reviewed. */
-export function dryRunNotice(pod: string, reason: Reason): string {
+export function formatDryRunNotice(pod: string, reason: Reason): string {
   return `etcd-guard would let ${pod} go (${reason}).`;
 }
 
-const NOTICE = /^etcd-guard would let \S+ go \((?<reason>[A-Za-z]+)\)\.$/;
+const DRY_RUN_NOTICE = /^etcd-guard would let \S+ go \((?<reason>[A-Za-z]+)\)\.$/;
 
 /** Extracts the reason from a dry-run notice. Returns null for any other warning. */
-export function noticedReason(warning: string): Reason | null {
-  const given = NOTICE.exec(warning)?.groups?.['reason'];
-  return REASONS.find((reason) => reason === given) ?? null;
+export function parseDryRunNotice(warning: string): Reason | null {
+  const reasonText = DRY_RUN_NOTICE.exec(warning)?.groups?.['reason'];
+  return REASONS.find((reason) => reason === reasonText) ?? null;
 }

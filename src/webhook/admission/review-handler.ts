@@ -2,73 +2,76 @@ import { GuardSourceError } from './guard-source.ts';
 import type { Json } from '../../text/json.ts';
 import {
   allowed,
-  malformedReply,
-  unusable,
+  buildMalformedReply,
+  badRequest,
   type ReviewId,
   type Reply,
-  type ReviewAnswer,
+  type ReviewResponse,
 } from './response.ts';
-import { decodeEnvelope, type ReviewContext } from './request.ts';
+import { parseEnvelope, type ReviewTiming } from './request.ts';
 
 /** Answers parsed AdmissionReviews. Never throws or rejects. */
-export type ReviewHandler = (review: unknown, at: ReviewContext) => Reply | Promise<Reply>;
+export type ReviewHandler = (review: unknown, timing: ReviewTiming) => Reply | Promise<Reply>;
 
 /** A parsed review. It holds no reference to the request body, which may be large. */
 export interface ReceivedReview<Request> {
-  readonly asked: ReviewId;
+  readonly reviewId: ReviewId;
   readonly request: Request;
-  readonly at: ReviewContext;
+  readonly timing: ReviewTiming;
 }
 
 /** The part of handling a review that is specific to one webhook. */
-interface Judge<Request extends object> {
+interface Reviewer<Request extends object> {
   /**
    * Parses the request. Returns null if this webhook has nothing to check, which allows the request, and an error
    * message if it is malformed. Never throws.
    */
-  read(uid: string, request: Json): Request | string | null;
-  judge(review: ReceivedReview<Request>): Promise<ReviewAnswer>;
+  parse(uid: string, request: Json): Request | string | null;
+  evaluate(review: ReceivedReview<Request>): Promise<ReviewResponse>;
   /** Builds the response after an error. `message` is meant for the caller; it is null for an internal error. */
-  failed(review: ReceivedReview<Request>, error: unknown, message: string | null): ReviewAnswer;
+  onError(review: ReceivedReview<Request>, error: unknown, message: string | null): ReviewResponse;
   /** Called for a review that could not be parsed. */
-  unreadable(error: string): void;
+  onMalformed(error: string): void;
 }
 
 /** What the caller is told about an internal error. */
-export const OUR_FAILURE = 'etcd-guard failed, and its log has the cause';
+export const INTERNAL_ERROR_MESSAGE = 'etcd-guard failed, and its log has the cause';
 
 /** Creates a handler with the steps that all webhooks share: parse, evaluate, respond. */
-export function reviewHandler<Request extends object>(judge: Judge<Request>): ReviewHandler {
+export function createReviewHandler<Request extends object>(
+  reviewer: Reviewer<Request>,
+): ReviewHandler {
   // Not async, because a suspended async function would keep the review's body in memory.
-  return (review, at) => {
-    const envelope = decodeEnvelope(review);
+  return (review, timing) => {
+    const envelope = parseEnvelope(review);
     if (typeof envelope === 'string') {
-      judge.unreadable(envelope);
-      return malformedReply(envelope);
+      reviewer.onMalformed(envelope);
+      return buildMalformedReply(envelope);
     }
     const { apiVersion, uid } = envelope;
-    const asked = { apiVersion, uid };
-    const request = judge.read(uid, envelope.request);
-    if (request === null) return reply(allowed(asked));
-    if (typeof request !== 'string') return answer({ asked, request, at }, judge);
-    judge.unreadable(request);
-    return reply(unusable(asked, request));
+    const reviewId = { apiVersion, uid };
+    const request = reviewer.parse(uid, envelope.request);
+    if (request === null) return toReply(allowed(reviewId));
+    if (typeof request !== 'string')
+      return evaluateAndReply({ reviewId, request, timing }, reviewer);
+    reviewer.onMalformed(request);
+    return toReply(badRequest(reviewId, request));
   };
 }
 
-async function answer<Request extends object>(
+async function evaluateAndReply<Request extends object>(
   review: ReceivedReview<Request>,
-  judge: Judge<Request>,
+  reviewer: Reviewer<Request>,
 ): Promise<Reply> {
   try {
-    return reply(await judge.judge(review));
+    return toReply(await reviewer.evaluate(review));
   } catch (error) {
     const message = error instanceof GuardSourceError ? error.message : null;
-    return reply(judge.failed(review, error, message));
+    return toReply(reviewer.onError(review, error, message));
   }
 }
 
-function reply(body: ReviewAnswer): Reply {
+function toReply(body: ReviewResponse): Reply {
   return { status: 200, body };
 }
 

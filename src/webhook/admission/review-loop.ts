@@ -1,11 +1,11 @@
-import { showsQuorum, type ClusterView } from '../../decision/cluster-view.ts';
-import { viewIn } from '../../decision/decide.ts';
+import { hasQuorum, type ClusterView } from '../../decision/cluster-view.ts';
+import { getClusterView } from '../../decision/decide.ts';
 import type { Evidence, Obstacle } from '../../decision/situation.ts';
-import type { Ask, Prove } from '../../decision/verdict.ts';
-import { messageOf } from '../../text/error.ts';
-import { inTime, OutOfTimeError, passing, type Deadline } from './deadline.ts';
-import { guardExpecting } from './expected-voters.ts';
-import { faultOf, GuardSourceError, type GuardedCluster } from './guard-source.ts';
+import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
+import { getErrorMessage } from '../../text/error.ts';
+import { withDeadline, OutOfTimeError, sleep, type Deadline } from './deadline.ts';
+import { readGuardWithExpectedVoters } from './expected-voters.ts';
+import { getObstacle, GuardSourceError, type GuardedCluster } from './guard-source.ts';
 import { ReviewRounds } from './review-rounds.ts';
 
 /** What a review reads from Kubernetes: one cluster for each guard of the object, and whatever else it needs. */
@@ -36,7 +36,7 @@ export interface ReviewKind<R extends Reading, S extends Evidence, Result> {
   buildSituation(reading: R, evidence: Evidence): S;
   /** May complete the situation before each decision. */
   prepare?(situation: S, reading: R): Promise<S | 'reread'>;
-  decide(situation: S, reading: R): Ask | Prove | CustomStep<S> | Conclusion<Result>;
+  decide(situation: S, reading: R): QueryStep | ProofStep | CustomStep<S> | Conclusion<Result>;
   /** Called after each round, even one that was cut short. */
   onAnswers?(situation: S): void;
   /** True if the answers show that too little was read. */
@@ -46,7 +46,7 @@ export interface ReviewKind<R extends Reading, S extends Evidence, Result> {
 const OUT_OF_TIME: Obstacle = { kind: 'OutOfTime' };
 
 /** The delay before a failed read is retried. */
-const RETRY_MS = 200;
+const RETRY_DELAY_MS = 200;
 
 /**
  * The loop that all reviews share: read the ledger and the pods, ask etcd as the decision requires, write the
@@ -75,7 +75,7 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
     for (;;) {
       const conclusion = await this.#attempt(reading, obstacle);
       if (conclusion !== 'reread') return conclusion.result;
-      if (obstacle !== null) await passing(Math.min(RETRY_MS, this.#deadline.remainingMs()));
+      if (obstacle !== null) await sleep(Math.min(RETRY_DELAY_MS, this.#deadline.remainingMs()));
       if (this.#kind.asksAllAfterReread) this.#rounds = new ReviewRounds(this.#deadline);
       try {
         reading = await this.#kind.read();
@@ -99,14 +99,14 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
         if (outcome === 'persisted') return step;
         next = outcome === 'conflict' ? 'reread' : { ...situation, obstacle: outcome };
       } else {
-        next = await this.#take(step, cluster, situation);
+        next = await this.#runStep(step, cluster, situation);
       }
     }
     return 'reread';
   }
 
-  async #take(
-    step: Ask | Prove | CustomStep<S>,
+  async #runStep(
+    step: QueryStep | ProofStep | CustomStep<S>,
     cluster: GuardedCluster | undefined,
     situation: S,
   ): Promise<S | 'reread'> {
@@ -123,22 +123,28 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
     const { asksAll } = this.#rounds;
     const answers = await this.#rounds.ask(cluster);
     if (answers === null) return null;
-    const answered = await this.#withExpectedVoters(cluster, {
+    const situationWithAnswers = await this.#withExpectedVoters(cluster, {
       ...situation,
       answers,
       proof: null,
     });
-    this.#kind.onAnswers?.(answered);
-    const view = viewIn(answered);
+    this.#kind.onAnswers?.(situationWithAnswers);
+    const view = getClusterView(situationWithAnswers);
     if (view === null || this.#rounds.isCutShort) return null;
     if (await this.#recordFirstQuorum(cluster, view)) return 'reread';
     // A timeout from before the ledger was read says nothing about its entries.
     if (asksAll && cluster.endReservations(answers, view)) return 'reread';
-    return this.#kind.needsReread?.(answered, cluster, view) === true ? 'reread' : answered;
+    return this.#kind.needsReread?.(situationWithAnswers, cluster, view) === true
+      ? 'reread'
+      : situationWithAnswers;
   }
 
   async #withExpectedVoters(cluster: GuardedCluster, situation: S): Promise<S> {
-    const guard = await guardExpecting(cluster, viewIn(situation), this.#deadline.callMs());
+    const guard = await readGuardWithExpectedVoters(
+      cluster,
+      getClusterView(situation),
+      this.#deadline.callTimeoutMs(),
+    );
     return { ...situation, guards: situation.guards.with(0, guard) };
   }
 
@@ -147,10 +153,10 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
    * never reached. A failed write is ignored. Returns true if the guard has changed and must be read again.
    */
   async #recordFirstQuorum({ recordQuorum }: GuardedCluster, view: ClusterView): Promise<boolean> {
-    if (recordQuorum === undefined || this.#kind.dryRun || !showsQuorum(view)) return false;
+    if (recordQuorum === undefined || this.#kind.dryRun || !hasQuorum(view)) return false;
     // An older CRD drops the field, which would make this loop forever.
     if (this.#hasRecordedQuorum) return false;
-    const outcome = await inTime(this.#deadline, recordQuorum(), 'it was not written').catch(
+    const outcome = await withDeadline(this.#deadline, recordQuorum(), 'it was not written').catch(
       () => null,
     );
     this.#hasRecordedQuorum = outcome === 'recorded';
@@ -166,7 +172,7 @@ function toEvidence({ clusters }: Reading, obstacle: Obstacle | null): Evidence 
     reservations: cluster?.reservations ?? [],
     answers: null,
     proof: null,
-    obstacle: obstacle ?? (cluster === undefined ? null : faultOf(cluster)),
+    obstacle: obstacle ?? (cluster === undefined ? null : getObstacle(cluster)),
   };
 }
 
@@ -175,5 +181,5 @@ function toObstacle(error: unknown): Obstacle {
   if (error instanceof OutOfTimeError) return OUT_OF_TIME;
   if (!(error instanceof GuardSourceError)) throw error;
   // The error's own message is a whole denial, with advice.
-  return { kind: 'Unread', cause: messageOf(error.cause ?? error) };
+  return { kind: 'Unread', cause: getErrorMessage(error.cause ?? error) };
 }

@@ -1,12 +1,12 @@
 import type { Answer, ProofAnswer } from '../../decision/situation.ts';
 import type { MemberEndpoint } from '../../etcd/port.ts';
-import { inTime, OutOfTimeError, type Deadline } from './deadline.ts';
+import { withDeadline, OutOfTimeError, type Deadline } from './deadline.ts';
 import type { GuardedCluster } from './guard-source.ts';
 
-type AskedCluster = Pick<GuardedCluster, 'etcd' | 'endpoints'>;
+type QueryTarget = Pick<GuardedCluster, 'etcd' | 'endpoints'>;
 
 /** The share of the remaining time that a round may use, so that its answers arrive before the deadline. */
-const LAST_SHARE = 0.9;
+const REMAINING_TIME_SHARE = 0.9;
 
 /**
  * Queries the members during one review. A member counts as silent only after its full timeout, and is then not queried
@@ -34,21 +34,21 @@ export class ReviewRounds {
   }
 
   /** Returns the members' answers by pod name, or null if the review runs out of time first. */
-  async ask({ etcd, endpoints }: AskedCluster): Promise<ReadonlyMap<string, Answer> | null> {
-    const toAsk = endpoints.filter((endpoint) => !this.#timedOut.has(keyOf(endpoint)));
-    const withinMs = this.#memberMs();
-    const heard = await this.#inTime(() => etcd.ask(toAsk, withinMs));
-    if (heard === null) return null;
-    for (const endpoint of toAsk) {
-      const answer = heard.get(endpoint.pod);
+  async ask({ etcd, endpoints }: QueryTarget): Promise<ReadonlyMap<string, Answer> | null> {
+    const targets = endpoints.filter((endpoint) => !this.#timedOut.has(getEndpointKey(endpoint)));
+    const timeoutMs = this.#getMemberTimeoutMs();
+    const newAnswers = await this.#runRound(() => etcd.ask(targets, timeoutMs));
+    if (newAnswers === null) return null;
+    for (const endpoint of targets) {
+      const answer = newAnswers.get(endpoint.pod);
       if (answer?.kind !== 'silent' || !answer.timedOut) continue;
-      this.#isCutShort = withinMs < this.#deadline.fullMemberMs;
-      const unheard = { kind: 'refused', cause: answer.cause } as const;
-      this.#timedOut.set(keyOf(endpoint), this.#isCutShort ? unheard : answer);
+      this.#isCutShort = timeoutMs < this.#deadline.memberTimeoutMs;
+      const inconclusive = { kind: 'refused', cause: answer.cause } as const;
+      this.#timedOut.set(getEndpointKey(endpoint), this.#isCutShort ? inconclusive : answer);
     }
-    if (this.asksAll) return heard;
+    if (this.asksAll) return newAnswers;
     const answers = endpoints.flatMap((endpoint) => {
-      const answer = this.#timedOut.get(keyOf(endpoint)) ?? heard.get(endpoint.pod);
+      const answer = this.#timedOut.get(getEndpointKey(endpoint)) ?? newAnswers.get(endpoint.pod);
       return answer === undefined ? [] : [[endpoint.pod, answer] as const];
     });
     return new Map(answers);
@@ -56,21 +56,24 @@ export class ReviewRounds {
 
   /** Returns the proofs of the members in these pods, or null if the review runs out of time first. */
   prove(
-    { etcd, endpoints }: AskedCluster,
+    { etcd, endpoints }: QueryTarget,
     pods: readonly string[],
   ): Promise<ReadonlyMap<string, ProofAnswer> | null> {
-    const toAsk = endpoints.filter(({ pod }) => pods.includes(pod));
-    return this.#inTime(() => etcd.prove(toAsk, this.#memberMs()));
+    const targets = endpoints.filter(({ pod }) => pods.includes(pod));
+    return this.#runRound(() => etcd.prove(targets, this.#getMemberTimeoutMs()));
   }
 
-  #memberMs(): number {
-    return Math.min(this.#deadline.fullMemberMs, this.#deadline.remainingMs() * LAST_SHARE);
+  #getMemberTimeoutMs(): number {
+    return Math.min(
+      this.#deadline.memberTimeoutMs,
+      this.#deadline.remainingMs() * REMAINING_TIME_SHARE,
+    );
   }
 
-  async #inTime<T>(round: () => Promise<T>): Promise<T | null> {
+  async #runRound<T>(round: () => Promise<T>): Promise<T | null> {
     if (this.#isCutShort || this.#deadline.remainingMs() <= 0) return null;
     try {
-      return await inTime(this.#deadline, round(), 'etcd was not heard');
+      return await withDeadline(this.#deadline, round(), 'etcd was not heard');
     } catch (error) {
       if (error instanceof OutOfTimeError) return null;
       throw error;
@@ -78,6 +81,6 @@ export class ReviewRounds {
   }
 }
 
-function keyOf({ pod, address }: MemberEndpoint): string {
+function getEndpointKey({ pod, address }: MemberEndpoint): string {
   return `${pod} ${address}`;
 }

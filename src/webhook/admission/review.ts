@@ -1,28 +1,28 @@
 import { allMembersAnswer, type ClusterView } from '../../decision/cluster-view.ts';
-import { choosesSuccessor, decide, viewIn } from '../../decision/decide.ts';
+import { needsSuccessor, decide, getClusterView } from '../../decision/decide.ts';
 import type {
-  DataPlace,
+  DataLocation,
   Evidence,
   Guard,
   HandOffState,
   Obstacle,
   Situation,
 } from '../../decision/situation.ts';
-import type { HandOff, Verdict } from '../../decision/verdict.ts';
-import { inTime, type Deadline } from './deadline.ts';
+import type { HandOffStep, Verdict } from '../../decision/verdict.ts';
+import { withDeadline, type Deadline } from './deadline.ts';
 import { hasLostVoters } from './expected-voters.ts';
 import {
-  referenceTo,
+  toGuardReference,
   type GuardedTarget,
   type GuardedCluster,
   type GuardSource,
   type ObjectReference,
   type ReadBy,
 } from './guard-source.ts';
-import { LastWord } from './last-word.ts';
+import { LastKnownState } from './last-word.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 import type { GuardedRequest } from './request.ts';
-import { reservationFor, secureAllow } from './reservation.ts';
+import { buildReservation, persistReservation } from './reservation.ts';
 import { ReviewLoop, type ReviewKind } from './review-loop.ts';
 import { ReviewRounds } from './review-rounds.ts';
 
@@ -39,24 +39,24 @@ export interface ReviewResult {
 }
 
 /** The dependencies of a pod review. */
-export interface ReviewerContext {
+export interface PodReviewContext {
   readonly guards: GuardSource;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: () => number;
 }
 
 /** How soon a new activeDeadlineSeconds must end the pod. Its reservation lasts only two minutes. */
-const SOON_MS = 30_000;
-const ENDS_LATER: Obstacle = {
+const MAX_END_DELAY_MS = 30_000;
+const ENDS_TOO_LATE: Obstacle = {
   kind: 'Misconfigured',
   cause:
     'this activeDeadlineSeconds ends it later, when nobody asks whether etcd needs it (evict it then instead)',
 };
 
 /** Reviews the deletion, eviction or restart of one pod. Always ends by the deadline. */
-export function reviewRequest(
+export function reviewPodRequest(
   request: GuardedRequest,
-  context: ReviewerContext,
+  context: PodReviewContext,
   deadline: Deadline,
 ): Promise<ReviewResult> {
   return new PodReview(request, context, deadline).run();
@@ -68,15 +68,15 @@ type PodReviewKind = ReviewKind<GuardedTarget, Situation, ReviewResult>;
 class PodReview implements PodReviewKind {
   readonly dryRun: boolean;
   readonly #request: GuardedRequest;
-  readonly #context: ReviewerContext;
+  readonly #context: PodReviewContext;
   readonly #deadline: Deadline;
   readonly #rounds: ReviewRounds;
   readonly #transfer: LeadershipTransfer;
-  readonly #lastWord = new LastWord();
+  readonly #lastKnownState = new LastKnownState();
   /** Set once reading by name has turned out not to be enough. */
   #readBy?: ReadBy;
 
-  constructor(request: GuardedRequest, context: ReviewerContext, deadline: Deadline) {
+  constructor(request: GuardedRequest, context: PodReviewContext, deadline: Deadline) {
     this.dryRun = request.dryRun;
     this.#request = request;
     this.#context = context;
@@ -85,52 +85,52 @@ class PodReview implements PodReviewKind {
     this.#transfer = new LeadershipTransfer(deadline, async (cluster, situation) => {
       const answers = await this.#rounds.ask(cluster);
       if (answers === null) return null;
-      const answered = { ...situation, answers, proof: null };
-      this.onAnswers(answered);
-      return viewIn(answered)?.leader ?? null;
+      const situationWithAnswers = { ...situation, answers, proof: null };
+      this.onAnswers(situationWithAnswers);
+      return getClusterView(situationWithAnswers)?.leader ?? null;
     });
   }
 
   async run(): Promise<ReviewResult> {
-    let allowed = false;
+    let isAllowed = false;
     try {
       const kind: PodReviewKind = this;
       const result = await new ReviewLoop(kind, this.#deadline, this.#rounds).run();
-      allowed = result.verdict.kind === 'allow';
+      isAllowed = result.verdict.kind === 'allow';
       return result;
     } finally {
       // If the request is denied after a hand-off, the pod stays and must not keep its reservation.
-      if (!allowed) await this.#transfer.release();
+      if (!isAllowed) await this.#transfer.release();
     }
   }
 
   read(): Promise<GuardedTarget> {
     const timeoutMs = this.#deadline.remainingMs();
-    const reading = this.#context.guards.read(this.#request, timeoutMs, this.#readBy);
-    return inTime(this.#deadline, reading, 'the guards were not read');
+    const pendingRead = this.#context.guards.read(this.#request, timeoutMs, this.#readBy);
+    return withDeadline(this.#deadline, pendingRead, 'the guards were not read');
   }
 
   buildSituation({ target, clusters }: GuardedTarget, evidence: Evidence): Situation {
     const nowMs = this.#context.nowMs();
     const { restart, endsAtMs = 0 } = this.#request;
-    const endsLater = clusters.length > 0 && endsAtMs > nowMs + SOON_MS;
+    const endsTooLate = clusters.length > 0 && endsAtMs > nowMs + MAX_END_DELAY_MS;
     return {
       ...evidence,
       nowMs,
       request: this.#request,
       target: restart ? { ...target, data: getDataPlaceOnRestart(target.data) } : target,
       handOff: this.#transfer.state,
-      ...(endsLater && { obstacle: ENDS_LATER }),
+      ...(endsTooLate && { obstacle: ENDS_TOO_LATE }),
     };
   }
 
   async prepare(situation: Situation, { clusters: [cluster] }: GuardedTarget) {
     // The model of the reservation protocol covers hand-offs only with pods that were listed.
-    if (cluster?.mayLackPods && choosesSuccessor(situation)) {
+    if (cluster?.mayLackPods && needsSuccessor(situation)) {
       this.#readBy = 'list';
       return 'reread' as const;
     }
-    return this.#lastWord.insteadOf(await this.#withCordons(cluster, situation));
+    return this.#lastKnownState.fallback(await this.#withCordons(cluster, situation));
   }
 
   decide(situation: Situation, reading: GuardedTarget): ReturnType<PodReviewKind['decide']> {
@@ -141,16 +141,17 @@ class PodReview implements PodReviewKind {
     }
     const result = this.#buildResult(decision, situation, reading);
     if (decision.kind === 'deny') return { kind: 'conclude', result };
-    const withRequest = { ...situation, request: this.#request };
+    const situationWithRequest = { ...situation, request: this.#request };
     return {
       kind: 'conclude',
       result,
-      persist: (cluster) => secureAllow(decision, withRequest, cluster, this.#deadline),
+      persist: (cluster) =>
+        persistReservation(decision, situationWithRequest, cluster, this.#deadline),
     };
   }
 
   onAnswers(situation: Situation): void {
-    this.#lastWord.note(situation);
+    this.#lastKnownState.record(situation);
   }
 
   /** True if a pod that the read by name missed could change the verdict. The next read then lists the pods. */
@@ -164,11 +165,11 @@ class PodReview implements PodReviewKind {
   }
 
   async #handOff(
-    step: HandOff,
+    step: HandOffStep,
     cluster: GuardedCluster,
     situation: Situation,
   ): Promise<Situation | 'reread'> {
-    await this.#transfer.make(step, reservationFor(this.#request, step), cluster, situation);
+    await this.#transfer.run(step, buildReservation(this.#request, step), cluster, situation);
     const handOff = this.#transfer.state;
     return handOff.kind === 'failed' ? { ...situation, handOff } : 'reread';
   }
@@ -180,22 +181,28 @@ class PodReview implements PodReviewKind {
   ): Promise<Situation> {
     // A different list of pods means that the cordons have been read already.
     const hasCordons = situation.pods !== cluster?.pods;
-    if (hasCordons || cluster.withCordons === undefined || !choosesSuccessor(situation)) {
+    if (hasCordons || cluster.withCordons === undefined || !needsSuccessor(situation)) {
       return situation;
     }
-    return { ...situation, pods: await cluster.withCordons(this.#deadline.callMs()) };
+    return { ...situation, pods: await cluster.withCordons(this.#deadline.callTimeoutMs()) };
   }
 
   #buildResult(verdict: Verdict, situation: Situation, { clusters }: GuardedTarget): ReviewResult {
     const guard = situation.guards[0] ?? null;
     const { namespace, name, uid } = situation.target;
-    const about = [{ kind: 'Pod', namespace, name, uid }, ...clusters.map(referenceTo)];
-    return { verdict, guard, view: viewIn(situation), handOff: this.#transfer.state, about };
+    const about = [{ kind: 'Pod', namespace, name, uid }, ...clusters.map(toGuardReference)];
+    return {
+      verdict,
+      guard,
+      view: getClusterView(situation),
+      handOff: this.#transfer.state,
+      about,
+    };
   }
 }
 
 /** A restarted container finds the pod's volumes unchanged, but loses the files that were on no volume. */
-function getDataPlaceOnRestart(data: DataPlace): DataPlace {
+function getDataPlaceOnRestart(data: DataLocation): DataLocation {
   if (data.kind === 'stays' || data.byClaim === true) return { kind: 'stays' };
   return data.kind === 'unknown' || data.inContainer === true ? data : { kind: 'stays' };
 }

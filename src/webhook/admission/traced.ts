@@ -1,88 +1,88 @@
-import { fieldOf, stringOf, type Json } from '../../text/json.ts';
+import { getField, toText, type Json } from '../../text/json.ts';
 import type { Reply } from './response.ts';
 import type { ReviewHandler } from './review-handler.ts';
 import type { EtcdCluster, EtcdRequestObserver } from '../../etcd/port.ts';
 import type { Attributes, SpanResult, Tracing } from '../../telemetry/tracing/open-telemetry.ts';
 
 /** Wraps a handler so that each review is a trace, named after its operation and annotated with its outcome. */
-export function tracedReviews(handle: ReviewHandler, tracing: Tracing): ReviewHandler {
-  return (review, at) => {
-    const asked = askedBy(review);
+export function traceReviews(handle: ReviewHandler, tracing: Tracing): ReviewHandler {
+  return (review, timing) => {
+    const requestAttributes = getRequestAttributes(review);
     // The review body is large, so drop the reference to it before waiting for etcd.
-    let held: unknown = review;
+    let pendingBody: unknown = review;
     const work = async (): Promise<Reply> => {
-      const taken = held;
-      held = null;
-      return handle(taken, at);
+      const body = pendingBody;
+      pendingBody = null;
+      return handle(body, timing);
     };
-    return tracing.request(
-      `review ${String(asked['k8s.operation'] ?? 'unreadable')}`,
+    return tracing.traceRequest(
+      `review ${String(requestAttributes['k8s.operation'] ?? 'unreadable')}`,
       work,
-      (reply) => outcomeOf(reply, asked),
+      (reply) => toSpanResult(reply, requestAttributes),
     );
   };
 }
 
-function askedBy(review: unknown): Attributes {
-  const request = fieldOf(review, 'request');
-  const operation = stringOf(fieldOf(request, 'operation')).toLowerCase();
-  return texts({
-    'k8s.operation': fieldOf(request, 'subResource') || operation,
-    'k8s.namespace.name': fieldOf(request, 'namespace'),
-    'k8s.pod.name': fieldOf(request, 'name'),
-    'k8s.review.uid': fieldOf(request, 'uid'),
-    'k8s.dry_run': String(fieldOf(request, 'dryRun') === true),
+function getRequestAttributes(review: unknown): Attributes {
+  const request = getField(review, 'request');
+  const operation = toText(getField(request, 'operation')).toLowerCase();
+  return toAttributes({
+    'k8s.operation': getField(request, 'subResource') || operation,
+    'k8s.namespace.name': getField(request, 'namespace'),
+    'k8s.pod.name': getField(request, 'name'),
+    'k8s.review.uid': getField(request, 'uid'),
+    'k8s.dry_run': String(getField(request, 'dryRun') === true),
   });
 }
 
-function outcomeOf({ status, body }: Reply, asked: Attributes): SpanResult {
-  const response = fieldOf(body, 'response');
-  const notes = fieldOf(response, 'auditAnnotations');
-  const failure = fieldOf(fieldOf(response, 'status'), 'code') === 500;
+function toSpanResult({ status, body }: Reply, requestAttributes: Attributes): SpanResult {
+  const response = getField(body, 'response');
+  const annotations = getField(response, 'auditAnnotations');
+  const isInternalError = getField(getField(response, 'status'), 'code') === 500;
   return {
     attributes: {
-      ...asked,
-      ...texts({
-        'etcd_guard.decision': fieldOf(notes, 'decision'),
-        'etcd_guard.reason': fieldOf(notes, 'reason'),
-        'etcd_guard.guard': fieldOf(notes, 'guard'),
-        'etcd_guard.member': fieldOf(notes, 'member'),
+      ...requestAttributes,
+      ...toAttributes({
+        'etcd_guard.decision': getField(annotations, 'decision'),
+        'etcd_guard.reason': getField(annotations, 'reason'),
+        'etcd_guard.guard': getField(annotations, 'guard'),
+        'etcd_guard.member': getField(annotations, 'member'),
       }),
       'http.response.status_code': status,
     },
-    failed: failure || status >= 400,
+    failed: isInternalError || status >= 400,
   };
 }
 
-const LONGEST = 256;
+const MAX_ATTRIBUTE_LENGTH = 256;
 
 /** Keeps only the non-empty, short strings among unvalidated values. */
-function texts(values: Json): Attributes {
+function toAttributes(values: Json): Attributes {
   return Object.fromEntries(Object.entries(values).filter(isShortText));
 }
 
 function isShortText(entry: [string, unknown]): entry is [string, string] {
   const [, value] = entry;
-  return typeof value === 'string' && value !== '' && value.length <= LONGEST;
+  return typeof value === 'string' && value !== '' && value.length <= MAX_ATTRIBUTE_LENGTH;
 }
 
 /** Wraps an etcd client so that each round and each leadership transfer is a span of the review's trace. */
-export function tracedEtcd(cluster: EtcdCluster, tracing: Tracing): EtcdCluster {
+export function traceEtcd(cluster: EtcdCluster, tracing: Tracing): EtcdCluster {
   return {
-    ask: (...asked) =>
-      tracing.part(
+    ask: (...args) =>
+      tracing.traceStep(
         'etcd ask',
-        () => cluster.ask(...asked),
-        (answers) => round([...answers.values()].map(({ kind }) => kind === 'status')),
+        () => cluster.ask(...args),
+        (answers) => toRoundResult([...answers.values()].map(({ kind }) => kind === 'status')),
       ),
-    prove: (...asked) =>
-      tracing.part(
+    prove: (...args) =>
+      tracing.traceStep(
         'etcd prove',
-        () => cluster.prove(...asked),
-        (answers) => round([...answers.values()].map(({ served }) => served)),
+        () => cluster.prove(...args),
+        (answers) => toRoundResult([...answers.values()].map(({ served }) => served)),
       ),
     moveLeader: (leader, to, withinMs) =>
-      tracing.part(
+      tracing.traceStep(
         'etcd move leader',
         () => cluster.moveLeader(leader, to, withinMs),
         () => ({ attributes: { 'etcd.from': leader.pod, 'etcd.to': to }, failed: false }),
@@ -92,13 +92,13 @@ export function tracedEtcd(cluster: EtcdCluster, tracing: Tracing): EtcdCluster 
 }
 
 /** Builds the span result of a round. A silent member is a normal outcome, so the span never fails. */
-function round(answered: readonly boolean[]): SpanResult {
+function toRoundResult(answered: readonly boolean[]): SpanResult {
   const count = answered.filter(Boolean).length;
   return { attributes: { 'etcd.asked': answered.length, 'etcd.answered': count }, failed: false };
 }
 
 /** Wraps an observer so that each request to a member is also recorded as a span of its round. */
-export function tracedRequests(
+export function traceEtcdRequests(
   observer: EtcdRequestObserver,
   tracing: Tracing,
 ): EtcdRequestObserver {
@@ -111,7 +111,7 @@ export function tracedRequests(
         'server.address': address,
         'etcd.outcome': outcome,
       };
-      tracing.asked(`etcd ${method}`, seconds, { attributes, failed: outcome !== 'ok' });
+      tracing.recordClientSpan(`etcd ${method}`, seconds, { attributes, failed: outcome !== 'ok' });
     },
   };
 }

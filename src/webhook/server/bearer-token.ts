@@ -1,16 +1,16 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { ServerError } from './error.ts';
-import { openFiles, type FollowedFiles } from './followed-files.ts';
+import { loadFiles, type ReloadableFiles } from './followed-files.ts';
 
 /** The token syntax of RFC 6750, with optional padding at the end. */
 const TOKEN = /^[A-Za-z0-9\-._~+/]{8,4096}=*$/;
 
 /** Returns true if an Authorization header carries the token. Compares in constant time. */
-export type Admits = (authorization: string | undefined) => boolean;
+export type TokenCheck = (authorization: string | undefined) => boolean;
 
 /** Loads a bearer token from a file. Throws a ServerError that names the file, never the token. */
-export function openBearerToken(file: string): Promise<FollowedFiles<Admits>> {
-  return openFiles([file], ([content = '']) => {
+export function loadBearerToken(file: string): Promise<ReloadableFiles<TokenCheck>> {
+  return loadFiles([file], ([content = '']) => {
     const token = content.trim();
     if (!TOKEN.test(token)) {
       throw new ServerError(
@@ -18,14 +18,15 @@ export function openBearerToken(file: string): Promise<FollowedFiles<Admits>> {
         `${file} holds no bearer token: one line of at least 8 letters, digits and -._~+/ is wanted`,
       );
     }
-    const wanted = hashOf(token);
+    const expectedHash = sha256(token);
     return (authorization = '') => {
-      const given = /^Bearer +(?<token>\S+) *$/i.exec(authorization)?.groups?.['token'] ?? '';
-      return timingSafeEqual(hashOf(given), wanted);
+      const presentedToken =
+        /^Bearer +(?<token>\S+) *$/i.exec(authorization)?.groups?.['token'] ?? '';
+      return timingSafeEqual(sha256(presentedToken), expectedHash);
     };
   });
 }
 
-function hashOf(text: string): Buffer {
+function sha256(text: string): Buffer {
   return createHash('sha256').update(text).digest();
 }

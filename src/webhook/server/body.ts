@@ -1,19 +1,19 @@
 import type { IncomingMessage } from 'node:http';
-import type { HttpRefusal } from './refusal.ts';
+import type { HttpRejection } from './refusal.ts';
 
 /** The complete body, the reason why it is rejected, or 'gone' if the client aborted the request. */
-export type Body = Buffer | HttpRefusal | 'gone';
+export type Body = Buffer | HttpRejection | 'gone';
 
-const NO_ROOM: HttpRefusal = {
+const OVER_BUDGET: HttpRejection = {
   kind: 'TooBusy',
   error: 'too much is being received at once, and this was the largest; try again',
 };
 
-function tooLarge(limit: number): HttpRefusal {
+function buildTooLargeRejection(limit: number): HttpRejection {
   return { kind: 'TooLarge', error: `the body is larger than ${limit} bytes` };
 }
 
-type End = (body: Body) => void;
+type FinishBody = (body: Body) => void;
 
 /**
  * Limits the total size of all bodies that are being received. Over the limit, the largest body is rejected,
@@ -21,27 +21,27 @@ type End = (body: Body) => void;
  */
 export class ByteBudget {
   /** The size of each body, keyed by the callback that finishes it. */
-  readonly #held = new Map<End, number>();
-  #free: number;
+  readonly #bytesByBody = new Map<FinishBody, number>();
+  #freeBytes: number;
 
   constructor(bytes: number) {
-    this.#free = bytes;
+    this.#freeBytes = bytes;
   }
 
   /** Records the current size of a body, and rejects the largest bodies until the total fits. */
-  hold(end: End, bytes: number): void {
+  reserve(end: FinishBody, bytes: number): void {
     this.release(end);
-    this.#held.set(end, bytes);
-    this.#free -= bytes;
-    while (this.#free < 0) {
-      const [endLargest] = [...this.#held].reduce((a, b) => (b[1] > a[1] ? b : a));
-      endLargest(NO_ROOM);
+    this.#bytesByBody.set(end, bytes);
+    this.#freeBytes -= bytes;
+    while (this.#freeBytes < 0) {
+      const [finishLargest] = [...this.#bytesByBody].reduce((a, b) => (b[1] > a[1] ? b : a));
+      finishLargest(OVER_BUDGET);
     }
   }
 
-  release(end: End): void {
-    this.#free += this.#held.get(end) ?? 0;
-    this.#held.delete(end);
+  release(end: FinishBody): void {
+    this.#freeBytes += this.#bytesByBody.get(end) ?? 0;
+    this.#bytesByBody.delete(end);
   }
 }
 
@@ -53,13 +53,13 @@ export function readBody(
   request: IncomingMessage,
   limit: number,
   budget: ByteBudget,
-  done: End,
+  done: FinishBody,
 ): void {
-  if (Number(request.headers['content-length']) > limit) return done(tooLarge(limit));
+  if (Number(request.headers['content-length']) > limit) return done(buildTooLargeRejection(limit));
   // One growing buffer: a list of one-byte chunks would take a hundred times the size of the body.
   let buffer: Buffer<ArrayBuffer> | null = Buffer.alloc(0);
   let size = 0;
-  const end: End = (body) => {
+  const end: FinishBody = (body) => {
     if (buffer === null) return;
     if (!Buffer.isBuffer(body)) freeBuffer(buffer);
     buffer = null;
@@ -69,10 +69,10 @@ export function readBody(
   request.on('data', (chunk: Buffer) => {
     if (buffer === null) return;
     const needed = size + chunk.length;
-    if (needed > limit) return end(tooLarge(limit));
+    if (needed > limit) return end(buildTooLargeRejection(limit));
     if (needed > buffer.length) buffer = growBuffer(buffer, Math.min(limit, needed + size));
     size += chunk.copy(buffer, size);
-    budget.hold(end, buffer.length);
+    budget.reserve(end, buffer.length);
   });
   request.on('end', () => buffer && end(buffer.subarray(0, size)));
   request.on('error', () => end('gone'));

@@ -1,8 +1,8 @@
 import { X509Certificate, constants, createPrivateKey } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
-import { messageOf } from '../../text/error.ts';
+import { getErrorMessage } from '../../text/error.ts';
 import { ServerError } from './error.ts';
-import { openFiles, type FollowedFiles } from './followed-files.ts';
+import { loadFiles, type ReloadableFiles } from './followed-files.ts';
 
 /** A certificate and its matching private key, in PEM. */
 export interface ServingCertificate {
@@ -19,10 +19,10 @@ export interface CertificateFiles {
 }
 
 /** Reads and validates both files. Throws a ServerError that names the invalid file. */
-export function openCertificate(
+export function loadCertificate(
   files: CertificateFiles,
-): Promise<FollowedFiles<ServingCertificate>> {
-  return openFiles([files.certFile, files.keyFile], ([cert = '', key = '']) =>
+): Promise<ReloadableFiles<ServingCertificate>> {
+  return loadFiles([files.certFile, files.keyFile], ([cert = '', key = '']) =>
     checkCertificate(cert, key, files),
   );
 }
@@ -33,12 +33,13 @@ export function checkCertificate(
   key: string,
   files: CertificateFiles = { certFile: 'the certificate', keyFile: 'the key' },
 ): ServingCertificate {
-  const leaf = orInvalid(
+  const leaf = wrapCertificateError(
     `${files.certFile} is not a PEM certificate`,
     () => new X509Certificate(cert),
   );
-  const privateKey = orInvalid(`${files.keyFile} is not an unencrypted PEM private key`, () =>
-    createPrivateKey(key),
+  const privateKey = wrapCertificateError(
+    `${files.keyFile} is not an unencrypted PEM private key`,
+    () => createPrivateKey(key),
   );
   if (!leaf.checkPrivateKey(privateKey)) {
     throw new ServerError(
@@ -46,14 +47,16 @@ export function checkCertificate(
       `the key in ${files.keyFile} does not belong to the certificate in ${files.certFile}`,
     );
   }
-  orInvalid(`${files.certFile} and ${files.keyFile} can't be served`, () =>
+  wrapCertificateError(`${files.certFile} and ${files.keyFile} can't be served`, () =>
     createSecureContext({ cert, key }),
   );
   return { cert, key, leaf };
 }
 
 /** Builds the TLS options for createServer and setSecureContext. Pass null if there is no certificate yet. */
-export function secureContextOf(certificate: ServingCertificate | null): SecureContextOptions {
+export function buildSecureContextOptions(
+  certificate: ServingCertificate | null,
+): SecureContextOptions {
   return {
     ...(certificate && { cert: certificate.cert, key: certificate.key }),
     minVersion: 'TLSv1.2',
@@ -63,15 +66,15 @@ export function secureContextOf(certificate: ServingCertificate | null): SecureC
 }
 
 /** Returns the subject, one attribute per line. Node gives undefined for an empty subject, despite its types. */
-export function subjectOf({ subject = '' }: { readonly subject?: string }): string {
+export function getSubject({ subject = '' }: { readonly subject?: string }): string {
   return subject;
 }
 
 /** Runs the action, and wraps any error in a ServerError whose message begins with `failure`. */
-export function orInvalid<T>(failure: string, action: () => T): T {
+export function wrapCertificateError<T>(failure: string, action: () => T): T {
   try {
     return action();
   } catch (error) {
-    throw new ServerError('certificate-invalid', `${failure}: ${messageOf(error)}`, error);
+    throw new ServerError('certificate-invalid', `${failure}: ${getErrorMessage(error)}`, error);
   }
 }

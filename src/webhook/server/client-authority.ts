@@ -1,38 +1,40 @@
 import type { X509Certificate } from 'node:crypto';
 import { TLSSocket } from 'node:tls';
-import { checkAuthorities } from '../../sharing/server-identity.ts';
-import { orInvalid, subjectOf } from './certificate.ts';
-import { openFiles, type FollowedFiles } from './followed-files.ts';
-import type { HttpRefusal } from './refusal.ts';
+import { validateCaBundle } from '../../sharing/server-identity.ts';
+import { wrapCertificateError, getSubject } from './certificate.ts';
+import { loadFiles, type ReloadableFiles } from './followed-files.ts';
+import type { HttpRejection } from './refusal.ts';
 
 /**
  * Loads the CA bundle (PEM) that client certificates are verified against. Throws a ServerError that names the
  * file.
  */
-export function openClientAuthority(file: string): Promise<FollowedFiles<string>> {
-  return openFiles([file], ([ca = '']) => {
-    orInvalid(`${file} can't be used as an authority for clients`, () => checkAuthorities(ca));
+export function loadClientAuthority(file: string): Promise<ReloadableFiles<string>> {
+  return loadFiles([file], ([ca = '']) => {
+    wrapCertificateError(`${file} can't be used as an authority for clients`, () =>
+      validateCaBundle(ca),
+    );
     return ca;
   });
 }
 
-const NO_CERTIFICATE: HttpRefusal = {
+const NO_CERTIFICATE: HttpRejection = {
   kind: 'Unauthenticated',
   error: 'no client certificate was presented, and this server wants one (--client-ca)',
 };
 
 /** The result of checking a connection's client certificate. It can't change, as renegotiation is disabled. */
-interface Handshake {
-  readonly refusal: HttpRefusal | null;
+interface ClientCheck {
+  readonly rejection: HttpRejection | null;
   /** When the client certificate expires, in milliseconds since the epoch. */
-  readonly untilMs: number;
+  readonly expiresAtMs: number;
 }
 
 /** Authenticates clients. A certificate is checked once per connection, its expiry on every request. */
 export class ClientGate {
   readonly #names: readonly string[];
   readonly #nowMs: () => number;
-  readonly #shown = new WeakMap<TLSSocket, Handshake>();
+  readonly #checks = new WeakMap<TLSSocket, ClientCheck>();
 
   /** If `names` is empty, any certificate from the CA is accepted. `nowMs` is the wall clock. */
   constructor(names: readonly string[], nowMs: () => number = () => Date.now()) {
@@ -44,26 +46,35 @@ export class ClientGate {
    * Returns why the client is rejected, or null if it is accepted. The handshake succeeds without a
    * certificate, so that such a client gets a readable error and a probe can still check TLS.
    */
-  clientCertificateError(socket: unknown): HttpRefusal | null {
+  checkClient(socket: unknown): HttpRejection | null {
     if (!(socket instanceof TLSSocket)) return NO_CERTIFICATE;
-    const { refusal, untilMs } = this.#shown.get(socket) ?? this.#read(socket);
+    const { rejection, expiresAtMs } = this.#checks.get(socket) ?? this.#checkConnection(socket);
     // A connection or a resumed session can outlive the certificate that opened it.
-    return refusal ?? (this.#nowMs() >= untilMs ? notAccepted('CERT_HAS_EXPIRED') : null);
+    return (
+      rejection ??
+      (this.#nowMs() >= expiresAtMs ? buildNotAcceptedRejection('CERT_HAS_EXPIRED') : null)
+    );
   }
 
-  #read(socket: TLSSocket): Handshake {
+  #checkConnection(socket: TLSSocket): ClientCheck {
     const certificate = socket.getPeerX509Certificate();
-    const untilMs = certificate?.validToDate.getTime() ?? 0;
-    const shown = { refusal: this.#refusalOf(certificate, socket), untilMs };
-    this.#shown.set(socket, shown);
-    return shown;
+    const expiresAtMs = certificate?.validToDate.getTime() ?? 0;
+    const check = { rejection: this.#checkCertificate(certificate, socket), expiresAtMs };
+    this.#checks.set(socket, check);
+    return check;
   }
 
-  #refusalOf(certificate: X509Certificate | undefined, socket: TLSSocket): HttpRefusal | null {
+  #checkCertificate(
+    certificate: X509Certificate | undefined,
+    socket: TLSSocket,
+  ): HttpRejection | null {
     if (certificate === undefined) return NO_CERTIFICATE;
-    if (!socket.authorized) return notAccepted(String(socket.authorizationError));
+    if (!socket.authorized) return buildNotAcceptedRejection(String(socket.authorizationError));
     const names = this.#names;
-    if (names.length === 0 || namesOf(certificate).some((name) => names.includes(name))) {
+    if (
+      names.length === 0 ||
+      getCertificateNames(certificate).some((name) => names.includes(name))
+    ) {
       return null;
     }
     return {
@@ -73,23 +84,23 @@ export class ClientGate {
   }
 }
 
-function notAccepted(why: string): HttpRefusal {
-  const error = `the client certificate is not accepted (${why}); --client-ca names who issues them`;
+function buildNotAcceptedRejection(reason: string): HttpRejection {
+  const error = `the client certificate is not accepted (${reason}); --client-ca names who issues them`;
   return { kind: 'Unauthenticated', error };
 }
 
 /** Returns the certificate's common names and DNS names. */
-function namesOf(certificate: X509Certificate): readonly string[] {
+function getCertificateNames(certificate: X509Certificate): readonly string[] {
   const { subjectAltName = '' } = certificate;
   // Line breaks in a value are escaped.
-  const attributes = subjectOf(certificate).split('\n');
-  const common = attributes.filter((line) => line.startsWith('CN='));
+  const attributes = getSubject(certificate).split('\n');
+  const commonNames = attributes.filter((line) => line.startsWith('CN='));
   // A value that contains a comma is quoted. Text inside the quotes must not be read as another name.
-  const other = [
+  const altNames = [
     ...subjectAltName.matchAll(/(?<=^|, )(?<type>[\w ]+):(?:"(?:[^"\\]|\\.)*"|(?<name>[^",]*))/g),
   ];
   return [
-    ...common.map((line) => line.slice('CN='.length)),
-    ...other.flatMap(({ groups }) => (groups?.['type'] === 'DNS' ? [groups['name'] ?? ''] : [])),
+    ...commonNames.map((line) => line.slice('CN='.length)),
+    ...altNames.flatMap(({ groups }) => (groups?.['type'] === 'DNS' ? [groups['name'] ?? ''] : [])),
   ];
 }

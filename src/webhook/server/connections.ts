@@ -8,7 +8,7 @@ export type ClientSockets = ReturnType<typeof trackConnections>;
 
 interface ClientSocket {
   readonly socket: Socket;
-  readonly sinceMs: number;
+  readonly openedAtMs: number;
 }
 
 /**
@@ -16,35 +16,35 @@ interface ClientSocket {
  * connection that never sent anything as busy, so closeIdleConnections() misses it. Over the limit, the oldest
  * unused connection is closed, or the newest if all others are in use.
  */
-export function trackConnections(server: Server | PlainServer, most = Infinity) {
-  const open = new Map<string, ClientSocket>();
+export function trackConnections(server: Server | PlainServer, maxConnections = Infinity) {
+  const connections = new Map<string, ClientSocket>();
   const retired = new WeakSet<Socket>();
   function track(socket: Socket): void {
     // The TLS socket replaces the raw one: there is no public link between the two.
     const peer = `${socket.remoteAddress}|${socket.remotePort}`;
-    const connection = { socket, sinceMs: performance.now() };
+    const connection = { socket, openedAtMs: performance.now() };
     // Delete first, or the entry would keep the raw socket's position in the map.
-    open.delete(peer);
-    open.set(peer, connection);
+    connections.delete(peer);
+    connections.set(peer, connection);
     socket.once('close', () => {
-      if (open.get(peer) === connection) open.delete(peer);
+      if (connections.get(peer) === connection) connections.delete(peer);
     });
-    if (open.size > most) makeRoom(socket);
+    if (connections.size > maxConnections) evictConnection(socket);
   }
-  function makeRoom(newest: Socket): void {
+  function evictConnection(newest: Socket): void {
     // Oldest first, counted from the accept or, if the handshake has finished, from its end.
-    for (const [peer, { socket }] of open) {
+    for (const [peer, { socket }] of connections) {
       if (socket !== newest && !isUnused(socket)) continue;
-      open.delete(peer);
+      connections.delete(peer);
       socket.destroy();
       return;
     }
   }
   /** Closes connections that have been open for `ageMs` and never sent application data. */
   function closeUnused(ageMs: number): void {
-    const before = performance.now() - ageMs;
-    for (const { socket, sinceMs } of open.values()) {
-      if (sinceMs <= before && isUnused(socket)) socket.destroy();
+    const cutoffMs = performance.now() - ageMs;
+    for (const { socket, openedAtMs } of connections.values()) {
+      if (openedAtMs <= cutoffMs && isUnused(socket)) socket.destroy();
     }
   }
   const emitter: EventEmitter = server;
@@ -54,14 +54,14 @@ export function trackConnections(server: Server | PlainServer, most = Infinity) 
     closeUnused,
     /** Closes idle connections now, and marks busy ones to be closed after their response. */
     retire(): void {
-      for (const { socket } of open.values()) retired.add(socket);
+      for (const { socket } of connections.values()) retired.add(socket);
       server.closeIdleConnections();
       closeUnused(0);
     },
     isRetired: (socket: Socket): boolean => retired.has(socket),
     closeAll(): void {
       server.closeAllConnections();
-      for (const { socket } of open.values()) socket.destroy();
+      for (const { socket } of connections.values()) socket.destroy();
     },
   };
 }

@@ -20,7 +20,7 @@ export type RunningServers = Awaited<ReturnType<typeof startServers>>;
  * How long shutdown waits for open requests. With the 5 s delay before it, this stays below a pod's default
  * grace period of 30 s.
  */
-const DEADLINE_MS = 20_000;
+const DRAIN_TIMEOUT_MS = 20_000;
 const SWEEP_MS = 50;
 /** A connection this young may be about to send its first request. */
 const UNUSED_MS = 1_000;
@@ -28,7 +28,7 @@ const UNUSED_MS = 1_000;
 /** Binds both ports or neither. Throws a ServerError that names the address that failed. */
 export async function startServers(setup: ServerSetup) {
   const { webhook, observability } = setup;
-  const open = trackConnections(observability);
+  const metricsConnections = trackConnections(observability);
   const https = await listenOn(webhook.server, setup.listen);
   const http = await listenOn(observability, setup.metricsListen).catch((error: unknown) => {
     webhook.server.close();
@@ -40,25 +40,25 @@ export async function startServers(setup: ServerSetup) {
     https: formatAddress(https),
     http: formatAddress(http),
     /** Serves reviews on an additional address. Throws a ServerError if it can't be bound. */
-    async listenAlso(address: ListenAddress): Promise<void> {
-      const also = createServer({ noDelay: true }, (socket) => {
+    async addListener(address: ListenAddress): Promise<void> {
+      const listener = createServer({ noDelay: true }, (socket) => {
         webhook.server.emit('connection', socket);
       });
-      await listenOn(also, address);
-      listeners.push(also);
+      await listenOn(listener, address);
+      listeners.push(listener);
     },
     /**
      * Reports not ready at once, keeps serving for `delayMs`, then waits for requests in flight. Connections
-     * still open `deadlineMs` after the delay are closed.
+     * still open `timeoutMs` after the delay are closed.
      */
-    async shutdown(delayMs: number, deadlineMs = DEADLINE_MS): Promise<void> {
+    async shutdown(delayMs: number, timeoutMs = DRAIN_TIMEOUT_MS): Promise<void> {
       webhook.drain();
       if (delayMs > 0) await sleep(delayMs);
-      await closeWebhook(webhook, listeners, deadlineMs);
+      await closeWebhook(webhook, listeners, timeoutMs);
       // The metrics server closes last, so that probes and Prometheus get answers while reviews finish.
       const closed = close(observability);
       // Includes connections still in the TLS handshake, which Node's own list lacks.
-      open.closeAll();
+      metricsConnections.closeAll();
       await closed;
     },
   };
@@ -67,9 +67,9 @@ export async function startServers(setup: ServerSetup) {
 async function closeWebhook(
   { server, connections }: WebhookServer,
   listeners: readonly Listener[],
-  deadlineMs: number,
+  timeoutMs: number,
 ): Promise<void> {
-  const deadline = setTimeout(() => connections.closeAll(), deadlineMs);
+  const deadline = setTimeout(() => connections.closeAll(), timeoutMs);
   // Repeated, because a busy connection becomes idle only after its last response is sent.
   const sweep = setInterval(() => {
     server.closeIdleConnections();

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Server } from 'node:net';
-import { messageOf, errorCode } from '../../text/error.ts';
+import { getErrorMessage, getErrorCode } from '../../text/error.ts';
 import { ServerError } from './error.ts';
 
 /** An address to listen on. A null `host` means all IPv4 and IPv6 addresses. */
@@ -37,15 +37,19 @@ export async function listenOn(
   try {
     await once(server, 'listening');
   } catch (error) {
-    const where = formatAddress({ host: host ?? '', port });
-    throw errorCode(error) === 'EADDRINUSE'
-      ? new ServerError('address-in-use', `${where} is already in use by another process`, error)
-      : new ServerError('address-unusable', `can't listen on ${where}: ${messageOf(error)}`, error);
+    const address = formatAddress({ host: host ?? '', port });
+    throw getErrorCode(error) === 'EADDRINUSE'
+      ? new ServerError('address-in-use', `${address} is already in use by another process`, error)
+      : new ServerError(
+          'address-unusable',
+          `can't listen on ${address}: ${getErrorMessage(error)}`,
+          error,
+        );
   }
-  return boundAddress(server);
+  return getBoundAddress(server);
 }
 
-export function boundAddress(server: Server): { host: string; port: number } {
+export function getBoundAddress(server: Server): { host: string; port: number } {
   const bound = server.address();
   if (bound === null || typeof bound === 'string') {
     throw new ServerError('address-unusable', 'the server does not listen on a TCP port');

@@ -3,8 +3,8 @@ import { createServer, type Server } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type express from 'express';
-import { htmlText } from '../../text/plain.ts';
-import { secureContextOf, type ServingCertificate } from './certificate.ts';
+import { escapeHtml } from '../../text/plain.ts';
+import { buildSecureContextOptions, type ServingCertificate } from './certificate.ts';
 import { createExpressApp } from './express-app.ts';
 
 interface ObservabilityOptions {
@@ -25,9 +25,9 @@ interface ObservabilityOptions {
   readonly onFailed?: (error: unknown) => void;
 }
 
-const SLOW_SENDER_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 /** The limit on buffered responses that clients have not read: hundreds of scrapes with a thousand clusters. */
-const MOST_UNREAD_BYTES = 32 * 1024 * 1024;
+const MAX_UNREAD_BYTES = 32 * 1024 * 1024;
 
 const STYLE =
   'body{font:16px/1.5 system-ui,sans-serif;max-width:40rem;margin:3rem auto;padding:0 1rem;color:#1f2328;background:#fff}' +
@@ -45,9 +45,9 @@ const CONTENT_SECURITY_POLICY = [
 /** Creates the server for `/metrics`, `/healthz`, `/readyz` and the status page. It accepts only GET and HEAD. */
 export function createObservabilityServer(options: ObservabilityOptions): Server | TlsServer {
   const app = createExpressApp();
-  const makeRoom = unreadLimit();
+  const limitUnread = createUnreadLimiter();
   app.use((request, response, next) => {
-    makeRoom(request.socket);
+    limitUnread(request.socket);
     response.setHeader('X-Content-Type-Options', 'nosniff');
     response.setHeader('Cache-Control', 'no-store');
     if (request.method === 'GET' || request.method === 'HEAD') next();
@@ -58,9 +58,9 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
     response.type('text').send('ok\n');
   });
   app.get('/readyz', (_request, response) => {
-    const why = options.unready();
-    if (why === null) response.type('text').send('ok\n');
-    else response.status(503).type('text').send(`not ready: ${why}\n`);
+    const reason = options.unready();
+    if (reason === null) response.type('text').send('ok\n');
+    else response.status(503).type('text').send(`not ready: ${reason}\n`);
   });
   // Probes carry no token. The routes below expose information about clusters.
   app.use((request, response, next) => {
@@ -71,43 +71,46 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
         .setHeader('WWW-Authenticate', 'Bearer realm="etcd-guard"')
         .json({ error: 'a bearer token is needed here (--metrics-token-file)' });
   });
-  app.get('/metrics', async (incoming, response) => {
-    const { contentType, body } = await options.metrics.exposition(incoming.get('accept') ?? '');
+  app.get('/metrics', async (request, response) => {
+    const { contentType, body } = await options.metrics.exposition(request.get('accept') ?? '');
     response.setHeader('Content-Type', contentType);
     response.end(body);
   });
   if (options.page) app.use(options.page);
   app.get('/', (_request, response) => {
     response.setHeader('Content-Security-Policy', CONTENT_SECURITY_POLICY);
-    response.type('html').send(signpost(options.version, options.unready()));
+    response.type('html').send(renderIndexPage(options.version, options.unready()));
   });
   app.use((_request, response) => {
     response.status(404).json({ error: 'not found' });
   });
-  const failed: express.ErrorRequestHandler = (error, _request, response, _next) => {
+  const onError: express.ErrorRequestHandler = (error, _request, response, _next) => {
     options.onFailed?.(error);
     response.status(500).json({ error: 'internal error' });
   };
-  app.use(failed);
+  app.use(onError);
   const limits = {
-    requestTimeout: SLOW_SENDER_MS,
-    headersTimeout: SLOW_SENDER_MS,
+    requestTimeout: REQUEST_TIMEOUT_MS,
+    headersTimeout: REQUEST_TIMEOUT_MS,
     keepAliveTimeout: 65_000,
   };
   const { certificate } = options;
   if (certificate === undefined) return createServer(limits, app);
-  const handshake = { handshakeTimeout: SLOW_SENDER_MS };
-  return createTlsServer({ ...limits, ...handshake, ...secureContextOf(certificate) }, app);
+  const handshake = { handshakeTimeout: REQUEST_TIMEOUT_MS };
+  return createTlsServer(
+    { ...limits, ...handshake, ...buildSecureContextOptions(certificate) },
+    app,
+  );
 }
 
-function signpost(version: string, unready: string | null): string {
+function renderIndexPage(version: string, unready: string | null): string {
   const state = unready === null ? 'ready' : `not ready: ${unready}`;
   return `<!doctype html>
 <html lang="en">
 <head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>etcd-guard</title><style>${STYLE}</style></head>
 <body>
-<h1>etcd-guard ${htmlText(version)}</h1>
-<p>Keeps etcd pods from being deleted while they lead or are needed for the quorum. Now: ${htmlText(state)}.</p>
+<h1>etcd-guard ${escapeHtml(version)}</h1>
+<p>Keeps etcd pods from being deleted while they lead or are needed for the quorum. Now: ${escapeHtml(state)}.</p>
 <dl>
 <dt><a href="metrics">/metrics</a></dt><dd>for Prometheus</dd>
 <dt><a href="readyz">/readyz</a></dt><dd>whether the webhook takes reviews</dd>
@@ -122,17 +125,17 @@ function signpost(version: string, unready: string | null): string {
  * Returns a function to call with the socket of each request. Unread responses stay in memory while their
  * connection is open, so above MOST_UNREAD_BYTES it closes the connections with the most unread data.
  */
-function unreadLimit(): (socket: Socket) => void {
+function createUnreadLimiter(): (socket: Socket) => void {
   const sockets = new Set<Socket>();
   return (socket) => {
     if (!sockets.has(socket)) socket.once('close', () => sockets.delete(socket));
     sockets.add(socket);
-    const mostFirst = [...sockets].toSorted((a, b) => b.writableLength - a.writableLength);
-    let bytes = mostFirst.reduce((sum, { writableLength }) => sum + writableLength, 0);
-    for (const slow of mostFirst) {
-      if (bytes <= MOST_UNREAD_BYTES) return;
-      bytes -= slow.writableLength;
-      slow.destroy();
+    const largestFirst = [...sockets].toSorted((a, b) => b.writableLength - a.writableLength);
+    let bytes = largestFirst.reduce((sum, { writableLength }) => sum + writableLength, 0);
+    for (const slowSocket of largestFirst) {
+      if (bytes <= MAX_UNREAD_BYTES) return;
+      bytes -= slowSocket.writableLength;
+      slowSocket.destroy();
     }
   };
 }

@@ -19,7 +19,7 @@ const STATUSES = {
 
 export type BadRequestKind = keyof typeof STATUSES;
 
-export interface HttpRefusal {
+export interface HttpRejection {
   readonly kind: BadRequestKind;
   /** The message in the response body. */
   readonly error: string;
@@ -41,7 +41,7 @@ export function sendJson(
   // A string is sent in one write with the headers. A Buffer needs a second write, which costs 10 % of
   // throughput.
   const text = JSON.stringify(body);
-  response.writeHead(status, headersFor(text, close));
+  response.writeHead(status, buildHeaders(text, close));
   response.end(text);
 }
 
@@ -49,10 +49,10 @@ export function sendJson(
  * Sends an error response, even if the body is unread. Closing at once would reset a connection that is still
  * sending, and the client could lose the response, so the rest is discarded for up to LINGER_MS.
  */
-export function refuse(
+export function sendRejection(
   request: IncomingMessage,
   response: ServerResponse,
-  { kind, error }: HttpRefusal,
+  { kind, error }: HttpRejection,
   close: boolean,
 ): void {
   if (kind === 'MethodNotAllowed') response.setHeader('Allow', 'POST');
@@ -61,7 +61,7 @@ export function refuse(
     return;
   }
   const text = JSON.stringify({ error });
-  response.writeHead(STATUSES[kind], headersFor(text, true));
+  response.writeHead(STATUSES[kind], buildHeaders(text, true));
   response.write(text);
   const timer = setTimeout(() => response.end(), LINGER_MS);
   finished(request.resume(), () => {
@@ -71,7 +71,7 @@ export function refuse(
 }
 
 /** Maps an error code of Node's HTTP parser to a rejection. */
-export function refusalOf(code: string): HttpRefusal {
+export function toParserRejection(code: string): HttpRejection {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') {
     return { kind: 'TooSlow', error: 'the request took too long to arrive' };
   }
@@ -82,10 +82,10 @@ export function refusalOf(code: string): HttpRefusal {
 }
 
 /** Writes an error response directly to a socket that has no response object, and closes it. */
-export function refuseRaw(socket: Socket, { kind, error }: HttpRefusal): void {
+export function sendRawRejection(socket: Socket, { kind, error }: HttpRejection): void {
   const body = JSON.stringify({ error });
   const status = STATUSES[kind];
-  const headers = Object.entries(headersFor(body, true)).map((header) => header.join(': '));
+  const headers = Object.entries(buildHeaders(body, true)).map((header) => header.join(': '));
   const head = [`HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`, ...headers];
   // A client that timed out must not be able to finish its request and have it reviewed.
   const lingerMs = kind === 'TooSlow' ? 0 : LINGER_MS;
@@ -96,7 +96,7 @@ export function refuseRaw(socket: Socket, { kind, error }: HttpRefusal): void {
   setTimeout(() => socket.destroy(), 2 * LINGER_MS).unref();
 }
 
-function headersFor(text: string, close: boolean): Record<string, string | number> {
+function buildHeaders(text: string, close: boolean): Record<string, string | number> {
   const headers = {
     'Content-Type': 'application/json',
     'Content-Length': Buffer.byteLength(text),

@@ -40,15 +40,15 @@ export class RequestTimeouts {
   #longestMs = 0;
 
   /** Returns how long the caller is sure to wait, from the URL's `timeout` (10 s if missing or invalid). */
-  of(url: string): number {
-    const timeoutMs = timeoutIn(url);
+  estimateMs(url: string): number {
+    const timeoutMs = parseTimeout(url);
     this.#longestMs = Math.max(timeoutMs, this.#longestMs);
     if (timeoutMs === this.#longestMs) return timeoutMs;
     return Math.max(timeoutMs - ROUNDING_MS, timeoutMs / 2);
   }
 }
 
-function timeoutIn(url: string): number {
+function parseTimeout(url: string): number {
   const [, query] = url.split('?', 2);
   const text = new URLSearchParams(query).get('timeout');
   const timeoutMs = text === null ? null : parseGoDuration(text);

@@ -5,20 +5,20 @@ import { TLSSocket, type SecureContextOptions } from 'node:tls';
 import type { ErrorRequestHandler, Handler } from 'express';
 import type { ReviewHandler } from '../admission/review-handler.ts';
 import type { Reply } from '../admission/response.ts';
-import type { ReviewContext } from '../admission/request.ts';
+import type { ReviewTiming } from '../admission/request.ts';
 import { parseJson } from '../../text/json.ts';
 import { ByteBudget, MAX_VALUES, isTooDense, readBody, type Body } from './body.ts';
-import { secureContextOf, type ServingCertificate } from './certificate.ts';
+import { buildSecureContextOptions, type ServingCertificate } from './certificate.ts';
 import { ClientGate } from './client-authority.ts';
 import { isUnused, trackConnections, type ClientSockets } from './connections.ts';
 import { createExpressApp } from './express-app.ts';
 import {
-  refusalOf,
-  refuse,
-  refuseRaw,
+  toParserRejection,
+  sendRejection,
+  sendRawRejection,
   sendJson,
   type BadRequestKind,
-  type HttpRefusal,
+  type HttpRejection,
 } from './refusal.ts';
 import { RequestTimeouts } from './request-timeout.ts';
 
@@ -43,12 +43,12 @@ const MIB = 1024 * 1024;
 // The API server accepts bodies of up to 3 MiB (twice etcd's 1.5 MiB per object, since JSON is longer than
 // protobuf). A review can hold two, object and oldObject: 6 MiB. The rest is for options, user groups and the
 // escaping of data that arrived as protobuf.
-const BODY_BYTES = 8 * MIB;
+const MAX_BODY_BYTES = 8 * MIB;
 // The budget for all bodies that are being received: four of the largest. Normal reviews are a few KiB.
 // Under a flood the process grows by about 80 MiB, not 32: Node allocates a Buffer for every chunk that it
 // reads, discarded ones too, and V8 lets tens of MiB of dead Buffers pile up before it collects them.
 // Outgrown and rejected bodies would add 40 MiB more, so readBody frees those itself.
-const BODIES_BYTES = 32 * MIB;
+const BODY_BUDGET_BYTES = 32 * MIB;
 
 const LIMITS = {
   // An API server holds one connection per review in flight, at most 600 with its default limits. An idle
@@ -65,27 +65,27 @@ const LIMITS = {
 
 /** Twice what an API server with long bearer tokens or proxies in front of it sends. */
 const MAX_HEADER_BYTES = 32 * 1024;
-const HANDSHAKE_MS = 10_000;
+const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 const JSON_TYPE = /^application\/json\s*(?:;|$)/i;
-const NOT_FOUND: HttpRefusal = { kind: 'NotFound', error: 'not found' };
-const NOT_ALLOWED: HttpRefusal = { kind: 'MethodNotAllowed', error: 'only POST is allowed here' };
-const WRONG_TYPE: HttpRefusal = {
+const NOT_FOUND: HttpRejection = { kind: 'NotFound', error: 'not found' };
+const NOT_ALLOWED: HttpRejection = { kind: 'MethodNotAllowed', error: 'only POST is allowed here' };
+const WRONG_TYPE: HttpRejection = {
   kind: 'UnsupportedMediaType',
   error: 'the content type has to be application/json',
 };
-const COMPRESSED: HttpRefusal = {
+const COMPRESSED: HttpRejection = {
   kind: 'UnsupportedMediaType',
   error: 'a compressed body is not accepted',
 };
-const TOO_DENSE: HttpRefusal = {
+const TOO_DENSE: HttpRejection = {
   kind: 'TooLarge',
   error: `the body holds more than ${MAX_VALUES} values`,
 };
-const NOT_JSON: HttpRefusal = { kind: 'NotJson', error: 'the body is not valid JSON' };
+const NOT_JSON: HttpRejection = { kind: 'NotJson', error: 'the body is not valid JSON' };
 
 /** 'gone' means that the client disconnected. */
-type RequestResult = Reply | HttpRefusal | 'gone';
+type RequestResult = Reply | HttpRejection | 'gone';
 
 /** The webhook's HTTPS server. It accepts only reviews by POST. Handshakes fail until it has a certificate. */
 export class WebhookServer {
@@ -93,7 +93,7 @@ export class WebhookServer {
   readonly connections: ClientSockets;
   readonly #events: NonNullable<WebhookOptions['events']>;
   readonly #limits: typeof LIMITS;
-  readonly #budget = new ByteBudget(BODIES_BYTES);
+  readonly #budget = new ByteBudget(BODY_BUDGET_BYTES);
   /** Null if all clients are accepted. */
   readonly #gate: ClientGate | null;
   #clientCa: string | null;
@@ -110,7 +110,7 @@ export class WebhookServer {
   }
 
   /** Why the server is not ready, for /readyz, or null if it is. */
-  get unready(): string | null {
+  get unreadyReason(): string | null {
     if (this.#draining) return 'shutting down';
     if (!this.server.listening) return 'not listening yet';
     return this.#certificate === null ? 'no certificate to serve yet; the log says why' : null;
@@ -119,7 +119,7 @@ export class WebhookServer {
   /** Serves this certificate on new connections. Open connections are not affected. */
   useCertificate(certificate: ServingCertificate): void {
     this.#certificate = certificate;
-    this.server.setSecureContext(this.#secureContext());
+    this.server.setSecureContext(this.#buildSecureContextOptions());
   }
 
   /**
@@ -128,7 +128,7 @@ export class WebhookServer {
    */
   useClientAuthority(ca: string): void {
     this.#clientCa = ca;
-    this.server.setSecureContext(this.#secureContext());
+    this.server.setSecureContext(this.#buildSecureContextOptions());
     this.connections.retire();
   }
 
@@ -138,21 +138,21 @@ export class WebhookServer {
   }
 
   #createServer(app: RequestListener): Server {
-    const { senderMs, idleMs } = this.#limits;
+    const { senderMs: requestTimeoutMs, idleMs: idleTimeoutMs } = this.#limits;
     // Node checks request timeouts periodically. Subtract one interval so that no request exceeds the limit.
-    const checkMs = Math.max(10, Math.floor(senderMs / 40));
+    const checkIntervalMs = Math.max(10, Math.floor(requestTimeoutMs / 40));
     const server = createServer(
       {
-        ...this.#secureContext(),
+        ...this.#buildSecureContextOptions(),
         // ClientGate reports a bad certificate in an HTTP response instead of failing the handshake.
         requestCert: this.#gate !== null,
         rejectUnauthorized: false,
-        handshakeTimeout: HANDSHAKE_MS,
+        handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
         maxHeaderSize: MAX_HEADER_BYTES,
-        requestTimeout: senderMs - checkMs,
-        headersTimeout: senderMs - checkMs,
-        connectionsCheckingInterval: checkMs,
-        keepAliveTimeout: idleMs,
+        requestTimeout: requestTimeoutMs - checkIntervalMs,
+        headersTimeout: requestTimeoutMs - checkIntervalMs,
+        connectionsCheckingInterval: checkIntervalMs,
+        keepAliveTimeout: idleTimeoutMs,
       },
       app,
     );
@@ -162,9 +162,9 @@ export class WebhookServer {
     return server;
   }
 
-  #secureContext(): SecureContextOptions {
+  #buildSecureContextOptions(): SecureContextOptions {
     const ca = this.#clientCa;
-    return { ...secureContextOf(this.#certificate), ...(ca && { ca }) };
+    return { ...buildSecureContextOptions(this.#certificate), ...(ca && { ca }) };
   }
 
   #createApp(handlers: WebhookOptions['handlers']): RequestListener {
@@ -174,9 +174,9 @@ export class WebhookServer {
       app
         .route(path)
         .post(this.#createReviewRoute(handle))
-        .all((request, response) => this.#refuse(request, response, NOT_ALLOWED));
+        .all((request, response) => this.#reject(request, response, NOT_ALLOWED));
     }
-    app.use((request, response) => this.#refuse(request, response, NOT_FOUND));
+    app.use((request, response) => this.#reject(request, response, NOT_FOUND));
     const onError: ErrorRequestHandler = (error, _request, response, _next) => {
       this.#events.onHandlerFailed?.(error);
       if (response.headersSent) response.destroy();
@@ -188,15 +188,15 @@ export class WebhookServer {
       app;
     return (request, response) =>
       route(request, response, () => {
-        this.#authenticate(request, response, () => this.#refuse(request, response, NOT_FOUND));
+        this.#authenticate(request, response, () => this.#reject(request, response, NOT_FOUND));
       });
   }
 
   /** Calls `next` if the client may send reviews. Otherwise rejects the request and closes the connection. */
   #authenticate(request: IncomingMessage, response: ServerResponse, next: () => void): void {
-    const rejection = this.#gate?.clientCertificateError(request.socket) ?? null;
+    const rejection = this.#gate?.checkClient(request.socket) ?? null;
     if (rejection === null) next();
-    else this.#refuse(request, response, rejection, true);
+    else this.#reject(request, response, rejection, true);
   }
 
   #createReviewRoute(handle: ReviewHandler): Handler {
@@ -204,31 +204,33 @@ export class WebhookServer {
     return async (request, response) => {
       const arrivedAtMs = performance.now();
       const rejection = checkContentHeaders(request);
-      if (rejection !== null) return this.#refuse(request, response, rejection);
+      if (rejection !== null) return this.#reject(request, response, rejection);
       // Only the callback sees the body. A variable here would keep it alive while the handler waits,
       // and the garbage collector would promote it to the old generation, at 60 KB per review.
       const result = await new Promise<RequestResult>((resolve) => {
-        readBody(request, BODY_BYTES, this.#budget, (body) => {
-          resolve(answerTo(body, { timeoutMs: timeouts.of(request.url), arrivedAtMs }, handle));
+        readBody(request, MAX_BODY_BYTES, this.#budget, (body) => {
+          resolve(
+            handleBody(body, { timeoutMs: timeouts.estimateMs(request.url), arrivedAtMs }, handle),
+          );
         });
       });
       if (result === 'gone') return;
-      if ('error' in result) this.#refuse(request, response, result);
-      else sendJson(response, result.status, result.body, this.#closes(request));
+      if ('error' in result) this.#reject(request, response, result);
+      else sendJson(response, result.status, result.body, this.#shouldClose(request));
     };
   }
 
-  #refuse(
+  #reject(
     request: IncomingMessage,
     response: ServerResponse,
-    refusal: HttpRefusal,
-    close = this.#closes(request),
+    rejection: HttpRejection,
+    close = this.#shouldClose(request),
   ): void {
-    this.#events.onBadRequest?.(refusal.kind);
-    refuse(request, response, refusal, close);
+    this.#events.onBadRequest?.(rejection.kind);
+    sendRejection(request, response, rejection, close);
   }
 
-  #closes({ socket }: IncomingMessage): boolean {
+  #shouldClose({ socket }: IncomingMessage): boolean {
     return this.#draining || this.connections.isRetired(socket);
   }
 
@@ -245,15 +247,15 @@ export class WebhookServer {
       socket.setTimeout(this.#limits.idleMs);
       return;
     }
-    const refusal = refusalOf(code);
-    this.#events.onBadRequest?.(refusal.kind);
-    refuseRaw(socket, refusal);
+    const rejection = toParserRejection(code);
+    this.#events.onBadRequest?.(rejection.kind);
+    sendRawRejection(socket, rejection);
   }
 }
 
-async function answerTo(
+async function handleBody(
   body: Body,
-  context: ReviewContext,
+  context: ReviewTiming,
   handle: ReviewHandler,
 ): Promise<RequestResult> {
   if (!Buffer.isBuffer(body)) return body;
@@ -269,7 +271,7 @@ function isAnswerable(code: string): boolean {
 }
 
 /** Returns the rejection for a body that is not uncompressed JSON according to its headers, or null. */
-function checkContentHeaders({ headers }: IncomingMessage): HttpRefusal | null {
+function checkContentHeaders({ headers }: IncomingMessage): HttpRejection | null {
   if (!JSON_TYPE.test(headers['content-type'] ?? '')) return WRONG_TYPE;
   const encoding = headers['content-encoding'] ?? 'identity';
   return encoding.toLowerCase() === 'identity' ? null : COMPRESSED;

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { decideClaim, ROWS, type ClaimSituation } from '../../../src/addons/claims/table.ts';
-import { toldOf } from '../../../src/addons/claims/words.ts';
+import { formatVerdict } from '../../../src/addons/claims/words.ts';
 import { clusterOf } from '../../decision/described-cluster.ts';
 import { parse } from '../../decision/dsl.ts';
 
@@ -27,7 +27,7 @@ function outcomeOf(description: string): string {
   const asked = {
     ...rest,
     pods: rest.pods.filter((pod) => !isUnused || pod.name !== name),
-    claim: { ...claim, ...byRecord, empty: false, lost: false, noSignOfEtcd },
+    claim: { ...claim, ...byRecord, empty: false, dataAlreadyLost: false, noSignOfEtcd },
   };
   let { answers, proof }: Pick<ClaimSituation, 'answers' | 'proof'> = rest;
   const steps: string[] = [];
@@ -43,7 +43,7 @@ function outcomeOf(description: string): string {
       proof = new Map(given);
     } else {
       const { kind, reason, reserve } = decision;
-      const { message, warnings } = toldOf(decision);
+      const { message, warnings } = formatVerdict(decision);
       const verdict = `${kind} ${reason}${reserve ? ' reserve' : ''}`;
       const warned = warnings.map((warning) => `warning: ${warning}`);
       const told = kind === 'deny' ? [`message: ${message}`] : warned;

@@ -40,7 +40,7 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
       name: `data-${name}`,
       terminating,
       empty,
-      lost,
+      dataAlreadyLost: lost,
       breakGlass,
       pods: isUnused ? [name] : users,
       ...(recorded && { recorded }),

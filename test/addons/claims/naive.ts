@@ -39,7 +39,7 @@ export function decideClaimNaively(s: ClaimSituation): Core {
 
 function withoutEtcd(s: ClaimSituation): Core | null {
   const { claim, guards } = s;
-  if (claim.terminating || claim.lost) return may('AlreadyGoing');
+  if (claim.terminating || claim.dataAlreadyLost) return may('AlreadyGoing');
   if (claim.empty || claim.shutDown) return may('NotRunningHere');
   if (!guards.some(({ suspended }) => !suspended)) return may('Suspended');
   const early = withoutEtcdOrPhase(asPods(s, ''));
@@ -92,7 +92,7 @@ function isServing(s: ClaimSituation): boolean {
 
 /** No claim of its own goes. */
 function keeps(w: World, id: MemberId): boolean {
-  return !w.s.pods.some((pod) => pod.losing !== undefined && claims(w, pod).includes(id));
+  return !w.s.pods.some((pod) => pod.dataLossReason !== undefined && claims(w, pod).includes(id));
 }
 
 function judgeVoters(

@@ -35,7 +35,7 @@ beforeEach(() => {
     ...PODS.map((pod) => claimObject(`data-${pod}`)),
   );
   const connect = () => etcd;
-  const context = { api, connect, nowMs: () => Date.now(), viewed: () => undefined };
+  const context = { api, connect, nowMs: () => Date.now(), onView: () => undefined };
   reader = new ClusterReader(context);
   anotherReplica = new ClusterReader(context);
   told = [];

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { clustersIn } from '../../../src/addons/discovery/clusters.ts';
+import { findClusters } from '../../../src/addons/discovery/clusters.ts';
 import { podsOf, PLAIN_FLAGS } from './pods.ts';
 
 type Pods = ReturnType<typeof podsOf>;
 
 function found(...pods: Pods): Readonly<Record<string, string>> {
   return Object.fromEntries(
-    clustersIn(pods, new Map()).map(({ name, members }) => [
+    findClusters(pods, new Map()).map(({ name, members }) => [
       name,
       members.map(({ pod, certain }) => `${pod.name}${certain ? '' : '?'}`).join(' '),
     ]),
@@ -154,7 +154,7 @@ describe('members belong together', () => {
     const spec = `${PLAIN_FLAGS}restartPolicy: Never`;
     const [last, ...others] = podsOf(spec).toReversed();
     const failed = { ...last, status: { phase: 'Failed' } };
-    const [cluster] = clustersIn([failed, ...others], new Map());
+    const [cluster] = findClusters([failed, ...others], new Map());
     expect(cluster?.members.map(({ pod }) => pod.name)).toStrictEqual(['etcd-0', 'etcd-1']);
     expect(cluster?.selector).toMatchObject({ matchLabels: { app: 'etcd' } });
   });

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { clustersIn } from '../../../src/addons/discovery/clusters.ts';
+import { findClusters } from '../../../src/addons/discovery/clusters.ts';
 import type { Data } from '../../../src/addons/discovery/material.ts';
-import { namedBy } from '../../../src/addons/discovery/part.ts';
-import { connectionTo } from '../../../src/addons/discovery/reach.ts';
+import { listReferencedObjects } from '../../../src/addons/discovery/part.ts';
+import { deriveConnection } from '../../../src/addons/discovery/reach.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 import { PLAIN_FLAGS, podsOf } from './pods.ts';
 
@@ -11,11 +11,11 @@ type Objects = Readonly<Record<string, Data>>;
 /** Of the first member of the one cluster that there is. */
 function connection(spec: string, secrets: Objects | null, configMaps: Objects = {}) {
   const maps = new Map(Object.entries(configMaps));
-  const [cluster, ...others] = clustersIn(podsOf(spec), maps);
+  const [cluster, ...others] = findClusters(podsOf(spec), maps);
   const [member] = cluster?.members ?? [];
   if (member === undefined || others.length > 0) throw new Error('not one cluster');
   const found = secrets === null ? null : new Map(Object.entries(secrets));
-  return connectionTo(member, { secrets: found, configMaps: maps });
+  return deriveConnection(member, { secrets: found, configMaps: maps });
 }
 
 let ca: CertificateAuthority;
@@ -152,7 +152,10 @@ volumes:
         cert: secret('server', 'server.crt'),
       },
     });
-    expect(namedBy(found.spec)).toStrictEqual({ secrets: ['server'], configmaps: ['trust'] });
+    expect(listReferencedObjects(found.spec)).toStrictEqual({
+      secrets: ['server'],
+      configmaps: ['trust'],
+    });
   });
 
   it.each(['--auto-tls', '--auto-tls, --client-cert-auth, --trusted-ca-file=/ca.crt'])(

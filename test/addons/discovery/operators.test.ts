@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { operatorAccounts } from '../../../src/addons/discovery/init/accounts.ts';
-import { operatedBy } from '../../../src/addons/discovery/operators.ts';
-import { Reads } from '../../../src/addons/discovery/reads.ts';
+import { readOperatorAccounts } from '../../../src/addons/discovery/init/accounts.ts';
+import { findOperatorOwner } from '../../../src/addons/discovery/operators.ts';
+import { OptionalReader } from '../../../src/addons/discovery/reads.ts';
 
 function owned(apiVersion: string, kind: string) {
   const reference = { apiVersion, kind, name: 'kv', uid: 'u', controller: true };
@@ -18,7 +18,7 @@ describe('pods are replaced by', () => {
     ['no operator, but Kubernetes', owned('apps/v1', 'StatefulSet'), set, undefined],
     ['nobody', { metadata: {} }, null, undefined],
   ])('%s', (_title, pod, statefulSet, owner) => {
-    expect(operatedBy(pod, statefulSet)?.owner).toBe(owner);
+    expect(findOperatorOwner(pod, statefulSet)?.owner).toBe(owner);
   });
 });
 
@@ -50,11 +50,11 @@ describe('an operator is the account that', () => {
       },
     };
     const metadata = { name: 'kv', namespace: 'ops', uid: 'uid', resourceVersion: '1' };
-    const reads = new Reads({
+    const reads = new OptionalReader({
       get: async () => null,
       list: async ({ plural, parse }) => [parse({ metadata, ...stored[plural] })],
     });
     const accounts = isOne ? ['system:serviceaccount:ops:kv'] : [];
-    expect(await operatorAccounts(reads, 'ops', 'example.com')).toStrictEqual(accounts);
+    expect(await readOperatorAccounts(reads, 'ops', 'example.com')).toStrictEqual(accounts);
   });
 });

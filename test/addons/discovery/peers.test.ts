@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { clustersIn } from '../../../src/addons/discovery/clusters.ts';
-import { beginsAlone } from '../../../src/addons/discovery/peers.ts';
+import { findClusters } from '../../../src/addons/discovery/clusters.ts';
+import { startsStandalone } from '../../../src/addons/discovery/peers.ts';
 import { podsOf } from './pods.ts';
 
 const CLIENTS = '--listen-client-urls=http://0.0.0.0:2379';
@@ -21,6 +21,6 @@ it.each<[string, string, boolean]>([
 ])('one that is told of %s begins an etcd of its own, or not', (_title, container, alone) => {
   const env = 'env: [{name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]';
   const pods = podsOf(`{containers: [{name: c, ${container}, ${env}}]}`);
-  const [cluster] = clustersIn(pods, new Map());
-  expect(cluster?.members.map(beginsAlone)).toStrictEqual([alone, alone, alone]);
+  const [cluster] = findClusters(pods, new Map());
+  expect(cluster?.members.map(startsStandalone)).toStrictEqual([alone, alone, alone]);
 });

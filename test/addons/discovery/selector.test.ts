@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { selectorOf } from '../../../src/addons/discovery/clusters.ts';
+import { buildSelector } from '../../../src/addons/discovery/clusters.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -46,5 +46,5 @@ it.each<[string, readonly Labels[], readonly Labels[], unknown]>([
   ['beside a pod with the same labels: nothing', [{ app: 'etcd' }], [{ app: 'etcd' }], null],
   ['without any label: nothing', [{}], [], null],
 ])('selects %s', (_title, members, others, expected) => {
-  expect(selectorOf(members, others)).toStrictEqual(expected);
+  expect(buildSelector(members, others)).toStrictEqual(expected);
 });

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { trialOf } from '../../../src/addons/discovery/trial.ts';
+import { classifyAnswers } from '../../../src/addons/discovery/trial.ts';
 import type { Answer } from '../../../src/decision/situation.ts';
-import { failureOf } from '../../../src/etcd/failure.ts';
+import { classifyError } from '../../../src/etcd/failure.ts';
 
 function refusedWith(message: string): Answer {
-  return { kind: 'refused', cause: failureOf(new Error(message)).message };
+  return { kind: 'refused', cause: classifyError(new Error(message)).message };
 }
 
 it.each([
@@ -23,5 +23,7 @@ it.each([
 ])('a member that answers "%s" is %s', (message, kind) => {
   const answers = new Map([['etcd-0', refusedWith(message)]]);
   const view = { list: 'none', voters: 0, healthyVoters: 0 } as const;
-  expect(trialOf(view, answers, [{ pod: 'etcd-0', address: '10.0.0.1:2379' }]).kind).toBe(kind);
+  expect(classifyAnswers(view, answers, [{ pod: 'etcd-0', address: '10.0.0.1:2379' }]).kind).toBe(
+    kind,
+  );
 });

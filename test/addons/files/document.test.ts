@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseGuards, problemText } from '../../../src/addons/files/document.ts';
+import { parseGuards, formatProblem } from '../../../src/addons/files/document.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -29,7 +29,7 @@ function problemsOf(content: unknown): readonly string[] {
 function problemsIn(text: string): readonly string[] {
   const prefix = 'guards.yaml: document 1: ';
   return (parseGuards('guards.yaml', text).problems ?? []).map((problem) =>
-    problemText(problem).replace(prefix, ''),
+    formatProblem(problem).replace(prefix, ''),
   );
 }
 
@@ -126,7 +126,7 @@ describe('a document that would not do what it seems to', () => {
 describe('a problem', () => {
   it('names file and document, and the good documents beside it do not hide it', () => {
     const text = `${JSON.stringify(guard())}\n---\n${JSON.stringify({ ...guard(), kind: 'Pod' })}`;
-    expect(parseGuards('guards.yaml', text).problems?.map(problemText)).toEqual([
+    expect(parseGuards('guards.yaml', text).problems?.map(formatProblem)).toEqual([
       'guards.yaml: document 2: kind: must be EtcdGuard (found "Pod")',
     ]);
   });

@@ -2,10 +2,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { problemText } from '../../../src/addons/files/document.ts';
+import { formatProblem } from '../../../src/addons/files/document.ts';
 import {
   loadGuardFiles,
-  followGuardFiles,
+  watchGuardFiles,
   type Fingerprints,
 } from '../../../src/addons/files/file-guards.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
@@ -40,7 +40,7 @@ function guard(name: string, members: Readonly<Record<string, unknown>> = {}): s
 
 async function problemsOf(...files: readonly string[]): Promise<readonly string[]> {
   const { problems = [] } = await loadGuardFiles(files);
-  return problems.map(problemText).map((text) => text.replaceAll(`${folder}/`, ''));
+  return problems.map(formatProblem).map((text) => text.replaceAll(`${folder}/`, ''));
 }
 
 async function loadOne(path: string) {
@@ -174,7 +174,7 @@ it('a file that changes between its load and the start of the server is loaded a
   await loadGuardFiles(files, read);
   await file('early.yaml', guard('second'));
   const { promise, resolve: onLoaded, reject: onBroken } = Promise.withResolvers();
-  const following = followGuardFiles(files, read, { onLoaded, onBroken });
+  const following = watchGuardFiles(files, read, { onLoaded, onInvalid: onBroken });
   expect(await promise.finally(() => following.stop())).toMatchObject([
     { document: { metadata: { name: 'second' } } },
   ]);

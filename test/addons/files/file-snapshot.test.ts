@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
+import { buildFileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from './guards.ts';
 
@@ -12,8 +12,8 @@ const { guards } = sourceOf(
 );
 
 it('guards that name the same pod are rivals, and say so', () => {
-  expect(guards.map(({ rivals }) => rivals)).toEqual([['b'], ['a'], [], []]);
-  const found = guards.map((one) => fileSnapshot(one).accepted);
+  expect(guards.map(({ overlappingGuards }) => overlappingGuards)).toEqual([['b'], ['a'], [], []]);
+  const found = guards.map((one) => buildFileSnapshot(one).accepted);
   expect(found.map(({ reason }) => reason)).toEqual([
     'OverlapsAnotherGuard',
     'OverlapsAnotherGuard',

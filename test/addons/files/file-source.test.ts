@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NewReservation } from '../../../src/webhook/admission/guard-source.ts';
-import { viewOf } from '../../../src/decision/cluster-view.ts';
+import { buildClusterView } from '../../../src/decision/cluster-view.ts';
 import { FileSource } from '../../../src/addons/files/file-source.ts';
 import type { LoadedGuard } from '../../../src/addons/files/file-guards.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
@@ -26,7 +26,7 @@ function sourceWith(...guards: readonly LoadedGuard[]) {
       return etcd;
     },
     activeMs: () => process.activeMs,
-    viewed: (guard, view) => viewed.push(`${guard.name} ${view.healthyVoters}`),
+    onView: (guard, view) => viewed.push(`${guard.name} ${view.healthyVoters}`),
   });
   const selecting = async (request: ReturnType<typeof deletion>): Promise<readonly string[]> => {
     const { clusters } = await source.read(request);
@@ -35,7 +35,7 @@ function sourceWith(...guards: readonly LoadedGuard[]) {
   const clusterOf = (pod: string) => {
     const [guard] = source.guards;
     if (guard === undefined) throw new Error('there is no guard');
-    return guard.clusterFor(pod);
+    return guard.getCluster(pod);
   };
   return { source, connected, viewed, selecting, clusterOf, process };
 }
@@ -53,7 +53,7 @@ async function look({ clusterOf }: ReturnType<typeof sourceWith>): Promise<boole
   const cluster = clusterOf('etcd-0');
   const { etcd, endpoints } = cluster;
   const answers = await etcd.ask(endpoints, 0);
-  return cluster.endReservations(answers, viewOf(cluster, answers));
+  return cluster.endReservations(answers, buildClusterView(cluster, answers));
 }
 
 async function reserved() {

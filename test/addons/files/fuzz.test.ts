@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { parseAllDocuments, stringify } from 'yaml';
 import {
   parseGuards,
-  problemText,
+  formatProblem,
   type GuardDocument,
 } from '../../../src/addons/files/document.ts';
 import { garble, junk, mutate, type Json } from '../../fuzz/mutate.ts';
@@ -55,7 +55,7 @@ function checkFile(text: string): string {
     must(parsed.problems.length > 0, 'neither guards nor problems');
     for (const problem of parsed.problems) {
       checkProblem(problem.path, problem.message);
-      must(problemText(problem).startsWith('guards.yaml: '), 'the file is not named');
+      must(formatProblem(problem).startsWith('guards.yaml: '), 'the file is not named');
     }
     return 'files with problems';
   }

@@ -44,6 +44,6 @@ export function sourceOf(etcd: EtcdCluster, ...guards: readonly LoadedGuard[]): 
   return new FileSource(guards, {
     connect: () => etcd,
     activeMs: () => 0,
-    viewed: () => undefined,
+    onView: () => undefined,
   });
 }

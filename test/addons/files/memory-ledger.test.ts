@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { NewReservation } from '../../../src/webhook/admission/guard-source.ts';
-import { memberId } from '../../../src/decision/member-id.ts';
+import { parseMemberId } from '../../../src/decision/member-id.ts';
 import { MemoryLedger } from '../../../src/addons/files/memory-ledger.ts';
 
 const BASE: NewReservation = {
@@ -38,13 +38,13 @@ function seen(state: 'silent' | 'healthy') {
 describe('a reservation', () => {
   it('is read back with its age, and is the own one of its pod alone', () => {
     const { ledger, reserve, pass } = ledgerAt();
-    const handOffTo = memberId('a1');
+    const handOffTo = parseMemberId('a1');
     reserve('etcd-1', { reason: 'NothingToLose', handOffTo, gracePeriodSeconds: 30 });
     pass(5);
     const entry = {
       pod: 'etcd-1',
       ageMs: 5_000,
-      endsInMs: 145_000,
+      expiresInMs: 145_000,
       reason: 'NothingToLose',
       handOffTo,
     };
@@ -142,7 +142,7 @@ describe('taking back', () => {
     const { ledger, reserve, pass, pods } = ledgerAt();
     reserve('etcd-1', { reason: 'NothingToLose' });
     pass(10);
-    reserve('etcd-1', { handOffTo: memberId('a2') })();
+    reserve('etcd-1', { handOffTo: parseMemberId('a2') })();
     expect(ledger.read('etcd-1').reservations).toMatchObject([
       { pod: 'etcd-1', own: true, ageMs: 10_000, reason: 'NothingToLose', handOffTo: null },
     ]);
@@ -155,7 +155,7 @@ describe('taking back', () => {
   it('leaves an entry that somebody relies on', () => {
     const { ledger, reserve, pods } = ledgerAt();
     const release = reserve('etcd-1');
-    expect(ledger.keep('etcd-1', ledger.read('etcd-1').readAt)).toBe(true);
+    expect(ledger.confirm('etcd-1', ledger.read('etcd-1').readAt)).toBe(true);
     release();
     expect(pods()).toEqual(['etcd-1']);
   });
@@ -167,7 +167,7 @@ describe('relying on an entry', () => {
     const release = reserve('etcd-1');
     const { readAt } = ledger.read('etcd-1');
     release();
-    expect(ledger.keep('etcd-1', readAt)).toBe(false);
+    expect(ledger.confirm('etcd-1', readAt)).toBe(false);
   });
 
   it('is refused once it has been replaced', () => {
@@ -175,14 +175,14 @@ describe('relying on an entry', () => {
     reserve('etcd-1');
     const { readAt } = ledger.read('etcd-1');
     reserve('etcd-1');
-    expect(ledger.keep('etcd-1', readAt)).toBe(false);
+    expect(ledger.confirm('etcd-1', readAt)).toBe(false);
   });
 
   it('does not prolong it', () => {
     const { ledger, reserve, pass, pods } = ledgerAt();
     reserve('etcd-1');
     pass(100);
-    expect(ledger.keep('etcd-1', ledger.read('etcd-1').readAt)).toBe(true);
+    expect(ledger.confirm('etcd-1', ledger.read('etcd-1').readAt)).toBe(true);
     pass(50);
     expect(pods()).toEqual([]);
   });
@@ -214,7 +214,7 @@ describe('a member that is back', () => {
     const { ledger, reserve, pods } = ledgerAt();
     reserve('etcd-1');
     ledger.observe(ledger.read('').readAt, () => 'silent');
-    ledger.keep('etcd-1', ledger.read('etcd-1').readAt);
+    ledger.confirm('etcd-1', ledger.read('etcd-1').readAt);
     ledger.observe(ledger.read('').readAt, () => 'healthy');
     expect(pods()).toEqual(['etcd-1']);
   });

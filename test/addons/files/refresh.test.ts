@@ -27,11 +27,11 @@ async function looked({ guards, reserved = 0, seconds }: Readonly<Record<string,
   const source = new FileSource(loaded, {
     connect: () => new FakeEtcd(PODS),
     activeMs: () => 0,
-    viewed: () => undefined,
+    onView: () => undefined,
   });
   const entry = { reason: 'Spared', by: 'alice', gracePeriodSeconds: 30, handOffTo: null } as const;
   for (const guard of source.guards.slice(0, reserved)) {
-    await guard.clusterFor('etcd-1').reserve(entry);
+    await guard.getCluster('etcd-1').reserve(entry);
   }
   const seen: { readonly name: string; readonly second: number }[] = [];
   let second = 0;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
-import { reviewRequest } from '../../../src/webhook/admission/review.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from './guards.ts';
 import { deletion, eviction } from '../../fakes/requests.ts';
@@ -62,9 +62,9 @@ describe('a reservation that goes while it is relied on', () => {
     const { etcd, source } = clusterOf(3);
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
     etcd.member('etcd-1').reach = 'hangs';
-    const deadline = deadlineFor(10_000, nowMs() - 9_490, nowMs);
+    const deadline = createDeadline(10_000, nowMs() - 9_490, nowMs);
     await settled(
-      Promise.resolve(reviewRequest(deletion('etcd-2'), { guards: source, nowMs }, deadline)),
+      Promise.resolve(reviewPodRequest(deletion('etcd-2'), { guards: source, nowMs }, deadline)),
     );
     etcd.member('etcd-1').reach = 'answers';
     expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');

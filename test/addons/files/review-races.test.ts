@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
-import { reviewRequest } from '../../../src/webhook/admission/review.ts';
-import { quorumOf, viewOf } from '../../../src/decision/cluster-view.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
+import { getQuorumSize, buildClusterView } from '../../../src/decision/cluster-view.ts';
 import type { FileSource } from '../../../src/addons/files/file-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { endingAfterReserve } from '../../fakes/guards.ts';
@@ -106,8 +106,8 @@ class World {
   async #review(kind: 'delete' | 'evict', pod: string): Promise<void> {
     const incarnation = this.#incarnations.get(pod) ?? 0;
     const request = kind === 'delete' ? deletion(pod) : eviction(pod);
-    const deadline = deadlineFor(TIMEOUT_MS, nowMs(), nowMs);
-    const { verdict } = await reviewRequest(request, { guards: this.source, nowMs }, deadline);
+    const deadline = createDeadline(TIMEOUT_MS, nowMs(), nowMs);
+    const { verdict } = await reviewPodRequest(request, { guards: this.source, nowMs }, deadline);
     this.#steps.log(`${kind} ${pod}: ${verdict.kind} ${verdict.reason}`);
     // The API server deletes the pod that it showed, or asks again. One that is down already
     // can't be lost once more.
@@ -127,22 +127,22 @@ class World {
   }
 
   async #beginAndEnd(pod: string): Promise<void> {
-    const deadline = deadlineFor(TIMEOUT_MS, nowMs(), nowMs);
+    const deadline = createDeadline(TIMEOUT_MS, nowMs(), nowMs);
     const guards = endingAfterReserve(this.source);
-    await reviewRequest(eviction(pod), { guards, nowMs }, deadline);
+    await reviewPodRequest(eviction(pod), { guards, nowMs }, deadline);
   }
 
   async #look(): Promise<void> {
     const [guard] = this.source.guards;
-    const cluster = guard?.clusterFor(null);
+    const cluster = guard?.getCluster(null);
     if (cluster === undefined) return;
     const answers = await cluster.etcd.ask(cluster.endpoints, 2_000);
-    cluster.endReservations(answers, viewOf(cluster, answers));
+    cluster.endReservations(answers, buildClusterView(cluster, answers));
   }
 
   #check(): void {
     const gone = this.#gone();
-    if (this.#pods.length - gone.size < quorumOf(this.#pods.length))
+    if (this.#pods.length - gone.size < getQuorumSize(this.#pods.length))
       this.#steps.fault('too many go');
     if (!this.#elections && gone.has(this.etcd.leader ?? '')) this.#steps.fault('the leader goes');
     const entries = this.source.guards.flatMap(({ ledger }) => ledger.read('').reservations);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hintFor } from '../../../src/cluster/guards/faults.ts';
+import { suggestField } from '../../../src/cluster/guards/faults.ts';
 import { guardDocument } from '../../../src/addons/files/schema.ts';
 
 it.each([
@@ -10,5 +10,5 @@ it.each([
   ['spec.members', 'pot', ''],
   ['spec.elsewhere', 'selector', ''],
 ])('of %s, %s', (place, field, hint) => {
-  expect(hintFor(place, field, guardDocument)).toBe(hint);
+  expect(suggestField(place, field, guardDocument)).toBe(hint);
 });

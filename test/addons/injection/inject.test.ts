@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   inject,
-  volumeName,
+  getVolumeName,
   type InjectedFile,
   type Injection,
 } from '../../../src/addons/injection/inject.ts';
@@ -205,7 +205,7 @@ describe('the name of a volume', () => {
     ['hello.txt', 'etcd-guard-hello-txt-734cad14'],
     ['x'.repeat(52), `etcd-guard-${'x'.repeat(52)}`],
   ])('of %s is %s', (configMap, expected) => {
-    expect(volumeName(configMap)).toBe(expected);
+    expect(getVolumeName(configMap)).toBe(expected);
   });
 
   const label = fc.stringMatching(/^[a-z0-9]([-a-z0-9]{0,80}[a-z0-9])?$/);
@@ -217,8 +217,8 @@ describe('the name of a volume', () => {
   test('is a DNS label for every ConfigMap, and another one for another ConfigMap', () => {
     fc.assert(
       fc.property(configMaps, configMaps, (one, other) => {
-        expect(volumeName(one)).toMatch(/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/);
-        expect(volumeName(one) === volumeName(other)).toBe(one === other);
+        expect(getVolumeName(one)).toMatch(/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/);
+        expect(getVolumeName(one) === getVolumeName(other)).toBe(one === other);
       }),
     );
   });
@@ -241,7 +241,7 @@ const injections: fc.Arbitrary<Injection> = fc.record({
   readinessGate: fc.boolean(),
   terminationGracePeriodSeconds: fc.option(fc.integer({ min: 1, max: 90 }), { nil: undefined }),
 });
-const volumeNames = fc.oneof(configMap.map(volumeName), fc.constant('own'));
+const volumeNames = fc.oneof(configMap.map(getVolumeName), fc.constant('own'));
 const mount = fc.record({
   name: volumeNames,
   mountPath: path,
@@ -290,7 +290,7 @@ function stripped(pod: unknown, asked: Injection): unknown {
         asked.files.some(
           (file) =>
             one['mountPath'] === file.mountPath &&
-            one['name'] === volumeName(file.configMap) &&
+            one['name'] === getVolumeName(file.configMap) &&
             one['readOnly'] === true,
         ),
       ),
@@ -303,7 +303,7 @@ function stripped(pod: unknown, asked: Injection): unknown {
       initContainers: bare(spec['initContainers']),
       ephemeralContainers: bare(spec['ephemeralContainers']),
       volumes: wanted(spec['volumes'], (one) =>
-        asked.files.some((file) => one['name'] === volumeName(file.configMap)),
+        asked.files.some((file) => one['name'] === getVolumeName(file.configMap)),
       ),
       readinessGates: wanted(spec['readinessGates'], (one) =>
         asked.readinessGate ? one['conditionType'] === 'etcd-guard.io/InSync' : false,

@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 import { parseConfig } from '../../../src/cli/options.ts';
 import { serveInjection } from '../../../src/addons/injection/cluster/webhook.ts';
-import { ASKING } from '../../../src/addons/injection/inject.ts';
+import { OPT_IN } from '../../../src/addons/injection/inject.ts';
 import { guardSpec } from '../../../src/cluster/guards/guard-resource-schema.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
@@ -79,7 +79,7 @@ test('asks about new pods that want it, where pods are guarded, and keeps none f
         { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: ['etcd-guard'] },
       ],
     },
-    objectSelector: { matchLabels: { [ASKING.label]: ASKING.value } },
+    objectSelector: { matchLabels: { [OPT_IN.label]: OPT_IN.value } },
     matchPolicy: 'Equivalent',
     reinvocationPolicy: 'IfNeeded',
     failurePolicy: 'Ignore',

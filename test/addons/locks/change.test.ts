@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { changeIn, resourceName, type Change } from '../../../src/addons/locks/change.ts';
+import { parseChange, formatResourceName, type Change } from '../../../src/addons/locks/change.ts';
 import { request } from './world.ts';
 
 function decoded(changes: Readonly<Record<string, unknown>>): Change {
-  const change = changeIn('u-1', request(changes));
+  const change = parseChange('u-1', request(changes));
   if (change === null) throw new Error('a change expected');
   return change;
 }
@@ -20,7 +20,13 @@ describe('a change', () => {
       object: null,
       operation: 'UPDATE',
       subresource: '',
-      place: { group: '', version: 'v1', resource: 'pods', namespace: 'default', name: 'my-pod' },
+      location: {
+        group: '',
+        version: 'v1',
+        resource: 'pods',
+        namespace: 'default',
+        name: 'my-pod',
+      },
       before: { labels: { aura: 'red' }, terminating: false, owned: false },
       after: { labels: { aura: 'blue' }, terminating: false, owned: false },
       user: { name: 'alice', groups: ['ops'] },
@@ -30,7 +36,7 @@ describe('a change', () => {
 
   test('of a delete-collection is named by the object', () => {
     const gone = decoded({ operation: 'DELETE', name: '', object: null });
-    expect(gone).toMatchObject({ operation: 'DELETE', after: null, place: { name: 'my-pod' } });
+    expect(gone).toMatchObject({ operation: 'DELETE', after: null, location: { name: 'my-pod' } });
   });
 
   test('knows an object that is terminating, and one that is owned', () => {
@@ -47,10 +53,10 @@ describe('a change', () => {
   });
 
   test('of a group is named with it', () => {
-    const { place } = decoded({
+    const { location } = decoded({
       resource: { group: 'apps', version: 'v1', resource: 'statefulsets' },
     });
-    expect(resourceName(place)).toBe('statefulsets.apps');
+    expect(formatResourceName(location)).toBe('statefulsets.apps');
   });
 
   test.each([
@@ -93,13 +99,13 @@ describe('no change', () => {
     ['', ''],
     ['DELETE', 'eviction'],
   ])('is %s of %s', (operation, subResource) => {
-    expect(changeIn('u-1', request({ operation, subResource }))).toBeNull();
+    expect(parseChange('u-1', request({ operation, subResource }))).toBeNull();
   });
 
   test.each([{}, { resource: null }, { oldObject: [], object: 'x', userInfo: 7, name: {} }])(
     'is not a request with odd parts: %j',
     (changes) => {
-      expect(changeIn('u-1', request(changes))).not.toBeNull();
+      expect(parseChange('u-1', request(changes))).not.toBeNull();
     },
   );
 });

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { changeIn } from '../../../src/addons/locks/change.ts';
-import { ESSENTIALS, isEssential } from '../../../src/addons/locks/essential.ts';
+import { parseChange } from '../../../src/addons/locks/change.ts';
+import { ESSENTIAL_REQUESTS, isEssential } from '../../../src/addons/locks/essential.ts';
 import { DEPLOY } from '../../deploy/manifests.ts';
 import { request } from './world.ts';
 
@@ -69,7 +69,7 @@ it('the API server lets nothing pass by itself that a lock could stop', () => {
   const passed = new Set<string>();
   fc.assert(
     fc.property(requests, (one) => {
-      const change = changeIn('u-1', one);
+      const change = parseChange('u-1', one);
       if (change === null || change.before === 'unread') throw new Error('a change is needed');
       const { before } = change;
       const { oldObject, object } = one;
@@ -82,6 +82,6 @@ it('the API server lets nothing pass by itself that a lock could stop', () => {
     { numRuns: 3_000 },
   );
   expect([...passed].toSorted()).toEqual(conditions.map(({ name }) => name).toSorted());
-  const known = new Set(ESSENTIALS.map(({ id }) => id));
+  const known = new Set(ESSENTIAL_REQUESTS.map(({ id }) => id));
   expect(conditions.filter(({ name }) => !known.has(name))).toEqual([]);
 });

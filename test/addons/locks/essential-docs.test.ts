@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { ESSENTIALS } from '../../../src/addons/locks/essential.ts';
+import { ESSENTIAL_REQUESTS } from '../../../src/addons/locks/essential.ts';
 
 test('docs/locks.md names everything that is always allowed, in that order, and nothing else', () => {
   const page = readFileSync(new URL('../../../docs/locks.md', import.meta.url), 'utf8');
   const [, section = ''] = /^## Always allowed$(.*?)^## /ms.exec(page) ?? [];
-  expect(section.match(/(?<=^\| `)[\w-]+(?=`)/gm)).toEqual(ESSENTIALS.map(({ id }) => id));
+  expect(section.match(/(?<=^\| `)[\w-]+(?=`)/gm)).toEqual(ESSENTIAL_REQUESTS.map(({ id }) => id));
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { concerns, judgeChange } from '../../../src/addons/locks/judge.ts';
+import { mayApply, evaluateChange } from '../../../src/addons/locks/judge.ts';
 import type { Lock } from '../../../src/addons/locks/judge.ts';
 import { BLUE, change, facts, lock, RED } from './world.ts';
 
@@ -12,7 +12,7 @@ const ADVICE =
 type Changed = Parameters<typeof change>[0];
 
 function judged(changed: Changed, locks: readonly Lock[] = [lock()]) {
-  return judgeChange(change(changed), locks, NOW);
+  return evaluateChange(change(changed), locks, NOW);
 }
 
 describe('a lock', () => {
@@ -287,10 +287,10 @@ describe('what keeps the cluster alive', () => {
 describe('whether a lock concerns a change', () => {
   test('is told without its labels', () => {
     const unread = { ...change({ subresource: 'scale' }), before: 'unread', after: null } as const;
-    expect(concerns(lock(), unread, NOW)).toBe(true);
-    expect(concerns(lock({ resources: ['secrets'] }), unread, NOW)).toBe(false);
-    expect(concerns(lock({ operations: ['DELETE'] }), unread, NOW)).toBe(false);
-    expect(concerns(lock({ namespace: 'other' }), unread, NOW)).toBe(false);
-    expect(concerns(lock({ untilMs: NOW }), unread, NOW)).toBe(false);
+    expect(mayApply(lock(), unread, NOW)).toBe(true);
+    expect(mayApply(lock({ resources: ['secrets'] }), unread, NOW)).toBe(false);
+    expect(mayApply(lock({ operations: ['DELETE'] }), unread, NOW)).toBe(false);
+    expect(mayApply(lock({ namespace: 'other' }), unread, NOW)).toBe(false);
+    expect(mayApply(lock({ untilMs: NOW }), unread, NOW)).toBe(false);
   });
 });

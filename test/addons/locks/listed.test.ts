@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { printed } from '../../../src/cli/status/output.ts';
+import { formatStatus } from '../../../src/cli/status/output.ts';
 import { listObjects } from '../../../src/addons/locks/listed.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
@@ -36,7 +36,7 @@ const OTHERS = [
 describe('the locks that status shows', () => {
   test('are those of the namespace, with whether they hold', async () => {
     const locks = await listObjects(new FakeKubernetes(HELD, ...OTHERS), 'default', NOW);
-    expect(printed({ guards: [], others: locks }, 'table')).toBe(
+    expect(formatStatus({ guards: [], others: locks }, 'table')).toBe(
       `LOCK                SELECTOR  EXCLUSIVE                        MATCHED  UNTIL                 IN FORCE
 default/lockred     aura=red  ServiceAccount default/jonny-op  3                              yes (Enforced)
 default/over        aura=red  ServiceAccount default/jonny-op  3        2026-05-01T12:00:00Z  no (Expired)
@@ -50,12 +50,12 @@ default/void        ?         nobody                           ?                
 
   test('stand beside the items for programs, and are not there if there are none', async () => {
     const locks = await listObjects(new FakeKubernetes(HELD), 'default', NOW);
-    expect(JSON.parse(printed({ guards: [], others: locks }, 'json'))).toMatchObject({
+    expect(JSON.parse(formatStatus({ guards: [], others: locks }, 'json'))).toMatchObject({
       items: [],
       locks: [{ kind: 'ExclusiveLock', metadata: { name: 'lockred' }, status: { matched: 3 } }],
     });
-    expect(JSON.parse(printed({ guards: [], others: [] }, 'json'))).toEqual({ items: [] });
-    expect(printed({ guards: [], others: locks }, 'name')).toBe(
+    expect(JSON.parse(formatStatus({ guards: [], others: [] }, 'json'))).toEqual({ items: [] });
+    expect(formatStatus({ guards: [], others: locks }, 'name')).toBe(
       'exclusivelock.etcd-guard.io/lockred\n',
     );
   });

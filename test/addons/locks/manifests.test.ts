@@ -5,8 +5,8 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 import { parseConfig } from '../../../src/cli/options.ts';
 import { DEFAULT_RESOURCES } from '../../../src/addons/locks/cluster/schema.ts';
-import { scopeOf } from '../../../src/cluster/guards/protection.ts';
-import { whyNotHeld } from '../../../src/addons/locks/cluster/status.ts';
+import { parseWebhookScope } from '../../../src/cluster/guards/protection.ts';
+import { findEnforcementGap } from '../../../src/addons/locks/cluster/status.ts';
 import { lock } from './world.ts';
 import { DEPLOY, kustomization, only, ownObjects } from '../../deploy/manifests.ts';
 
@@ -63,12 +63,18 @@ describe('the component exclusive-locks', () => {
       operations: ['CREATE', 'UPDATE', 'DELETE'],
       resources: [...DEFAULT_RESOURCES, ...own],
     });
-    const scope = scopeOf(JSON.parse(JSON.stringify(configuration)), 'etcd-guard-locks', 'locks');
+    const scope = parseWebhookScope(
+      JSON.parse(JSON.stringify(configuration)),
+      'etcd-guard-locks',
+      'locks',
+    );
     const labels = { 'etcd-guard.io/lock': 'enabled' };
-    expect(whyNotHeld(scope, all, labels)).toBeNull();
-    expect(whyNotHeld(scope, all, {})).toMatchObject({ reason: 'NamespaceNotLabelled' });
+    expect(findEnforcementGap(scope, all, labels)).toBeNull();
+    expect(findEnforcementGap(scope, all, {})).toMatchObject({ reason: 'NamespaceNotLabelled' });
     const guards = { ...labels, 'kubernetes.io/metadata.name': 'etcd-guard' };
-    expect(whyNotHeld(scope, all, guards)).toMatchObject({ reason: 'NamespaceNotLabelled' });
+    expect(findEnforcementGap(scope, all, guards)).toMatchObject({
+      reason: 'NamespaceNotLabelled',
+    });
   });
 
   test('refuses while nobody answers, but never what kubelets and controllers report', () => {

@@ -15,7 +15,7 @@ export function lock(changes: Partial<Lock> = {}): Lock {
     reason: 'restoring from snapshot',
     untilMs: null,
     enforcement: 'Deny',
-    fault: null,
+    problem: null,
     ...changes,
   };
 }
@@ -59,7 +59,7 @@ export function change(
 ): KnownChange {
   const { by = 'kubernetes-admin', groups = [], resource = 'pods', ...rest } = changes;
   const [plural = '', ...group] = resource.split('.');
-  const place: Change['place'] = {
+  const place: Change['location'] = {
     group: group.join('.'),
     version: 'v1',
     resource: plural,
@@ -74,7 +74,7 @@ export function change(
     before: RED,
     after: RED,
     dryRun: false,
-    place,
+    location: place,
     ...rest,
     user: { name: by, groups: [...groups, 'system:authenticated'] },
   };

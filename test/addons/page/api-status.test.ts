@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { openPart } from '../../../src/addons/page/status-page.ts';
+import { redactSpec } from '../../../src/addons/page/status-page.ts';
 
 test('a spec is shown without what tells where credentials are', () => {
   const open = {
@@ -10,5 +10,5 @@ test('a spec is shown without what tells where credentials are', () => {
   };
   const hidden = { tls: { secretName: 'client' }, auth: { secretName: 'root' } };
   const spec = { ...open, members: { ...open.members, ...hidden }, inject: { files: [] } };
-  expect(JSON.parse(JSON.stringify(openPart(spec)))).toEqual(open);
+  expect(JSON.parse(JSON.stringify(redactSpec(spec)))).toEqual(open);
 });

@@ -1,14 +1,14 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { Decided } from '../../../src/webhook/admission/events.ts';
+import type { DecisionRecord } from '../../../src/webhook/admission/events.ts';
 import {
-  chosenDecisions,
+  filterDecisions,
   DecisionLog,
-  DECISIONS_KEPT,
+  MAX_DECISIONS,
   type LoggedDecision,
 } from '../../../src/addons/page/decisions.ts';
-import { readQuery } from '../../../src/addons/page/query.ts';
+import { parseQuery } from '../../../src/addons/page/query.ts';
 
-const decided = (pod: string): Decided => ({
+const decided = (pod: string): DecisionRecord => ({
   operation: 'delete',
   namespace: 'default',
   pod,
@@ -29,7 +29,7 @@ it('keeps the last fifty, newest first', () => {
     vi.setSystemTime(n);
     log.add(decided(`etcd-${n}`));
   }
-  expect(log.entries).toHaveLength(DECISIONS_KEPT);
+  expect(log.entries).toHaveLength(MAX_DECISIONS);
   expect(log.entries[0]).toEqual({
     ...decided('etcd-120'),
     guard: 'default/etcd',
@@ -88,7 +88,7 @@ describe('decisions', () => {
     ['guard=other/etcd', [3]],
     ['q=default&decision=allow', [0, 2]],
   ])('are chosen by %s', (text, chosen) => {
-    expect(chosenDecisions(all, readQuery(new URLSearchParams(text)))).toEqual(
+    expect(filterDecisions(all, parseQuery(new URLSearchParams(text)))).toEqual(
       chosen.map((index) => all[index]),
     );
   });

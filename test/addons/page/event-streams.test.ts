@@ -2,7 +2,7 @@ import express from 'express';
 import { createServer } from 'node:http';
 import { expect, it } from 'vitest';
 import { EventStreams } from '../../../src/addons/page/event-streams.ts';
-import { readQuery } from '../../../src/addons/page/query.ts';
+import { parseQuery } from '../../../src/addons/page/query.ts';
 import { listen, send } from '../../webhook/server/client.ts';
 
 it('ends a stream that can no longer be shown, and nothing else', async () => {
@@ -13,7 +13,7 @@ it('ends a stream that can no longer be shown, and nothing else', async () => {
     return {};
   });
   const app = express().get('/events', (request, response) => {
-    streams.open(request, response, readQuery(new URLSearchParams()));
+    streams.open(request, response, parseQuery(new URLSearchParams()));
   });
   const server = createServer(app);
   const port = await listen(server);

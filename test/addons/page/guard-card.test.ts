@@ -1,18 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import { REASONS } from '../../../src/decision/situation.ts';
 import { STATUS_COLUMNS } from '../../../src/cluster/guards/guard-resource-schema.ts';
-import { guardCard } from '../../../src/addons/page/guard-card.ts';
-import { rowsOf } from '../../../src/addons/page/rows.ts';
-import { headline, IN_SHORT } from '../../../src/addons/page/words.ts';
+import { renderGuardCard } from '../../../src/addons/page/guard-card.ts';
+import { buildRows } from '../../../src/addons/page/rows.ts';
+import { buildHeadline, SHORT_REASONS } from '../../../src/addons/page/words.ts';
 import type { ListedGuard } from '../../../src/status/observation.ts';
 import { guardLook, type LookOptions } from './guard-look.ts';
 
 const UNVERIFIABLE: LookOptions['verdicts'] = [0, 1, 2].map(() => ['deny', 'Unverifiable']);
 
-const GUARD: ListedGuard = { namespace: 'default', name: 'etcd', standing: 'fine' };
+const GUARD: ListedGuard = { namespace: 'default', name: 'etcd', overallHealth: 'fine' };
 
 function cardOf(options: LookOptions = {}, guard = GUARD): string {
-  return guardCard(guard, { look: guardLook(options), failure: null, atMs: 0 }).toString();
+  return renderGuardCard(guard, {
+    observation: guardLook(options),
+    failure: null,
+    atMs: 0,
+  }).toString();
 }
 
 /** What a reader sees or hears, without the drawing. */
@@ -26,7 +30,7 @@ function textOf(markup: string): string {
 
 function headlineOf(options: LookOptions): string {
   const look = guardLook(options);
-  return headline(look, rowsOf(look)).join(' ');
+  return buildHeadline(look, buildRows(look)).join(' ');
 }
 
 it('has the columns of kubectl get etcdguards', () => {
@@ -160,15 +164,15 @@ describe('a card', () => {
   });
 
   it('says what is wrong where there is nothing to see', () => {
-    const gone = guardCard(GUARD, { look: null, failure: null, atMs: 0 });
+    const gone = renderGuardCard(GUARD, { observation: null, failure: null, atMs: 0 });
     expect(textOf(gone.toString())).toContain('This guard has gone.');
-    const failed = guardCard(GUARD, { look: null, failure: 'forbidden', atMs: 0 });
+    const failed = renderGuardCard(GUARD, { observation: null, failure: 'forbidden', atMs: 0 });
     expect(textOf(failed.toString())).toContain("It can't be looked at: forbidden");
-    expect(textOf(guardCard(GUARD, null).toString())).toContain('is being asked');
+    expect(textOf(renderGuardCard(GUARD, null).toString())).toContain('is being asked');
   });
 
   it('has a sentence for every reason', () => {
-    for (const reason of REASONS) expect(IN_SHORT[reason]).toMatch(/^[A-Z].*\.$/);
+    for (const reason of REASONS) expect(SHORT_REASONS[reason]).toMatch(/^[A-Z].*\.$/);
   });
 
   it.each([

@@ -1,8 +1,8 @@
-import { viewOf } from '../../../src/decision/cluster-view.ts';
-import { memberId, type MemberId } from '../../../src/decision/member-id.ts';
+import { buildClusterView } from '../../../src/decision/cluster-view.ts';
+import { parseMemberId, type MemberId } from '../../../src/decision/member-id.ts';
 import type { Answer, Policy, Reason } from '../../../src/decision/situation.ts';
-import { clusterStatus } from '../../../src/status/cluster-status.ts';
-import { accepted } from '../../../src/status/spec-acceptance.ts';
+import { buildClusterStatus } from '../../../src/status/cluster-status.ts';
+import { buildGuardingCondition } from '../../../src/status/spec-acceptance.ts';
 import type { BriefVerdict, Observation, PodVerdict } from '../../../src/status/observation.ts';
 
 /** What tests vary in a look; members are named by their number, and the first leads. */
@@ -75,7 +75,7 @@ export function guardLook(options: LookOptions = {}): Observation {
   const guard = { namespace, name, policy: { ...POLICY, ...given.policy } };
   const { expectedVoters: voters } = given;
   const expecting = { ...guard, ...(voters !== undefined && { voters }) };
-  const view = viewOf({ guard: expecting, pods, reservations }, answers);
+  const view = buildClusterView({ guard: expecting, pods, reservations }, answers);
   return {
     guard,
     object: {
@@ -85,13 +85,13 @@ export function guardLook(options: LookOptions = {}): Observation {
         members: { port: 2379, auth: { secretName: 'root-password' } },
       },
     },
-    accepted: accepted(pods.length),
+    accepted: buildGuardingCondition(pods.length),
     fault,
     unprotected:
       unasked === undefined ? null : { reason: 'NamespaceNotLabelled', message: unasked },
-    status: clusterStatus(
-      fault === null ? { view, pods, answers } : { fault },
-      accepted(pods.length),
+    status: buildClusterStatus(
+      fault === null ? { view, pods, answers } : { failure: fault },
+      buildGuardingCondition(pods.length),
       NOW,
     ),
     view: fault === null ? view : null,
@@ -107,7 +107,7 @@ function namesOf({ voters, learners, prefix }: Given): readonly string[] {
 }
 
 function idOf(number: number): MemberId {
-  return memberId(`a${number}`);
+  return parseMemberId(`a${number}`);
 }
 
 function answersOf(given: Given): ReadonlyMap<string, Answer> {

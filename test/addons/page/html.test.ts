@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { html, trusted } from '../../../src/addons/page/html.ts';
+import { html, trustMarkup } from '../../../src/addons/page/html.ts';
 
 describe('a template', () => {
   it('takes every value for text, in content and in attributes', () => {
@@ -13,7 +13,7 @@ describe('a template', () => {
   it('keeps markup that was made by a template, alone or in lists', () => {
     const items = ['<1>', '<2>'].map((text) => html`<i>${text}</i>`);
     expect(html`<b>${items}</b>`.toString()).toBe('<b><i>&#60;1&#62;</i><i>&#60;2&#62;</i></b>');
-    expect(html`${trusted('<br>')}`.toString()).toBe('<br>');
+    expect(html`${trustMarkup('<br>')}`.toString()).toBe('<br>');
   });
 
   it('shows nothing for what is not there, and numbers as they are', () => {

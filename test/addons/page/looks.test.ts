@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type GuardName } from '../../../src/cluster/guards/guard-name.ts';
 import type { Observation } from '../../../src/status/observation.ts';
-import { Looks } from '../../../src/addons/page/looks.ts';
+import { ObservationCache } from '../../../src/addons/page/looks.ts';
 import { guardLook } from './guard-look.ts';
 
 const named = (name: string): GuardName => ({ namespace: 'default', name });
@@ -10,7 +10,7 @@ const names = (count: number): readonly GuardName[] =>
 
 /** Answers as soon as it is told to, or at once. */
 class Source {
-  readonly looksPerSecond: number;
+  readonly observationsPerSecond: number;
   readonly asked: string[] = [];
   running = 0;
   most = 0;
@@ -19,12 +19,12 @@ class Source {
 
   constructor({ slow = false, perSecond = 20 } = {}) {
     this.#slow = slow;
-    this.looksPerSecond = perSecond;
+    this.observationsPerSecond = perSecond;
   }
 
-  known = () => [];
+  listGuards = () => [];
 
-  async look({ name }: GuardName): Promise<Observation | null> {
+  async observe({ name }: GuardName): Promise<Observation | null> {
     this.asked.push(name);
     this.running += 1;
     this.most = Math.max(this.most, this.running);
@@ -40,8 +40,8 @@ class Source {
   }
 }
 
-function looksAt(source: Source): Looks {
-  return new Looks(source);
+function looksAt(source: Source): ObservationCache {
+  return new ObservationCache(source);
 }
 
 describe('looks', () => {
@@ -51,29 +51,29 @@ describe('looks', () => {
   it('are shared by all who watch, and not repeated while they are young', async () => {
     const source = new Source();
     const looks = looksAt(source);
-    await Promise.all([looks.freshen([named('a')], 1_000), looks.freshen([named('a')], 1_000)]);
-    await looks.freshen([named('a')], 1_000);
+    await Promise.all([looks.refresh([named('a')], 1_000), looks.refresh([named('a')], 1_000)]);
+    await looks.refresh([named('a')], 1_000);
     expect(source.asked).toEqual(['a']);
     await vi.advanceTimersByTimeAsync(1_000);
-    await looks.freshen([named('a')], 1_000);
+    await looks.refresh([named('a')], 1_000);
     expect(source.asked).toEqual(['a', 'a']);
   });
 
   it('tell since when a condition has been so, as far as they have seen it', async () => {
     const source = new Source();
     const times = ['2026-01-15T12:00:00.000Z', '2026-01-15T12:00:05.000Z'];
-    source.look = async (guard) => {
+    source.observe = async (guard) => {
       const look = guardLook(guard);
       const [lastTransitionTime = ''] = times.splice(0, 1);
       const conditions = look.status.conditions.map((one) => ({ ...one, lastTransitionTime }));
       return { ...look, status: { ...look.status, conditions } };
     };
     const looks = looksAt(source);
-    await looks.freshen([named('a')], 1_000);
+    await looks.refresh([named('a')], 1_000);
     await vi.advanceTimersByTimeAsync(1_000);
-    await looks.freshen([named('a')], 1_000);
+    await looks.refresh([named('a')], 1_000);
     expect(times).toEqual([]);
-    const conditions = looks.get(named('a'))?.look?.status.conditions ?? [];
+    const conditions = looks.get(named('a'))?.observation?.status.conditions ?? [];
     expect(conditions.map(({ type, lastTransitionTime }) => [type, lastTransitionTime])).toEqual([
       ['Reachable', '2026-01-15T12:00:00.000Z'],
       ['Healthy', '2026-01-15T12:00:00.000Z'],
@@ -85,7 +85,7 @@ describe('looks', () => {
   it('begin so many within any second, however many are asked for', async () => {
     const source = new Source();
     const looks = looksAt(source);
-    const all = looks.freshen(names(50), 1_000);
+    const all = looks.refresh(names(50), 1_000);
     await vi.advanceTimersByTimeAsync(0);
     expect(source.asked).toHaveLength(20);
     await vi.advanceTimersByTimeAsync(999);
@@ -100,9 +100,9 @@ describe('looks', () => {
   it('run a few at once, and never two of one guard', async () => {
     const source = new Source({ slow: true });
     const looks = looksAt(source);
-    const all = looks.freshen(names(10), 1_000);
+    const all = looks.refresh(names(10), 1_000);
     await vi.advanceTimersByTimeAsync(5_000);
-    void looks.freshen(names(10), 1_000);
+    void looks.refresh(names(10), 1_000);
     expect(source.asked).toHaveLength(8);
     source.answer();
     await vi.advanceTimersByTimeAsync(0);
@@ -114,11 +114,11 @@ describe('looks', () => {
 
   it('remember what came of them', async () => {
     const looks = looksAt(new Source());
-    await looks.freshen([named('a'), named('gone'), named('broken')], 1_000);
-    expect(looks.get(named('a'))?.look?.guard.name).toBe('a');
-    expect(looks.get(named('gone'))).toMatchObject({ look: null, failure: null });
+    await looks.refresh([named('a'), named('gone'), named('broken')], 1_000);
+    expect(looks.get(named('a'))?.observation?.guard.name).toBe('a');
+    expect(looks.get(named('gone'))).toMatchObject({ observation: null, failure: null });
     expect(looks.get(named('broken'))).toMatchObject({
-      look: null,
+      observation: null,
       failure: 'the API server does not answer',
     });
     expect(looks.get(named('never'))).toBeNull();
@@ -128,7 +128,7 @@ describe('looks', () => {
     const source = new Source();
     const looks = looksAt(source);
     for (let second = 0; second < 30; second += 1) {
-      void looks.freshen(names(300), 900);
+      void looks.refresh(names(300), 900);
       await vi.advanceTimersByTimeAsync(1_000);
     }
     // 20 a second: whoever still waits has had its turn after a quarter of a minute.
@@ -140,9 +140,9 @@ describe('looks', () => {
 
   it('are forgotten where nobody has asked for them lately', async () => {
     const looks = looksAt(new Source({ perSecond: 1_000 }));
-    await looks.freshen(names(200), 1_000);
-    await looks.freshen([named('etcd-0')], 1_000);
-    await looks.freshen([named('another')], 1_000);
+    await looks.refresh(names(200), 1_000);
+    await looks.refresh([named('etcd-0')], 1_000);
+    await looks.refresh([named('another')], 1_000);
     expect(looks.get(named('etcd-0'))).not.toBeNull();
     expect(looks.get(named('etcd-1'))).toBeNull();
     expect(looks.get(named('another'))).not.toBeNull();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { nodesOf, nodeTable } from '../../../src/addons/page/nodes.ts';
+import { groupByNode, renderNodeTable } from '../../../src/addons/page/nodes.ts';
 import { guardLook } from './guard-look.ts';
 
 describe('nodes on the status page', () => {
@@ -11,7 +11,7 @@ describe('nodes on the status page', () => {
       nodes: true,
       drain: { decision: 'deny', reason: 'QuorumAtRisk' },
     });
-    const nodes = nodesOf([spared, needed]);
+    const nodes = groupByNode([spared, needed]);
     expect(nodes.map(({ node, decision }) => `${node} ${decision}`)).toEqual([
       'node-0 deny',
       'node-1 deny',
@@ -21,11 +21,11 @@ describe('nodes on the status page', () => {
       { guard: 'default/etcd', pod: 'etcd-0', reason: 'Spared' },
       { guard: 'default/other', pod: 'other-0', reason: 'QuorumAtRisk' },
     ]);
-    expect(nodeTable(nodes).toString()).toContain('<code>QuorumAtRisk</code>');
+    expect(renderNodeTable(nodes).toString()).toContain('<code>QuorumAtRisk</code>');
   });
 
   it('are left out where none is known', () => {
-    expect(nodesOf([guardLook()])).toEqual([]);
-    expect(nodeTable([]).toString()).not.toContain('Nodes');
+    expect(groupByNode([guardLook()])).toEqual([]);
+    expect(renderNodeTable([]).toString()).not.toContain('Nodes');
   });
 });

@@ -1,26 +1,30 @@
 import { describe, expect, it } from 'vitest';
-import type { Standing } from '../../../src/status/weaknesses.ts';
+import type { OverallHealth } from '../../../src/status/weaknesses.ts';
 import {
-  GUARDS_A_PAGE,
-  guardPage,
-  inOrder,
-  readQuery,
-  writeQuery,
+  GUARDS_PER_PAGE,
+  paginateGuards,
+  sortGuards,
+  parseQuery,
+  formatQuery,
 } from '../../../src/addons/page/query.ts';
 import type { ListedGuard } from '../../../src/status/observation.ts';
 
-const query = (text: string) => readQuery(new URLSearchParams(text));
-const guard = (name: string, standing: Standing = 'fine', namespace = 'default'): ListedGuard => ({
+const query = (text: string) => parseQuery(new URLSearchParams(text));
+const guard = (
+  name: string,
+  standing: OverallHealth = 'fine',
+  namespace = 'default',
+): ListedGuard => ({
   namespace,
   name,
-  standing,
+  overallHealth: standing,
 });
 
 describe('a query', () => {
   it('is read as it was written', () => {
     const text = '?q=etcd&guard=a%2Fb&page=3&decision=deny&reason=Spared&dryRun=no';
-    expect(writeQuery(query(text))).toBe(text);
-    expect(writeQuery(query(''))).toBe('');
+    expect(formatQuery(query(text))).toBe(text);
+    expect(formatQuery(query(''))).toBe('');
   });
 
   it.each([
@@ -41,14 +45,14 @@ describe('a query', () => {
 });
 
 describe('a page of guards', () => {
-  const many = inOrder(
+  const many = sortGuards(
     Array.from({ length: 3_000 }, (_, n) =>
       guard(`etcd-${n}`, n % 1_000 === 7 ? 'trouble' : 'fine'),
     ),
   );
 
   it('has trouble first, then what was not seen, then names as people count', () => {
-    const ordered = inOrder([
+    const ordered = sortGuards([
       guard('etcd-10'),
       guard('etcd-9'),
       guard('z', 'unknown'),
@@ -65,10 +69,10 @@ describe('a page of guards', () => {
   });
 
   it('has so many, and says how many pages there are', () => {
-    const first = guardPage(many, query(''));
+    const first = paginateGuards(many, query(''));
     expect(first).toMatchObject({ page: 1, pages: 150, matching: 3_000 });
     expect(first.counts).toEqual({ trouble: 3, unknown: 0, fine: 2_997 });
-    expect(first.guards).toHaveLength(GUARDS_A_PAGE);
+    expect(first.guards).toHaveLength(GUARDS_PER_PAGE);
     expect(first.guards.slice(0, 4).map(({ name }) => name)).toEqual([
       'etcd-7',
       'etcd-1007',
@@ -78,15 +82,15 @@ describe('a page of guards', () => {
   });
 
   it('is the last one, where there are fewer', () => {
-    expect(guardPage(many, query('page=9999'))).toMatchObject({ page: 150 });
-    expect(guardPage([], query('page=2'))).toMatchObject({ page: 1, pages: 1, guards: [] });
+    expect(paginateGuards(many, query('page=9999'))).toMatchObject({ page: 150 });
+    expect(paginateGuards([], query('page=2'))).toMatchObject({ page: 1, pages: 1, guards: [] });
   });
 
   it('finds by part of namespace or name, or exactly', () => {
-    expect(guardPage(many, query('q=ETCD-299')).matching).toBe(11);
-    expect(guardPage(many, query('q=default%2Fetcd-2999')).matching).toBe(1);
-    expect(guardPage(many, query('guard=default/etcd-29')).guards.map(({ name }) => name)).toEqual([
-      'etcd-29',
-    ]);
+    expect(paginateGuards(many, query('q=ETCD-299')).matching).toBe(11);
+    expect(paginateGuards(many, query('q=default%2Fetcd-2999')).matching).toBe(1);
+    expect(
+      paginateGuards(many, query('guard=default/etcd-29')).guards.map(({ name }) => name),
+    ).toEqual(['etcd-29']);
   });
 });

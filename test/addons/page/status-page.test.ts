@@ -1,9 +1,9 @@
 import { get as httpGet, type IncomingMessage, type Server } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { guardKey, type GuardName } from '../../../src/cluster/guards/guard-name.ts';
+import { toGuardKey, type GuardName } from '../../../src/cluster/guards/guard-name.ts';
 import type { Observation, ListedGuard } from '../../../src/status/observation.ts';
-import { standingOf } from '../../../src/status/weaknesses.ts';
+import { getOverallHealth } from '../../../src/status/weaknesses.ts';
 import { servePage } from '../../../src/addons/page/status-page.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
 import { until } from '../../harness/until.ts';
@@ -18,7 +18,7 @@ let server: Server;
 let port: number;
 
 function put(look: Observation): void {
-  guards.set(guardKey(look.guard), look);
+  guards.set(toGuardKey(look.guard), look);
 }
 
 beforeEach(async () => {
@@ -26,16 +26,16 @@ beforeEach(async () => {
   looked = [];
   page = servePage({
     source: {
-      looksPerSecond: 20,
-      known: (): readonly ListedGuard[] =>
+      observationsPerSecond: 20,
+      listGuards: (): readonly ListedGuard[] =>
         [...guards.values()].map(({ guard, view }) => ({
           namespace: guard.namespace,
           name: guard.name,
-          standing: standingOf(view),
+          overallHealth: getOverallHealth(view),
         })),
-      async look(guard: GuardName) {
-        looked.push(guardKey(guard));
-        return guards.get(guardKey(guard)) ?? null;
+      async observe(guard: GuardName) {
+        looked.push(toGuardKey(guard));
+        return guards.get(toGuardKey(guard)) ?? null;
       },
     },
     version: '1.2.3',

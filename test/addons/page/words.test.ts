@@ -1,7 +1,7 @@
 import { assert, bigInt, property } from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { rowsOf, type PodRow } from '../../../src/addons/page/rows.ts';
-import { headline, lagWords } from '../../../src/addons/page/words.ts';
+import { buildRows, type PodRow } from '../../../src/addons/page/rows.ts';
+import { buildHeadline, formatLag } from '../../../src/addons/page/words.ts';
 import { guardLook } from './guard-look.ts';
 
 const ROW: PodRow = {
@@ -17,9 +17,9 @@ const ROW: PodRow = {
 test('all pods of a suspended guard may be deleted', () => {
   const look = guardLook({ verdicts: [['allow', 'Suspended']] });
   const { guard } = look;
-  const rows = rowsOf(look);
-  expect(headline(look, rows)[1]).not.toContain('any of its pods');
-  const [, mayGo] = headline({ ...look, guard: { ...guard, suspended: true } }, rows);
+  const rows = buildRows(look);
+  expect(buildHeadline(look, rows)[1]).not.toContain('any of its pods');
+  const [, mayGo] = buildHeadline({ ...look, guard: { ...guard, suspended: true } }, rows);
   expect(mayGo).toBe('It is being shut down (spec.suspend): any of its pods may be deleted.');
 });
 
@@ -31,14 +31,14 @@ describe('how far a member is behind', () => {
     [995n, 'about 1,000 behind'],
     [1_234_567n, 'about 1,200,000 behind'],
   ])('%s is %s', (lag, words) => {
-    expect(lagWords({ ...ROW, lag })).toBe(words);
+    expect(formatLag({ ...ROW, lag })).toBe(words);
   });
 
   test('as Intl.NumberFormat would say it', () => {
     const twoDigits = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
     assert(
       property(bigInt({ min: 10n, max: 2n ** 64n }), (lag) => {
-        expect(lagWords({ ...ROW, lag })).toBe(`about ${twoDigits.format(lag)} behind`);
+        expect(formatLag({ ...ROW, lag })).toBe(`about ${twoDigits.format(lag)} behind`);
       }),
     );
   });

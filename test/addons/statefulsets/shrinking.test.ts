@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { viewOf } from '../../../src/decision/cluster-view.ts';
+import { buildClusterView } from '../../../src/decision/cluster-view.ts';
 import {
-  judgeByCluster,
-  judgeEarly,
-  type SeenCluster,
-  type Shrinking,
+  decideWithEtcd,
+  decideWithoutEtcd,
+  type ClusterObservation,
+  type Shrink,
 } from '../../../src/addons/statefulsets/shrinking.ts';
 import { clusterOf } from '../../decision/described-cluster.ts';
 import { parse } from '../../decision/dsl.ts';
@@ -16,13 +16,13 @@ function takenOf(pods: readonly string[], first: number, replicas: number): read
 }
 
 /** Scales the StatefulSet whose pods are the letters from a on, in a cluster that is described for one of them. */
-function scaled(text: string, to: number, more: Partial<Shrinking> = {}, seen?: SeenCluster) {
+function scaled(text: string, to: number, more: Partial<Shrink> = {}, seen?: ClusterObservation) {
   const cluster = clusterOf(parse(text));
   const { situation } = cluster;
   const { guards, pods, request } = situation;
   const [guard, ...others] = guards;
   if (guard === undefined) throw new Error('a StatefulSet without a guard is not judged');
-  const shrinking: Shrinking = {
+  const shrinking: Shrink = {
     name: 'etcd',
     operation: 'scale',
     from: pods.length,
@@ -31,16 +31,16 @@ function scaled(text: string, to: number, more: Partial<Shrinking> = {}, seen?: 
     guards: [guard, ...others],
     ...more,
   };
-  const early = judgeEarly(shrinking);
+  const early = decideWithoutEtcd(shrinking);
   if (early !== null) return early;
-  const view = viewOf({ ...situation, guard }, cluster.answers(cluster.leader));
+  const view = buildClusterView({ ...situation, guard }, cluster.answers(cluster.leader));
   const [, first = 0] = more.firstOrdinals ?? [];
   const going = takenOf(
     pods.map(({ name }) => name),
     first,
     to,
   );
-  return judgeByCluster(shrinking, seen ?? { going, view, fault: null });
+  return decideWithEtcd(shrinking, seen ?? { removedPods: going, view, failure: null });
 }
 
 describe('fewer replicas', () => {
@@ -111,12 +111,12 @@ describe('fewer replicas', () => {
   it('is refused whatever the policy where the claims go as well, as the pods would be', () => {
     const cluster = 'voters=(a*) quorum=Warn';
     expect(scaled(`delete target=a ${cluster}`, 0).kind).toBe('allow');
-    const { kind, message } = scaled(`delete target=a ${cluster}`, 0, { takesClaims: true });
+    const { kind, message } = scaled(`delete target=a ${cluster}`, 0, { deletesClaims: true });
     expect(kind).toBe('deny');
     expect(message).toMatch(/\nThe claims of its pods would go with them \(persistentVolume/);
     expect(play(parse(`delete target=a ${cluster} claimGoes`))).toMatch(/^deny /);
     const unseen = 'voters=(a*,b,c) silent=(a,b,c) unknown=Allow';
-    expect(scaled(`delete target=a ${unseen}`, 0, { takesClaims: true }).kind).toBe('deny');
+    expect(scaled(`delete target=a ${unseen}`, 0, { deletesClaims: true }).kind).toBe('deny');
   });
 
   it('warns of voters that etcd goes on counting', () => {
@@ -129,8 +129,8 @@ describe('fewer replicas', () => {
     const { situation } = clusterOf(parse('delete target=a voters=(a*,b,c)'));
     const [guard] = situation.guards;
     if (guard === undefined) throw new Error('there is one');
-    const view = viewOf({ guard, pods: [], reservations: [] }, new Map());
-    const seen = { going: [], view, fault: 'its pods can’t be read' };
+    const view = buildClusterView({ guard, pods: [], reservations: [] }, new Map());
+    const seen = { removedPods: [], view, failure: 'its pods can’t be read' };
     expect(scaled('delete target=a voters=(a*,b,c)', 0, {}, seen)).toMatchObject({
       kind: 'deny',
       reason: 'Unverifiable',

@@ -52,7 +52,7 @@ async function answerTo(request: object): Promise<readonly string[]> {
     api,
     connect: () => etcd,
     nowMs: () => Date.now(),
-    viewed: () => undefined,
+    onView: () => undefined,
   });
   const { handle } = serveCluster({
     reader,

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { checkNode, orderOf } from '../../../src/cli/check/check-nodes.ts';
+import { checkNode, planDrainOrder } from '../../../src/cli/check/check-nodes.ts';
 import type { EtcdPod } from '../../../src/cli/check/etcd-on-nodes.ts';
-import type { Guards } from '../../../src/cli/guards/access.ts';
-import { namedPod } from '../../../src/status/dry-run.ts';
+import type { GuardAccess } from '../../../src/cli/guards/access.ts';
+import { buildPodFromName } from '../../../src/status/dry-run.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 
@@ -10,19 +10,19 @@ import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 function setUp(count: number) {
   const pods = Array.from({ length: count }, (_, at) => `etcd-${at}`);
   const source = sourceOf(new FakeEtcd(pods), loadedGuard({ pods, policy: { leader: 'HandOff' } }));
-  const guards: Guards = {
+  const guards: GuardAccess = {
     namespace: 'default',
     source,
     api: null,
     find: async () => source.guards.map((one) => one.snapshot()),
-    pod: async () => null,
+    readPod: async () => null,
     recordEvent: async () => null,
     close: () => source.close(),
   };
   const context = { guards, via: 'direct', note: () => undefined } as const;
   const check = (node: string, ...names: readonly string[]) => {
     const found = names.map((name): EtcdPod => ({
-      pod: namedPod('default', name),
+      pod: buildPodFromName('default', name),
       guard: 'etcd',
       standIn: false,
       recordedLeader: false,
@@ -34,7 +34,7 @@ function setUp(count: number) {
 
 it('judges the second member on a node as if the first had gone, the leader last', async () => {
   const { pods, decision } = await setUp(3).check('one', 'etcd-0', 'etcd-1');
-  expect(pods.map(({ pod, finding }) => [pod.name, finding.decision])).toEqual([
+  expect(pods.map(({ pod, dryRun }) => [pod.name, dryRun.decision])).toEqual([
     ['etcd-1', 'allow'],
     ['etcd-0', 'deny'],
   ]);
@@ -43,7 +43,7 @@ it('judges the second member on a node as if the first had gone, the leader last
 
 it('does not take a member that stays for gone', async () => {
   const { pods } = await setUp(3).check('one', 'etcd-0', 'etcd-1', 'etcd-2');
-  const found = pods.map(({ pod, finding: { decision, view } }) => [
+  const found = pods.map(({ pod, dryRun: { decision, view } }) => [
     pod.name,
     decision,
     view?.healthyVoters,
@@ -57,16 +57,16 @@ it('does not take a member that stays for gone', async () => {
 
 it('tells of no deletion that nobody has asked for', async () => {
   const { pods } = await setUp(3).check('one', 'etcd-0', 'etcd-1', 'etcd-2');
-  for (const { finding } of pods.slice(1)) {
-    expect(finding.message).toContain('etcd-1 would go first');
-    expect(finding.message).not.toMatch(/was allowed|never deleted/);
+  for (const { dryRun } of pods.slice(1)) {
+    expect(dryRun.message).toContain('etcd-1 would go first');
+    expect(dryRun.message).not.toMatch(/was allowed|never deleted/);
   }
 });
 
 it('puts nodes into one round as long as the quorum stays, and that of the leader last', async () => {
   const { context, check } = setUp(5);
   const nodes = await Promise.all([0, 1, 2, 3, 4].map((at) => check(`node-${at}`, `etcd-${at}`)));
-  const rounds = await orderOf(nodes, context);
+  const rounds = await planDrainOrder(nodes, context);
   expect(rounds.map((round) => round.map(({ node }) => node))).toEqual([
     ['node-1', 'node-2'],
     ['node-3', 'node-4'],

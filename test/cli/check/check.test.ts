@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { arithmetic } from '../../../src/cli/check/check.ts';
-import { viewIn } from '../../../src/decision/decide.ts';
+import { explainQuorum } from '../../../src/cli/check/check.ts';
+import { getClusterView } from '../../../src/decision/decide.ts';
 import { clusterOf } from '../../decision/described-cluster.ts';
 import { parse } from '../../decision/dsl.ts';
 
 function linesFor(text: string, pod: string): readonly string[] {
   const cluster = clusterOf(parse(text));
-  const view = viewIn({ ...cluster.situation, answers: cluster.answers(cluster.leader) });
-  return arithmetic(pod, view);
+  const view = getClusterView({ ...cluster.situation, answers: cluster.answers(cluster.leader) });
+  return explainQuorum(pod, view);
 }
 
 describe('the arithmetic of a verdict', () => {
@@ -49,6 +49,6 @@ describe('the arithmetic of a verdict', () => {
   });
 
   it('is none where etcd was not asked', () => {
-    expect(arithmetic('a', null)).toEqual([]);
+    expect(explainQuorum('a', null)).toEqual([]);
   });
 });

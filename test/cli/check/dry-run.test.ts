@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { ofUnnamedPod } from '../../../src/cli/check/dry-run.ts';
-import type { DryRun } from '../../../src/status/dry-run.ts';
+import { explainUnlistedPod } from '../../../src/cli/check/dry-run.ts';
+import type { DryRunResult } from '../../../src/status/dry-run.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf, type GuardOptions } from '../../fakes/guards.ts';
 
-const NOT_GUARDED: DryRun = {
+const NOT_GUARDED: DryRunResult = {
   decision: 'allow',
   reason: 'NotGuarded',
   message: 'no EtcdGuard selects the pod',
@@ -26,7 +26,7 @@ describe('a pod that no guard from a file names', () => {
       { namespace: 'default', pods: ['etcd-0', 'etcd-1'] },
       { namespace: 'shop', pods: ['db-0'] },
     );
-    expect(ofUnnamedPod(NOT_GUARDED, ZZZ, guards)).toStrictEqual({
+    expect(explainUnlistedPod(NOT_GUARDED, ZZZ, guards)).toStrictEqual({
       ...NOT_GUARDED,
       message:
         'No guard names a pod zzz in namespace default, so it is not protected. Pods that are named: etcd-0, etcd-1, shop/db-0.',
@@ -36,7 +36,7 @@ describe('a pod that no guard from a file names', () => {
   it('may be selected by its labels all the same', () => {
     const selector = { matchLabels: { app: 'etcd' } };
     const guards = guardsOf({ namespace: 'default', pods: ['etcd-0'], selector });
-    expect(ofUnnamedPod(NOT_GUARDED, ZZZ, guards).message).toMatch(
+    expect(explainUnlistedPod(NOT_GUARDED, ZZZ, guards).message).toMatch(
       / The EtcdGuard default\/etcd may still select it by its labels, which its name does not tell\.$/,
     );
   });
@@ -44,11 +44,11 @@ describe('a pod that no guard from a file names', () => {
   it('is shown twenty names at most', () => {
     const pods = Array.from({ length: 25 }, (_, at) => `etcd-${at}`);
     const guards = guardsOf({ namespace: 'default', pods });
-    expect(ofUnnamedPod(NOT_GUARDED, ZZZ, guards).message).toMatch(/, etcd-19 and 5 more\.$/);
+    expect(explainUnlistedPod(NOT_GUARDED, ZZZ, guards).message).toMatch(/, etcd-19 and 5 more\.$/);
   });
 
   it('is another matter than one that is named', () => {
-    const spared: DryRun = { ...NOT_GUARDED, reason: 'Spared' };
-    expect(ofUnnamedPod(spared, ZZZ, guardsOf())).toBe(spared);
+    const spared: DryRunResult = { ...NOT_GUARDED, reason: 'Spared' };
+    expect(explainUnlistedPod(spared, ZZZ, guardsOf())).toBe(spared);
   });
 });

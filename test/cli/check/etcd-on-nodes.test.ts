@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { findingEtcd, titleOf } from '../../../src/cli/check/etcd-on-nodes.ts';
+import { createNodeReader, formatPodTitle } from '../../../src/cli/check/etcd-on-nodes.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
-import { AUTO_MADE } from '../../../src/cluster/guards/auto-made.ts';
+import { AUTO_MADE_LABELS } from '../../../src/cluster/guards/auto-made.ts';
 
 const MIRROR = { 'kubernetes.io/config.mirror': 'x' };
 
@@ -27,9 +27,9 @@ const GUARD = guardObject({
 });
 
 async function found(kubernetes: FakeKubernetes) {
-  const find = await findingEtcd(kubernetes, null);
+  const find = await createNodeReader(kubernetes, null);
   const there = await find('cp-1');
-  return { pods: there.pods.map(titleOf), hasHiddenMember: there.hasHiddenMember };
+  return { pods: there.pods.map(formatPodTitle), hasHiddenMember: there.hasHiddenMember };
 }
 
 describe('what of etcd is on a node', () => {
@@ -50,8 +50,11 @@ describe('what of etcd is on a node', () => {
   });
 
   it('is of the guard that reviews go by: that of people, not one that was made by itself', async () => {
-    const made = { ...GUARD, metadata: { ...GUARD.metadata, name: 'auto', labels: AUTO_MADE } };
-    const find = await findingEtcd(new FakeKubernetes(NODE, STAND_IN, made, GUARD), null);
+    const made = {
+      ...GUARD,
+      metadata: { ...GUARD.metadata, name: 'auto', labels: AUTO_MADE_LABELS },
+    };
+    const find = await createNodeReader(new FakeKubernetes(NODE, STAND_IN, made, GUARD), null);
     expect((await find('cp-1')).pods).toMatchObject([{ guard: 'etcd' }]);
   });
 

@@ -1,10 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { AUTO_PROTECT_REASONS } from '../../../src/cli/explain/auto-protect.ts';
-import { EXPLAINED, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
-import { REFUSALS } from '../../../src/cli/explain/refusals.ts';
-import { REPLACEMENT, STEPS_BELOW } from '../../../src/cli/explain/replacement.ts';
-import { GATE_STATES, LOCK_STATES, TROUBLES } from '../../../src/cli/explain/states.ts';
+import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
+import { DENIALS } from '../../../src/cli/explain/refusals.ts';
+import { REPLACEMENT_STEPS, STEPS_BELOW } from '../../../src/cli/explain/replacement.ts';
+import { GATE_STATES, LOCK_STATES, FAILURE_STATES } from '../../../src/cli/explain/states.ts';
 
 const DOCS = new URL('../../../docs/', import.meta.url);
 
@@ -35,7 +35,7 @@ function linked(text: string): string {
     .replaceAll(
       /see ([A-Z]\w+)/g,
       (_, reason: string) =>
-        `see ${linkTo(reason, reason in REFUSALS ? 'refused.md' : 'reasons.md')}`,
+        `see ${linkTo(reason, reason in DENIALS ? 'refused.md' : 'reasons.md')}`,
     );
 }
 
@@ -43,7 +43,7 @@ function linkTo(reason: string, page: string): string {
   return `[${reason}](${page}#${reason.toLowerCase()})`;
 }
 
-const TROUBLE_LINKS = Object.keys(TROUBLES).map((reason) => linkTo(reason, ''));
+const TROUBLE_LINKS = Object.keys(FAILURE_STATES).map((reason) => linkTo(reason, ''));
 
 const INTRODUCTION = `# Reasons
 
@@ -58,7 +58,7 @@ On the command line: \`etcd-guard explain REASON\`.
 | auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#events) |`;
 
 it('docs/reasons.md says what explain says, or links to it', async () => {
-  const here = EXPLAINED.filter((reason) => !(reason in AUTO_PROTECT_REASONS));
+  const here = EXPLAINED_REASONS.filter((reason) => !(reason in AUTO_PROTECT_REASONS));
   const parts = here.flatMap((reason) => [
     `## ${reason}`,
     ...EXPLANATIONS.filter((one) => one.reason === reason).flatMap(
@@ -76,7 +76,7 @@ it('docs/reasons.md says what explain says, or links to it', async () => {
 });
 
 it('docs/refused.md says the same of each refusal', async () => {
-  const parts = Object.entries(REFUSALS).flatMap(([reason, cases]) => {
+  const parts = Object.entries(DENIALS).flatMap(([reason, cases]) => {
     const { means = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
     const each = cases.flatMap(([heading, cause, ...steps]) => [
       `### ${heading}`,
@@ -103,7 +103,7 @@ it('docs/claims.md replaces a member by the same commands, in the same order', a
   const commands = /snapshot save|member remove|set env|delete pvc|member add/g;
   const [, block = ''] = (await read('claims.md')).split('```');
   expect(block.match(commands)).toHaveLength(5);
-  expect(block.match(commands)).toEqual(REPLACEMENT.join('\n').match(commands));
+  expect(block.match(commands)).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));
 });
 
 it.each([

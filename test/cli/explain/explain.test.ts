@@ -2,8 +2,8 @@ import { readdir, readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { EVENT_TYPES } from '../../../src/webhook/admission/events.ts';
 import { explain } from '../../../src/cli/explain/explain.ts';
-import { EXPLAINED, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
-import { REFUSALS } from '../../../src/cli/explain/refusals.ts';
+import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
+import { DENIALS } from '../../../src/cli/explain/refusals.ts';
 import { STATES } from '../../../src/cli/explain/states.ts';
 import { REASONS } from '../../../src/decision/situation.ts';
 import { said } from '../said.ts';
@@ -17,7 +17,7 @@ it("has a heading for each refusal of the decision's cases", async () => {
   expect(refusals.length).toBeGreaterThan(100);
   const without = refusals.filter(
     ([, reason = '', message = '']) =>
-      !REFUSALS[reason]?.some(([heading]) =>
+      !DENIALS[reason]?.some(([heading]) =>
         new RegExp(`^${heading.replaceAll(/…|\b[A-Z]+\b/g, '.+')}`).test(
           message.replace('may lead', 'leads'),
         ),
@@ -79,7 +79,7 @@ describe('every reason', () => {
       NoLeader: 2,
       Accepted: 2,
     });
-    expect(EXPLAINED).toEqual([...times.keys()]);
+    expect(EXPLAINED_REASONS).toEqual([...times.keys()]);
   });
 
   it('that a verdict and a pod’s condition have in common is explained for both', () => {

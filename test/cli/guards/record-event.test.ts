@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { openGuards } from '../../../src/cli/guards/guards.ts';
-import type { Guards } from '../../../src/cli/guards/access.ts';
+import type { GuardAccess } from '../../../src/cli/guards/access.ts';
 import { answers, FakeApiServer, object, status } from '../../cluster/api/fake-api-server.ts';
 
 const MOVED: NewEvent = {
@@ -20,7 +20,7 @@ const MOVED: NewEvent = {
 
 let directory: string;
 let server: FakeApiServer;
-let guards: Guards;
+let guards: GuardAccess;
 
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'etcd-guard-'));

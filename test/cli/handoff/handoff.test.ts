@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import type { GuardSource } from '../../../src/webhook/admission/guard-source.ts';
-import { command } from '../../../src/cli/command.ts';
-import type { Guards } from '../../../src/cli/guards/access.ts';
+import { defineCommand } from '../../../src/cli/command.ts';
+import type { GuardAccess } from '../../../src/cli/guards/access.ts';
 import { moveLeadership } from '../../../src/cli/handoff/handoff.ts';
 import type { ConfigOf } from '../../../src/cli/options.ts';
 import type { GuardSnapshot } from '../../../src/status/observation.ts';
@@ -39,12 +39,12 @@ function setUp({
   const announced: NewEvent[] = [];
   const asked: string[] = [];
   let closed = 0;
-  const opened: Guards = {
+  const opened: GuardAccess = {
     namespace: 'default',
     source: cordoned === undefined ? source : onNodes(source, cordoned),
     api: null,
     find: async () => source.guards.map((guard) => found(guard.snapshot())),
-    pod: async () => null,
+    readPod: async () => null,
     async recordEvent(newEvent) {
       announced.push(newEvent);
       return unwritten ?? null;
@@ -74,7 +74,7 @@ function setUp({
       ...options,
     };
     const around = { streams: { ...streams, ask }, environment: {}, addOns: [] };
-    const code = await command(async () => opened, moveLeadership)(config, around);
+    const code = await defineCommand(async () => opened, moveLeadership)(config, around);
     return { code, out: out(), err: err() };
   }
   return { etcd, source, stop, announced, asked, closed: () => closed, run };
@@ -286,7 +286,7 @@ describe('a cluster', () => {
   it('that can’t be asked is told with the reason, and with the way round it', async () => {
     const fault = 'Secret default/tls does not exist';
     const { run } = setUp({
-      found: (one) => recorded({ ...one, cluster: { ...one.cluster, fault } }),
+      found: (one) => recorded({ ...one, cluster: { ...one.cluster, failure: fault } }),
     });
     const { code, err } = await run();
     expect(code).toBe(3);

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import type { GuardedCluster } from '../../../src/webhook/admission/guard-source.ts';
 import { CommandError } from '../../../src/cli/command.ts';
-import { move, type Moving } from '../../../src/cli/handoff/move.ts';
-import { planFor, type Plan, type WantedMove } from '../../../src/cli/handoff/plan.ts';
+import { executeMove, type MoveOptions } from '../../../src/cli/handoff/move.ts';
+import { planMove, type Plan, type MoveRequest } from '../../../src/cli/handoff/plan.ts';
 import type { Reservation } from '../../../src/decision/situation.ts';
 import { EtcdRequestError } from '../../../src/etcd/port.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
-const ANYBODY: WantedMove = { pod: null, to: null };
+const ANYBODY: MoveRequest = { pod: null, to: null };
 
 const STAYS = 'leadership of default/etcd stays where it is';
 
@@ -23,8 +23,8 @@ function setUp(etcd = new FakeEtcd(PODS)) {
   const [guard] = source.guards;
   if (guard === undefined) throw new Error('there is one');
   const read = (pod = 'etcd-0'): GuardedCluster => guard.clusterFor(pod);
-  const plan = async (wanted: WantedMove = ANYBODY, cluster = read()): Promise<Plan> =>
-    planFor(
+  const plan = async (wanted: MoveRequest = ANYBODY, cluster = read()): Promise<Plan> =>
+    planMove(
       wanted,
       { cluster, object: { metadata: {} } },
       await etcd.ask(cluster.endpoints, 1_000),
@@ -32,7 +32,10 @@ function setUp(etcd = new FakeEtcd(PODS)) {
   return { etcd, ledger: guard.ledger, read, plan };
 }
 
-function movingIn({ read, plan }: ReturnType<typeof setUp>, more: Partial<Moving> = {}): Moving {
+function movingIn(
+  { read, plan }: ReturnType<typeof setUp>,
+  more: Partial<MoveOptions> = {},
+): MoveOptions {
   return {
     async plan() {
       const cluster = read();
@@ -163,7 +166,7 @@ describe('a move', () => {
     world.etcd.hold = (call, at) => {
       if (call === 'moveLeader' && at === 'start') seen.push(world.read().reservations);
     };
-    expect(await move(movingIn(world))).toBe('etcd-1');
+    expect(await executeMove(movingIn(world))).toBe('etcd-1');
     expect(world.etcd.moves).toEqual(['etcd-1']);
     const handOffTo = world.etcd.members[1]?.id;
     // A delete of the pod that comes meanwhile may be allowed by this reason.
@@ -175,7 +178,7 @@ describe('a move', () => {
   it('whose answer got lost is one all the same', async () => {
     const world = setUp();
     world.etcd.whenMoved = 'losesItsAnswer';
-    expect(await move(movingIn(world))).toBe('etcd-1');
+    expect(await executeMove(movingIn(world))).toBe('etcd-1');
     expect(world.ledger.size).toBe(0);
   });
 
@@ -184,7 +187,7 @@ describe('a move', () => {
     async (whenMoved) => {
       const world = setUp();
       world.etcd.whenMoved = whenMoved;
-      await expect(move(movingIn(world))).rejects.toThrow(
+      await expect(executeMove(movingIn(world))).rejects.toThrow(
         whenMoved === 'ignores' ? CommandError : EtcdRequestError,
       );
       expect(world.ledger.size).toBe(0);
@@ -194,7 +197,7 @@ describe('a move', () => {
   it('is planned anew where somebody else was faster in the ledger', async () => {
     const world = setUp();
     const moving = movingIn(world);
-    const plan: Moving['plan'] = async () => {
+    const plan: MoveOptions['plan'] = async () => {
       const planned = await moving.plan();
       if (world.ledger.size === 0) {
         const other = world.read('etcd-1');
@@ -207,12 +210,12 @@ describe('a move', () => {
       }
       return planned;
     };
-    expect(await move({ ...moving, plan })).toBe('etcd-2');
+    expect(await executeMove({ ...moving, plan })).toBe('etcd-2');
   });
 
   it('is not begun when the program is to stop', async () => {
     const world = setUp();
-    await expect(move(movingIn(world, { stop: AbortSignal.abort() }))).rejects.toThrow(
+    await expect(executeMove(movingIn(world, { stop: AbortSignal.abort() }))).rejects.toThrow(
       'it was interrupted before the move',
     );
     expect(world.etcd.moves).toEqual([]);

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { changesBetween, Leaders } from '../../../src/cli/status/changes.ts';
-import type { AllShown, Shown, ShownObject } from '../../../src/cli/status/shown.ts';
+import { describeChanges, LeaderTracker } from '../../../src/cli/status/changes.ts';
+import type { StatusReport, GuardReport, ObjectReport } from '../../../src/cli/status/shown.ts';
 import { shownLock } from './shown-lock.ts';
 
-function shown(leader: string | null, more: Partial<Shown> = {}): Shown {
+function shown(leader: string | null, more: Partial<GuardReport> = {}): GuardReport {
   return {
     title: 'default/etcd',
     item: {
@@ -21,37 +21,37 @@ function shown(leader: string | null, more: Partial<Shown> = {}): Shown {
         },
       ],
     },
-    said: null,
+    memberAnswers: null,
     leaderless: leader === null,
     notes: [],
-    sure: true,
+    isConclusive: true,
     ...more,
   };
 }
 
-function all(guards: readonly Shown[], locks: readonly ShownObject[] = []): AllShown {
+function all(guards: readonly GuardReport[], locks: readonly ObjectReport[] = []): StatusReport {
   return { guards, others: locks };
 }
 
 describe('changes', () => {
   it('are told one a line, and nothing without one', () => {
-    expect(changesBetween(all([shown('etcd-1')]), all([shown('etcd-1')]))).toEqual([]);
-    expect(changesBetween(all([shown('etcd-1')]), all([shown('etcd-0')]))).toEqual([
+    expect(describeChanges(all([shown('etcd-1')]), all([shown('etcd-1')]))).toEqual([]);
+    expect(describeChanges(all([shown('etcd-1')]), all([shown('etcd-0')]))).toEqual([
       'default/etcd: leader etcd-0 (was etcd-1)',
       'default/etcd: delete of etcd-0 deny (LeaderProtected) (was allow (Spared))',
     ]);
-    expect(changesBetween(all([shown('etcd-1')]), all([shown(null)]))).toEqual([
+    expect(describeChanges(all([shown('etcd-1')]), all([shown(null)]))).toEqual([
       'default/etcd: leader none (was etcd-1)',
       'default/etcd: healthy 0/3 (was 3/3)',
     ]);
   });
 
   it('tell of guards and pods that come and go', () => {
-    expect(changesBetween(all([shown('etcd-1')]), all([]))).toEqual(['default/etcd: gone']);
-    expect(changesBetween(all([]), all([shown('etcd-1')]))[0]).toBe('default/etcd: new');
+    expect(describeChanges(all([shown('etcd-1')]), all([]))).toEqual(['default/etcd: gone']);
+    expect(describeChanges(all([]), all([shown('etcd-1')]))[0]).toBe('default/etcd: new');
     const { item } = shown('etcd-1');
     expect(
-      changesBetween(
+      describeChanges(
         all([shown('etcd-1')]),
         all([shown('etcd-1', { item: { ...item, pods: [] } })]),
       ),
@@ -65,60 +65,62 @@ describe('changes', () => {
       title: 'default/etcd',
       facts: { matched: '3', until: '2026-05-01T12:00:00Z', 'in force': 'no (Expired)' },
     });
-    expect(changesBetween(all(guards, [held]), all(guards, [held]))).toEqual([]);
-    expect(changesBetween(all(guards, [held]), all(guards, [over]))).toEqual([
+    expect(describeChanges(all(guards, [held]), all(guards, [held]))).toEqual([]);
+    expect(describeChanges(all(guards, [held]), all(guards, [over]))).toEqual([
       'lock default/etcd: matched 3 (was ?)',
       'lock default/etcd: until 2026-05-01T12:00:00Z',
       'lock default/etcd: in force no (Expired) (was yes (Enforced))',
     ]);
     expect(
-      changesBetween(
+      describeChanges(
         all(guards, [over]),
         all(guards, [{ ...over, facts: { ...over.facts, until: '' } }]),
       ),
     ).toEqual(['lock default/etcd: until gone']);
-    expect(changesBetween(all([]), all([], [held]))).toEqual([
+    expect(describeChanges(all([]), all([], [held]))).toEqual([
       'lock default/etcd: new',
       'lock default/etcd: selector aura=red',
       'lock default/etcd: exclusive nobody',
       'lock default/etcd: matched ?',
       'lock default/etcd: in force yes (Enforced)',
     ]);
-    expect(changesBetween(all(guards, [held]), all(guards))).toEqual(['lock default/etcd: gone']);
+    expect(describeChanges(all(guards, [held]), all(guards))).toEqual(['lock default/etcd: gone']);
   });
 });
 
 describe('a new leader', () => {
   it('is pointed out for ten seconds', () => {
-    const leaders = new Leaders();
+    const leaders = new LeaderTracker();
     leaders.observe([shown('etcd-1')], 0);
-    expect(leaders.news(0)).toEqual([]);
+    expect(leaders.listAlerts(0)).toEqual([]);
     leaders.observe([shown('etcd-0')], 5_000);
     const words = 'LEADER CHANGED: default/etcd from etcd-1 to etcd-0';
-    expect(leaders.news(5_000)).toEqual([`${words}, 0 s ago`]);
-    expect(leaders.news(14_999)).toEqual([`${words}, 9 s ago`]);
-    expect(leaders.news(15_000)).toEqual([]);
+    expect(leaders.listAlerts(5_000)).toEqual([`${words}, 0 s ago`]);
+    expect(leaders.listAlerts(14_999)).toEqual([`${words}, 9 s ago`]);
+    expect(leaders.listAlerts(15_000)).toEqual([]);
   });
 
   it('is one compared with the last that was known; meanwhile there is none', () => {
-    const leaders = new Leaders();
+    const leaders = new LeaderTracker();
     leaders.observe([shown('etcd-1')], 0);
     leaders.observe([shown(null)], 1_000);
-    expect(leaders.news(1_000)).toEqual(['NO LEADER CONFIRMED: default/etcd (it was etcd-1)']);
+    expect(leaders.listAlerts(1_000)).toEqual([
+      'NO LEADER CONFIRMED: default/etcd (it was etcd-1)',
+    ]);
     leaders.observe([shown('etcd-1')], 2_000);
-    expect(leaders.news(2_000)).toEqual([]);
+    expect(leaders.listAlerts(2_000)).toEqual([]);
     leaders.observe([shown(null)], 3_000);
     leaders.observe([shown('etcd-2')], 4_000);
-    expect(leaders.news(4_000)).toEqual([
+    expect(leaders.listAlerts(4_000)).toEqual([
       'LEADER CHANGED: default/etcd from etcd-1 to etcd-2, 0 s ago',
     ]);
   });
 
   it('is forgotten with its guard', () => {
-    const leaders = new Leaders();
+    const leaders = new LeaderTracker();
     leaders.observe([shown('etcd-1')], 0);
     leaders.observe([], 1);
     leaders.observe([shown('etcd-0')], 2);
-    expect(leaders.news(2)).toEqual([]);
+    expect(leaders.listAlerts(2)).toEqual([]);
   });
 });

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openGuards } from '../../../src/cli/guards/guards.ts';
-import type { Guards } from '../../../src/cli/guards/access.ts';
-import { lookAtAll } from '../../../src/cli/status/look.ts';
-import type { Shown } from '../../../src/cli/status/shown.ts';
+import type { GuardAccess } from '../../../src/cli/guards/access.ts';
+import { readStatusReport } from '../../../src/cli/status/look.ts';
+import type { GuardReport } from '../../../src/cli/status/shown.ts';
 import type { Via } from '../../../src/cli/options.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { until } from '../../harness/until.ts';
@@ -20,7 +20,7 @@ import {
 
 let directory: string;
 let server: FakeApiServer;
-let opened: Guards;
+let opened: GuardAccess;
 /** What waits for its answer, of the requests that a test is about. */
 let held: (() => void)[];
 
@@ -36,14 +36,14 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-async function look(via: Via): Promise<readonly Shown[]> {
+async function look(via: Via): Promise<readonly GuardReport[]> {
   const guards = {
     kind: 'cluster',
     kubeconfig: join(directory, 'kubeconfig'),
     context: null,
   } as const;
   opened = await openGuards({ guards, namespace: null }, { environment: {}, addOns: [] });
-  return (await lookAtAll(opened, { name: 'etcd', namespace: null, via })).guards;
+  return (await readStatusReport(opened, { name: 'etcd', namespace: null, via })).guards;
 }
 
 function stored(object: object): object {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import {
-  lastKnownNote,
-  lastWritten,
-  recordedNote,
-  unseenNote,
+  describeLastKnownVoters,
+  getLastStatusWrite,
+  describeRecordedStatus,
+  describeStaleStatus,
 } from '../../../src/cli/status/recorded-status.ts';
 import type { KubernetesObject } from '../../../src/cluster/api/api.ts';
 
@@ -22,7 +22,7 @@ describe('a recorded status', () => {
       ['2026-03-04T11:30:00Z', 'f:status'],
       ['2026-03-04T11:59:00Z', 'f:spec'],
     );
-    expect(lastWritten(object)).toBe('2026-03-04T11:30:00Z');
+    expect(getLastStatusWrite(object)).toBe('2026-03-04T11:30:00Z');
   });
 
   it.each([
@@ -33,13 +33,13 @@ describe('a recorded status', () => {
     // Of a clock that is ahead of ours.
     ['2026-03-04T12:00:09Z', '0 s'],
   ])('of %s is %s old', (time, age) => {
-    expect(recordedNote(written([time, 'f:status']), 'no member answers', NOW)).toBe(
+    expect(describeRecordedStatus(written([time, 'f:status']), 'no member answers', NOW)).toBe(
       `No member answers. This is what the guard has recorded, last ${age} ago; it records changes only.`,
     );
   });
 
   it('has no age where the API server keeps none', () => {
-    expect(recordedNote(written(), 'no member answers', NOW)).toBe(
+    expect(describeRecordedStatus(written(), 'no member answers', NOW)).toBe(
       'No member answers. This is what the guard has recorded; it records changes only.',
     );
   });
@@ -52,18 +52,20 @@ function withShown(status: object): KubernetesObject {
 describe('the time of the last look', () => {
   it('is how old a recorded status is, whenever it was written', () => {
     const object = withShown({ lastCheckTime: '2026-03-04T11:59:15Z' });
-    expect(recordedNote(object, 'no member answers', NOW)).toBe(
+    expect(describeRecordedStatus(object, 'no member answers', NOW)).toBe(
       'No member answers. This is what the guard has recorded, 45 s ago.',
     );
   });
 
   it('tells after ten minutes that no guard looks', () => {
-    expect(unseenNote(withShown({ lastCheckTime: '2026-03-04T11:48:00Z' }), NOW)).toEqual([
+    expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:48:00Z' }), NOW)).toEqual([
       'No guard has checked it for 12 min: most likely the guard is down, and deletions of its pods are not judged (kubectl get pods -n etcd-guard).',
     ]);
-    expect(unseenNote(withShown({ lastCheckTime: '2026-03-04T11:55:00Z' }), NOW)).toEqual([]);
+    expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:55:00Z' }), NOW)).toEqual(
+      [],
+    );
     // One of an earlier version says nothing of it.
-    expect(unseenNote(withShown({ health: '3/3' }), NOW)).toEqual([]);
+    expect(describeStaleStatus(withShown({ health: '3/3' }), NOW)).toEqual([]);
   });
 });
 
@@ -76,15 +78,15 @@ describe('voters that were last known', () => {
   };
   it('were known until Reachable turned', () => {
     const conditions = [{ ...condition, status: 'False' }];
-    expect(lastKnownNote(withShown({ voters: 3, conditions }), NOW)).toEqual([
+    expect(describeLastKnownVoters(withShown({ voters: 3, conditions }), NOW)).toEqual([
       'Voters and quorum are those of the last member list that a quorum agreed on, known until 2026-03-04T11:57:00Z (3 min ago).',
     ]);
-    expect(lastKnownNote(withShown({ conditions }), NOW)).toEqual([]);
+    expect(describeLastKnownVoters(withShown({ conditions }), NOW)).toEqual([]);
   });
 
   it('are still those of the guard while it reaches etcd', () => {
     const conditions = [{ ...condition, status: 'True' }];
-    expect(lastKnownNote(withShown({ voters: 3, conditions }), NOW)).toEqual([
+    expect(describeLastKnownVoters(withShown({ voters: 3, conditions }), NOW)).toEqual([
       'Voters and quorum are those of the last member list that a quorum agreed on.',
     ]);
   });

@@ -29,7 +29,7 @@ function lines(...texts: readonly string[]): () => readonly Line[] {
 }
 
 function alert(): readonly Line[] {
-  return [{ text: 'LEADER CHANGED', look: 'bold' }];
+  return [{ text: 'LEADER CHANGED', style: 'bold' }];
 }
 
 describe('a screen', () => {

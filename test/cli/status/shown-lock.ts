@@ -1,4 +1,4 @@
-import type { ShownObject } from '../../../src/cli/status/shown.ts';
+import type { ObjectReport } from '../../../src/cli/status/shown.ts';
 
 const KIND = {
   noun: 'lock',
@@ -13,9 +13,9 @@ export function shownLock({
   title = 'default/lockred',
   facts = {},
   item,
-}: Partial<Pick<ShownObject, 'title' | 'item'>> & {
-  readonly facts?: ShownObject['facts'];
-} = {}): ShownObject {
+}: Partial<Pick<ObjectReport, 'title' | 'item'>> & {
+  readonly facts?: ObjectReport['facts'];
+} = {}): ObjectReport {
   const [namespace = '', name = ''] = title.split('/');
   return {
     kind: KIND,

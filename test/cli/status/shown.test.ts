@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { whyNotJudged, type ShownPod } from '../../../src/cli/status/shown.ts';
+import { describeUnjudgedPods, type PodReport } from '../../../src/cli/status/shown.ts';
 
-function pod(name: string, parts: Partial<ShownPod> = {}): ShownPod {
+function pod(name: string, parts: Partial<PodReport> = {}): PodReport {
   return { pod: name, decision: 'allow', reason: 'Spared', message: 'It may go.', ...parts };
 }
 
@@ -12,22 +12,24 @@ const SILENT = {
 } as const;
 
 it('says once what is the same of several pods, and nothing of those that were judged', () => {
-  expect(whyNotJudged([pod('etcd-0'), pod('etcd-1')])).toEqual([]);
-  expect(whyNotJudged([pod('etcd-0', SILENT), pod('etcd-1'), pod('etcd-2', SILENT)])).toEqual([
-    'etcd-0, etcd-2: failed calling webhook.',
-  ]);
+  expect(describeUnjudgedPods([pod('etcd-0'), pod('etcd-1')])).toEqual([]);
+  expect(
+    describeUnjudgedPods([pod('etcd-0', SILENT), pod('etcd-1'), pod('etcd-2', SILENT)]),
+  ).toEqual(['etcd-0, etcd-2: failed calling webhook.']);
 });
 
 it('says why nobody could be asked', () => {
   const failed = { decision: null, reason: null, message: 'no right to delete pods' };
-  expect(whyNotJudged([pod('etcd-0', failed)])).toEqual(['etcd-0: no right to delete pods']);
+  expect(describeUnjudgedPods([pod('etcd-0', failed)])).toEqual([
+    'etcd-0: no right to delete pods',
+  ]);
 });
 
 it('is no flood', () => {
   const pods = Array.from({ length: 9 }, (_, n) =>
     pod(`etcd-${n}`, { ...SILENT, message: `${n}.` }),
   );
-  expect(whyNotJudged(pods)).toEqual([
+  expect(describeUnjudgedPods(pods)).toEqual([
     'etcd-0: 0.',
     'etcd-1: 1.',
     'etcd-2: 2.',

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
-import type { Guards } from '../../../src/cli/guards/access.ts';
-import { lookAtAll } from '../../../src/cli/status/look.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
+import type { GuardAccess } from '../../../src/cli/guards/access.ts';
+import { readStatusReport } from '../../../src/cli/status/look.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
@@ -10,7 +10,7 @@ import { shownLock } from './shown-lock.ts';
 const ALL = { name: null, namespace: null, via: 'direct' } as const;
 
 /** One guard; what lists of locks give, absent: there is no API server. */
-function guardsWith(locks?: Guards['others']) {
+function guardsWith(locks?: GuardAccess['listAddOnObjects']) {
   const etcd = new FakeEtcd(['etcd-0']);
   const askedMs = new Set<number>();
   const ask = etcd.ask.bind(etcd);
@@ -19,13 +19,13 @@ function guardsWith(locks?: Guards['others']) {
     return ask(endpoints, withinMs, ...rest);
   };
   const source = sourceOf(etcd, loadedGuard({ pods: ['etcd-0'] }));
-  const guards: Guards = {
+  const guards: GuardAccess = {
     namespace: 'default',
     source,
     api: null,
-    ...(locks && { others: locks }),
+    ...(locks && { listAddOnObjects: locks }),
     find: async () => source.guards.map((one) => one.snapshot()),
-    pod: async () => null,
+    readPod: async () => null,
     recordEvent: async () => null,
     close: () => source.close(),
   };
@@ -35,30 +35,30 @@ function guardsWith(locks?: Guards['others']) {
 it('looks at the locks beside the guards, each time anew', async () => {
   const found = [[], [shownLock()]];
   const { guards } = guardsWith(async () => found.shift() ?? []);
-  const titles = async () => (await lookAtAll(guards, ALL)).others.map(({ title }) => title);
+  const titles = async () => (await readStatusReport(guards, ALL)).others.map(({ title }) => title);
   expect(await titles()).toEqual([]);
   expect(await titles()).toEqual(['default/lockred']);
 });
 
 it('gives members the time of a review that takes as long', async () => {
   const { guards, askedMs } = guardsWith();
-  await lookAtAll(guards, ALL);
-  expect(askedMs).toContain(deadlineFor(10_000, 0, () => 0).fullMemberMs);
+  await readStatusReport(guards, ALL);
+  expect(askedMs).toContain(createDeadline(10_000, 0, () => 0).memberTimeoutMs);
   askedMs.clear();
-  await lookAtAll(guards, ALL, 2_500);
-  expect(Math.max(...askedMs)).toBe(deadlineFor(2_500, 0, () => 0).fullMemberMs);
+  await readStatusReport(guards, ALL, 2_500);
+  expect(Math.max(...askedMs)).toBe(createDeadline(2_500, 0, () => 0).memberTimeoutMs);
 });
 
 it('has no locks beside guards from files', async () => {
-  expect(await lookAtAll(guardsWith().guards, ALL)).toMatchObject({ others: [] });
+  expect(await readStatusReport(guardsWith().guards, ALL)).toMatchObject({ others: [] });
 });
 
 it('asks for no locks where one guard is wanted', async () => {
   const { guards } = guardsWith(() => Promise.reject(new Error('asked for locks')));
-  expect(await lookAtAll(guards, { ...ALL, name: 'etcd' })).toMatchObject({ others: [] });
+  expect(await readStatusReport(guards, { ...ALL, name: 'etcd' })).toMatchObject({ others: [] });
 });
 
 it('fails where the locks can’t be read', async () => {
   const { guards } = guardsWith(() => Promise.reject(new ApiError('timeout', 'no answer')));
-  await expect(lookAtAll(guards, ALL)).rejects.toThrow('no answer');
+  await expect(readStatusReport(guards, ALL)).rejects.toThrow('no answer');
 });

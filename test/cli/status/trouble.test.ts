@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Trouble } from '../../../src/cli/status/watch.ts';
+import { ErrorThrottle } from '../../../src/cli/status/watch.ts';
 
 it('is news at once, when it changes, when it comes back, and every ten seconds', () => {
-  const trouble = new Trouble();
+  const trouble = new ErrorThrottle();
   const told = (
     [
       [0, null],
@@ -17,6 +17,6 @@ it('is news at once, when it changes, when it comes back, and every ten seconds'
       [25_000, 'no answer'],
       [60_000, null],
     ] as const
-  ).filter(([atMs, words]) => trouble.isNews(words, atMs));
+  ).filter(([atMs, words]) => trouble.shouldPrint(words, atMs));
   expect(told.map(([atMs]) => atMs)).toEqual([1_000, 3_000, 13_000, 23_000, 25_000]);
 });

@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest';
-import type { AllShown, ShownObject } from '../../../src/cli/status/shown.ts';
+import type { StatusReport, ObjectReport } from '../../../src/cli/status/shown.ts';
 import { watch } from '../../../src/cli/status/watch.ts';
 import { until } from '../../harness/until.ts';
 import { said } from '../said.ts';
 import { shownLock } from './shown-lock.ts';
 
-function withLocks(...locks: readonly ShownObject[]): AllShown {
+function withLocks(...locks: readonly ObjectReport[]): StatusReport {
   return { guards: [], others: locks };
 }
 
 /** Looks that find each of these in turn, and the last of them ever after. */
-function finding(first: AllShown, ...later: readonly AllShown[]) {
+function finding(first: StatusReport, ...later: readonly StatusReport[]) {
   const left = [...later];
   let last = first;
   return {
     first,
-    async look() {
+    async poll() {
       last = left.shift() ?? last;
       return last;
     },
@@ -24,12 +24,12 @@ function finding(first: AllShown, ...later: readonly AllShown[]) {
 
 it('tells once of what keeps it from looking, however often it tries', async () => {
   let looks = 0;
-  const look = async (): Promise<AllShown> => {
+  const look = async (): Promise<StatusReport> => {
     looks += 1;
     throw new Error('the API server does not answer');
   };
   const { streams, stop, err } = said();
-  const watching = watch({ look, first: withLocks() }, 'json', streams);
+  const watching = watch({ poll: look, first: withLocks() }, 'json', streams);
   await until('it has looked twice', async () => looks >= 2);
   stop.abort();
   await watching;
@@ -37,10 +37,10 @@ it('tells once of what keeps it from looking, however often it tries', async () 
 });
 
 it('tells of a look that takes long while it goes on', async () => {
-  const answered = Promise.withResolvers<AllShown>();
-  const look = async (): Promise<AllShown> => answered.promise;
+  const answered = Promise.withResolvers<StatusReport>();
+  const look = async (): Promise<StatusReport> => answered.promise;
   const { streams, stop, err } = said();
-  const watching = watch({ look, first: withLocks() }, 'table', streams);
+  const watching = watch({ poll: look, first: withLocks() }, 'table', streams);
   await until('it is told', async () => err() !== '');
   expect(err()).toMatch(/^etcd-guard: \S+Z no answer for 5 s\n$/);
   stop.abort();
@@ -55,7 +55,7 @@ function restless() {
   return {
     first: withLocks(),
     lookedTwice: twice.promise,
-    async look() {
+    async poll() {
       if (looks % 2 === 0) await new Promise((resolve) => setTimeout(resolve, 900));
       looks += 1;
       if (looks === 2) setImmediate(twice.resolve);
@@ -110,12 +110,12 @@ describe('a pipe that is not read', () => {
   it.each(['json', 'table'] as const)('gets nothing more as %s until it is', async (output) => {
     const { streams, stop, pipe, out } = said();
     let looks = 0;
-    const look = async (): Promise<AllShown> => {
+    const look = async (): Promise<StatusReport> => {
       looks += 1;
       return withLocks(...(looks % 2 === 1 ? [shownLock()] : []));
     };
     pipe.unread = true;
-    const watching = watch({ look, first: withLocks() }, output, streams);
+    const watching = watch({ poll: look, first: withLocks() }, output, streams);
     const first = out();
     await until('it has looked three times', async () => looks >= 3);
     expect(out()).toBe(first);

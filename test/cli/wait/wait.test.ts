@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { healthIn } from '../../../src/cli/wait/wait.ts';
-import { AUTO_MADE } from '../../../src/cluster/guards/auto-made.ts';
+import { checkPodHealth } from '../../../src/cli/wait/wait.ts';
+import { AUTO_MADE_LABELS } from '../../../src/cluster/guards/auto-made.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 
@@ -15,7 +15,7 @@ function setUp(fault?: string) {
   const find = async () => {
     const one = guard.snapshot();
     if (fault === undefined) return [one];
-    return [{ ...one, cluster: { ...one.cluster, pods: [], endpoints: [], fault } }];
+    return [{ ...one, cluster: { ...one.cluster, pods: [], endpoints: [], failure: fault } }];
   };
   return { etcd, clusters: { namespace: 'default', find } };
 }
@@ -25,40 +25,40 @@ describe('waiting for a healthy member', () => {
     const { etcd, clusters } = setUp();
     const [, second] = etcd.members;
     if (second !== undefined) second.running = false;
-    const down = await healthIn(clusters, 'etcd-1');
+    const down = await checkPodHealth(clusters, 'etcd-1');
     expect(down.reached).toBe(false);
-    expect(down.words).toMatch(/^etcd-1 is unknown \(.+\)$/);
+    expect(down.message).toMatch(/^etcd-1 is unknown \(.+\)$/);
     if (second !== undefined) second.running = true;
-    expect(await healthIn(clusters, 'etcd-1')).toEqual({
+    expect(await checkPodHealth(clusters, 'etcd-1')).toEqual({
       reached: true,
-      words: 'etcd-1 is healthy; 3/3 voters are',
+      message: 'etcd-1 is healthy; 3/3 voters are',
     });
   });
 
   it.each([
-    [[AUTO_MADE], true],
-    [[AUTO_MADE, {}], true],
+    [[AUTO_MADE_LABELS], true],
+    [[AUTO_MADE_LABELS, {}], true],
     [[{}, {}], false],
   ])('under guards with the labels %j is over: %s', async (all, isOver) => {
     const found = await setUp().clusters.find();
     const find = async () =>
       found.flatMap((one) => all.map((labels) => ({ ...one, object: { metadata: { labels } } })));
-    expect((await healthIn({ namespace: 'default', find }, 'etcd-1')).reached).toBe(isOver);
+    expect((await checkPodHealth({ namespace: 'default', find }, 'etcd-1')).reached).toBe(isOver);
   });
 
   it('says that no guard has the pod', async () => {
     const { clusters } = setUp();
-    expect(await healthIn(clusters, 'web-0')).toEqual({
+    expect(await checkPodHealth(clusters, 'web-0')).toEqual({
       reached: false,
-      words: 'no guard in namespace default has a pod web-0 now',
+      message: 'no guard in namespace default has a pod web-0 now',
     });
   });
 
   it('says so if that is only because pods could not be read', async () => {
     const { clusters } = setUp("its pods can't be read: forbidden");
-    expect(await healthIn(clusters, 'etcd-1')).toEqual({
+    expect(await checkPodHealth(clusters, 'etcd-1')).toEqual({
       reached: false,
-      words:
+      message:
         "no guard in namespace default has a pod etcd-1 now, as far as can be told (etcd: its pods can't be read: forbidden)",
     });
   });

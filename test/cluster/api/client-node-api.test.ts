@@ -2,7 +2,12 @@ import { chmod, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { ApiError, isTransient, readable, type Resource } from '../../../src/cluster/api/api.ts';
+import {
+  ApiError,
+  isTransient,
+  nullIfUnreadable,
+  type Resource,
+} from '../../../src/cluster/api/api.ts';
 import {
   connectKubernetes,
   type KubernetesConnection,
@@ -138,12 +143,12 @@ describe('requests', () => {
     const api = await open();
     const wanted = { ...object('a', 7), data: {} };
     await api.create(MAPS, wanted, MS);
-    await api.replace(MAPS, wanted, { withinMs: MS });
+    await api.replace(MAPS, wanted, { timeoutMs: MS });
     const everywhere = { ...GUARDS, namespace: null };
-    await api.replace(everywhere, wanted, { subresource: 'status', withinMs: MS });
-    expect(await api.patch(MAPS, 'a', { data: null }, { withinMs: MS })).toEqual(object('a', 8));
+    await api.replace(everywhere, wanted, { subresource: 'status', timeoutMs: MS });
+    expect(await api.patch(MAPS, 'a', { data: null }, { timeoutMs: MS })).toEqual(object('a', 8));
     expect(
-      await api.patch(MAPS, 'a', { status: {} }, { subresource: 'status', withinMs: MS }),
+      await api.patch(MAPS, 'a', { status: {} }, { subresource: 'status', timeoutMs: MS }),
     ).toEqual(object('a', 8));
     const type = 'application/json';
     const namespaced = '/api/v1/namespaces/default/configmaps';
@@ -179,7 +184,7 @@ describe('requests', () => {
     const api = await open();
     server.next(answers(201, { metadata: { name: 'a', uid: 'uid-a' } }));
     await api.create(MAPS, {}, MS, { dryRun: true, fieldManager: 'me' });
-    await api.patch(MAPS, 'a', {}, { withinMs: MS, fieldManager: 'me' });
+    await api.patch(MAPS, 'a', {}, { timeoutMs: MS, fieldManager: 'me' });
     expect(server.requests.map(({ query }) => query)).toEqual([
       { dryRun: 'All', fieldManager: 'me' },
       { fieldManager: 'me' },
@@ -307,7 +312,7 @@ describe('refusals', () => {
     server.handle = answers(code, body);
     const api = await open();
     const wanted = object('a', 7);
-    const options = { subresource: 'status', withinMs: MS } as const;
+    const options = { subresource: 'status', timeoutMs: MS } as const;
     const failure = await failureOf(api.replace(GUARDS, wanted, options));
     expect({ code: failure.code, message: failure.message }).toEqual(expected);
   });
@@ -323,7 +328,9 @@ describe('refusals', () => {
 
   it('does not take a 401 for a missing permission or object', async () => {
     server.handle = answers(401, status(401, 'Unauthorized'));
-    await expect(readable((await open()).get(MAPS, 'a', MS))).rejects.toThrow('credentials');
+    await expect(nullIfUnreadable((await open()).get(MAPS, 'a', MS))).rejects.toThrow(
+      'credentials',
+    );
   });
 
   it('names all namespaces where there is no one', async () => {
@@ -380,7 +387,7 @@ describe('a second attempt', () => {
     expect(await api.get(MAPS, 'a', MS)).toEqual(object('a', 1));
     server.handle = breaksOff;
     expect((await failureOf(api.get(MAPS, 'a', MS))).code).toBe('unreachable');
-    expect((await failureOf(api.patch(MAPS, 'a', {}, { withinMs: MS }))).code).toBe('unreachable');
+    expect((await failureOf(api.patch(MAPS, 'a', {}, { timeoutMs: MS }))).code).toBe('unreachable');
     expect(asked().filter((line) => line.startsWith('PATCH'))).toHaveLength(1);
   });
 });

@@ -1,10 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { dryRunNotice, allowed, denied, errored } from '../../../src/webhook/admission/response.ts';
+import {
+  formatDryRunNotice,
+  allowed,
+  denied,
+  errored,
+} from '../../../src/webhook/admission/response.ts';
 
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import type { ApiReply } from '../../../src/cluster/api/api-failure.ts';
 import { dryRun, type DryRunAnswer, type DryRunRequest } from '../../../src/cluster/api/dry-run.ts';
-import { methodOf, pathOf } from '../../../src/cluster/api/transport.ts';
+import { getMethod, buildPath } from '../../../src/cluster/api/transport.ts';
 import { REFUSED } from '../../harness/admission-webhook.ts';
 import { status } from './fake-api-server.ts';
 
@@ -33,8 +38,8 @@ async function asked(
 ): Promise<{ readonly heard: DryRunAnswer; readonly calls: readonly object[] }> {
   const calls: object[] = [];
   const heard = await dryRun(request, (call) => {
-    const method = methodOf(call);
-    calls.push({ method, path: pathOf(call), body: call.body });
+    const method = getMethod(call);
+    calls.push({ method, path: buildPath(call), body: call.body });
     return Promise.resolve(method === 'GET' ? answerOf(200, discovery) : answer);
   });
   return { heard, calls };
@@ -102,7 +107,7 @@ describe('a dry run through the API server', () => {
   });
 
   it('tells what a guard has judged from what nobody has', async () => {
-    const notice = dryRunNotice('etcd-0', 'Spared');
+    const notice = formatDryRunNotice('etcd-0', 'Spared');
     const { warnings = [] } = allowed(ASKED, { warnings: [notice, 'one more'] }).response;
     const warning = warnings.map((text) => `299 - "${text}"`).join(', ');
     expect(await said(answerOf(200, {}, { warning }))).toStrictEqual({

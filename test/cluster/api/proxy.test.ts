@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { proxyFor } from '../../../src/cluster/api/proxy.ts';
+import { findProxy } from '../../../src/cluster/api/proxy.ts';
 
 function through(server: string, environment: Readonly<Record<string, string>>): string | null {
-  return proxyFor(new URL(server), environment);
+  return findProxy(new URL(server), environment);
 }
 
 const PROXY = 'http://proxy.example:3128';

@@ -75,8 +75,8 @@ describe('shared reads', () => {
     const { api, asked } = counted(async () => null);
     const shared = withSharedReads(api, 500);
     const pod = { metadata: { name: 'a', uid: 'u', resourceVersion: '1' } };
-    await shared.replace(PODS, pod, { withinMs: 1 });
-    await shared.replace(PODS, pod, { withinMs: 1 });
+    await shared.replace(PODS, pod, { timeoutMs: 1 });
+    await shared.replace(PODS, pod, { timeoutMs: 1 });
     expect(asked).toEqual(['replace a', 'replace a']);
   });
 });

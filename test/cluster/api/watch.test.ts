@@ -40,7 +40,7 @@ let stopWatch: () => void;
 const events: WatchEvents = {
   onListed: (objects) => told.push(['listed', ...objects.map(text)].join(' ')),
   onChanged: (changed) => told.push(`changed ${text(changed)}`),
-  onGone: (gone) => told.push(`gone ${text(gone)}`),
+  onDeleted: (gone) => told.push(`gone ${text(gone)}`),
   onFailed: ({ code, message }) => told.push(`failed ${code}: ${message}`),
 };
 

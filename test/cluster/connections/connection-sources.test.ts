@@ -3,7 +3,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest
 import type { ConnectionSettings } from '../../../src/etcd/port.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { Connections } from '../../../src/cluster/connections/connections.ts';
-import { decodeGuard } from '../../../src/cluster/guards/guard-resource.ts';
+import { parseGuard } from '../../../src/cluster/guards/guard-resource.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, secretObject } from '../../fakes/kubernetes-objects.ts';
@@ -55,9 +55,9 @@ function client(change: Readonly<Record<string, string>>) {
 
 async function faultOf(members: Readonly<Record<string, unknown>>): Promise<string | undefined> {
   const object = new FakeKubernetes(guardObject({ spec: { members } })).at('EtcdGuard', 'etcd');
-  const { guard, problems } = decodeGuard(object);
+  const { guard, problems } = parseGuard(object);
   if (guard === undefined) throw new Error(JSON.stringify(problems));
-  return (await connections.to(guard, 1_000)).fault;
+  return (await connections.connectTo(guard, 1_000)).fault;
 }
 
 describe('keys of several objects', () => {

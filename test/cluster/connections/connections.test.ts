@@ -2,7 +2,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vi
 import type { ConnectionSettings } from '../../../src/etcd/port.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { Connections } from '../../../src/cluster/connections/connections.ts';
-import { decodeGuard, type EtcdGuard } from '../../../src/cluster/guards/guard-resource.ts';
+import { parseGuard, type EtcdGuard } from '../../../src/cluster/guards/guard-resource.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, secretObject } from '../../fakes/kubernetes-objects.ts';
@@ -47,13 +47,13 @@ afterEach(() => {
 function guard(members: Readonly<Record<string, unknown>>, uid = 'g'): EtcdGuard {
   const object = guardObject({ spec: { members } });
   const seed = { ...object, metadata: { ...object.metadata, uid } };
-  const decoded = decodeGuard(new FakeKubernetes(seed).at('EtcdGuard', 'etcd'));
+  const decoded = parseGuard(new FakeKubernetes(seed).at('EtcdGuard', 'etcd'));
   if (decoded.guard === undefined) throw new Error('the guard is not valid');
   return decoded.guard;
 }
 
 async function faultOf(members: Readonly<Record<string, unknown>>): Promise<string | undefined> {
-  return (await connections.to(guard(members), 1_000)).fault;
+  return (await connections.connectTo(guard(members), 1_000)).fault;
 }
 
 test.each([
@@ -63,18 +63,18 @@ test.each([
   ['forbidden', false],
 ] as const)('a read of a Secret that ends as %s is transient: %s', async (code, isTransient) => {
   api.fault = () => new ApiError(code, 'no');
-  expect(await connections.to(guard({ auth: AUTH }), 1_000)).toMatchObject({ isTransient });
+  expect(await connections.connectTo(guard({ auth: AUTH }), 1_000)).toMatchObject({ isTransient });
 });
 
 describe('what is connected with', () => {
   test('neither Secret, where the guard names none', async () => {
-    expect((await connections.to(guard({}), 1_000)).etcd).toBe(made[0]?.etcd);
+    expect((await connections.connectTo(guard({}), 1_000)).etcd).toBe(made[0]?.etcd);
     expect(made.map(({ settings }) => settings)).toEqual([{ tls: null, auth: null }]);
     expect(api.calls).toEqual([]);
   });
 
   test('both, without the newlines at the end of user name and password', async () => {
-    await connections.to(guard({ tls: TLS, auth: AUTH }), 1_000);
+    await connections.connectTo(guard({ tls: TLS, auth: AUTH }), 1_000);
     expect(made[0]?.settings).toEqual({
       tls: {
         ca: Buffer.from(pem['ca.crt']),
@@ -89,47 +89,47 @@ describe('what is connected with', () => {
   test('a user from a Secret that messages do not name, while all Secrets may be read', async () => {
     const connect = vi.fn<(settings: ConnectionSettings) => FakeEtcd>(() => new FakeEtcd([]));
     connections = new Connections(api, connect, undefined, true);
-    await connections.to(guard({ auth: AUTH }), 1_000);
+    await connections.connectTo(guard({ auth: AUTH }), 1_000);
     expect(connect.mock.lastCall?.[0].auth?.shownAs).toBe('(username of Secret auth)');
   });
 
   test('no certificate of our own, where the Secret has none', async () => {
     api.put(secretObject('tls', { 'ca.crt': pem['ca.crt'] }));
-    await connections.to(guard({ tls: { secretName: 'tls' } }), 1_000);
+    await connections.connectTo(guard({ tls: { secretName: 'tls' } }), 1_000);
     expect(made[0]?.settings.tls).toMatchObject({ cert: null, key: null, serverName: null });
   });
 });
 
 describe('a connection', () => {
   test('is kept while nothing changes, one for each guard', async () => {
-    const one = await connections.to(guard({ tls: TLS }), 1_000);
-    expect((await connections.to(guard({ tls: TLS }), 1_000)).etcd).toBe(one.etcd);
-    await connections.to(guard({ tls: TLS }, 'another'), 1_000);
+    const one = await connections.connectTo(guard({ tls: TLS }), 1_000);
+    expect((await connections.connectTo(guard({ tls: TLS }), 1_000)).etcd).toBe(one.etcd);
+    await connections.connectTo(guard({ tls: TLS }, 'another'), 1_000);
     expect(made.map(({ etcd }) => etcd.closed)).toEqual([0, 0]);
     connections.close();
     expect(made.map(({ etcd }) => etcd.closed)).toEqual([1, 1]);
   });
 
   test('is made anew for the very next request after a Secret was rotated', async () => {
-    await connections.to(guard({ auth: AUTH }), 1_000);
+    await connections.connectTo(guard({ auth: AUTH }), 1_000);
     api.put(secretObject('auth', { username: 'root', password: 'new' }));
-    await connections.to(guard({ auth: AUTH }), 1_000);
+    await connections.connectTo(guard({ auth: AUTH }), 1_000);
     expect(made.map(({ settings }) => settings.auth?.password)).toEqual([' p w ', 'new']);
     expect(made.map(({ etcd }) => etcd.closed)).toEqual([1, 0]);
   });
 
   test('and when the guard names another, or another server', async () => {
     for (const members of [{}, { tls: TLS }, { tls: { secretName: 'tls' } }, { auth: AUTH }]) {
-      await connections.to(guard(members), 1_000);
+      await connections.connectTo(guard(members), 1_000);
     }
     expect(made.map(({ etcd }) => etcd.closed)).toEqual([1, 1, 1, 0]);
   });
 
   test('is forgotten when nobody has asked for long', async () => {
     vi.useFakeTimers();
-    await connections.to(guard({}), 1_000);
+    await connections.connectTo(guard({}), 1_000);
     await vi.advanceTimersByTimeAsync(10 * 60_000);
-    await connections.to(guard({}), 1_000);
+    await connections.connectTo(guard({}), 1_000);
     await vi.advanceTimersByTimeAsync(10 * 60_000);
     expect(made.map(({ etcd }) => etcd.closed)).toEqual([0]);
     await vi.advanceTimersByTimeAsync(5 * 60_000);
@@ -190,11 +190,11 @@ describe('a Secret that is of no use', () => {
   });
 
   test('leaves the connection that was made before alone, for when it is mended', async () => {
-    await connections.to(guard({ auth: AUTH }), 1_000);
+    await connections.connectTo(guard({ auth: AUTH }), 1_000);
     api.fault = () => new ApiError('timeout', 'slow');
     await faultOf({ auth: AUTH });
     api.fault = () => null;
-    await connections.to(guard({ auth: AUTH }), 1_000);
+    await connections.connectTo(guard({ auth: AUTH }), 1_000);
     expect(made.map(({ etcd }) => etcd.closed)).toEqual([0]);
   });
 });

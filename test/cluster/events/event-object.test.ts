@@ -1,9 +1,13 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { cutToBytes, eventObject, newEventName } from '../../../src/cluster/events/event-object.ts';
-import type { Series } from '../../../src/cluster/events/event-object.ts';
+import {
+  truncateToBytes,
+  buildEvent,
+  generateEventName,
+} from '../../../src/cluster/events/event-object.ts';
+import type { EventSeries } from '../../../src/cluster/events/event-object.ts';
 
-const SERIES: Series = {
+const SERIES: EventSeries = {
   name: 'etcd-0.1',
   on: { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'uid-of-etcd-0' },
   newEvent: {
@@ -21,13 +25,13 @@ const SERIES: Series = {
 describe('an Event', () => {
   it('has a refusal in one line', () => {
     const newEvent = { ...SERIES.newEvent, message: 'No.\nNext:\n  wait' };
-    expect(eventObject({ ...SERIES, newEvent }, 'host_1')).toMatchObject({
+    expect(buildEvent({ ...SERIES, newEvent }, 'host_1')).toMatchObject({
       message: 'No. Next: `wait`.',
     });
   });
 
   it('of a pod', () => {
-    expect(eventObject(SERIES, 'host_1')).toStrictEqual({
+    expect(buildEvent(SERIES, 'host_1')).toStrictEqual({
       apiVersion: 'v1',
       kind: 'Event',
       metadata: { name: 'etcd-0.1', namespace: 'default' },
@@ -53,33 +57,33 @@ describe('an Event', () => {
 
   it('of a guard, and of a pod whose uid nobody knows', () => {
     const guard = { ...SERIES.on, kind: 'EtcdGuard' as const, name: 'etcd', uid: 'u' };
-    expect(eventObject({ ...SERIES, on: guard }, 'h')).toMatchObject({
+    expect(buildEvent({ ...SERIES, on: guard }, 'h')).toMatchObject({
       involvedObject: { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', uid: 'u' },
     });
-    const pod = JSON.stringify(eventObject({ ...SERIES, on: { ...SERIES.on, uid: null } }, 'h'));
+    const pod = JSON.stringify(buildEvent({ ...SERIES, on: { ...SERIES.on, uid: null } }, 'h'));
     expect(pod).not.toContain('"uid"');
   });
 
   it('has a name that no other has', () => {
-    const names = Array.from({ length: 100 }, () => newEventName(SERIES.on));
+    const names = Array.from({ length: 100 }, () => generateEventName(SERIES.on));
     expect(new Set(names).size).toBe(100);
     expect(names[0]).toMatch(/^etcd-0\.[0-9a-f]{16}$/);
   });
 
   it('has a name that the API server takes, however long the object’s is', () => {
     const name = `${'a'.repeat(198)}-.${'b'.repeat(53)}`;
-    expect(newEventName({ ...SERIES.on, name })).toMatch(/^a{198}\.[0-9a-f]{16}$/);
+    expect(generateEventName({ ...SERIES.on, name })).toMatch(/^a{198}\.[0-9a-f]{16}$/);
   });
 });
 
 describe('a message', () => {
   it('is cut to bytes, not inside a character', () => {
-    expect(cutToBytes('short', 5)).toBe('short');
-    expect(cutToBytes('äöüäöü', 9)).toBe('äöü…');
-    expect(cutToBytes('äöüäöü', 10)).toBe('äöü…');
-    expect(cutToBytes('😀😀', 7)).toBe('😀…');
-    expect(cutToBytes('😀😀', 8)).toBe('😀😀');
-    expect(cutToBytes('\ud83d', 8)).toBe('\ufffd');
+    expect(truncateToBytes('short', 5)).toBe('short');
+    expect(truncateToBytes('äöüäöü', 9)).toBe('äöü…');
+    expect(truncateToBytes('äöüäöü', 10)).toBe('äöü…');
+    expect(truncateToBytes('😀😀', 7)).toBe('😀…');
+    expect(truncateToBytes('😀😀', 8)).toBe('😀😀');
+    expect(truncateToBytes('\ud83d', 8)).toBe('\ufffd');
   });
 
   it('keeps to its limit whatever it is', () => {
@@ -88,7 +92,7 @@ describe('a message', () => {
         fc.string({ unit: 'binary', maxLength: 30 }),
         fc.integer({ min: 3, max: 50 }),
         (text, most) => {
-          const cut = cutToBytes(text, most);
+          const cut = truncateToBytes(text, most);
           expect(Buffer.byteLength(cut)).toBeLessThanOrEqual(most);
           expect(cut.isWellFormed()).toBe(true);
           const whole = text.toWellFormed();

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import type { ObjectReference } from '../../../src/webhook/admission/guard-source.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
-import { Events, MOST_WAITING } from '../../../src/cluster/events/events.ts';
+import { Events, MAX_PENDING } from '../../../src/cluster/events/events.ts';
 import { FakeKubernetes, type FakeApiFault } from '../../fakes/fake-kubernetes.ts';
 import { settled } from '../../sharing/fake-clock.ts';
 import { fakeTimers } from '../../sharing/fake-timers.ts';
@@ -164,9 +164,9 @@ describe('Events', () => {
       events.recordEvent(newEvent([{ ...POD, name: `pod-${at}`, uid: `${at}` }]));
     }
     await clock.advance(0);
-    await vi.waitFor(() => expect(writes()).toHaveLength(MOST_WAITING));
+    await vi.waitFor(() => expect(writes()).toHaveLength(MAX_PENDING));
     expect(most).toBe(2);
-    expect(dropped).toBe(1_000 - MOST_WAITING);
+    expect(dropped).toBe(1_000 - MAX_PENDING);
   });
 });
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { memberId } from '../../../src/decision/member-id.ts';
+import { parseMemberId } from '../../../src/decision/member-id.ts';
 import {
-  entryTime,
+  formatEntryTime,
   isSameEntry,
-  activeReservations,
-  reservationsOf,
-  rewritten,
+  getActiveEntries,
+  toReservations,
+  withNewTimestamp,
 } from '../../../src/cluster/guards/resource-ledger.ts';
 import type { LedgerEntry } from '../../../src/cluster/guards/guard-resource.ts';
 
@@ -13,7 +13,7 @@ const NOW_MS = Date.parse('2026-03-04T05:06:07.089Z');
 const there = [{ uid: 'a', terminating: false }];
 
 function entry(atMs: number, more: Partial<LedgerEntry> = {}): LedgerEntry {
-  return { pod: 'etcd-1', time: entryTime(atMs), by: 'kate', reason: 'Spared', ...more };
+  return { pod: 'etcd-1', time: formatEntryTime(atMs), by: 'kate', reason: 'Spared', ...more };
 }
 
 describe('an entry lives', () => {
@@ -27,19 +27,19 @@ describe('an entry lives', () => {
     [-3_600_000, true],
   ])('when it is %i ms old: %s', (ageMs, lives) => {
     const ledger = { a: entry(NOW_MS - ageMs) };
-    expect(Object.keys(activeReservations(ledger, there, NOW_MS))).toEqual(lives ? ['a'] : []);
+    expect(Object.keys(getActiveEntries(ledger, there, NOW_MS))).toEqual(lives ? ['a'] : []);
   });
 
   test('when its time can’t be read, as if it were just written', () => {
     const ledger = { a: entry(NOW_MS, { time: 'yesterday' }) };
-    expect(activeReservations(ledger, there, NOW_MS)).toEqual(ledger);
-    expect(reservationsOf(ledger, 'b', NOW_MS)[0]?.ageMs).toBe(0);
+    expect(getActiveEntries(ledger, there, NOW_MS)).toEqual(ledger);
+    expect(toReservations(ledger, 'b', NOW_MS)[0]?.ageMs).toBe(0);
   });
 
   test('until its pod is terminating or gone; one of the same name is another pod', () => {
     const ledger = { a: entry(NOW_MS) };
-    expect(activeReservations(ledger, [{ uid: 'a', terminating: true }], NOW_MS)).toEqual({});
-    expect(activeReservations(ledger, [{ uid: 'b', terminating: false }], NOW_MS)).toEqual({});
+    expect(getActiveEntries(ledger, [{ uid: 'a', terminating: true }], NOW_MS)).toEqual({});
+    expect(getActiveEntries(ledger, [{ uid: 'b', terminating: false }], NOW_MS)).toEqual({});
   });
 });
 
@@ -51,7 +51,7 @@ test.each([-30_000, -1_000, 0, 1_000, 29_999])(
   (offMs) => {
     const ledger = { a: entry(NOW_MS) };
     const readAtMs = NOW_MS + LONGEST_DELETION_MS + offMs;
-    expect(activeReservations(ledger, there, readAtMs)).toEqual(ledger);
+    expect(getActiveEntries(ledger, there, readAtMs)).toEqual(ledger);
   },
 );
 
@@ -60,26 +60,33 @@ test.each([
   [30_000, 31_000],
 ])('to a replica whose clock is %i ms off an entry of a second ago is %i ms old', (offMs, age) => {
   const ledger = { a: entry(NOW_MS - 1_000) };
-  expect(reservationsOf(ledger, 'a', NOW_MS + offMs)).toMatchObject([{ own: true, ageMs: age }]);
+  expect(toReservations(ledger, 'a', NOW_MS + offMs)).toMatchObject([{ own: true, ageMs: age }]);
 });
 
 test('a decision sees pod, age, reason and candidate; its own is told by uid', () => {
-  const handOffTo = memberId('a2');
+  const handOffTo = parseMemberId('a2');
   const ledger = {
     a: entry(NOW_MS - 75_000, { handOffTo }),
     b: entry(NOW_MS + 30_000, { reason: 'FromTheFuture' }),
   };
-  expect(reservationsOf(ledger, 'a', NOW_MS)).toEqual([
-    { pod: 'etcd-1', own: true, ageMs: 75_000, endsInMs: 45_000, reason: 'Spared', handOffTo },
-    { pod: 'etcd-1', own: false, ageMs: 0, endsInMs: 120_000, reason: 'Spared', handOffTo: null },
+  expect(toReservations(ledger, 'a', NOW_MS)).toEqual([
+    { pod: 'etcd-1', own: true, ageMs: 75_000, expiresInMs: 45_000, reason: 'Spared', handOffTo },
+    {
+      pod: 'etcd-1',
+      own: false,
+      ageMs: 0,
+      expiresInMs: 120_000,
+      reason: 'Spared',
+      handOffTo: null,
+    },
   ]);
 });
 
 describe('whose entry it is', () => {
   test('the time has milliseconds, and digits below them that no two entries share', () => {
-    expect(entryTime(NOW_MS)).toMatch(/^2026-03-04T05:06:07\.089\d{6}Z$/);
-    expect(Date.parse(entryTime(NOW_MS))).toBe(NOW_MS);
-    const times = Array.from({ length: 20 }, () => entryTime(NOW_MS));
+    expect(formatEntryTime(NOW_MS)).toMatch(/^2026-03-04T05:06:07\.089\d{6}Z$/);
+    expect(Date.parse(formatEntryTime(NOW_MS))).toBe(NOW_MS);
+    const times = Array.from({ length: 20 }, () => formatEntryTime(NOW_MS));
     expect(new Set(times).size).toBeGreaterThan(1);
   });
 
@@ -90,8 +97,8 @@ describe('whose entry it is', () => {
   });
 
   test('written anew it is not its writer’s, but as old and about the same', () => {
-    const one = entry(NOW_MS, { handOffTo: memberId('a2') });
-    const again = rewritten(one);
+    const one = entry(NOW_MS, { handOffTo: parseMemberId('a2') });
+    const again = withNewTimestamp(one);
     expect(isSameEntry(one, again)).toBe(false);
     expect({ ...again, time: Date.parse(again.time) }).toEqual({ ...one, time: NOW_MS });
   });

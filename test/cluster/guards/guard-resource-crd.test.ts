@@ -2,7 +2,7 @@ import { evaluate } from '@marcbachmann/cel-js';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { guardSpec } from '../../../src/cluster/guards/guard-resource-schema.ts';
-import { fieldOf } from '../../../src/text/json.ts';
+import { getField } from '../../../src/text/json.ts';
 import { fieldsOfCrd, manifest, undescribed } from '../../harness/crd-fields.ts';
 import { INVALID_SPECS, VALID_MEMBERS } from './guard-resource-specs.ts';
 
@@ -15,7 +15,7 @@ function brokenRules(spec: object, field: string): readonly string[] {
   const self = field
     .split('.')
     .slice(1)
-    .reduce<unknown>((value, name) => fieldOf(value, name), spec);
+    .reduce<unknown>((value, name) => getField(value, name), spec);
   if (self === undefined) return [];
   return rulesOf(field)
     .filter(({ rule }) => evaluate(rule, { self }) !== true)

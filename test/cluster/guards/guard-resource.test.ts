@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import type { Policy } from '../../../src/decision/situation.ts';
 import type { KubernetesObject } from '../../../src/cluster/api/api.ts';
 import {
-  decodeGuard,
+  parseGuard,
   guardsIn,
-  type DecodedGuard,
+  type ParsedGuard,
   type EtcdGuard,
 } from '../../../src/cluster/guards/guard-resource.ts';
 import {
@@ -35,12 +35,12 @@ function odd(json: string): KubernetesObject {
 }
 
 function decoded(content: Readonly<Record<string, unknown>>): EtcdGuard {
-  const result = decodeGuard(object(content));
+  const result = parseGuard(object(content));
   if (result.guard === undefined) throw new Error(texts(result).join('\n'));
   return result.guard;
 }
 
-function texts({ problems = [] }: DecodedGuard): readonly string[] {
+function texts({ problems = [] }: ParsedGuard): readonly string[] {
   return problems.map(({ path, message }) => (path === '' ? message : `${path}: ${message}`));
 }
 
@@ -62,16 +62,16 @@ test('where the API server keeps them', () => {
 
 describe('a guard', () => {
   test('with nothing but a selector gets every default but a port', () => {
-    expect(decodeGuard(object({ spec: { selector } }))).toEqual({
+    expect(parseGuard(object({ spec: { selector } }))).toEqual({
       selector,
       guard: {
         ...metadata,
         terminating: false,
         spec: { selector, ...DEFAULT_SPEC },
         ledger: {},
-        seen: false,
+        hasSeenQuorum: false,
         status: {},
-        ignored: [],
+        ignoredFields: [],
       },
     });
   });
@@ -89,11 +89,11 @@ describe('a guard', () => {
   });
 
   test('from a list that leaves out what its items are', () => {
-    expect(texts(decodeGuard({ metadata, spec: { selector } }))).toEqual([]);
+    expect(texts(parseGuard({ metadata, spec: { selector } }))).toEqual([]);
   });
 
   test('that is being deleted says so', () => {
-    const result = decodeGuard({
+    const result = parseGuard({
       metadata: { ...metadata, deletionTimestamp: '2026-03-04T05:06:07Z' },
       spec: { selector },
     });
@@ -137,17 +137,17 @@ describe('a guard', () => {
     ['the voters that an earlier version counted', { voters: 3 }, true],
     ['neither', { conditions: [], members: [] }, false],
   ])('has seen its etcd if its status has %s', (_, status, seen) => {
-    expect(decoded({ spec: { selector }, status })).toMatchObject({ seen });
+    expect(decoded({ spec: { selector }, status })).toMatchObject({ hasSeenQuorum: seen });
   });
 });
 
 describe('a guard that no API server with the current CRD would hand out', () => {
   test.each([...INVALID_SPECS, ...UNMEETABLE_SPECS])('$name', ({ spec, problem }) => {
-    expect(texts(decodeGuard(object({ spec })))).toEqual([problem]);
+    expect(texts(parseGuard(object({ spec })))).toEqual([problem]);
   });
 
   test('of another version is not read as this one', () => {
-    const result = decodeGuard({
+    const result = parseGuard({
       ...object({ spec: { selector } }),
       apiVersion: 'etcd-guard.io/v2',
     });
@@ -160,7 +160,7 @@ describe('a guard that no API server with the current CRD would hand out', () =>
     const file = { configMap: 'hello', mountPath: '/etc/config', inInitContainers: true };
     const guard = decoded({ spec: { selector, inject: { files: [{ ...file, mode: 420 }] } } });
     expect(guard.spec.inject?.files).toEqual([file]);
-    expect(guard.ignored).toEqual(['spec.inject.files[0].mode']);
+    expect(guard.ignoredFields).toEqual(['spec.inject.files[0].mode']);
   });
 
   test('with fields from a newer version is read without them, and names them', () => {
@@ -176,7 +176,7 @@ describe('a guard that no API server with the current CRD would hand out', () =>
       selector,
       members: { tls: { secretName: 'tls' } },
     });
-    expect(guard.ignored.toSorted()).toEqual([
+    expect(guard.ignoredFields.toSorted()).toEqual([
       'spec.members.tls.minVersion',
       'spec.policy.pace',
       'spec.policy.spare',
@@ -186,14 +186,14 @@ describe('a guard that no API server with the current CRD would hand out', () =>
   });
 
   test('is not read without an unknown part of its selector, which might narrow it', () => {
-    const result = decodeGuard(object({ spec: { selector: { ...selector, matchFields: [] } } }));
+    const result = parseGuard(object({ spec: { selector: { ...selector, matchFields: [] } } }));
     expect(texts(result)).toEqual(['spec.selector.matchFields: unknown field']);
     expect(result).toMatchObject({ selector: null });
   });
 
   test('names all problems at once, and still the pods it means', () => {
     const spec = { selector, policy: { leader: 'No', newer: 1 }, members: { port: -1 } };
-    const result = decodeGuard(object({ spec }));
+    const result = parseGuard(object({ spec }));
     expect(texts(result).toSorted()).toEqual([
       'spec.members.port: must be at least 1 (found -1)',
       'spec.policy.leader: must be Deny or HandOff (found "No")',
@@ -202,7 +202,7 @@ describe('a guard that no API server with the current CRD would hand out', () =>
   });
 
   test('with a label called __proto__ is not read as one that selects more', () => {
-    const result = decodeGuard(
+    const result = parseGuard(
       odd(`{"metadata": ${JSON.stringify(metadata)}, "spec": {"selector":
         {"matchLabels": {"app": "etcd", "__proto__": "x"}}}}`),
     );
@@ -214,7 +214,7 @@ describe('a guard that no API server with the current CRD would hand out', () =>
 
   test('does not repeat what stands where a Secret is named', () => {
     const members = { auth: { secretName: 'hunter2!' } };
-    expect(texts(decodeGuard(object({ spec: { selector, members } }))).join()).not.toMatch(
+    expect(texts(parseGuard(object({ spec: { selector, members } }))).join()).not.toMatch(
       /hunter2/,
     );
   });
@@ -237,7 +237,7 @@ describe('a guard that no API server with the current CRD would hand out', () =>
       ['spec: must be object (found "x")', 'status: must be object (found 7)'],
     ],
   ])('%s', (json, expected) => {
-    expect(texts(decodeGuard(odd(json)))).toEqual(expected);
+    expect(texts(parseGuard(odd(json)))).toEqual(expected);
   });
 });
 
@@ -265,7 +265,7 @@ describe('a status', () => {
     ],
   ])('whose ledger is %s is a problem: an entry overlooked is a member lost', (...parts) => {
     const [, disruptedPods, problem] = parts;
-    const result = decodeGuard(object({ spec, status: { disruptedPods } }));
+    const result = parseGuard(object({ spec, status: { disruptedPods } }));
     expect(texts(result)).toEqual([problem]);
     expect(result).toMatchObject({ selector });
   });

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import {
   GuardSourceError,
   type GuardedTarget,
 } from '../../../src/webhook/admission/guard-source.ts';
-import { reviewRequest, type ReviewResult } from '../../../src/webhook/admission/review.ts';
+import { reviewPodRequest, type ReviewResult } from '../../../src/webhook/admission/review.ts';
 import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
-import { decodePod } from '../../../src/pods/pod.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import type { TargetFacts } from '../../../src/decision/situation.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
@@ -44,7 +44,7 @@ afterEach(() => {
 });
 
 function newSource(connect = () => etcd): KubernetesSource {
-  reader = new ClusterReader({ api, connect, nowMs: () => Date.now(), viewed: () => undefined });
+  reader = new ClusterReader({ api, connect, nowMs: () => Date.now(), onView: () => undefined });
   return new KubernetesSource(reader);
 }
 
@@ -54,7 +54,7 @@ function deleting(
   pod: PodOptions = {},
   request: RequestOptions = {},
 ): GuardedRequest {
-  const snapshot = decodePod(podObject(name, pod));
+  const snapshot = parsePodSnapshot(podObject(name, pod));
   if (snapshot === null) throw new Error('a pod needs a name');
   return { ...deletion(name, request), pod: snapshot };
 }
@@ -63,8 +63,8 @@ const monotonicMs = (): number => performance.now();
 
 async function judge(request: GuardedRequest): Promise<ReviewResult> {
   const context = { guards: source, nowMs: () => Date.now() };
-  const deadline = deadlineFor(10_000, monotonicMs(), monotonicMs);
-  const judged = Promise.resolve(reviewRequest(request, context, deadline));
+  const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
+  const judged = Promise.resolve(reviewPodRequest(request, context, deadline));
   const waiting = new Set([judged]);
   const end = (): void => waiting.clear();
   judged.then(end, end);

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  contradiction,
+  findContradictoryKey,
   mayOverlap,
   matchesLabels,
-  selectorText,
+  formatSelector,
   type LabelRequirement,
   type LabelSelector,
 } from '../../../src/cluster/guards/label-selector.ts';
@@ -74,7 +74,7 @@ describe('a contradiction', () => {
     { key: 'app', operator: 'DoesNotExist' },
   ];
   it.each(impossible)('to app=etcd is $operator $values', (requirement) => {
-    expect(contradiction({ ...etcd, matchExpressions: [requirement] })).toBe('app');
+    expect(findContradictoryKey({ ...etcd, matchExpressions: [requirement] })).toBe('app');
   });
 
   const possible: readonly LabelRequirement[] = [
@@ -84,17 +84,17 @@ describe('a contradiction', () => {
     { key: 'tier', operator: 'DoesNotExist' },
   ];
   it.each(possible)('to app=etcd is not $key $operator $values', (requirement) => {
-    expect(contradiction({ ...etcd, matchExpressions: [requirement] })).toBeNull();
+    expect(findContradictoryKey({ ...etcd, matchExpressions: [requirement] })).toBeNull();
   });
 
   it('is seen between requirements alone, and a pod without the label is thought of', () => {
     const exists: LabelRequirement = { key: 'app', operator: 'Exists' };
     const missing: LabelRequirement = { key: 'app', operator: 'DoesNotExist' };
     const other: LabelRequirement = { key: 'app', operator: 'NotIn', values: ['a', 'x'] };
-    expect(contradiction({ matchExpressions: [exists, missing] })).toBe('app');
-    expect(contradiction({ matchExpressions: [exists, other] })).toBeNull();
-    expect(contradiction({ matchExpressions: [missing, other] })).toBeNull();
-    expect(contradiction({})).toBeNull();
+    expect(findContradictoryKey({ matchExpressions: [exists, missing] })).toBe('app');
+    expect(findContradictoryKey({ matchExpressions: [exists, other] })).toBeNull();
+    expect(findContradictoryKey({ matchExpressions: [missing, other] })).toBeNull();
+    expect(findContradictoryKey({})).toBeNull();
   });
 });
 
@@ -132,7 +132,7 @@ it.each<[LabelSelector, string]>([
   [{ matchExpressions: [{ key: 'app', operator: 'Exists' }] }, 'app'],
   [{ matchExpressions: [{ key: 'app', operator: 'DoesNotExist', values: [] }] }, '!app'],
 ])('%j is the text of a list', (selector, text) => {
-  expect(selectorText(selector)).toBe(text);
+  expect(formatSelector(selector)).toBe(text);
 });
 
 // Some that no label can have: the API server would refuse them, or read a comma as two values, so the schema does.
@@ -163,7 +163,7 @@ it('a selector that its schema takes has a text that the API server takes, of th
     fc.asyncProperty(selectors, anyLabels, async (selector, given) => {
       fc.pre(labelSelector.safeParse(selector).success);
       const api = new FakeKubernetes(podObject('etcd-0', { labels: given }));
-      const found = await api.list(pods, { labelSelector: selectorText(selector) }, 1_000);
+      const found = await api.list(pods, { labelSelector: formatSelector(selector) }, 1_000);
       expect(found.length === 1).toBe(matchesLabels(selector, given));
     }),
     { numRuns: 500 },

@@ -1,13 +1,13 @@
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
-import { reviewRequest } from '../../../src/webhook/admission/review.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
 import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
-import { decodePod } from '../../../src/pods/pod.ts';
-import { quorumOf } from '../../../src/decision/cluster-view.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
+import { getQuorumSize } from '../../../src/decision/cluster-view.ts';
 import type { EtcdCluster } from '../../../src/etcd/port.ts';
 import type { KubernetesApi } from '../../../src/cluster/api/api.ts';
-import { decodeGuard } from '../../../src/cluster/guards/guard-resource.ts';
+import { parseGuard } from '../../../src/cluster/guards/guard-resource.ts';
 import type { ReadBy } from '../../../src/webhook/admission/guard-source.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/cluster/guards/kubernetes-source.ts';
@@ -72,7 +72,7 @@ class Replica {
       api: this.#mortal(api),
       connect: () => this.#mortal(etcd),
       nowMs: this.nowMs,
-      viewed: () => undefined,
+      onView: () => undefined,
     });
     this.source = new KubernetesSource(reader, readBy);
   }
@@ -185,9 +185,9 @@ class World {
     if (object === null || replica === undefined) return;
     const { uid } = object.metadata;
     const request = kind === 'delete' ? deletionOf(object) : eviction(pod);
-    const deadline = deadlineFor(TIMEOUT_MS, monotonicMs(), monotonicMs);
+    const deadline = createDeadline(TIMEOUT_MS, monotonicMs(), monotonicMs);
     const context = { guards: replica.source, nowMs: replica.nowMs };
-    const judged = Promise.resolve(reviewRequest(request, context, deadline)).catch(() => null);
+    const judged = Promise.resolve(reviewPodRequest(request, context, deadline)).catch(() => null);
     const result = await Promise.race([judged, replica.crashed]);
     if (result === null || result === 'crashed') return;
     const { verdict } = result;
@@ -237,7 +237,7 @@ class World {
 
   #check(): void {
     const gone = this.#gone();
-    if (this.#pods.length - gone.size < quorumOf(this.#pods.length))
+    if (this.#pods.length - gone.size < getQuorumSize(this.#pods.length))
       this.#steps.fault('too many go');
     if (gone.has(this.etcd.leader ?? '')) this.#steps.fault('the leader goes');
     const candidates = this.#candidates();
@@ -247,7 +247,7 @@ class World {
 
   /** Of hand-offs whose entry lives by any replica's clock. */
   #candidates(): ReadonlySet<string> {
-    const ledger = decodeGuard(this.api.at('EtcdGuard', 'etcd')).guard?.ledger ?? {};
+    const ledger = parseGuard(this.api.at('EtcdGuard', 'etcd')).guard?.ledger ?? {};
     const living = Object.entries(ledger).filter(
       ([uid, { pod, time }]) => this.#isThere(pod, uid) && Date.now() - Date.parse(time) < 100_000,
     );
@@ -256,7 +256,7 @@ class World {
 }
 
 function deletionOf(object: unknown): GuardedRequest {
-  const pod = decodePod(object);
+  const pod = parsePodSnapshot(object);
   if (pod === null) throw new Error('a pod needs a name');
   return { ...deletion(pod.name), pod };
 }

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
-import { reviewRequest } from '../../../src/webhook/admission/review.ts';
-import { decodePod } from '../../../src/pods/pod.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/cluster/guards/kubernetes-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
@@ -42,14 +42,14 @@ async function verdictOn(name: string, request: RequestOptions = {}) {
     api,
     connect: () => etcd,
     nowMs: () => Date.now(),
-    viewed: () => undefined,
+    onView: () => undefined,
   });
   readers.push(reader);
-  const pod = decodePod(api.at('Pod', name));
+  const pod = parsePodSnapshot(api.at('Pod', name));
   const guards = new KubernetesSource(reader);
   const context = { guards, nowMs: () => Date.now() };
-  const deadline = deadlineFor(10_000, monotonicMs(), monotonicMs);
-  const judged = reviewRequest({ ...deletion(name, request), pod }, context, deadline);
+  const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
+  const judged = reviewPodRequest({ ...deletion(name, request), pod }, context, deadline);
   const waiting = new Set([judged]);
   const end = (): void => waiting.clear();
   judged.then(end, end);

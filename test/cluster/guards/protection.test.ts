@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import {
-  findScope,
+  discoverWebhookScope,
   LOOKS_LIKE_ETCD,
-  looksForEtcdIn,
-  scopeOf,
-  unprotectedIn,
+  filtersForEtcdPods,
+  parseWebhookScope,
+  findNamespaceGap,
 } from '../../../src/cluster/guards/protection.ts';
 import { ApiError, type KubernetesObject } from '../../../src/cluster/api/api.ts';
 import { webhookObject } from '../../fakes/kubernetes-objects.ts';
@@ -21,8 +21,8 @@ function failing(code: ApiError['code']) {
 
 function whyNot(namespaceSelector: unknown, labels: Record<string, string>): string | null {
   const { webhooks } = webhookObject(namespaceSelector);
-  const scope = scopeOf(configuration({ webhooks }), 'etcd-guard');
-  return unprotectedIn(scope, { name: 'shop', labels })?.message ?? null;
+  const scope = parseWebhookScope(configuration({ webhooks }), 'etcd-guard');
+  return findNamespaceGap(scope, { name: 'shop', labels })?.message ?? null;
 }
 
 const { webhooks: shipped } = webhookObject();
@@ -69,7 +69,10 @@ describe('a namespace', () => {
     const update = { apiGroups: [''], operations: ['UPDATE'], resources: ['pods'] };
     const others = configuration({ webhooks: [{ name: 'x.etcd-guard.io', rules: [update] }] });
     for (const object of [null, others]) {
-      const found = unprotectedIn(scopeOf(object, 'mine'), { name: 'shop', labels: {} });
+      const found = findNamespaceGap(parseWebhookScope(object, 'mine'), {
+        name: 'shop',
+        labels: {},
+      });
       expect(found?.reason).toBe('WebhookNotRegistered');
       expect(found?.message).toContain(
         'there is no ValidatingWebhookConfiguration mine for deletions of pods',
@@ -79,11 +82,11 @@ describe('a namespace', () => {
 
   it('goes by the label as shipped where the configuration makes no sense', () => {
     const odd = configuration({ webhooks: [{ name: 'x', namespaceSelector: { matchLabel: 1 } }] });
-    const found = unprotectedIn(scopeOf(odd, 'mine'), { name: 'shop', labels: {} });
+    const found = findNamespaceGap(parseWebhookScope(odd, 'mine'), { name: 'shop', labels: {} });
     expect(found?.message).toContain('is not labelled etcd-guard.io/protect=enabled');
     for (const value of ['enabled', 'auto']) {
       const labels = { 'etcd-guard.io/protect': value };
-      expect(unprotectedIn(scopeOf(odd, 'mine'), { name: 'shop', labels })).toBeNull();
+      expect(findNamespaceGap(parseWebhookScope(odd, 'mine'), { name: 'shop', labels })).toBeNull();
     }
   });
 
@@ -91,9 +94,9 @@ describe('a namespace', () => {
     const { webhooks } = webhookObject({ matchLabels: { a: 'b' } });
     const matchConditions = [{ name: LOOKS_LIKE_ETCD, expression: 'true' }];
     const both = [...shipped.map((one) => ({ ...one, matchConditions })), ...webhooks];
-    const scope = scopeOf(configuration({ webhooks: both }), 'etcd-guard');
+    const scope = parseWebhookScope(configuration({ webhooks: both }), 'etcd-guard');
     const looks = (labels: Record<string, string>) =>
-      looksForEtcdIn(scope, { name: 'shop', labels });
+      filtersForEtcdPods(scope, { name: 'shop', labels });
     expect(looks({ 'etcd-guard.io/protect': 'enabled' })).toBe(true);
     expect(looks({ a: 'b' })).toBe(false);
     expect(looks({ 'etcd-guard.io/protect': 'enabled', a: 'b' })).toBe(false);
@@ -103,7 +106,7 @@ describe('a namespace', () => {
     const metadata = { name: 'mine', uid: 'u', resourceVersion: '1' };
     const contents = [{}, { webhooks: [{ name: 'pods.example.org' }] }, webhookObject()];
     const all = contents.map((content) => ({ ...configuration(content), metadata }));
-    const { webhooks } = await findScope({
+    const { webhooks } = await discoverWebhookScope({
       list: async ({ parse }) => all.map(parse),
       get: failing('timeout'),
     });
@@ -122,12 +125,12 @@ describe('a namespace', () => {
   ])(
     'goes by the standard configuration where none may be listed, and that %s',
     async (_, read, reason) => {
-      const scope = await findScope({
+      const scope = await discoverWebhookScope({
         list: failing('forbidden'),
         get: ({ parse }) => read().then((object) => object && parse(object)),
       });
       const labels = { 'etcd-guard.io/protect': 'enabled' };
-      expect(unprotectedIn(scope, { name: 'shop', labels })?.reason).toBe(reason);
+      expect(findNamespaceGap(scope, { name: 'shop', labels })?.reason).toBe(reason);
     },
   );
 
@@ -143,7 +146,7 @@ describe('a namespace', () => {
     [{ url: 'not a URL' }, true],
   ])('is asked about by a webhook at %j: %s', (clientConfig, asked) => {
     const webhooks = shipped.map((webhook) => ({ ...webhook, clientConfig }));
-    const scope = scopeOf(configuration({ webhooks }), 'etcd-guard');
+    const scope = parseWebhookScope(configuration({ webhooks }), 'etcd-guard');
     const selectors = scope.webhooks.map(({ namespaceSelector }) => namespaceSelector);
     expect(selectors).toStrictEqual(asked ? [asShipped] : []);
   });

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
-import { reviewRequest } from '../../../src/webhook/admission/review.ts';
-import { decodePod } from '../../../src/pods/pod.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
-import { AUTO_MADE } from '../../../src/cluster/guards/auto-made.ts';
+import { AUTO_MADE_LABELS } from '../../../src/cluster/guards/auto-made.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/cluster/guards/kubernetes-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
@@ -26,7 +26,7 @@ beforeEach(() => {
     ...PODS.map((pod) => podObject(pod)),
   );
   const connect = () => etcd;
-  reader = new ClusterReader({ api, connect, nowMs: () => Date.now(), viewed: () => undefined });
+  reader = new ClusterReader({ api, connect, nowMs: () => Date.now(), onView: () => undefined });
 });
 afterEach(() => {
   reader.close();
@@ -37,13 +37,13 @@ const monotonicMs = (): number => performance.now();
 
 /** The verdict on a DELETE, and what took a consistent LIST for it. */
 async function outcome(name: string): Promise<string> {
-  const pod = decodePod(api.at('Pod', name));
+  const pod = parsePodSnapshot(api.at('Pod', name));
   if (pod === null) throw new Error('a pod needs a name');
   const context = { guards: new KubernetesSource(reader, 'name'), nowMs: () => Date.now() };
   const before = api.calls.length;
   const request = { ...deletion(name), pod };
   const judged = Promise.resolve(
-    reviewRequest(request, context, deadlineFor(10_000, monotonicMs(), monotonicMs)),
+    reviewPodRequest(request, context, createDeadline(10_000, monotonicMs(), monotonicMs)),
   );
   await vi.advanceTimersByTimeAsync(3_000);
   const { verdict } = await judged;
@@ -109,12 +109,12 @@ describe('while the cache of the API server lags', () => {
     const status = { observedGeneration: 1, members: statusWith(PODS).members };
     putGuard({ spec: { policy: { leader: 'HandOff' } }, status });
     api.stallCache();
-    putGuard({ name: 'made', status: { ...status, voters: 3 } }, { labels: AUTO_MADE });
+    putGuard({ name: 'made', status: { ...status, voters: 3 } }, { labels: AUTO_MADE_LABELS });
     expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected/);
   });
 
   test('the ledger of a guard by people counts, not that of the auto-made one before it', async () => {
-    putGuard({}, { labels: AUTO_MADE });
+    putGuard({}, { labels: AUTO_MADE_LABELS });
     api.stallCache();
     const entry = { ...ENTRY, pod: 'etcd-2', time: '2026-03-04T05:06:00Z' };
     putGuard({

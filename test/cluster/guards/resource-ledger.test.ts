@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { NewReservation } from '../../../src/webhook/admission/guard-source.ts';
-import { memberId } from '../../../src/decision/member-id.ts';
+import { parseMemberId } from '../../../src/decision/member-id.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import {
   type LedgerPod,
   ResourceLedger,
   type LedgerReading,
 } from '../../../src/cluster/guards/resource-ledger.ts';
-import { decodeGuard, type Ledger } from '../../../src/cluster/guards/guard-resource.ts';
+import { parseGuard, type Ledger } from '../../../src/cluster/guards/guard-resource.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject } from '../../fakes/kubernetes-objects.ts';
 
@@ -22,7 +22,7 @@ const plain: NewReservation = {
   gracePeriodSeconds: null,
   handOffTo: null,
 };
-const handOff: NewReservation = { ...plain, handOffTo: memberId('a2') };
+const handOff: NewReservation = { ...plain, handOffTo: parseMemberId('a2') };
 
 let api: FakeKubernetes;
 let ledger: ResourceLedger;
@@ -36,7 +36,7 @@ afterEach(() => void vi.useRealTimers());
 
 function read(pods: readonly LedgerPod[] = PODS): LedgerReading {
   const object = api.at('EtcdGuard', 'etcd');
-  const { guard } = decodeGuard(object);
+  const { guard } = parseGuard(object);
   if (guard === undefined) throw new Error('the guard is not valid');
   return { object, guard, pods, readAtMs: Date.now() };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { selectingOf } from '../../../src/cluster/guards/selecting-guards.ts';
+import { findSelectingGuards } from '../../../src/cluster/guards/selecting-guards.ts';
 
 function guard(name: string, labels: Readonly<Record<string, string>> = {}) {
   return {
@@ -10,7 +10,7 @@ function guard(name: string, labels: Readonly<Record<string, string>> = {}) {
 
 test('several guards of one pod come in the order of their names, however they are known', () => {
   const objects = ['etcd', 'another', 'etcd-10', 'etcd-9'].map((name) => guard(name));
-  const found = selectingOf(objects, { labels: { app: 'etcd' } });
+  const found = findSelectingGuards(objects, { labels: { app: 'etcd' } });
   expect(found.map(({ object }) => object.metadata.name)).toEqual([
     'another',
     'etcd',
@@ -39,8 +39,8 @@ test('a user guard replaces an auto-made guard that works only once it has seen 
   expect(namesOf(working, { ...mine, spec: { ...mine.spec, suspend: true } })).toEqual(['mine']);
 });
 
-function namesOf(...objects: Parameters<typeof selectingOf>[0]): readonly string[] {
-  return selectingOf(objects, { labels: { app: 'etcd' } }).map(
+function namesOf(...objects: Parameters<typeof findSelectingGuards>[0]): readonly string[] {
+  return findSelectingGuards(objects, { labels: { app: 'etcd' } }).map(
     ({ object }) => object.metadata.name,
   );
 }

@@ -41,7 +41,7 @@ beforeEach(() => {
     api,
     connect: () => etcd,
     nowMs: () => Date.now(),
-    viewed: () => undefined,
+    onView: () => undefined,
   });
 });
 afterEach(() => reader.close());

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
-import { reviewRequest } from '../../../src/webhook/admission/review.ts';
-import { decodePod } from '../../../src/pods/pod.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/cluster/guards/kubernetes-source.ts';
@@ -38,7 +38,7 @@ beforeEach(() => {
     api,
     connect: () => etcd,
     nowMs: () => Date.now(),
-    viewed: () => undefined,
+    onView: () => undefined,
   });
 });
 afterEach(() => reader.close());
@@ -59,9 +59,9 @@ const monotonicMs = (): number => performance.now();
 
 async function judge(pod: string) {
   const guards = new KubernetesSource(reader);
-  const request = { ...deletion(pod), pod: decodePod(api.at('Pod', pod)) };
-  const deadline = deadlineFor(10_000, monotonicMs(), monotonicMs);
-  return (await reviewRequest(request, { guards, nowMs: () => Date.now() }, deadline)).verdict;
+  const request = { ...deletion(pod), pod: parsePodSnapshot(api.at('Pod', pod)) };
+  const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
+  return (await reviewPodRequest(request, { guards, nowMs: () => Date.now() }, deadline)).verdict;
 }
 
 async function verdictOn(pod: string): Promise<string> {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { decodePod } from '../../../src/pods/pod.ts';
-import { dataPlaceOf } from '../../../src/cluster/members/data-place.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
+import { getDataPlace } from '../../../src/cluster/members/data-place.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -27,9 +27,9 @@ function place(containers: readonly Json[], more: Json = {}) {
   const metadata = { name: 'etcd-0', namespace: 'shop', uid: 'u' };
   const named = containers.map((container, at) => ({ name: `c${at}`, ...container }));
   const spec = { nodeName: 'a', volumes: VOLUMES, containers: named, ...more };
-  const pod = decodePod({ metadata, spec });
+  const pod = parsePodSnapshot({ metadata, spec });
   if (pod === null) throw new Error('no pod');
-  return dataPlaceOf(pod, 2379);
+  return getDataPlace(pod, 2379);
 }
 
 const STAYS = { kind: 'stays' };

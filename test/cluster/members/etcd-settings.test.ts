@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { settingsOf } from '../../../src/cluster/members/etcd-settings.ts';
+import { getEtcdSettings } from '../../../src/cluster/members/etcd-settings.ts';
 import { UNKNOWN_VALUE } from '../../../src/pods/etcd-options.ts';
 
 it('variables that double each other end as unknown', () => {
@@ -8,7 +8,7 @@ it('variables that double each other end as unknown', () => {
     value: `$(V${at})$(V${at})`,
   }));
   const env = [{ name: 'V0', value: 'x' }, ...doubling];
-  const { text } = settingsOf(
+  const { text } = getEtcdSettings(
     { name: 'etcd', env, args: ['--data-dir=$(V20)', '--name=a'] },
     {},
     new Map(),
@@ -24,7 +24,8 @@ it('a config file that is too long to be one is not read', () => {
   const pod = { spec: { volumes: [{ name: 'config', configMap: { name: 'kv' } }] } };
   const hiddenWith = (comments: number) => {
     const file = `${'#\n'.repeat(comments)}listen-client-urls: http://0.0.0.0:2379`;
-    return settingsOf({ name: 'etcd', ...container }, pod, new Map([['kv', { file }]])).hidden;
+    return getEtcdSettings({ name: 'etcd', ...container }, pod, new Map([['kv', { file }]]))
+      .unreadableConfigFile;
   };
   expect([hiddenWith(4_000), hiddenWith(9_000)]).toEqual([null, '/config/file']);
 });

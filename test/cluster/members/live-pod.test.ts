@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { PodFacts } from '../../../src/decision/situation.ts';
-import { decodeGuard, type GuardSpec } from '../../../src/cluster/guards/guard-resource.ts';
+import { parseGuard, type GuardSpec } from '../../../src/cluster/guards/guard-resource.ts';
 import {
-  containersAreDown,
+  areContainersDown,
   isCordoned,
   isReady,
-  livePod,
-  memberPort,
-  podFacts,
+  toLivePod,
+  getMemberPort,
+  getPodFacts,
   withoutReusedIps,
   type LivePod,
 } from '../../../src/cluster/members/live-pod.ts';
@@ -22,13 +22,13 @@ import { parsePod } from '../../../src/objects/pod.ts';
 import { parseNode } from '../../../src/objects/kinds.ts';
 
 function pod(options: PodOptions = {}, name = 'etcd-1'): LivePod {
-  const found = livePod(parsePod(new FakeKubernetes(podObject(name, options)).at('Pod', name)));
+  const found = toLivePod(parsePod(new FakeKubernetes(podObject(name, options)).at('Pod', name)));
   if (found === null) throw new Error('a pod has a name');
   return found;
 }
 
 function specWith(members: Readonly<Record<string, unknown>> = {}): GuardSpec {
-  const { guard } = decodeGuard(
+  const { guard } = parseGuard(
     new FakeKubernetes(guardObject({ spec: { members } })).at('EtcdGuard', 'etcd'),
   );
   if (guard === undefined) throw new Error('the guard is not valid');
@@ -36,7 +36,7 @@ function specWith(members: Readonly<Record<string, unknown>> = {}): GuardSpec {
 }
 
 function facts(options: PodOptions, members: Readonly<Record<string, unknown>> = {}): PodFacts {
-  return podFacts(pod(options), specWith(members));
+  return getPodFacts(pod(options), specWith(members));
 }
 
 describe('where a member is asked', () => {
@@ -82,7 +82,7 @@ describe('where a member is asked', () => {
     // An ended one has no address beside the one that took its place.
     const ended = pod({ spec, ip: '10.0.0.1', status: { phase: 'Failed' } }, 'etcd-0');
     const [former = ended] = withoutReusedIps([ended, pod({ spec })], true);
-    expect(podFacts(former, specWith(members)).address).toBeNull();
+    expect(getPodFacts(former, specWith(members)).address).toBeNull();
   });
 
   test('not even there before it runs: its predecessor may still answer', () => {
@@ -93,7 +93,7 @@ describe('where a member is asked', () => {
   });
 
   test('a pod whose name every object knows has no address in an empty list', () => {
-    const { address } = podFacts(pod({}, 'constructor'), specWith({ addresses: {} }));
+    const { address } = getPodFacts(pod({}, 'constructor'), specWith({ addresses: {} }));
     expect(address).toBe('10.0.0.99:2379');
   });
 
@@ -109,8 +109,8 @@ describe('where a member is asked', () => {
     const status = { phase: 'Succeeded', containerStatuses };
     const members = specWith({ addresses: { 'etcd-1': 'etcd-1.example.org' } });
     const [ended = pod()] = withoutReusedIps([pod({ status })]);
-    expect(podFacts(ended, specWith())).toMatchObject({ address: null, hosts: ['etcd-1'] });
-    expect(podFacts(ended, members).address).toBeNull();
+    expect(getPodFacts(ended, specWith())).toMatchObject({ address: null, hosts: ['etcd-1'] });
+    expect(getPodFacts(ended, members).address).toBeNull();
   });
 
   test('a terminating pod', () => {
@@ -119,14 +119,14 @@ describe('where a member is asked', () => {
 });
 
 function portOf(container: Readonly<Record<string, unknown>>): number {
-  return memberPort(specWith(), pod({ spec: { containers: [{ name: 'etcd', ...container }] } }));
+  return getMemberPort(specWith(), pod({ spec: { containers: [{ name: 'etcd', ...container }] } }));
 }
 
 describe('the port', () => {
   test('the guard’s comes first', () => {
     const args = ['--listen-client-urls=http://0.0.0.0:1111'];
     const found = pod({ spec: { containers: [{ name: 'etcd', args }] } });
-    expect(memberPort(specWith({ port: 4444 }), found)).toBe(4444);
+    expect(getMemberPort(specWith({ port: 4444 }), found)).toBe(4444);
   });
 
   test.each([
@@ -158,7 +158,7 @@ describe('the port', () => {
     expect(portOf({ ports: [{ name: 'peer', containerPort: 1 }] })).toBe(2379);
     const ports = [{ name: 'client', containerPort: 3333 }];
     const containers = [{ name: 'proxy' }, { name: 'etcd', ports }];
-    expect(memberPort(specWith(), pod({ spec: { containers } }))).toBe(3333);
+    expect(getMemberPort(specWith(), pod({ spec: { containers } }))).toBe(3333);
   });
 });
 
@@ -172,7 +172,7 @@ describe('containers are down', () => {
     containers: readonly unknown[] = two,
   ) => {
     const containerStatuses = Object.entries(states).map(([name, state]) => ({ name, state }));
-    return containersAreDown(pod({ spec: { containers }, status: { containerStatuses } }), 2379);
+    return areContainersDown(pod({ spec: { containers }, status: { containerStatuses } }), 2379);
   };
 
   test('if the one that declares the port is', () => {
@@ -192,9 +192,9 @@ describe('containers are down', () => {
         spec,
         status: { containerStatuses, initContainerStatuses: [{ name: 'etcd', state }] },
       });
-    expect(memberPort(specWith(), sidecar(running))).toBe(1111);
-    expect(containersAreDown(sidecar(running), 1111)).toBe(false);
-    expect(containersAreDown(sidecar(waiting), 1111)).toBe(true);
+    expect(getMemberPort(specWith(), sidecar(running))).toBe(1111);
+    expect(areContainersDown(sidecar(running), 1111)).toBe(false);
+    expect(areContainersDown(sidecar(waiting), 1111)).toBe(true);
   });
 
   test('else only if all are', () => {
@@ -234,8 +234,8 @@ describe('a pod that stands for a member on its node', () => {
 
   test.each(['Pending', 'Failed', 'Succeeded'])('is as good as none while it is %s', (phase) => {
     const idle = pod({ status: { phase } });
-    expect(podFacts(idle, specWith({ runOn: 'Nodes' }))).toMatchObject({ pending: true });
-    expect(podFacts(idle, specWith())).not.toHaveProperty('pending');
-    expect(podFacts(pod(), specWith({ runOn: 'Nodes' }))).not.toHaveProperty('pending');
+    expect(getPodFacts(idle, specWith({ runOn: 'Nodes' }))).toMatchObject({ pending: true });
+    expect(getPodFacts(idle, specWith())).not.toHaveProperty('pending');
+    expect(getPodFacts(pod(), specWith({ runOn: 'Nodes' }))).not.toHaveProperty('pending');
   });
 });

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ConnectionSettings } from '../../../src/etcd/port.ts';
 import { Connections } from '../../../src/cluster/connections/connections.ts';
-import { decodeGuard } from '../../../src/cluster/guards/guard-resource.ts';
-import { nodeFilesReader } from '../../../src/cluster/connections/connection-sources.ts';
+import { parseGuard } from '../../../src/cluster/guards/guard-resource.ts';
+import { createNodeFilesReader } from '../../../src/cluster/connections/connection-sources.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject } from '../../fakes/kubernetes-objects.ts';
@@ -31,7 +31,7 @@ beforeEach(async () => {
       made.push(settings);
       return new FakeEtcd(['etcd-0']);
     },
-    nodeFilesReader(files),
+    createNodeFilesReader(files),
   );
 });
 afterEach(async () => {
@@ -52,11 +52,9 @@ async function renew(): Promise<string> {
 async function connect(namespace = 'etcd-control-plane') {
   const object = guardObject({ spec: { members: { runOn: 'Nodes', tls: { fromNode: true } } } });
   const metadata = { ...object.metadata, namespace };
-  const { guard } = decodeGuard(
-    new FakeKubernetes({ ...object, metadata }).at('EtcdGuard', 'etcd'),
-  );
+  const { guard } = parseGuard(new FakeKubernetes({ ...object, metadata }).at('EtcdGuard', 'etcd'));
   if (guard === undefined) throw new Error('it is not valid');
-  return connections.to(guard, 1_000);
+  return connections.connectTo(guard, 1_000);
 }
 
 describe('the client certificate of the node', () => {

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import { decodePod } from '../../../src/pods/pod.ts';
-import { factsOfName, factsOfPod } from '../../../src/cluster/members/pod-facts.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
+import { getFactsByName, getTargetFacts } from '../../../src/cluster/members/pod-facts.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
 function facts(pod: { metadata?: Json; spec?: Json; status?: Json }, memberPort = 2379) {
   const metadata = { name: 'etcd-0', namespace: 'default', ...pod.metadata };
-  const decoded = decodePod({ ...pod, metadata });
+  const decoded = parsePodSnapshot({ ...pod, metadata });
   if (decoded === null) throw new Error('a pod needs a name and a namespace');
-  return factsOfPod(decoded, memberPort);
+  return getTargetFacts(decoded, memberPort);
 }
 
 describe('what a pod tells', () => {
   it('is no more than its name tells if it says nothing', () => {
-    expect(facts({})).toEqual(factsOfName('default', 'etcd-0'));
+    expect(facts({})).toEqual(getFactsByName('default', 'etcd-0'));
   });
 
   it.each([

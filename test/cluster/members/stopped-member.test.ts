@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { NODE_CORDONED } from '../../../src/decision/situation.ts';
-import { decodeGuard } from '../../../src/cluster/guards/guard-resource.ts';
-import { explanationsOf, livePod } from '../../../src/cluster/members/live-pod.ts';
-import { explainingSilence } from '../../../src/cluster/members/stopped-member.ts';
+import { parseGuard } from '../../../src/cluster/guards/guard-resource.ts';
+import { explainStoppedMembers, toLivePod } from '../../../src/cluster/members/live-pod.ts';
+import { withExplanations } from '../../../src/cluster/members/stopped-member.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
@@ -20,10 +20,10 @@ function explained(
   spec: Readonly<Record<string, unknown>> = {},
 ) {
   const api = new FakeKubernetes(podObject('etcd-1', { status, spec }), guardObject());
-  const pod = livePod(parsePod(api.at('Pod', 'etcd-1')));
-  const { guard } = decodeGuard(api.at('EtcdGuard', 'etcd'));
+  const pod = toLivePod(parsePod(api.at('Pod', 'etcd-1')));
+  const { guard } = parseGuard(api.at('EtcdGuard', 'etcd'));
   if (pod === null || guard === undefined) throw new Error('both are there');
-  return explanationsOf([pod], guard.spec, NOW_MS).get('etcd-1');
+  return explainStoppedMembers([pod], guard.spec, NOW_MS).get('etcd-1');
 }
 
 const crashed = { terminated: { exitCode: 1, reason: 'Error' } };
@@ -117,8 +117,8 @@ test('is the cause of a silence, and of nothing else', async () => {
   const explanations = new Map(['etcd-1', 'etcd-2'].map((pod) => [pod, { cause }]));
   etcd.stop('etcd-1');
   const endpoints = ['etcd-0', 'etcd-1', 'etcd-2'].map((pod) => ({ pod, address: `${pod}:2379` }));
-  const answers = await explainingSilence(etcd, explanations).ask(endpoints, 1_000);
+  const answers = await withExplanations(etcd, explanations).ask(endpoints, 1_000);
   expect(answers.get('etcd-1')).toEqual({ kind: 'silent', isStopped: true, cause });
   expect(answers.get('etcd-2')).toMatchObject({ kind: 'status' });
-  expect(explainingSilence(etcd, new Map())).toBe(etcd);
+  expect(withExplanations(etcd, new Map())).toBe(etcd);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { CertificatePlace } from '../../../src/serve/certificates/context.ts';
+import type { CertificateLocation } from '../../../src/serve/certificates/context.ts';
 import { ApiError } from '../../../src/cluster/api/api.ts';
 import { certificateWithoutSubject } from '../../webhook/server/without-subject.ts';
 import {
@@ -16,7 +16,7 @@ import {
 } from './world.ts';
 
 const LOCKS = 'etcd-guard-locks';
-const place: Partial<CertificatePlace> = {
+const place: Partial<CertificateLocation> = {
   others: [
     { kind: 'ValidatingWebhookConfiguration', name: LOCKS, without: 'no lock is asked about' },
   ],

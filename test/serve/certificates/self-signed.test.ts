@@ -1,12 +1,12 @@
 import { connect } from 'node:tls';
 import { describe, expect, it } from 'vitest';
-import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
+import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { startWebhook } from '../../webhook/server/client.ts';
 
 describe('selfSignedCertificate', () => {
   it('is valid for a year, for the local names and the host', async () => {
     const now = new Date('2026-03-01T00:00:00Z');
-    const { leaf } = await selfSignedCertificate(now, 'box');
+    const { leaf } = await createSelfSignedCertificate(now, 'box');
     expect(leaf.validToDate).toEqual(new Date('2027-03-01T00:00:00Z'));
     expect(leaf.subjectAltName).toBe(
       'DNS:localhost, DNS:etcd-guard, DNS:box, IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1',
@@ -16,7 +16,7 @@ describe('selfSignedCertificate', () => {
   });
 
   it('is trusted by whoever is given its PEM', async () => {
-    const certificate = await selfSignedCertificate(new Date());
+    const certificate = await createSelfSignedCertificate(new Date());
     const { port, close } = await startWebhook({ certificate });
     const authorized = await new Promise((resolve, reject) => {
       const socket = connect({

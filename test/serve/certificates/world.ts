@@ -1,11 +1,11 @@
 import { X509Certificate } from 'node:crypto';
-import type { CertificatePlace } from '../../../src/serve/certificates/context.ts';
+import type { CertificateLocation } from '../../../src/serve/certificates/context.ts';
 import { CertificateRotator } from '../../../src/serve/certificates/rotator.ts';
 import type { KubernetesApi, KubernetesObject } from '../../../src/cluster/api/api.ts';
 import type { ServingCertificate } from '../../../src/webhook/server/certificate.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 
-export const PLACE: CertificatePlace = {
+export const PLACE: CertificateLocation = {
   namespace: 'etcd-guard',
   secret: 'etcd-guard-tls',
   service: 'etcd-guard',
@@ -116,7 +116,7 @@ export interface ReplicaOptions {
   readonly api?: KubernetesApi;
   /** What its clock is ahead of the world's. */
   readonly aheadMs?: number;
-  readonly place?: Partial<CertificatePlace>;
+  readonly place?: Partial<CertificateLocation>;
 }
 
 export class Replica {
@@ -152,7 +152,7 @@ export class Replica {
   }
 
   look(): Promise<number> {
-    return this.#rotator.look();
+    return this.#rotator.reconcile();
   }
 
   /** Looks as often as it does by itself, over this time. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { wantedTraces } from '../../../src/telemetry/tracing/wanted.ts';
+import { parseTraceSettings } from '../../../src/telemetry/tracing/wanted.ts';
 
 const OTLP = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector:4318' };
 
@@ -17,9 +17,9 @@ describe('traces', () => {
     ['where all of it is disabled', { ...OTLP, OTEL_SDK_DISABLED: 'TRUE' }, false],
     ['for an empty endpoint, which is none', { OTEL_EXPORTER_OTLP_ENDPOINT: ' ' }, false],
   ])('%s: %o → %s', (_, environment, on) => {
-    expect(wantedTraces(environment)).toEqual({
-      on,
-      share: on ? 1 : 0,
+    expect(parseTraceSettings(environment)).toEqual({
+      enabled: on,
+      sampleRatio: on ? 1 : 0,
       problems: [],
     });
   });
@@ -31,7 +31,11 @@ describe('traces', () => {
     ['parentbased_always_off', 0],
   ])('are sampled by %s', (sampler, share) => {
     const environment = { ...OTLP, OTEL_TRACES_SAMPLER: sampler, OTEL_TRACES_SAMPLER_ARG: '0.25' };
-    expect(wantedTraces(environment)).toEqual({ on: true, share, problems: [] });
+    expect(parseTraceSettings(environment)).toEqual({
+      enabled: true,
+      sampleRatio: share,
+      problems: [],
+    });
   });
 
   it('go on by default values where something can’t be used, which is told', () => {
@@ -41,9 +45,9 @@ describe('traces', () => {
       OTEL_TRACES_SAMPLER_ARG: '7',
       OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc',
     };
-    expect(wantedTraces(environment)).toEqual({
-      on: true,
-      share: 1,
+    expect(parseTraceSettings(environment)).toEqual({
+      enabled: true,
+      sampleRatio: 1,
       problems: [
         "traces are sent by HTTP, not by OTEL_EXPORTER_OTLP_PROTOCOL 'grpc'",
         "OTEL_TRACES_SAMPLER 'sometimes' is not known: every review is traced",
@@ -51,15 +55,15 @@ describe('traces', () => {
       ],
     });
     for (const endpoint of ['collector:4318', 'collector', 'http://[']) {
-      expect(wantedTraces({ OTEL_EXPORTER_OTLP_ENDPOINT: endpoint })).toMatchObject({
-        on: true,
+      expect(parseTraceSettings({ OTEL_EXPORTER_OTLP_ENDPOINT: endpoint })).toMatchObject({
+        enabled: true,
         problems: [
           'OTEL_EXPORTER_OTLP_ENDPOINT is no URL such as http://collector:4318: traces do not arrive there',
         ],
       });
     }
-    expect(wantedTraces({ ...OTLP, OTEL_TRACES_EXPORTER: 'zipkin' })).toMatchObject({
-      on: false,
+    expect(parseTraceSettings({ ...OTLP, OTEL_TRACES_EXPORTER: 'zipkin' })).toMatchObject({
+      enabled: false,
       problems: ["OTEL_TRACES_EXPORTER can be otlp or none, not 'zipkin': no traces are kept"],
     });
   });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { podReviewHandler, type AdmitContext } from '../../../src/webhook/admission/admit.ts';
+import { createPodReviewHandler, type AdmitContext } from '../../../src/webhook/admission/admit.ts';
 import { GuardSourceError, type GuardSource } from '../../../src/webhook/admission/guard-source.ts';
-import type { ReviewContext } from '../../../src/webhook/admission/request.ts';
+import type { ReviewTiming } from '../../../src/webhook/admission/request.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
@@ -21,13 +21,13 @@ function broken(): never {
   throw new Error('nobody takes it');
 }
 
-function arrived(): ReviewContext {
+function arrived(): ReviewTiming {
   return { timeoutMs: 2_000, arrivedAtMs: performance.now() };
 }
 
 function handlerOf(guards: GuardSource, ports: Partial<AdmitContext> = {}) {
   const metrics = new Metrics('test');
-  const handle = podReviewHandler({
+  const handle = createPodReviewHandler({
     guards,
     metrics,
     log: createLogger('error', { write: () => undefined }),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 
 function clock(startMs: number) {
   let nowMs = startMs;
@@ -17,35 +17,35 @@ describe('a deadline', () => {
     'of $timeoutMs ms leaves $allowedMs, and $memberMs for a member',
     ({ timeoutMs, allowedMs, memberMs }) => {
       const time = clock(500);
-      const deadline = deadlineFor(timeoutMs, 500, time.now);
+      const deadline = createDeadline(timeoutMs, 500, time.now);
       expect(deadline.remainingMs()).toBe(allowedMs);
-      expect(deadline.callMs()).toBe(memberMs);
-      expect(deadline.fullMemberMs).toBe(memberMs);
+      expect(deadline.callTimeoutMs()).toBe(memberMs);
+      expect(deadline.memberTimeoutMs).toBe(memberMs);
     },
   );
 
   it('runs from the arrival of the request, not from when it is looked at', () => {
     const time = clock(4_000);
-    expect(deadlineFor(10_000, 1_000, time.now).remainingMs()).toBe(6_000);
+    expect(createDeadline(10_000, 1_000, time.now).remainingMs()).toBe(6_000);
   });
 
   it('gives a member no more than is left, and never less than nothing', () => {
     const time = clock(0);
-    const deadline = deadlineFor(10_000, 0, time.now);
+    const deadline = createDeadline(10_000, 0, time.now);
     time.pass(8_000);
-    expect(deadline.callMs()).toBe(1_000);
-    expect(deadline.fullMemberMs).toBe(2_000);
+    expect(deadline.callTimeoutMs()).toBe(1_000);
+    expect(deadline.memberTimeoutMs).toBe(2_000);
     time.pass(5_000);
-    expect(deadline.callMs()).toBe(0);
+    expect(deadline.callTimeoutMs()).toBe(0);
     expect(deadline.remainingMs()).toBe(0);
   });
 
   it('allows three rounds in a row even of a second', () => {
     const time = clock(0);
-    const deadline = deadlineFor(1_000, 0, time.now);
+    const deadline = createDeadline(1_000, 0, time.now);
     for (let round = 0; round < 3; round += 1) {
-      expect(deadline.callMs()).toBeCloseTo(300);
-      time.pass(deadline.callMs());
+      expect(deadline.callTimeoutMs()).toBeCloseTo(300);
+      time.pass(deadline.callTimeoutMs());
     }
     expect(deadline.remainingMs()).toBeCloseTo(0);
   });

@@ -1,7 +1,7 @@
 import type { ReviewId } from '../../../src/webhook/admission/response.ts';
 import {
-  decodeEnvelope,
-  decodeRequest,
+  parseEnvelope,
+  parsePodRequest,
   type GuardedRequest,
 } from '../../../src/webhook/admission/request.ts';
 
@@ -17,11 +17,11 @@ type Decoded =
 
 /** What the guard reads in a body, whatever the body is. */
 export function decodeReview(body: unknown): Decoded {
-  const envelope = decodeEnvelope(body);
+  const envelope = parseEnvelope(body);
   if (typeof envelope === 'string') return { kind: 'malformed', error: envelope };
   const { apiVersion, uid, request } = envelope;
   const asked = { apiVersion, uid };
-  const decoded = decodeRequest(uid, request);
+  const decoded = parsePodRequest(uid, request);
   return typeof decoded === 'string'
     ? { kind: 'unusable', asked, error: decoded }
     : { kind: 'request', asked, request: decoded };

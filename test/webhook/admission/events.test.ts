@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { podReviewHandler } from '../../../src/webhook/admission/admit.ts';
-import { eventsFor, type NewEvent } from '../../../src/webhook/admission/events.ts';
+import { createPodReviewHandler } from '../../../src/webhook/admission/admit.ts';
+import { buildPodEvents, type NewEvent } from '../../../src/webhook/admission/events.ts';
 import {
   GuardSourceError,
   type GuardSource,
@@ -48,7 +48,7 @@ async function announced(
 }
 
 function handler(source: GuardSource, recordEvent: (one: NewEvent) => void) {
-  return podReviewHandler({
+  return createPodReviewHandler({
     guards: source,
     metrics: new Metrics('test'),
     log: createLogger('error', { write: () => undefined }),
@@ -223,7 +223,7 @@ it('a member that is known to be down is announced as nothing to worry about', (
     handOff: { kind: 'none' },
     about,
   };
-  expect(eventsFor(deletion('etcd-0'), result, null)).toStrictEqual([
+  expect(buildPodEvents(deletion('etcd-0'), result, null)).toStrictEqual([
     {
       about,
       type: 'Normal',

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { decodePod } from '../../../src/pods/pod.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { decodeReview } from './decode-review.ts';
 
 const PODS = { group: '', version: 'v1', resource: 'pods' };
@@ -278,7 +278,7 @@ describe('decodeReview of a malformed body', () => {
     const inside = deletion({ oldObject: { metadata: nested, spec: nested } });
     expect(decodeReview(review(inside))).toMatchObject({ kind: 'unusable' });
     const labels = { ...POD, metadata: { ...POD.metadata, labels: { deep: nested } } };
-    expect(decodePod(labels)).toEqual({ ...SNAPSHOT, labels: {} });
+    expect(parsePodSnapshot(labels)).toEqual({ ...SNAPSHOT, labels: {} });
   });
 });
 
@@ -288,11 +288,11 @@ describe('decodePod', () => {
     const controller = { ...owner, controller: true };
     const ownerReferences = [{ kind: 'ConfigMap', name: 'other' }, controller];
     const metadata = { name: 'p', namespace: 'n', ownerReferences };
-    expect(decodePod({ metadata })?.owner).toEqual(owner);
+    expect(parsePodSnapshot({ metadata })?.owner).toEqual(owner);
   });
 
   it('knows a terminating pod, a mirror pod and one that was never scheduled', () => {
-    const pod = decodePod({
+    const pod = parsePodSnapshot({
       metadata: {
         name: 'p',
         namespace: 'n',
@@ -321,15 +321,15 @@ describe('decodePod', () => {
 
   it('does not take a pod without a spec, or with a strange node, for one never scheduled', () => {
     const metadata = { name: 'p', namespace: 'n' };
-    expect(decodePod({ metadata })).toMatchObject({ nodeName: null, neverScheduled: false });
-    expect(decodePod({ metadata, spec: { nodeName: 5 } })).toMatchObject({
+    expect(parsePodSnapshot({ metadata })).toMatchObject({ nodeName: null, neverScheduled: false });
+    expect(parsePodSnapshot({ metadata, spec: { nodeName: 5 } })).toMatchObject({
       nodeName: null,
       neverScheduled: false,
     });
   });
 
   it('keeps hostile keys as plain labels', () => {
-    const pod = decodePod(
+    const pod = parsePodSnapshot(
       JSON.parse(
         '{"metadata":{"name":"p","namespace":"n","labels":{"__proto__":"x","constructor":"y","n":1}}}',
       ),
@@ -352,6 +352,6 @@ describe('decodePod', () => {
     ['running', 'unknown'],
   ])('reads the container state %j as %s', (state, expected) => {
     const pod = { ...POD, status: { containerStatuses: [{ name: 'etcd', state }] } };
-    expect(decodePod(pod)?.containerStatuses).toEqual([{ name: 'etcd', state: expected }]);
+    expect(parsePodSnapshot(pod)?.containerStatuses).toEqual([{ name: 'etcd', state: expected }]);
   });
 });

@@ -3,9 +3,9 @@ import {
   allowed,
   denied,
   errored,
-  malformedReply,
+  buildMalformedReply,
   patched,
-  unusable,
+  badRequest,
 } from '../../../src/webhook/admission/response.ts';
 
 const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'u1' } as const;
@@ -91,12 +91,12 @@ describe('the response', () => {
         code: 500,
       },
     });
-    expect(unusable(ASKED, 'no pod').response).toEqual({
+    expect(badRequest(ASKED, 'no pod').response).toEqual({
       uid: 'u1',
       allowed: false,
       status: { status: 'Failure', message: 'no pod', reason: 'BadRequest', code: 400 },
     });
-    expect(malformedReply('no')).toEqual({ status: 400, body: { error: 'no' } });
+    expect(buildMalformedReply('no')).toEqual({ status: 400, body: { error: 'no' } });
   });
 });
 

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import {
   GuardSourceError,
   type GuardSource,
   type NewReservation,
 } from '../../../src/webhook/admission/guard-source.ts';
-import { reviewRequest } from '../../../src/webhook/admission/review.ts';
+import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
 import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
 import type { Policy } from '../../../src/decision/situation.ts';
 import { FakeEtcd, type FakeMember, type MoveBehaviour } from '../../fakes/etcd.ts';
@@ -522,8 +522,8 @@ describe('the deadline', () => {
 
   it('passed before the review refuses without asking', async () => {
     const { etcd, source } = clusterOf(3);
-    const deadline = deadlineFor(10_000, nowMs() - 20_000, nowMs);
-    const result = await reviewRequest(deletion('etcd-1'), { guards: source, nowMs }, deadline);
+    const deadline = createDeadline(10_000, nowMs() - 20_000, nowMs);
+    const result = await reviewPodRequest(deletion('etcd-1'), { guards: source, nowMs }, deadline);
     expect(outcome(result)).toBe('deny Unverifiable');
     expect(etcd.calls).toEqual([]);
   });

@@ -1,14 +1,14 @@
 import { vi } from 'vitest';
-import { deadlineFor } from '../../../src/webhook/admission/deadline.ts';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import type { GuardSource } from '../../../src/webhook/admission/guard-source.ts';
-import { reviewRequest, type ReviewResult } from '../../../src/webhook/admission/review.ts';
+import { reviewPodRequest, type ReviewResult } from '../../../src/webhook/admission/review.ts';
 import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
 
 export const nowMs = (): number => performance.now();
 
 export async function judge(source: GuardSource, request: GuardedRequest, timeoutMs = 10_000) {
-  const deadline = deadlineFor(timeoutMs, nowMs(), nowMs);
-  return reviewRequest(request, { guards: source, nowMs }, deadline);
+  const deadline = createDeadline(timeoutMs, nowMs(), nowMs);
+  return reviewPodRequest(request, { guards: source, nowMs }, deadline);
 }
 
 /** Lets fake time pass, in small steps, until the promise settles. */

@@ -4,10 +4,10 @@ import { Server as TlsServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openBearerToken, type Admits } from '../../../src/webhook/server/bearer-token.ts';
-import { secureContextOf } from '../../../src/webhook/server/certificate.ts';
+import { loadBearerToken, type TokenCheck } from '../../../src/webhook/server/bearer-token.ts';
+import { buildSecureContextOptions } from '../../../src/webhook/server/certificate.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
-import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
+import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { listen, send, type Answer } from './client.ts';
 
 const TOKEN = 'correct-horse-battery';
@@ -33,7 +33,7 @@ describe('the token of the metrics port', () => {
     [undefined, false],
   ])('%j: %j', async (header, admitted) => {
     await writeFile(file, `${TOKEN}\n`);
-    const { value: admits } = await openBearerToken(file);
+    const { value: admits } = await loadBearerToken(file);
     expect(admits(header)).toBe(admitted);
   });
 
@@ -41,7 +41,7 @@ describe('the token of the metrics port', () => {
     'is no %j, and is not repeated in what is said of it',
     async (content) => {
       await writeFile(file, content);
-      const error: unknown = await openBearerToken(file).catch((caught: unknown) => caught);
+      const error: unknown = await loadBearerToken(file).catch((caught: unknown) => caught);
       expect(String(error)).toBe(
         `ServerError: ${file} holds no bearer token: one line of at least 8 letters, digits and -._~+/ is wanted`,
       );
@@ -50,10 +50,10 @@ describe('the token of the metrics port', () => {
 
   it('is followed; a broken new one keeps the old one', async () => {
     await writeFile(file, TOKEN);
-    const token = await openBearerToken(file);
+    const token = await loadBearerToken(file);
     const failed: string[] = [];
-    const reloaded: Admits[] = [];
-    const watch = token.follow(
+    const reloaded: TokenCheck[] = [];
+    const watch = token.watch(
       {
         onReloaded: (admits) => reloaded.push(admits),
         onReloadFailed: ({ code }) => failed.push(code),
@@ -77,13 +77,13 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
 
   beforeAll(async () => {
     await writeFile(file, TOKEN);
-    const { value: admits } = await openBearerToken(file);
+    const { value: admits } = await loadBearerToken(file);
     server = createObservabilityServer({
       metrics: { exposition: async () => ({ contentType: 'text/plain', body: 'up 1\n' }) },
       unready: () => null,
       version: '1',
       admits,
-      ...(protocol === 'https' && { certificate: await selfSignedCertificate(new Date()) }),
+      ...(protocol === 'https' && { certificate: await createSelfSignedCertificate(new Date()) }),
     });
     port = await listen(server);
   });
@@ -125,7 +125,9 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
 
   it('takes another certificate while it runs', async () => {
     if (!(server instanceof TlsServer)) return;
-    server.setSecureContext(secureContextOf(await selfSignedCertificate(new Date())));
+    server.setSecureContext(
+      buildSecureContextOptions(await createSelfSignedCertificate(new Date())),
+    );
     expect((await get('/healthz')).status).toBe(200);
   });
 });

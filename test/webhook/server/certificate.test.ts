@@ -6,12 +6,12 @@ import { connect } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   checkCertificate,
-  openCertificate,
+  loadCertificate,
   type ServingCertificate,
 } from '../../../src/webhook/server/certificate.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
-import type { Repeating } from '../../../src/sharing/repeat.ts';
-import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
+import type { Poller } from '../../../src/sharing/repeat.ts';
+import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { REVIEW, send, startWebhook } from './client.ts';
 
 const POLL_MS = 50;
@@ -48,41 +48,41 @@ function servedBy(port: number): Promise<string | undefined> {
 
 describe('a certificate in files', () => {
   it('reads the certificate itself, too', async () => {
-    const made = await selfSignedCertificate(new Date());
+    const made = await createSelfSignedCertificate(new Date());
     await write(made);
-    const { leaf, ...pair } = (await openCertificate(files)).value;
+    const { leaf, ...pair } = (await loadCertificate(files)).value;
     expect(pair).toEqual({ cert: made.cert, key: made.key });
     expect(leaf.fingerprint256).toBe(new X509Certificate(made.cert).fingerprint256);
   });
 
   it('names the file at fault', async () => {
     const [one, other] = [
-      await selfSignedCertificate(new Date()),
-      await selfSignedCertificate(new Date()),
+      await createSelfSignedCertificate(new Date()),
+      await createSelfSignedCertificate(new Date()),
     ];
-    await expect(openCertificate(files)).rejects.toMatchObject({
+    await expect(loadCertificate(files)).rejects.toMatchObject({
       code: 'file-unreadable',
       message: expect.stringContaining('tls.'),
     });
     await write({ cert: 'no certificate', key: one.key });
-    await expect(openCertificate(files)).rejects.toMatchObject({
+    await expect(loadCertificate(files)).rejects.toMatchObject({
       code: 'certificate-invalid',
       message: expect.stringContaining(`${files.certFile} is not a PEM certificate`),
     });
     await write({ cert: one.cert, key: 'no key' });
-    await expect(openCertificate(files)).rejects.toMatchObject({
+    await expect(loadCertificate(files)).rejects.toMatchObject({
       code: 'certificate-invalid',
       message: expect.stringContaining(`${files.keyFile} is not an unencrypted PEM private key`),
     });
     await write({ cert: one.cert, key: other.key });
-    await expect(openCertificate(files)).rejects.toMatchObject({
+    await expect(loadCertificate(files)).rejects.toMatchObject({
       code: 'certificate-invalid',
       message: `the key in ${files.keyFile} does not belong to the certificate in ${files.certFile}`,
     });
   });
 
   it('refuses an encrypted key', async () => {
-    const { cert } = await selfSignedCertificate(new Date());
+    const { cert } = await createSelfSignedCertificate(new Date());
     const { privateKey } = generateKeyPairSync('ec', {
       namedCurve: 'P-256',
       publicKeyEncoding: { type: 'spki', format: 'pem' },
@@ -95,20 +95,20 @@ describe('a certificate in files', () => {
 describe('a certificate that is followed', () => {
   const reloaded: ServingCertificate[] = [];
   const failed: ServerError[] = [];
-  let watch: Repeating | undefined;
+  let watch: Poller | undefined;
   let first: ServingCertificate;
 
   beforeEach(async () => {
     reloaded.length = 0;
     failed.length = 0;
-    first = await selfSignedCertificate(new Date());
+    first = await createSelfSignedCertificate(new Date());
     await write(first);
   });
   afterEach(() => watch?.stop());
 
   async function follow(onReloaded?: (certificate: ServingCertificate) => void): Promise<void> {
-    const opened = await openCertificate(files);
-    watch = opened.follow(
+    const opened = await loadCertificate(files);
+    watch = opened.watch(
       {
         onReloaded: (certificate) => {
           reloaded.push(certificate);
@@ -131,7 +131,7 @@ describe('a certificate that is followed', () => {
       while (!stop.signal.aborted) statuses.add((await send({ port, body: REVIEW })).status);
     })();
     for (let round = 0; round < 3; round += 1) {
-      const next = await selfSignedCertificate(new Date());
+      const next = await createSelfSignedCertificate(new Date());
       await write(next);
       await expect.poll(() => servedBy(port)).toBe(next.leaf.fingerprint256);
     }
@@ -158,7 +158,7 @@ describe('a certificate that is followed', () => {
       'file-unreadable',
     ]);
     expect(await servedBy(port)).toBe(first.leaf.fingerprint256);
-    const next = await selfSignedCertificate(new Date());
+    const next = await createSelfSignedCertificate(new Date());
     await write(next);
     await expect.poll(() => servedBy(port)).toBe(next.leaf.fingerprint256);
     expect([failed.length, reloaded.length]).toEqual([3, 1]);
@@ -166,7 +166,7 @@ describe('a certificate that is followed', () => {
   });
 
   it('follows the swap of symbolic links with which Kubernetes updates a Secret', async () => {
-    const next = await selfSignedCertificate(new Date());
+    const next = await createSelfSignedCertificate(new Date());
     for (const [name, made] of Object.entries({ one: first, two: next })) {
       await writeFile(join(directory, `${name}.crt`), made.cert);
       await writeFile(join(directory, `${name}.key`), made.key);

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { ClientGate, openClientAuthority } from '../../../src/webhook/server/client-authority.ts';
+import { ClientGate, loadClientAuthority } from '../../../src/webhook/server/client-authority.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
 import type { BadRequestKind } from '../../../src/webhook/server/refusal.ts';
-import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
+import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 import { ALLOWED, listen, REVIEW, send, startWebhook, type Answer } from './client.ts';
 import { certificateWithoutSubject } from './without-subject.ts';
@@ -220,7 +220,7 @@ function resumed(port: number, session: Buffer): Promise<{ reused: boolean; stat
 
 /** The server's side of a connection that presents this certificate. */
 async function connected(presented?: Certificate): Promise<readonly [TLSSocket, () => void]> {
-  const { cert, key } = await selfSignedCertificate(new Date());
+  const { cert, key } = await createSelfSignedCertificate(new Date());
   const server = createServer({
     cert,
     key,
@@ -254,7 +254,7 @@ describe('the gate', () => {
       const [socket, close] = await connected(apiserver);
       const looks = vi.spyOn(socket, 'getPeerX509Certificate');
       const gate = new ClientGate(names);
-      const found = [1, 2, 3].map(() => gate.clientCertificateError(socket)?.kind ?? null);
+      const found = [1, 2, 3].map(() => gate.checkClient(socket)?.kind ?? null);
       expect(found).toEqual([kind, kind, kind]);
       expect(looks).toHaveBeenCalledTimes(1);
       close();
@@ -265,9 +265,7 @@ describe('the gate', () => {
     const [good, closeGood] = await connected(apiserver);
     const [bare, closeBare] = await connected();
     const gate = new ClientGate([]);
-    const kinds = [good, bare, good, {}, null].map(
-      (one) => gate.clientCertificateError(one)?.kind ?? null,
-    );
+    const kinds = [good, bare, good, {}, null].map((one) => gate.checkClient(one)?.kind ?? null);
     expect(kinds).toEqual([null, 'Unauthenticated', null, 'Unauthenticated', 'Unauthenticated']);
     closeGood();
     closeBare();
@@ -279,9 +277,9 @@ describe('the gate', () => {
     );
     let nowMs = Date.now();
     const gate = new ClientGate([], () => nowMs);
-    const before = gate.clientCertificateError(socket);
+    const before = gate.checkClient(socket);
     nowMs = Number.MAX_SAFE_INTEGER;
-    expect(gate.clientCertificateError(socket)).toEqual(before);
+    expect(gate.checkClient(socket)).toEqual(before);
     expect(before?.error).not.toContain('EXPIRED');
     close();
   });
@@ -307,7 +305,7 @@ describe('the file with the authority', () => {
     ],
   ])('has to hold certificates, not %s', async (_what, content, message) => {
     await writeFile(file, typeof content === 'string' ? content : content());
-    const error: unknown = await openClientAuthority(file).catch((caught: unknown) => caught);
+    const error: unknown = await loadClientAuthority(file).catch((caught: unknown) => caught);
     expect(String(error)).toMatch(message);
     expect(String(error)).not.toContain('PRIVATE KEY');
   });
@@ -316,8 +314,8 @@ describe('the file with the authority', () => {
     await writeFile(file, authority.cert);
     const reloaded: string[] = [];
     const failed: ServerError[] = [];
-    const opened = await openClientAuthority(file);
-    const watch = opened.follow(
+    const opened = await loadClientAuthority(file);
+    const watch = opened.watch(
       { onReloaded: (next) => reloaded.push(next), onReloadFailed: (error) => failed.push(error) },
       20,
     );

@@ -4,14 +4,14 @@ import type { Server } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import {
   allowed,
-  malformedReply,
-  unusable,
+  buildMalformedReply,
+  badRequest,
   type Reply,
 } from '../../../src/webhook/admission/response.ts';
 import { PATHS, type ReviewHandler } from '../../../src/webhook/admission/review-handler.ts';
 import type { ServingCertificate } from '../../../src/webhook/server/certificate.ts';
-import { boundAddress } from '../../../src/webhook/server/listen.ts';
-import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
+import { getBoundAddress } from '../../../src/webhook/server/listen.ts';
+import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { WebhookServer, type WebhookOptions } from '../../../src/webhook/server/webhook-server.ts';
 import { decodeReview } from '../admission/decode-review.ts';
 
@@ -33,11 +33,11 @@ export interface Call {
 /** The handler that the webhook has, without a guard behind it. */
 export async function answerUnguarded(review: unknown): Promise<Reply> {
   const decoded = decodeReview(review);
-  if (decoded.kind === 'malformed') return malformedReply(decoded.error);
+  if (decoded.kind === 'malformed') return buildMalformedReply(decoded.error);
   const { kind, asked } = decoded;
   return {
     status: 200,
-    body: kind === 'unusable' ? unusable(asked, decoded.error) : allowed(asked),
+    body: kind === 'unusable' ? badRequest(asked, decoded.error) : allowed(asked),
   };
 }
 
@@ -51,7 +51,7 @@ interface Webhook extends Partial<WebhookOptions> {
 export async function createWebhook({ certificate, handle, ...options }: Webhook = {}) {
   const handlers = new Map([[PATHS.reviews, handle ?? answerUnguarded]]);
   const webhook = new WebhookServer({ handlers, ...options });
-  webhook.useCertificate(certificate ?? (await selfSignedCertificate(new Date())));
+  webhook.useCertificate(certificate ?? (await createSelfSignedCertificate(new Date())));
   return webhook;
 }
 
@@ -78,7 +78,7 @@ export async function startWebhook(options?: Webhook): Promise<{
 export function listen(server: Server): Promise<number> {
   return new Promise((resolve) => {
     server.listen(0, '127.0.0.1', () => {
-      resolve(boundAddress(server).port);
+      resolve(getBoundAddress(server).port);
     });
   });
 }

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { Reply } from '../../../src/webhook/admission/response.ts';
 import { startServers, type RunningServers } from '../../../src/webhook/server/lifecycle.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
-import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
+import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import type { WebhookServer } from '../../../src/webhook/server/webhook-server.ts';
 import { freePort } from '../../harness/loopback.ts';
 import { until } from '../../harness/until.ts';
@@ -25,7 +25,7 @@ async function start(handle: () => Promise<Reply> = async () => OK): Promise<Sta
   const webhook = await createWebhook({ handle });
   const observability = createObservabilityServer({
     metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-    unready: () => webhook.unready,
+    unready: () => webhook.unreadyReason,
     version: '0',
   });
   const running = await startServers({ webhook, observability, listen: ANY, metricsListen: ANY });
@@ -81,7 +81,7 @@ describe('startServers', () => {
     const webhook = await createWebhook();
     const observability = createObservabilityServer({
       metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-      unready: () => webhook.unready,
+      unready: () => webhook.unreadyReason,
       version: '0',
     });
     const metricsListen = { host: '127.0.0.1', port: taken.httpPort };
@@ -101,7 +101,7 @@ describe('a second address', () => {
     const { handle, entered, open } = gate();
     const { running, port } = await start(handle);
     const free = await freePort();
-    await running.listenAlso({ host: '127.0.0.1', port: free });
+    await running.addListener({ host: '127.0.0.1', port: free });
     const answering = send({ port: free, body: '{}' });
     await until('it was asked', () => entered() === 1);
     const stopped = track(running.shutdown(0));
@@ -115,7 +115,7 @@ describe('a second address', () => {
 
   it('is named if it is taken', async () => {
     const { running, port } = await start();
-    await expect(running.listenAlso({ host: '127.0.0.1', port })).rejects.toThrow(
+    await expect(running.addListener({ host: '127.0.0.1', port })).rejects.toThrow(
       `127.0.0.1:${port} is already in use by another process`,
     );
     await running.shutdown(0);
@@ -171,11 +171,11 @@ describe('shutdown', () => {
   });
 
   it('does not wait for a handshake on the metrics port', async () => {
-    const certificate = await selfSignedCertificate(new Date());
+    const certificate = await createSelfSignedCertificate(new Date());
     const webhook = await createWebhook();
     const observability = createObservabilityServer({
       metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-      unready: () => webhook.unready,
+      unready: () => webhook.unreadyReason,
       version: '0',
       certificate,
     });

@@ -3,7 +3,7 @@ import type { Server } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
 import { WebhookServer } from '../../../src/webhook/server/webhook-server.ts';
-import { selfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
+import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { listen, send, type Answer } from './client.ts';
 
 const NO_STORE = {
@@ -127,12 +127,12 @@ describe('the plain HTTP side', () => {
 
 it('the webhook is ready with its port and a certificate, until it shuts down', async () => {
   const webhook = new WebhookServer({ handlers: new Map() });
-  expect(webhook.unready).toBe('not listening yet');
+  expect(webhook.unreadyReason).toBe('not listening yet');
   await listen(webhook.server);
-  expect(webhook.unready).toBe('no certificate to serve yet; the log says why');
-  webhook.useCertificate(await selfSignedCertificate(new Date()));
-  expect(webhook.unready).toBeNull();
+  expect(webhook.unreadyReason).toBe('no certificate to serve yet; the log says why');
+  webhook.useCertificate(await createSelfSignedCertificate(new Date()));
+  expect(webhook.unreadyReason).toBeNull();
   webhook.drain();
-  expect(webhook.unready).toBe('shutting down');
+  expect(webhook.unreadyReason).toBe('shutting down');
   webhook.server.close();
 });

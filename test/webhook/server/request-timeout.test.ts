@@ -36,14 +36,14 @@ describe('the time that a caller waits', () => {
     ['/validate?timeout=%zz', 10_000],
   ])('is by %s %d ms', (url, expected) => {
     const timeouts = new RequestTimeouts();
-    expect(timeouts.of(url)).toBe(expected);
-    expect(timeouts.of(url)).toBe(expected);
+    expect(timeouts.estimateMs(url)).toBe(expected);
+    expect(timeouts.estimateMs(url)).toBe(expected);
   });
 
   it('is a second less where it is below what the webhook is configured with', () => {
     const timeouts = new RequestTimeouts();
     const heard = ['10s', '5s', '2s', '1s', '10s'].map((timeout) =>
-      timeouts.of(`/validate?timeout=${timeout}`),
+      timeouts.estimateMs(`/validate?timeout=${timeout}`),
     );
     expect(heard).toEqual([10_000, 4_000, 1_000, 500, 10_000]);
   });
@@ -52,8 +52,8 @@ describe('the time that a caller waits', () => {
     'is remembered once for a path, also if it is spelt %s',
     (path) => {
       const timeouts = new RequestTimeouts();
-      expect(timeouts.of('/validate?timeout=10s')).toBe(10_000);
-      expect(timeouts.of(`${path}?timeout=5s`)).toBe(4_000);
+      expect(timeouts.estimateMs('/validate?timeout=10s')).toBe(10_000);
+      expect(timeouts.estimateMs(`${path}?timeout=5s`)).toBe(4_000);
     },
   );
 });

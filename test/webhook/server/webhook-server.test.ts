@@ -5,7 +5,7 @@ import { connect as connectTcp } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Reply } from '../../../src/webhook/admission/response.ts';
-import type { ReviewContext } from '../../../src/webhook/admission/request.ts';
+import type { ReviewTiming } from '../../../src/webhook/admission/request.ts';
 import type { BadRequestKind } from '../../../src/webhook/server/refusal.ts';
 import type { ReviewHandler } from '../../../src/webhook/admission/review-handler.ts';
 import { ALLOWED, RawConnection, REVIEW, send, startWebhook } from './client.ts';
@@ -314,8 +314,8 @@ describe('the time allowed and own failures', () => {
   });
 
   it('reach and leave the handler', async () => {
-    const contexts: ReviewContext[] = [];
-    const handle = async (_review: unknown, context: ReviewContext): Promise<Reply> => {
+    const contexts: ReviewTiming[] = [];
+    const handle = async (_review: unknown, context: ReviewTiming): Promise<Reply> => {
       contexts.push(context);
       return { status: 200, body: {} };
     };

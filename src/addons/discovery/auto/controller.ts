@@ -1,19 +1,19 @@
-import { reportable } from '../../../cluster/api/api.ts';
+import { toApiError } from '../../../cluster/api/api.ts';
 import { WorkQueue } from '../../../sharing/work-queue.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
 import { Backoff } from './backoff.ts';
-import { eventFor, type Finding } from './findings.ts';
+import { buildFindingEvent, type Finding } from './findings.ts';
 import { reconcile, type ReconcileContext } from './reconcile.ts';
 import { watchTriggers } from './triggers.ts';
 
 type ControllerContext = Omit<ReconcileContext, 'backoff'>;
 
-const TIMING = { settleMs: 500, spacingMs: 2_000, concurrency: 4 };
+const TIMING = { debounceMs: 500, minIntervalMs: 2_000, concurrency: 4 };
 /** Secrets, ConfigMaps, quotas and member lists are not watched, so an etcd that waits for them is retried with backoff. */
 const FIRST_RETRY_MS = 5_000;
 const RESYNC_MS = 600_000;
 /** States that change only with a watched object, and need no retry. */
-const SETTLED: ReadonlySet<Finding['reason']> = new Set([
+const SETTLED_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'AutoProtected',
   'NotReplaced',
   'Asleep',
@@ -25,7 +25,7 @@ const SETTLED: ReadonlySet<Finding['reason']> = new Set([
 export class AutoProtectController {
   readonly #context: ReconcileContext;
   readonly #warnings: Warnings;
-  readonly #queue = new WorkQueue((namespace) => this.#work(namespace), TIMING);
+  readonly #queue = new WorkQueue((namespace) => this.#reconcileNamespace(namespace), TIMING);
   readonly #triggers: { stop(): void };
   readonly #findings = new Map<string, readonly Finding[]>();
   readonly #retryMs = new Map<string, number>();
@@ -37,9 +37,9 @@ export class AutoProtectController {
       context.api,
       (namespace) => {
         this.#retryMs.delete(namespace);
-        this.#queue.changed(namespace);
+        this.#queue.markChanged(namespace);
       },
-      (error) => this.#failed(error),
+      (error) => this.#logFailure(error),
     );
   }
 
@@ -54,45 +54,51 @@ export class AutoProtectController {
   }
 
   /** Reconciles a namespace, and returns the delay until its next reconcile. */
-  async #work(namespace: string): Promise<number> {
+  async #reconcileNamespace(namespace: string): Promise<number> {
     const retryMs = this.#retryMs.get(namespace) ?? FIRST_RETRY_MS;
     this.#retryMs.set(namespace, Math.min(2 * retryMs, RESYNC_MS));
     try {
       const findings = await reconcile(namespace, this.#context);
-      this.#record(namespace, findings);
-      for (const { error } of findings) if (error !== undefined) this.#failed(error);
+      this.#recordFindings(namespace, findings);
+      for (const { error } of findings) if (error !== undefined) this.#logFailure(error);
       // A change during the reconcile has deleted the retry delay, and then the namespace must stay in the queue.
       if (findings.length === 0 && this.#retryMs.delete(namespace)) this.#queue.forget(namespace);
-      return Math.min(RESYNC_MS, ...findings.map((one) => this.#dueInMs(one, retryMs)));
+      return Math.min(
+        RESYNC_MS,
+        ...findings.map((finding) => this.#getRequeueDelayMs(finding, retryMs)),
+      );
     } catch (error) {
-      this.#failed(error);
+      this.#logFailure(error);
       return retryMs;
     }
   }
 
-  #dueInMs({ reason, about, error, hasNoLeader }: Finding, retryMs: number): number {
-    if (reason === 'GuardDeleted') return this.#context.backoff.leftMs(about.uid ?? '');
-    return SETTLED.has(reason) && error === undefined && !hasNoLeader ? RESYNC_MS : retryMs;
+  #getRequeueDelayMs({ reason, about, error, hasNoLeader }: Finding, retryMs: number): number {
+    if (reason === 'GuardDeleted') return this.#context.backoff.getRemainingMs(about.uid ?? '');
+    return SETTLED_REASONS.has(reason) && error === undefined && !hasNoLeader ? RESYNC_MS : retryMs;
   }
 
   /** Stores the findings of a namespace, and records an Event for each etcd whose reason has changed. */
-  #record(namespace: string, findings: readonly Finding[]): void {
-    const before = new Map(this.#findings.get(namespace)?.map((old) => [old.about.uid, old]));
+  #recordFindings(namespace: string, findings: readonly Finding[]): void {
+    const previousFindings = new Map(
+      this.#findings.get(namespace)?.map((old) => [old.about.uid, old]),
+    );
     for (const finding of findings) {
       const { about } = finding;
-      const previous = before.get(about.uid);
-      const newEvent = eventFor(finding);
-      const isRepeat = previous !== undefined && eventFor(previous)?.reason === finding.reason;
+      const previous = previousFindings.get(about.uid);
+      const newEvent = buildFindingEvent(finding);
+      const isRepeat =
+        previous !== undefined && buildFindingEvent(previous)?.reason === finding.reason;
       if (newEvent !== null && !isRepeat) this.#context.recordEvent(newEvent);
-      before.delete(about.uid);
+      previousFindings.delete(about.uid);
     }
-    for (const uid of before.keys()) this.#context.backoff.forget(uid ?? '');
+    for (const uid of previousFindings.keys()) this.#context.backoff.forget(uid ?? '');
     if (findings.length === 0) this.#findings.delete(namespace);
     else this.#findings.set(namespace, findings);
   }
 
-  #failed(cause: unknown): void {
-    const error = reportable(cause, 'a namespace could not be looked at');
+  #logFailure(cause: unknown): void {
+    const error = toApiError(cause, 'a namespace could not be looked at');
     // Another writer was first. The next reconcile reads its change.
     if (error.code === 'conflict' || error.code === 'exists') return;
     this.#warnings.warn('auto-protect', 'auto-protect is held up, and tries again', error);

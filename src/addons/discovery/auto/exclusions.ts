@@ -1,6 +1,6 @@
 import type { AnyObject } from '../../../objects/metadata.ts';
 import type { Pod } from '../../../objects/pod.ts';
-import { PROTECT, type ReconcileResult } from './findings.ts';
+import { PROTECT_LABEL, type ReconcileResult } from './findings.ts';
 import type { NamespaceState } from './namespace-state.ts';
 
 /** These namespaces are never protected, so that Kubernetes and etcd-guard can always repair themselves. */
@@ -8,7 +8,7 @@ const SYSTEM_NAMESPACES = new Set(['kube-system', 'etcd-guard']);
 
 /** Why an etcd must have no auto-made guard, as the Event of a deleted guard says it. */
 export const EXCLUSIONS = {
-  OptedOut: `its namespace, StatefulSet or pod template has the label ${PROTECT}=disabled`,
+  OptedOut: `its namespace, StatefulSet or pod template has the label ${PROTECT_LABEL}=disabled`,
   SystemNamespace: 'its namespace is never protected',
   HostNetwork: 'its pods are on the host network',
 } as const;
@@ -26,7 +26,7 @@ export function findExclusion(
 
 /** True only for the value `disabled`: whoever writes `true` or `yes` does not want less protection. */
 export function isOptedOut({ metadata }: AnyObject): boolean {
-  return metadata?.labels?.[PROTECT] === 'disabled';
+  return metadata?.labels?.[PROTECT_LABEL] === 'disabled';
 }
 
 /**
@@ -37,7 +37,7 @@ export function findLabelProblem({
   namespace,
   autoGuards,
 }: NamespaceState): ReconcileResult | null {
-  const value = namespace.metadata.labels?.[PROTECT];
+  const value = namespace.metadata.labels?.[PROTECT_LABEL];
   // The label is written before the first guard, so a guard shows that the namespace once had it.
   if (value === undefined) return autoGuards.length > 0 ? { reason: 'LabelRemoved' } : null;
   return ['auto', 'enabled'].includes(value)

@@ -1,31 +1,32 @@
 import type { ApiError } from '../../../cluster/api/api.ts';
 import type { GuardName } from '../../../cluster/guards/guard-name.ts';
-import { guardCommand } from '../../../decision/words/guard-command.ts';
+import { formatGuardCommand } from '../../../decision/words/guard-command.ts';
 import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 
 /** The label that turns protection on for a namespace. With `disabled`, a namespace or StatefulSet opts out. */
-export const PROTECT = 'etcd-guard.io/protect';
+export const PROTECT_LABEL = 'etcd-guard.io/protect';
 
-const init = ({ namespace, name }: GuardName): string =>
-  `${guardCommand(`init ${name} -n ${namespace}`)} | kubectl apply -f -`;
-const optOut = ({ namespace, name }: GuardName): string =>
-  `kubectl label statefulset ${name} -n ${namespace} ${PROTECT}=disabled`;
+const formatInitCommand = ({ namespace, name }: GuardName): string =>
+  `${formatGuardCommand(`init ${name} -n ${namespace}`)} | kubectl apply -f -`;
+const formatOptOutCommand = ({ namespace, name }: GuardName): string =>
+  `kubectl label statefulset ${name} -n ${namespace} ${PROTECT_LABEL}=disabled`;
 
 /** For each reason why an etcd is unprotected, builds the Event's text with the next step. Reasons with null get no Event. */
-export const UNPROTECTED = {
+export const UNPROTECTED_MESSAGES = {
   OptedOut: null,
   NotReady: null,
   NotReached: (etcd) =>
     `no quorum of its members has answered yet. See why: kubectl describe etcdguard ${etcd.name} -n ${etcd.namespace}`,
   NeedsSecrets: (etcd) =>
-    `reaching it takes a Secret that etcd-guard may not read. Turn on autoProtect.secrets, or run: ${init(etcd)}`,
+    `reaching it takes a Secret that etcd-guard may not read. Turn on autoProtect.secrets, or run: ${formatInitCommand(etcd)}`,
   UnknownConnection: (_, why) => why,
   HostNetwork: (etcd) =>
-    `its pods are on the host network, where etcd-guard asks only when told to: ${init(etcd)}`,
-  NoStatefulSet: (etcd) => `its pods belong to no StatefulSet. Protect it with: ${init(etcd)}`,
+    `its pods are on the host network, where etcd-guard asks only when told to: ${formatInitCommand(etcd)}`,
+  NoStatefulSet: (etcd) =>
+    `its pods belong to no StatefulSet. Protect it with: ${formatInitCommand(etcd)}`,
   SeveralStatefulSets: (etcd) =>
-    `it has members outside of this StatefulSet. Protect it with: ${init(etcd)}`,
+    `it has members outside of this StatefulSet. Protect it with: ${formatInitCommand(etcd)}`,
   SharedLabels: () =>
     'other pods of the namespace have the same labels. Give its pods a label of their own.',
   NameTaken: ({ name }) =>
@@ -34,12 +35,12 @@ export const UNPROTECTED = {
     `namespace ${namespace} is never protected. Run it in a namespace of its own.`,
   LabelRemoved: ({ namespace }, value) =>
     value === ''
-      ? `the label of its namespace was taken away. To protect it again: kubectl label namespace ${namespace} ${PROTECT}=auto`
-      : `its namespace has ${PROTECT}=${value}, which is none of auto, enabled and disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT}=auto --overwrite`,
+      ? `the label of its namespace was taken away. To protect it again: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`
+      : `its namespace has ${PROTECT_LABEL}=${value}, which is none of auto, enabled and disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto --overwrite`,
   TooManyGuards: (etcd) =>
-    `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise that, or run: ${init(etcd)}`,
+    `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise that, or run: ${formatInitCommand(etcd)}`,
   GuardDeleted: (etcd) =>
-    `its EtcdGuard was deleted, and comes back after a pause. To do without: ${optOut(etcd)}`,
+    `its EtcdGuard was deleted, and comes back after a pause. To do without: ${formatOptOutCommand(etcd)}`,
   GuardRefused: (_, why) => `the API server refuses, and is asked again later: ${why}`,
 } satisfies Record<string, null | ((etcd: GuardName, why: string) => string)>;
 
@@ -50,7 +51,7 @@ export interface ReconcileResult {
    * pods too, but can't replace the auto-made guard.
    */
   readonly reason:
-    keyof typeof UNPROTECTED | 'AutoProtected' | 'NotReplaced' | 'Asleep' | 'Pending';
+    keyof typeof UNPROTECTED_MESSAGES | 'AutoProtected' | 'NotReplaced' | 'Asleep' | 'Pending';
   /** Details for the message of the Event. */
   readonly why?: string;
   /** A write that failed. It is logged and retried. */
@@ -68,26 +69,28 @@ export interface Finding extends ReconcileResult {
 
 export function isUnprotected(
   reason: ReconcileResult['reason'],
-): reason is keyof typeof UNPROTECTED {
-  return reason in UNPROTECTED;
+): reason is keyof typeof UNPROTECTED_MESSAGES {
+  return reason in UNPROTECTED_MESSAGES;
 }
 
 /** Builds the Event for a finding. Returns null if the finding gets none. */
-export function eventFor({ about, reason, why = '', error }: Finding): NewEvent | null {
+export function buildFindingEvent({ about, reason, why = '', error }: Finding): NewEvent | null {
   // A transient failure of the API server is only logged.
   if (reason === 'GuardRefused' && error !== undefined) return null;
   const event = { about: [about], reason, action: 'Discovered' } as const;
   if (reason === 'AutoProtected') {
-    const message = `EtcdGuard ${about.name} protects this etcd. To do without: ${optOut(about)}`;
+    const message = `EtcdGuard ${about.name} protects this etcd. To do without: ${formatOptOutCommand(about)}`;
     return { ...event, type: 'Normal', message };
   }
   if (reason === 'NotReplaced') {
     const message = `The auto-made EtcdGuard ${about.name} stays, and protects this etcd: ${why}`;
     return { ...event, type: 'Warning', message };
   }
-  const words = isUnprotected(reason) ? UNPROTECTED[reason]?.(about, why) : undefined;
-  if (words === undefined) return null;
-  return { ...event, type: 'Warning', message: `This etcd is not protected: ${words}` };
+  const explanation = isUnprotected(reason)
+    ? UNPROTECTED_MESSAGES[reason]?.(about, why)
+    : undefined;
+  if (explanation === undefined) return null;
+  return { ...event, type: 'Warning', message: `This etcd is not protected: ${explanation}` };
 }
 
 /** Builds the Event for a guard whose `policy.quorum` was changed from `Enforce` to `Warn`. */

@@ -2,12 +2,18 @@ import { isDeepStrictEqual } from 'node:util';
 import type { KubernetesObject } from '../../../cluster/api/api.ts';
 import { configMapsIn } from '../../../cluster/api/resources.ts';
 import type { EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
-import { namedBy, type Members } from '../part.ts';
-import { ENOUGH_MEMBERS } from '../peers.ts';
-import { UNTRIED, type Try } from '../trial.ts';
-import { discover, type DiscoveryInput } from './discover.ts';
-import { isOutdated, type Discovered } from './made-guard.ts';
-import { fits, podsToCome, selectorFor, shownPorts, type StatefulEtcd } from './stateful-etcd.ts';
+import { listReferencedObjects, type MembersSpec } from '../part.ts';
+import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
+import { NOT_TESTED, type ConnectionTest } from '../trial.ts';
+import { discover, type DiscoverySources } from './discover.ts';
+import { isOutdated, type DiscoveredFields } from './made-guard.ts';
+import {
+  selectsExactly,
+  buildPodsAfterRollout,
+  buildGuardSelector,
+  getPodPorts,
+  type StatefulEtcd,
+} from './stateful-etcd.ts';
 
 interface ValidGuard {
   readonly object: KubernetesObject;
@@ -15,20 +21,20 @@ interface ValidGuard {
 }
 
 /** Returns the fields of a guard as its etcd needs them now. A selector or connection that works is left out. */
-export async function changesAt(
+export async function discoverChanges(
   etcd: StatefulEtcd,
   stored: ValidGuard,
-  sources: DiscoveryInput,
-): Promise<Discovered> {
+  sources: DiscoverySources,
+): Promise<DiscoveredFields> {
   const { guard } = stored;
   if (etcd.replicas === 0 || guard.spec.suspend === true) return {};
   const { selector } = guard.spec;
-  const quorum = quorumPolicy(etcd, guard);
+  const quorum = chooseQuorumPolicy(etcd, guard);
   // The template lacks labels that the controller adds, so a selector narrowed by it alone could miss every pod.
-  if (etcd.pods.length > 0 && !fits(selector, etcd)) {
-    return { quorum, selector: selectorFor(etcd) ?? selector };
+  if (etcd.pods.length > 0 && !selectsExactly(selector, etcd)) {
+    return { quorum, selector: buildGuardSelector(etcd) ?? selector };
   }
-  return isCutOff(guard)
+  return reportsNoLeader(guard)
     ? { quorum, ...(await findNewConnection(etcd, stored, sources)) }
     : { quorum };
 }
@@ -37,30 +43,31 @@ export async function changesAt(
 async function findNewConnection(
   etcd: StatefulEtcd,
   { object, guard }: ValidGuard,
-  sources: DiscoveryInput,
-): Promise<Discovered> {
+  sources: DiscoverySources,
+): Promise<DiscoveredFields> {
   const { selector } = guard.spec;
-  const trial: Try = async (cluster, members) =>
-    isKnownSilent(members, guard, etcd) ? UNTRIED : sources.trial(cluster, members);
+  const trial: ConnectionTest = async (cluster, members) =>
+    isKnownSilent(members, guard, etcd) ? NOT_TESTED : sources.trial(cluster, members);
   // The template is tried first: a guard whose Secret is gone blocks the rollout that would bring the new Secret.
   const candidates = [
-    await discover(etcd, { pods: podsToCome(etcd), selector }, { ...sources, trial }),
+    await discover(etcd, { pods: buildPodsAfterRollout(etcd), selector }, { ...sources, trial }),
     await discover(etcd, { pods: etcd.pods, selector }, { ...sources, trial }),
   ].filter((result) => 'fields' in result);
   const confirmed = candidates.find(({ voters }) => voters !== null);
   if (confirmed !== undefined) return confirmed.fields;
   // Silence says nothing against a connection that has worked, and etcd may refuse the one that its pods suggest.
   const mayGuess =
-    isOutdated(object, etcd.object) && (!guard.seen || (await namesMissingObject(guard, sources)));
+    isOutdated(object, etcd.object) &&
+    (!guard.hasSeenQuorum || (await namesMissingObject(guard, sources)));
   return mayGuess ? { ...candidates.at(-1)?.fields } : {};
 }
 
 /** True if a Secret or ConfigMap that the guard's connection needs is known not to exist. */
 async function namesMissingObject(
   { namespace, spec }: EtcdGuard,
-  sources: DiscoveryInput,
+  sources: DiscoverySources,
 ): Promise<boolean> {
-  const { secrets, configmaps } = namedBy(spec.members);
+  const { secrets, configmaps } = listReferencedObjects(spec.members);
   const existingSecrets = secrets.length > 0 ? await sources.secrets() : null;
   if (existingSecrets !== null && secrets.some((name) => !existingSecrets.has(name))) return true;
   const { reads } = sources;
@@ -74,19 +81,23 @@ async function namesMissingObject(
  * True if a trial would use the connection on which the guard already gets no answer. Such trials are skipped: in an
  * outage of many etcds, new connections to all of them would slow down reviews.
  */
-function isKnownSilent(other: Members, { spec, status }: EtcdGuard, etcd: StatefulEtcd): boolean {
+function isKnownSilent(
+  candidate: MembersSpec,
+  { spec, status }: EtcdGuard,
+  etcd: StatefulEtcd,
+): boolean {
   // These members answer with an error, which makes discovery try other connections.
   if (/^NotInForce(TLS|Login|NoQuorum)/.test(status.reason ?? '')) return false;
-  const portsOf = ({ port }: Members) => (port === undefined ? shownPorts(etcd) : [port]);
+  const getPorts = ({ port }: MembersSpec) => (port === undefined ? getPodPorts(etcd) : [port]);
   const { members } = spec;
   return (
-    portsOf(other).some((port) => portsOf(members).includes(port)) &&
-    isDeepStrictEqual([other.tls, other.auth], [members.tls, members.auth])
+    getPorts(candidate).some((port) => getPorts(members).includes(port)) &&
+    isDeepStrictEqual([candidate.tls, candidate.auth], [members.tls, members.auth])
   );
 }
 
 /** True if the guard's status is for its current spec, and names no leader. */
-export function isCutOff({ generation, status }: EtcdGuard): boolean {
+export function reportsNoLeader({ generation, status }: EtcdGuard): boolean {
   return status.observedGeneration === generation && status.leader === undefined;
 }
 
@@ -95,8 +106,8 @@ export function isCutOff({ generation, status }: EtcdGuard): boolean {
  * shrunk below three. Neither is enough alone: a scale-down leaves the member list as it is, and the member list is one
  * short during every replacement.
  */
-function quorumPolicy({ replicas }: StatefulEtcd, { spec, status }: EtcdGuard) {
+function chooseQuorumPolicy({ replicas }: StatefulEtcd, { spec, status }: EtcdGuard) {
   const { voters = Infinity, expectedVoters = voters, healthyVoters = 0 } = status;
-  if (Math.max(replicas, expectedVoters) < ENOUGH_MEMBERS) return 'Warn';
-  return healthyVoters >= ENOUGH_MEMBERS ? 'Enforce' : spec.policy.quorum;
+  if (Math.max(replicas, expectedVoters) < MIN_FAULT_TOLERANT_SIZE) return 'Warn';
+  return healthyVoters >= MIN_FAULT_TOLERANT_SIZE ? 'Enforce' : spec.policy.quorum;
 }

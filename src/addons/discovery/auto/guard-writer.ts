@@ -3,7 +3,7 @@ import { NAMESPACES } from '../../../cluster/api/resources.ts';
 import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import type { Json } from '../../../text/json.ts';
-import { PROTECT } from './findings.ts';
+import { PROTECT_LABEL } from './findings.ts';
 import { REQUEST_TIMEOUT_MS } from './namespace-state.ts';
 
 export interface WriterContext {
@@ -14,7 +14,7 @@ export interface WriterContext {
 }
 
 /** The field manager is not called `kubectl-*`, since Flux takes over the fields of such managers. */
-const WRITE_OPTIONS = { fieldManager: 'etcd-guard-auto-protect', withinMs: REQUEST_TIMEOUT_MS };
+const WRITE_OPTIONS = { fieldManager: 'etcd-guard-auto-protect', timeoutMs: REQUEST_TIMEOUT_MS };
 
 /** Makes and logs the writes of one reconcile of a namespace. Every method rejects with an ApiError. */
 export class GuardWriter {
@@ -57,8 +57,8 @@ export class GuardWriter {
 
   async #labelNamespace(): Promise<void> {
     const { name, labels, resourceVersion } = this.#namespace.metadata;
-    if (labels?.[PROTECT] !== undefined) return;
-    const metadata = { resourceVersion, labels: { [PROTECT]: 'auto' } };
+    if (labels?.[PROTECT_LABEL] !== undefined) return;
+    const metadata = { resourceVersion, labels: { [PROTECT_LABEL]: 'auto' } };
     await this.#api.patch(NAMESPACES, name, { metadata }, WRITE_OPTIONS);
   }
 

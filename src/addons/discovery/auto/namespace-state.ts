@@ -1,21 +1,17 @@
 import type { ApiReader, KubernetesObject, Stored } from '../../../cluster/api/api.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../cluster/api/resources.ts';
 import { isAutoMade } from '../../../cluster/guards/auto-made.ts';
-import {
-  decodeGuard,
-  guardsIn,
-  type DecodedGuard,
-} from '../../../cluster/guards/guard-resource.ts';
+import { parseGuard, guardsIn, type ParsedGuard } from '../../../cluster/guards/guard-resource.ts';
 import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
-import { labelsOf, narrowed } from '../../../cluster/members/member.ts';
+import { getLabels, stripUnlessEtcd } from '../../../cluster/members/member.ts';
 import type { Namespace, StatefulSet } from '../../../objects/kinds.ts';
 import type { Pod } from '../../../objects/pod.ts';
-import { statefulEtcds, type StatefulEtcd } from './stateful-etcd.ts';
+import { findStatefulEtcds, type StatefulEtcd } from './stateful-etcd.ts';
 
 /** The timeout of each request that auto-protect sends to the API server. */
 export const REQUEST_TIMEOUT_MS = 10_000;
 
-export type StoredGuard = DecodedGuard & { readonly object: KubernetesObject };
+export type StoredGuard = ParsedGuard & { readonly object: KubernetesObject };
 
 /** The objects of one namespace that a reconcile works with. */
 export interface NamespaceState {
@@ -38,17 +34,17 @@ export async function readNamespaceState(
   // whose guard is deleted or orphaned, which looks like the work of a user.
   const [guardObjects, pods] = await Promise.all([
     api.list(guardsIn(name), {}, REQUEST_TIMEOUT_MS),
-    api.list(podsIn(name), { narrowed }, REQUEST_TIMEOUT_MS),
+    api.list(podsIn(name), { transform: stripUnlessEtcd }, REQUEST_TIMEOUT_MS),
   ]);
   const statefulSets = await api.list(statefulSetsIn(name), {}, REQUEST_TIMEOUT_MS);
   const namespace = await api.get(NAMESPACES, name, REQUEST_TIMEOUT_MS);
   if (namespace === null || isTerminating(namespace)) return null;
-  const guards = guardObjects.map((object) => ({ object, ...decodeGuard(object) }));
+  const guards = guardObjects.map((object) => ({ object, ...parseGuard(object) }));
   return {
     name,
     namespace,
     statefulSets,
-    etcds: statefulEtcds(statefulSets, pods),
+    etcds: findStatefulEtcds(statefulSets, pods),
     pods,
     autoGuards: guards.filter(({ object }) => isAutoMade(object.metadata)),
     userGuards: guards.filter(({ object }) => !isAutoMade(object.metadata)),
@@ -57,7 +53,7 @@ export async function readNamespaceState(
 
 /** True if the guard selects the pod or pod template. A terminating guard selects nothing. */
 export function selectsPod({ selector, object }: StoredGuard, pod: Pod): boolean {
-  return selector !== null && !isTerminating(object) && matchesLabels(selector, labelsOf(pod));
+  return selector !== null && !isTerminating(object) && matchesLabels(selector, getLabels(pod));
 }
 
 /** True if any of the guards selects the pod or pod template. */

@@ -2,13 +2,13 @@ import { ApiError, isTransient, orApiError } from '../../../cluster/api/api.ts';
 import type { EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
 import type { RecordEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
-import { membersIn } from '../clusters.ts';
+import { findMembers } from '../clusters.ts';
 import { readConfigMaps, readSecrets } from '../material.ts';
-import { ENOUGH_MEMBERS } from '../peers.ts';
-import { Reads } from '../reads.ts';
-import type { Try } from '../trial.ts';
+import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
+import { OptionalReader } from '../reads.ts';
+import type { ConnectionTest } from '../trial.ts';
 import type { Backoff } from './backoff.ts';
-import { discover, type DiscoveryInput } from './discover.ts';
+import { discover, type DiscoverySources } from './discover.ts';
 import { EXCLUSIONS, findExclusion, findLabelProblem, isOptedOut } from './exclusions.ts';
 import {
   buildGuardRemovedEvent,
@@ -16,9 +16,9 @@ import {
   type Finding,
   type ReconcileResult,
 } from './findings.ts';
-import { changesAt, isCutOff } from './follow.ts';
+import { discoverChanges, reportsNoLeader } from './follow.ts';
 import { GuardWriter, type WriterContext } from './guard-writer.ts';
-import { madeGuard, releaseOf, updateOf } from './made-guard.ts';
+import { buildGuard, buildReleasePatch, buildUpdatePatch } from './made-guard.ts';
 import {
   isSelected,
   isTerminating,
@@ -26,13 +26,13 @@ import {
   type NamespaceState,
   type StoredGuard,
 } from './namespace-state.ts';
-import { isComplete, selectorFor, type StatefulEtcd } from './stateful-etcd.ts';
+import { areAllPodsReady, buildGuardSelector, type StatefulEtcd } from './stateful-etcd.ts';
 import { findStrayPods } from './stray-pods.ts';
 import { getTakeover, type Takeover } from './takeover.ts';
 
 export interface ReconcileContext extends WriterContext {
   readonly recordEvent: RecordEvent;
-  readonly trial: Try;
+  readonly trial: ConnectionTest;
   readonly readsAllSecrets: boolean;
   /** The maximum number of auto-made EtcdGuards in one namespace. */
   readonly limit: number;
@@ -55,14 +55,14 @@ class Reconciliation {
   readonly #state: NamespaceState;
   readonly #context: ReconcileContext;
   readonly #writer: GuardWriter;
-  readonly #sources: DiscoveryInput;
+  readonly #sources: DiscoverySources;
 
   constructor(state: NamespaceState, context: ReconcileContext) {
     this.#state = state;
     this.#context = context;
     this.#writer = new GuardWriter(state.namespace, context);
-    let secrets: ReturnType<DiscoveryInput['secrets']> | undefined;
-    const reads = new Reads(context.api);
+    let secrets: ReturnType<DiscoverySources['secrets']> | undefined;
+    const reads = new OptionalReader(context.api);
     this.#sources = {
       reads,
       trial: context.trial,
@@ -103,7 +103,7 @@ class Reconciliation {
       if (!(await this.#needsGuard(etcd))) return null;
       return exclusion === null ? this.#createGuard(etcd) : { reason: exclusion };
     }
-    const release = releaseOf(stored.object);
+    const release = buildReleasePatch(stored.object);
     const takeover = getTakeover(etcd, userGuards);
     if (release !== null) {
       await this.#writer.patch(name, release);
@@ -127,15 +127,15 @@ class Reconciliation {
     const { name, userGuards } = this.#state;
     if (replicas === 0 || pods.every((pod) => isSelected(pod, userGuards))) return false;
     const sample = pods.slice(0, 1);
-    return membersIn(sample, await readConfigMaps(this.#sources.reads, name, sample)).length > 0;
+    return findMembers(sample, await readConfigMaps(this.#sources.reads, name, sample)).length > 0;
   }
 
   /** Returns why no guard can be created for the etcd now, or null. */
   #findObstacle(etcd: StatefulEtcd): ReconcileResult['reason'] | null {
     const { name, uid } = etcd.object.metadata;
     const { autoGuards, userGuards } = this.#state;
-    if (this.#context.backoff.missing(uid)) return 'GuardDeleted';
-    if (!isComplete(etcd)) return 'NotReady';
+    if (this.#context.backoff.recordMissing(uid)) return 'GuardDeleted';
+    if (!areAllPodsReady(etcd)) return 'NotReady';
     if (userGuards.some(({ object }) => object.metadata.name === name)) return 'NameTaken';
     if (etcd.pods.some((pod) => isSelected(pod, autoGuards))) return 'SharedLabels';
     const guardCount = autoGuards.length + this.#writer.createdCount;
@@ -147,16 +147,17 @@ class Reconciliation {
     if (labelProblem !== null) return labelProblem;
     const obstacle = this.#findObstacle(etcd);
     if (obstacle !== null) return { reason: obstacle };
-    const selector = selectorFor(etcd);
+    const selector = buildGuardSelector(etcd);
     if (selector === null) return { reason: 'SharedLabels' };
     const connection = await discover(etcd, { pods: etcd.pods, selector }, this.#sources);
     if ('reason' in connection) return connection;
-    const quorum = (connection.voters ?? etcd.replicas) < ENOUGH_MEMBERS ? 'Warn' : 'Enforce';
-    const guard = madeGuard(etcd.object, { ...connection.fields, selector, quorum });
+    const quorum =
+      (connection.voters ?? etcd.replicas) < MIN_FAULT_TOLERANT_SIZE ? 'Warn' : 'Enforce';
+    const guard = buildGuard(etcd.object, { ...connection.fields, selector, quorum });
     const { name, uid } = etcd.object.metadata;
     const error = await orApiError(this.#writer.create(name, guard));
     if (error instanceof ApiError) return toCreateFailure(error);
-    this.#context.backoff.present(uid);
+    this.#context.backoff.recordPresent(uid);
     return { reason: 'Pending' };
   }
 
@@ -165,16 +166,16 @@ class Reconciliation {
     { object, guard }: StoredGuard,
     takeover: Takeover,
   ): Promise<ReconcileResult | null> {
-    this.#context.backoff.present(etcd.object.metadata.uid);
+    this.#context.backoff.recordPresent(etcd.object.metadata.uid);
     // A user's edit has made the guard invalid, and its status says so.
     if (guard === undefined) return null;
     const labelProblem = findLabelProblem(this.#state);
     if (labelProblem !== null) return labelProblem;
     const result = getGuardState(etcd, guard, takeover);
-    const update = updateOf(
+    const update = buildUpdatePatch(
       object,
       etcd.object,
-      await changesAt(etcd, { object, guard }, this.#sources),
+      await discoverChanges(etcd, { object, guard }, this.#sources),
     );
     if (update === null) return result;
     const error = await orApiError(this.#writer.patch(guard.name, update));
@@ -203,8 +204,8 @@ class Reconciliation {
 /** Returns the state of an etcd that has a valid auto-made guard. */
 function getGuardState(etcd: StatefulEtcd, guard: EtcdGuard, takeover: Takeover): ReconcileResult {
   if (etcd.replicas === 0) return { reason: 'Asleep' };
-  const hasNoLeader = isCutOff(guard);
-  if (!guard.seen) return { reason: hasNoLeader ? 'NotReached' : 'Pending' };
+  const hasNoLeader = reportsNoLeader(guard);
+  if (!guard.hasSeenQuorum) return { reason: hasNoLeader ? 'NotReached' : 'Pending' };
   if (takeover.kind === 'blocked')
     return { reason: 'NotReplaced', why: takeover.problem, hasNoLeader };
   return { reason: 'AutoProtected', hasNoLeader };

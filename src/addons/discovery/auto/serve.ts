@@ -1,14 +1,14 @@
-import { AUTO_MADE } from '../../../cluster/guards/auto-made.ts';
+import { AUTO_MADE_LABELS } from '../../../cluster/guards/auto-made.ts';
 import type { AddOnContext, RunningAddOn } from '../../../serve/add-on.ts';
-import { trialBy } from '../trial.ts';
+import { createConnectionTest } from '../trial.ts';
 import { AutoProtectController } from './controller.ts';
 import { isUnprotected, type Finding } from './findings.ts';
 import { metricDescriptions } from './metrics.ts';
 
 /** Gives each member about half a second. It is short because a NetworkPolicy may drop all packets until the namespace is labelled. */
-const ASK_MS = 1_700;
+const TRIAL_TIMEOUT_MS = 1_700;
 /** States in which a guard is not expected to reach its etcd, so that alerts skip it. */
-const IDLE: ReadonlySet<Finding['reason']> = new Set([
+const IDLE_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
   'NotReached',
   'Asleep',
@@ -21,21 +21,22 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
   const { autoProtect, readsAllSecrets } = config;
   if (autoProtect === null) return {};
   let controller: AutoProtectController | null = null;
-  const findings = (): readonly Finding[] => controller?.findings ?? [];
+  const getFindings = (): readonly Finding[] => controller?.findings ?? [];
   const { idleGuards } = metrics.add(metricDescriptions);
-  metrics.atScrape(() => {
+  metrics.onScrape(() => {
     idleGuards.reset();
-    for (const { about, reason } of findings()) {
-      if (IDLE.has(reason)) idleGuards.set({ namespace: about.namespace, guard: about.name }, 1);
+    for (const { about, reason } of getFindings()) {
+      if (IDLE_REASONS.has(reason))
+        idleGuards.set({ namespace: about.namespace, guard: about.name }, 1);
     }
   });
-  metrics.unguardedAtScrape(() =>
-    findings()
+  metrics.collectUnguardedPods(() =>
+    getFindings()
       .filter(({ reason }) => isUnprotected(reason))
       .map(({ about, pods, reason }) => [about.namespace, pods, reason] as const),
   );
   // Trials carry the auto-made label, which keeps them from connecting to pods on the host network.
-  const trial = trialBy(reader, ASK_MS, AUTO_MADE);
+  const trial = createConnectionTest(reader, TRIAL_TIMEOUT_MS, AUTO_MADE_LABELS);
   return {
     onStartedLeading() {
       controller = new AutoProtectController({

@@ -1,11 +1,11 @@
 import type { KubernetesObject, Stored } from '../../../cluster/api/api.ts';
 import { matchesLabels, type LabelSelector } from '../../../cluster/guards/label-selector.ts';
 import { labelSelector } from '../../../cluster/guards/schema.ts';
-import { conditionOf, livePod, memberPort } from '../../../cluster/members/live-pod.ts';
+import { findCondition, toLivePod, getMemberPort } from '../../../cluster/members/live-pod.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import type { Pod } from '../../../objects/pod.ts';
-import { NO_JOB, selectorOf } from '../clusters.ts';
-import { labelsOf, mayRunEtcd } from '../../../cluster/members/member.ts';
+import { NOT_A_JOB, buildSelector } from '../clusters.ts';
+import { getLabels, mayRunEtcd } from '../../../cluster/members/member.ts';
 
 /** A StatefulSet that may run an etcd. */
 export interface StatefulEtcd {
@@ -23,29 +23,34 @@ export interface StatefulEtcd {
  * Returns the StatefulSets of a namespace that may run etcd, each with its pods. An owner reference can be forged, so a
  * pod's name has to match too.
  */
-export function statefulEtcds(sets: readonly Stored<StatefulSet>[], all: readonly Stored<Pod>[]) {
+export function findStatefulEtcds(
+  sets: readonly Stored<StatefulSet>[],
+  namespacePods: readonly Stored<Pod>[],
+) {
   return sets.filter(mayBeEtcd).map((object): StatefulEtcd => {
     const { name, uid } = object.metadata;
     const isOwn = (pod: Stored<Pod>) =>
       pod.metadata.name.replace(/-\d+$/, '') === name && isOwnedBy(pod, uid);
-    const otherTemplates = sets.filter((set) => set !== object).map(templateOf);
+    const otherTemplates = sets.filter((set) => set !== object).map(getTemplatePod);
     return {
       object,
       replicas: object.spec?.replicas ?? 1,
       selector: labelSelector.safeParse(object.spec?.selector).data ?? {},
-      template: templateOf(object),
-      pods: all.filter(isOwn).toReversed(),
-      otherLabels: [...all.filter((pod) => !isOwn(pod)), ...otherTemplates].map(labelsOf),
+      template: getTemplatePod(object),
+      pods: namespacePods.filter(isOwn).toReversed(),
+      otherLabels: [...namespacePods.filter((pod) => !isOwn(pod)), ...otherTemplates].map(
+        getLabels,
+      ),
     };
   });
 }
 
 export function mayBeEtcd(set: Stored<StatefulSet>): boolean {
-  return mayRunEtcd(templateOf(set));
+  return mayRunEtcd(getTemplatePod(set));
 }
 
 /** Returns the StatefulSet's template as a pod with the StatefulSet's name. */
-function templateOf({ metadata: { name, namespace = '' }, spec }: Stored<StatefulSet>): Pod {
+function getTemplatePod({ metadata: { name, namespace = '' }, spec }: Stored<StatefulSet>): Pod {
   return { ...spec?.template, metadata: { ...spec?.template?.metadata, name, namespace } };
 }
 
@@ -54,42 +59,46 @@ export function isOwnedBy({ metadata }: KubernetesObject, uid: string): boolean 
 }
 
 /** True if all replicas exist and are Ready. */
-export function isComplete({ pods, replicas }: StatefulEtcd): boolean {
-  const ready = pods.filter((pod) => conditionOf(pod, 'Ready')?.status === 'True');
+export function areAllPodsReady({ pods, replicas }: StatefulEtcd): boolean {
+  const ready = pods.filter((pod) => findCondition(pod, 'Ready')?.status === 'True');
   return pods.length === replicas && ready.length === replicas;
 }
 
 /** Returns the port of each pod that a guard without `members.port` connects to. */
-export function shownPorts({ pods }: StatefulEtcd): readonly number[] {
-  return pods.flatMap((pod) => livePod(pod) ?? []).map((pod) => memberPort({ members: {} }, pod));
+export function getPodPorts({ pods }: StatefulEtcd): readonly number[] {
+  return pods
+    .flatMap((pod) => toLivePod(pod) ?? [])
+    .map((pod) => getMemberPort({ members: {} }, pod));
 }
 
 /** Returns the pods as they will be after a rollout of the current template. */
-export function podsToCome({ pods, template }: StatefulEtcd): readonly Pod[] {
+export function buildPodsAfterRollout({ pods, template }: StatefulEtcd): readonly Pod[] {
   return pods.map((pod) => ({ ...pod, spec: { ...pod.spec, ...template.spec } }));
 }
 
 /** True if the selector matches the StatefulSet's pods and template, and no other pods. */
-export function fits(selector: LabelSelector, etcd: StatefulEtcd): boolean {
+export function selectsExactly(selector: LabelSelector, etcd: StatefulEtcd): boolean {
   const selects = (labels: Readonly<Record<string, string>>) => matchesLabels(selector, labels);
-  return ownLabels(etcd).every(selects) && !etcd.otherLabels.some(selects);
+  return getOwnLabels(etcd).every(selects) && !etcd.otherLabels.some(selects);
 }
 
 /**
  * Builds the guard's selector from the StatefulSet's, which is immutable. Narrows it only if it also matches other pods.
  * Returns null if no selector tells them apart.
  */
-export function selectorFor(etcd: StatefulEtcd): LabelSelector | null {
+export function buildGuardSelector(etcd: StatefulEtcd): LabelSelector | null {
   const { matchLabels, matchExpressions = [] } = etcd.selector;
-  const alike = etcd.otherLabels.filter((labels) => matchesLabels(etcd.selector, labels));
-  const additions = [null, selectorOf(ownLabels(etcd), alike)];
-  const selectors = additions.map((more) => ({
-    matchLabels: { ...matchLabels, ...more?.matchLabels },
-    matchExpressions: [...matchExpressions, ...(more?.matchExpressions ?? [NO_JOB])],
+  const overlappingLabels = etcd.otherLabels.filter((labels) =>
+    matchesLabels(etcd.selector, labels),
+  );
+  const additions = [null, buildSelector(getOwnLabels(etcd), overlappingLabels)];
+  const selectors = additions.map((addition) => ({
+    matchLabels: { ...matchLabels, ...addition?.matchLabels },
+    matchExpressions: [...matchExpressions, ...(addition?.matchExpressions ?? [NOT_A_JOB])],
   }));
-  return selectors.find((selector) => fits(selector, etcd)) ?? null;
+  return selectors.find((selector) => selectsExactly(selector, etcd)) ?? null;
 }
 
-function ownLabels({ template, pods }: StatefulEtcd) {
-  return [template, ...pods].map(labelsOf);
+function getOwnLabels({ template, pods }: StatefulEtcd) {
+  return [template, ...pods].map(getLabels);
 }

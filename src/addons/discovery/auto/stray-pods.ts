@@ -1,6 +1,6 @@
 import { isStatefulSet } from '../../../cluster/api/resources.ts';
 import type { Member } from '../../../cluster/members/member.ts';
-import { membersIn } from '../clusters.ts';
+import { findMembers } from '../clusters.ts';
 import { findExclusion } from './exclusions.ts';
 import type { Finding } from './findings.ts';
 import { isSelected, type NamespaceState } from './namespace-state.ts';
@@ -10,7 +10,7 @@ export function findStrayPods(state: NamespaceState): readonly Finding[] {
   const statefulPods = new Set(state.etcds.flatMap(({ pods }) => pods));
   const otherPods = state.pods.filter((pod) => !statefulPods.has(pod));
   const guards = [...state.autoGuards, ...state.userGuards];
-  const members = membersIn(otherPods, new Map())
+  const members = findMembers(otherPods, new Map())
     // Deleting the mirror of a static pod stops nothing.
     .filter(({ pod }) => pod.phase === 'Running' && !pod.mirror && !pod.terminating)
     .filter(

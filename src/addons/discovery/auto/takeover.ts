@@ -1,4 +1,4 @@
-import { isCutOff } from './follow.ts';
+import { reportsNoLeader } from './follow.ts';
 import { isSelected, selectsPod, type StoredGuard } from './namespace-state.ts';
 import type { StatefulEtcd } from './stateful-etcd.ts';
 
@@ -22,7 +22,7 @@ export function getTakeover(etcd: StatefulEtcd, allUserGuards: readonly StoredGu
     return { kind: 'blocked', problem };
   }
   const failing = guards.find(
-    ({ guard }) => guard === undefined || (!guard.seen && isCutOff(guard)),
+    ({ guard }) => guard === undefined || (!guard.hasSeenQuorum && reportsNoLeader(guard)),
   );
   if (failing !== undefined) {
     const { name, namespace } = failing.object.metadata;

@@ -8,7 +8,7 @@ import type {
 } from '../../../cluster/api/api.ts';
 import { Informer } from '../../../cluster/api/informer.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../cluster/api/resources.ts';
-import { guardsIn, shownIn } from '../../../cluster/guards/guard-resource.ts';
+import { guardsIn, parseGuardStatus } from '../../../cluster/guards/guard-resource.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import { mayBeEtcd } from './stateful-etcd.ts';
 
@@ -21,30 +21,33 @@ export function watchTriggers(
   onChanged: (namespace: string) => void,
   onFailed: (error: ApiError) => void,
 ): { stop(): void } {
-  /** `more` returns what is relevant besides the object's spec, labels and owners, or null to ignore the object. */
+  /** `relevantState` returns what is relevant besides the object's spec, labels and owners, or null to ignore the object. */
   const watch = <Kind extends KubernetesObject>(
     resource: Resource<Kind>,
     options: ListOptions<Kind>,
-    more: (object: Kind) => unknown,
-    tell = onChanged,
+    relevantState: (object: Kind) => unknown,
+    notify = onChanged,
   ) => {
-    const read = (object: Kind) => triggerOf(object, more(object));
+    const read = (object: Kind) => buildTrigger(object, relevantState(object));
     return new Informer(
       api,
       { resource, options, read },
       {
-        onChanged(now, before) {
-          if (now.digest !== before?.digest) tell(now.namespace);
+        onChanged(current, before) {
+          if (current.digest !== before?.digest) notify(current.namespace);
         },
-        onGone: ({ namespace }) => tell(namespace),
+        onDeleted: ({ namespace }) => notify(namespace),
         onFailed,
       },
     );
   };
-  const contents = [
-    watch(statefulSetsIn(null), { narrowed }, (set) => (mayBeEtcd(set) ? [set.status] : null)),
+  const contentInformers = [
+    watch(statefulSetsIn(null), { transform: stripUnlessEtcd }, (set) =>
+      mayBeEtcd(set) ? [set.status] : null,
+    ),
     watch(guardsIn(null), {}, (guard) => {
-      const { observedGeneration, health, expectedVoters, leader, quorumSeenTime } = shownIn(guard);
+      const { observedGeneration, health, expectedVoters, leader, quorumSeenTime } =
+        parseGuardStatus(guard);
       return [observedGeneration, health, expectedVoters, leader === undefined, quorumSeenTime];
     }),
     // Finds etcds without a StatefulSet by their labels, since watching all pods would be too expensive.
@@ -53,26 +56,38 @@ export function watchTriggers(
       return watch(podsIn(null), { labelSelector }, ({ status }) => status?.phase);
     }),
   ];
-  const ifUsed = (name: string): void => {
-    if (contents.some((informer) => informer.in(name).length > 0)) onChanged(name);
+  const notifyIfInUse = (name: string): void => {
+    if (contentInformers.some((informer) => informer.listInNamespace(name).length > 0))
+      onChanged(name);
   };
-  const all = [...contents, watch(NAMESPACES, { metadataOnly: true }, () => '', ifUsed)];
-  for (const informer of all) informer.start();
-  return { stop: () => all.forEach((informer) => informer.stop()) };
+  const informers = [
+    ...contentInformers,
+    watch(NAMESPACES, { metadataOnly: true }, () => '', notifyIfInUse),
+  ];
+  for (const informer of informers) informer.start();
+  return { stop: () => informers.forEach((informer) => informer.stop()) };
 }
 
 /** Returns the object's namespace, and a digest that changes whenever a reconcile is needed. */
-function triggerOf({ metadata }: KubernetesObject, more: unknown) {
-  if (more === null) return null;
+function buildTrigger({ metadata }: KubernetesObject, relevantState: unknown) {
+  if (relevantState === null) return null;
   const { name, namespace = name, uid, generation, labels, deletionTimestamp } = metadata;
   const owners = metadata.ownerReferences;
-  const annotated = Object.keys(metadata.annotations ?? {});
-  const matters = [uid, generation, labels, annotated, owners, deletionTimestamp, more];
-  return { namespace, digest: JSON.stringify(matters) };
+  const annotationKeys = Object.keys(metadata.annotations ?? {});
+  const relevantFields = [
+    uid,
+    generation,
+    labels,
+    annotationKeys,
+    owners,
+    deletionTimestamp,
+    relevantState,
+  ];
+  return { namespace, digest: JSON.stringify(relevantFields) };
 }
 
 /** Strips a StatefulSet that runs no etcd down to its identity, to save memory while a list is paged. */
-function narrowed(set: Stored<StatefulSet>): Stored<StatefulSet> {
+function stripUnlessEtcd(set: Stored<StatefulSet>): Stored<StatefulSet> {
   const { name, namespace = '', uid, resourceVersion } = set.metadata;
   return mayBeEtcd(set) ? set : { metadata: { name, namespace, uid, resourceVersion } };
 }

@@ -1,4 +1,4 @@
-import type { Reads } from '../reads.ts';
+import type { OptionalReader } from '../reads.ts';
 import type { KubernetesObject, Resource } from '../../../cluster/api/api.ts';
 import {
   CLUSTER_ROLE_BINDINGS,
@@ -12,30 +12,38 @@ import type { Role, RoleBinding } from '../../../objects/kinds.ts';
  * Finds the service accounts of an API group's operators: those that may update the status of its
  * objects and delete pods in the namespace.
  */
-export async function operatorAccounts(reads: Reads, namespace: string, group: string) {
+export async function readOperatorAccounts(
+  reader: OptionalReader,
+  namespace: string,
+  group: string,
+) {
   const list = async <T extends KubernetesObject>(resource: Resource<T>) =>
-    (await reads.list(resource)) ?? [];
+    (await reader.list(resource)) ?? [];
   const [clusterRoles, roles, ...bindings] = await Promise.all([
     list(CLUSTER_ROLES),
     list(rolesIn(namespace)),
     list(CLUSTER_ROLE_BINDINGS),
     list(roleBindingsIn(namespace)),
   ]);
-  const whoMay = (right: Right): readonly string[] =>
+  const findAccountsWith = (permission: Permission): readonly string[] =>
     bindings.flat().flatMap((binding) => {
       const { kind, name } = binding.roleRef ?? {};
       const role = (kind === 'Role' ? roles : clusterRoles).find(
-        (one) => one.metadata.name === name,
+        (candidate) => candidate.metadata.name === name,
       );
-      const isGranted = (role?.rules ?? []).some((rule) => allows(rule, right));
-      return isGranted ? accountsIn(binding) : [];
+      const isGranted = (role?.rules ?? []).some((rule) => allows(rule, permission));
+      return isGranted ? listServiceAccounts(binding) : [];
     });
-  const keeping = whoMay({ group, resource: /^\*$|\/status$/, verb: /^(update|patch)$/ });
-  const deleting = whoMay({ group: '', resource: /^(\*|pods)$/, verb: /^delete/ });
-  return [...new Set(keeping)].filter((account) => deleting.includes(account)).toSorted();
+  const statusWriters = findAccountsWith({
+    group,
+    resource: /^\*$|\/status$/,
+    verb: /^(update|patch)$/,
+  });
+  const podDeleters = findAccountsWith({ group: '', resource: /^(\*|pods)$/, verb: /^delete/ });
+  return [...new Set(statusWriters)].filter((account) => podDeleters.includes(account)).toSorted();
 }
 
-function accountsIn({ metadata, subjects = [] }: RoleBinding): readonly string[] {
+function listServiceAccounts({ metadata, subjects = [] }: RoleBinding): readonly string[] {
   return subjects
     .filter(({ kind }) => kind === 'ServiceAccount')
     .map(
@@ -46,7 +54,7 @@ function accountsIn({ metadata, subjects = [] }: RoleBinding): readonly string[]
 
 type PolicyRule = NonNullable<Role['rules']>[number];
 
-interface Right {
+interface Permission {
   readonly group: string;
   readonly resource: RegExp;
   readonly verb: RegExp;
@@ -56,10 +64,13 @@ interface Right {
  * True if the rule grants the permission. A wildcard API group does not count, because it indicates
  * an administrator rather than an operator.
  */
-function allows({ apiGroups = [], resources = [], verbs = [] }: PolicyRule, right: Right): boolean {
+function allows(
+  { apiGroups = [], resources = [], verbs = [] }: PolicyRule,
+  permission: Permission,
+): boolean {
   return (
-    apiGroups.includes(right.group) &&
-    resources.some((resource) => right.resource.test(resource)) &&
-    verbs.some((verb) => verb === '*' || right.verb.test(verb))
+    apiGroups.includes(permission.group) &&
+    resources.some((resource) => permission.resource.test(resource)) &&
+    verbs.some((verb) => verb === '*' || permission.verb.test(verb))
   );
 }

@@ -1,10 +1,10 @@
 import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
 import { labelSelector } from '../../../cluster/guards/schema.ts';
-import { quorumOf } from '../../../decision/cluster-view.ts';
+import { getQuorumSize } from '../../../decision/cluster-view.ts';
 import type { Json } from '../../../text/json.ts';
-import type { FoundCluster } from '../clusters.ts';
-import { ENOUGH_MEMBERS } from '../peers.ts';
-import type { Reads } from '../reads.ts';
+import type { DiscoveredCluster } from '../clusters.ts';
+import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
+import type { OptionalReader } from '../reads.ts';
 import { budgetsIn } from '../../../cluster/api/resources.ts';
 import type { PodDisruptionBudget } from '../../../objects/kinds.ts';
 
@@ -12,37 +12,38 @@ import type { PodDisruptionBudget } from '../../../objects/kinds.ts';
  * Lists a namespace's PodDisruptionBudgets. Returns null if that is forbidden, or on Kubernetes
  * 1.20, which lacks policy/v1.
  */
-export function readBudgets(reads: Reads, namespace: string) {
-  return reads.list(budgetsIn(namespace));
+export function readBudgets(reader: OptionalReader, namespace: string) {
+  return reader.list(budgetsIn(namespace));
 }
 
 /**
  * Matches owners that have a replica count. Only their pods can have a budget given as a
  * percentage.
  */
-const SCALED = /^(StatefulSet|ReplicaSet|ReplicationController)\//;
+const SCALABLE_OWNER = /^(StatefulSet|ReplicaSet|ReplicationController)\//;
 
 /**
  * Builds a PodDisruptionBudget for a cluster of `size` members, which protects the quorum while the
  * guard is down. Returns null if another of the namespace's `budgets` covers the pods, or if the
  * cluster is so small that a budget would block every drain.
  */
-export function budgetFor(
-  { name, namespace, members, selector }: FoundCluster,
+export function buildBudget(
+  { name, namespace, members, selector }: DiscoveredCluster,
   size: number,
   budgets: readonly PodDisruptionBudget[],
 ): Json | null {
-  if (selector === null || size < ENOUGH_MEMBERS) return null;
-  const own = `etcd-guard-${name}`;
-  const others = budgets.filter((one) => one.metadata?.name !== own);
-  if (members.some(({ pod }) => others.some((one) => isFor(one, pod.labels)))) return null;
-  const isScaled = members.every(({ owner }) => SCALED.test(owner ?? ''));
+  if (selector === null || size < MIN_FAULT_TOLERANT_SIZE) return null;
+  const budgetName = `etcd-guard-${name}`;
+  const others = budgets.filter((budget) => budget.metadata?.name !== budgetName);
+  if (members.some(({ pod }) => others.some((budget) => selectsLabels(budget, pod.labels))))
+    return null;
+  const isScaled = members.every(({ owner }) => SCALABLE_OWNER.test(owner ?? ''));
   // Both values are the quorum. The percentage stays correct when the cluster is resized.
-  const minAvailable = isScaled ? '51%' : quorumOf(size);
+  const minAvailable = isScaled ? '51%' : getQuorumSize(size);
   return {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
-    metadata: { name: own, namespace },
+    metadata: { name: budgetName, namespace },
     spec: { selector, minAvailable },
   };
 }
@@ -51,7 +52,10 @@ export function budgetFor(
  * True if the budget selects these labels. An invalid selector counts as a match, because evictions
  * fail for a pod with two budgets.
  */
-function isFor(budget: PodDisruptionBudget, labels: Readonly<Record<string, string>>): boolean {
+function selectsLabels(
+  budget: PodDisruptionBudget,
+  labels: Readonly<Record<string, string>>,
+): boolean {
   const selector = budget.spec?.selector;
   if (selector === undefined) return false;
   const { data } = labelSelector.safeParse(selector);

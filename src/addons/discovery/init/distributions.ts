@@ -1,11 +1,11 @@
 import type { Stored } from '../../../cluster/api/api.ts';
 import type { Member } from '../../../cluster/members/member.ts';
 import {
-  ADVERTISED,
-  directoryOf,
-  isOnLoopbackAlone,
-  otherAddress,
-  RANCHER_FILES,
+  ADVERTISED_URLS_ANNOTATION,
+  findCertDirectory,
+  isLoopbackOnly,
+  findCustomAddress,
+  RANCHER_CERT_DIRECTORY,
   type EtcdNode,
 } from './etcd-nodes.ts';
 import type { Node } from '../../../objects/kinds.ts';
@@ -18,7 +18,7 @@ export interface ControlPlane {
   readonly distribution: Distribution;
   /** The names of the nodes that run a member, sorted. */
   readonly nodes: readonly string[];
-  readonly settings: EtcdOnNode;
+  readonly settings: NodeEtcdSettings;
   /**
    * The host:port, by node, of members that don't listen on their node's address and the default
    * port.
@@ -29,7 +29,7 @@ export interface ControlPlane {
 }
 
 /** How to find a distribution's etcd nodes and connect to their members. */
-export interface EtcdOnNode {
+export interface NodeEtcdSettings {
   /** The label of the nodes that run etcd. */
   readonly nodeLabel: string;
   /** The certificate directory. The file names below are relative to it. */
@@ -43,7 +43,7 @@ export interface EtcdOnNode {
 
 const CONTROL_PLANE_LABEL = 'node-role.kubernetes.io/control-plane';
 
-const OF_RANCHER = {
+const RANCHER_SETTINGS = {
   nodeLabel: 'node-role.kubernetes.io/etcd',
   // client.crt ends with the CA certificate. With RKE2's cis profile, only the etcd user can read
   // server-ca.crt.
@@ -52,7 +52,7 @@ const OF_RANCHER = {
   key: 'client.key',
 };
 
-export const SETTINGS: Readonly<Record<Distribution, EtcdOnNode>> = {
+export const SETTINGS: Readonly<Record<Distribution, NodeEtcdSettings>> = {
   kubeadm: {
     nodeLabel: CONTROL_PLANE_LABEL,
     directory: '/etc/kubernetes/pki/etcd',
@@ -60,8 +60,8 @@ export const SETTINGS: Readonly<Record<Distribution, EtcdOnNode>> = {
     cert: 'healthcheck-client.crt',
     key: 'healthcheck-client.key',
   },
-  k3s: { ...OF_RANCHER, directory: `/var/lib/rancher/k3s/${RANCHER_FILES}` },
-  RKE2: { ...OF_RANCHER, directory: `/var/lib/rancher/rke2/${RANCHER_FILES}` },
+  k3s: { ...RANCHER_SETTINGS, directory: `/var/lib/rancher/k3s/${RANCHER_CERT_DIRECTORY}` },
+  RKE2: { ...RANCHER_SETTINGS, directory: `/var/lib/rancher/rke2/${RANCHER_CERT_DIRECTORY}` },
   k0s: {
     nodeLabel: CONTROL_PLANE_LABEL,
     directory: '/var/lib/k0s/pki',
@@ -76,29 +76,32 @@ export const SETTINGS: Readonly<Record<Distribution, EtcdOnNode>> = {
  * Detects the control plane from the etcd members in kube-system and the nodes, which may be empty
  * if unreadable. Returns null if the distribution is not recognised.
  */
-export function controlPlaneOf(
+export function detectControlPlane(
   members: readonly Member[],
   nodes: readonly Stored<Node>[],
 ): ControlPlane | null {
   const staticPods = members.filter(({ pod }) => pod.mirror && pod.nodeName !== null);
-  const distribution = distributionOf(nodes, staticPods[0]);
+  const distribution = detectDistribution(nodes, staticPods[0]);
   if (distribution === null) return null;
   const settings = SETTINGS[distribution];
-  const found = etcdNodes(staticPods, nodes, settings).toSorted((a, b) =>
+  const etcdHosts = findEtcdNodes(staticPods, nodes, settings).toSorted((a, b) =>
     a.name < b.name ? -1 : 1,
   );
-  if (found.length === 0) return null;
-  const directories = Map.groupBy(found, (one) => directoryOf(one) ?? settings.directory);
+  if (etcdHosts.length === 0) return null;
+  const directories = Map.groupBy(
+    etcdHosts,
+    (etcdNode) => findCertDirectory(etcdNode) ?? settings.directory,
+  );
   const [directory = settings.directory] = directories.keys();
-  const addresses = found.map((one) => [one.name, otherAddress(one)]);
+  const addresses = etcdHosts.map((etcdNode) => [etcdNode.name, findCustomAddress(etcdNode)]);
   return {
     distribution,
-    nodes: found.map(({ name }) => name),
+    nodes: etcdHosts.map(({ name }) => name),
     settings: { ...settings, directory },
     addresses: Object.fromEntries(addresses.filter(([, address]) => address !== null)),
     obstacles: [
-      ...(directories.size > 1 ? [severalPlaces(directories)] : []),
-      ...found.flatMap((one) => obstaclesOn(one, settings)),
+      ...(directories.size > 1 ? [describeDirectoryMismatch(directories)] : []),
+      ...etcdHosts.flatMap((etcdNode) => listNodeObstacles(etcdNode, settings)),
     ],
   };
 }
@@ -107,10 +110,10 @@ export function controlPlaneOf(
  * Returns the nodes of the static pods or, if there are none, the nodes with the distribution's
  * label.
  */
-function etcdNodes(
+function findEtcdNodes(
   staticPods: readonly Member[],
   nodes: readonly Stored<Node>[],
-  { nodeLabel }: EtcdOnNode,
+  { nodeLabel }: NodeEtcdSettings,
 ): readonly EtcdNode[] {
   if (staticPods.length === 0) {
     const labelled = nodes.filter(({ metadata }) => metadata.labels?.[nodeLabel] !== undefined);
@@ -122,18 +125,18 @@ function etcdNodes(
   });
 }
 
-function severalPlaces(directories: ReadonlyMap<string, readonly EtcdNode[]>): string {
-  const places = [...directories].map(
+function describeDirectoryMismatch(directories: ReadonlyMap<string, readonly EtcdNode[]>): string {
+  const locations = [...directories].map(
     ([path, nodes]) => `${path} on ${nodes.map(({ name }) => name).join(', ')}`,
   );
-  return `the guard can be given one folder, and etcd's certificates are in ${places.join('; ')}: set up these nodes alike`;
+  return `the guard can be given one folder, and etcd's certificates are in ${locations.join('; ')}: set up these nodes alike`;
 }
 
-function obstaclesOn(one: EtcdNode, { nodeLabel }: EtcdOnNode): readonly string[] {
-  const { name, node } = one;
+function listNodeObstacles(etcdNode: EtcdNode, { nodeLabel }: NodeEtcdSettings): readonly string[] {
+  const { name, node } = etcdNode;
   const lacksLabel = node !== null && node.metadata.labels?.[nodeLabel] === undefined;
   return [
-    isOnLoopbackAlone(one) &&
+    isLoopbackOnly(etcdNode) &&
       `on ${name} it listens on loopback alone, where no other node reaches it: add the node's address to --listen-client-urls`,
     lacksLabel && `${name} lacks the label of such nodes: kubectl label node ${name} ${nodeLabel}=`,
   ].filter((obstacle) => obstacle !== false);
@@ -143,14 +146,17 @@ function obstaclesOn(one: EtcdNode, { nodeLabel }: EtcdOnNode): readonly string[
  * Detects the distribution from the kubelet version, such as `v1.34.1+k3s1`, or else from the
  * static pod.
  */
-function distributionOf(nodes: readonly Stored<Node>[], staticPod?: Member): Distribution | null {
+function detectDistribution(
+  nodes: readonly Stored<Node>[],
+  staticPod?: Member,
+): Distribution | null {
   const versions = nodes.map(({ status }) => status?.nodeInfo?.kubeletVersion ?? '');
-  const named = (['k3s', 'RKE2', 'k0s'] as const).find((name) =>
+  const fromVersion = (['k3s', 'RKE2', 'k0s'] as const).find((name) =>
     versions.some((version) => version.includes(`+${name.toLowerCase()}`)),
   );
-  if (named !== undefined || staticPod === undefined) return named ?? null;
+  if (fromVersion !== undefined || staticPod === undefined) return fromVersion ?? null;
   const { pod, settings } = staticPod;
   if ('etcd.k3s.io/initial' in pod.annotations) return 'RKE2';
-  if (settings.hidden?.includes('/rke2/') === true) return 'RKE2';
-  return ADVERTISED in pod.annotations ? 'kubeadm' : null;
+  if (settings.unreadableConfigFile?.includes('/rke2/') === true) return 'RKE2';
+  return ADVERTISED_URLS_ANNOTATION in pod.annotations ? 'kubeadm' : null;
 }

@@ -1,13 +1,13 @@
 import type { Json } from '../../../text/json.ts';
-import { lastApplied } from '../applied.ts';
-import type { FoundCluster } from '../clusters.ts';
-import { namedBy, type Members } from '../part.ts';
+import { getLastApplied } from '../applied.ts';
+import type { DiscoveredCluster } from '../clusters.ts';
+import { listReferencedObjects, type MembersSpec } from '../part.ts';
 import { parseNamespace, type Namespace } from '../../../objects/kinds.ts';
 
 /** Builds the objects that protect a cluster, in the order in which they must be applied. */
-export function guardObjects(
-  cluster: FoundCluster,
-  members: Members,
+export function buildGuardObjects(
+  cluster: DiscoveredCluster,
+  members: MembersSpec,
   policy: Json,
 ): readonly Json[] {
   const { name, namespace, selector } = cluster;
@@ -17,15 +17,18 @@ export function guardObjects(
     metadata: { name, namespace },
     spec: { selector, ...(Object.keys(members).length > 0 && { members }), policy },
   };
-  return [...rightToRead(cluster, members), guard];
+  return [...buildReadRbac(cluster, members), guard];
 }
 
 /**
  * Builds the Role and RoleBinding to read the referenced objects, as in
  * deploy/webhook/components/secrets.
  */
-function rightToRead({ name, namespace }: FoundCluster, members: Members): readonly Json[] {
-  const rules = Object.entries(namedBy(members))
+function buildReadRbac(
+  { name, namespace }: DiscoveredCluster,
+  members: MembersSpec,
+): readonly Json[] {
+  const rules = Object.entries(listReferencedObjects(members))
     // A rule with empty resourceNames would grant access to all objects.
     .filter(([, resourceNames]) => resourceNames.length > 0)
     .map(([resource, resourceNames]) => {
@@ -48,23 +51,25 @@ function rightToRead({ name, namespace }: FoundCluster, members: Members): reado
  * their current values, because `kubectl apply` would remove them otherwise. `live` is null if the
  * Namespace can't be read.
  */
-export function namespaceWith(name: string, labels: Json, live: Namespace | null = null): Json {
-  const applied = parseNamespace(lastApplied(live)).metadata;
-  const again = (field: 'labels' | 'annotations'): Readonly<Record<string, string>> => {
-    const now = Object.entries(live?.metadata?.[field] ?? {});
-    return Object.fromEntries(now.filter(([key]) => Object.hasOwn(applied?.[field] ?? {}, key)));
+export function buildNamespace(name: string, labels: Json, live: Namespace | null = null): Json {
+  const applied = parseNamespace(getLastApplied(live)).metadata;
+  const keepApplied = (field: 'labels' | 'annotations'): Readonly<Record<string, string>> => {
+    const current = Object.entries(live?.metadata?.[field] ?? {});
+    return Object.fromEntries(
+      current.filter(([key]) => Object.hasOwn(applied?.[field] ?? {}, key)),
+    );
   };
-  const annotations = again('annotations');
+  const annotations = keepApplied('annotations');
   return {
     apiVersion: 'v1',
     kind: 'Namespace',
     metadata: {
       name,
-      labels: { ...again('labels'), ...labels },
+      labels: { ...keepApplied('labels'), ...labels },
       ...(Object.keys(annotations).length > 0 && { annotations }),
     },
   };
 }
 
 /** The namespace label that enables the webhook. */
-export const PROTECTED = { 'etcd-guard.io/protect': 'enabled' };
+export const PROTECTED_NAMESPACE_LABELS = { 'etcd-guard.io/protect': 'enabled' };

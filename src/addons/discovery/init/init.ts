@@ -1,40 +1,48 @@
-import { command } from '../../../cli/command.ts';
-import { openCluster } from '../../../cli/guards/from-cluster.ts';
+import { defineCommand } from '../../../cli/command.ts';
+import { openKubernetes } from '../../../cli/guards/from-cluster.ts';
 import type { ConfigOf } from '../../../cli/options.ts';
-import { printedDocument } from '../../../cli/printed-document.ts';
+import { formatDocument } from '../../../cli/printed-document.ts';
 import type { Streams } from '../../../cli/streams.ts';
 import type { KubernetesConnection } from '../../../cluster/api/client-node-api.ts';
 import { NODES } from '../../../cluster/api/resources.ts';
 import type { Member } from '../../../cluster/members/member.ts';
 import { Semaphore } from '../../../sharing/semaphore.ts';
 import type { Json } from '../../../text/json.ts';
-import { clientUrl, speaksTls } from '../client-url.ts';
-import type { FoundCluster } from '../clusters.ts';
-import { Reads } from '../reads.ts';
-import { trialBy, type Try } from '../trial.ts';
-import { protectionOfPlane } from './control-plane.ts';
-import { controlPlaneOf } from './distributions.ts';
-import { namespaceWith, PROTECTED } from './guard-objects.ts';
-import { protectionOf } from './protection.ts';
-import { etcdNamespaces, type EtcdNamespace } from './read-namespaces.ts';
+import { findClientUrl, servesTls } from '../client-url.ts';
+import type { DiscoveredCluster } from '../clusters.ts';
+import { OptionalReader } from '../reads.ts';
+import { createConnectionTest, type ConnectionTest } from '../trial.ts';
+import { proposeControlPlaneProtection } from './control-plane.ts';
+import { detectControlPlane } from './distributions.ts';
+import { buildNamespace, PROTECTED_NAMESPACE_LABELS } from './guard-objects.ts';
+import { proposeProtection } from './protection.ts';
+import { readEtcdNamespaces, type EtcdNamespace } from './read-namespaces.ts';
 
-const EXIT_NONE = 4;
+const EXIT_NOTHING_FOUND = 4;
 /** How many clusters are tested concurrently. */
-const AT_ONCE = 8;
+const CONCURRENCY = 8;
 /**
  * Gives each member two seconds. It is short because outside the pod network every test runs into
  * the timeout.
  */
-const ASK_MS = 7_000;
+const TEST_TIMEOUT_MS = 7_000;
 /** The namespace of a control plane's static pods. */
-const OF_CONTROL_PLANE = 'kube-system';
+const STATIC_POD_NAMESPACE = 'kube-system';
 
 /** `etcd-guard init` */
-export const init = command(openCluster, (config: ConfigOf<'init'>, { api, reader }, streams) => {
-  const slots = new Semaphore(AT_ONCE);
-  const trial = trialBy(reader, ASK_MS);
-  return propose(config, api, (...guard) => slots.run(() => trial(...guard)), streams);
-});
+export const init = defineCommand(
+  openKubernetes,
+  (config: ConfigOf<'init'>, { api, reader }, streams) => {
+    const semaphore = new Semaphore(CONCURRENCY);
+    const testConnection = createConnectionTest(reader, TEST_TIMEOUT_MS);
+    return propose(
+      config,
+      api,
+      (...guard) => semaphore.run(() => testConnection(...guard)),
+      streams,
+    );
+  },
+);
 
 /** The report on one or more clusters, and the objects that protect them. */
 interface Proposal {
@@ -49,111 +57,131 @@ interface Proposal {
 export async function propose(
   { names, namespace, allNamespaces }: ConfigOf<'init'>,
   api: Pick<KubernetesConnection, 'get' | 'list' | 'namespace'>,
-  trial: Try,
+  testConnection: ConnectionTest,
   { out, err }: Pick<Streams, 'out' | 'err'>,
 ): Promise<number> {
-  const place = allNamespaces ? null : (namespace ?? api.namespace ?? 'default');
-  const reads = new Reads(api);
-  const found = await etcdNamespaces(api, reads, place);
-  const planes = isPlaneWanted(place, names) ? await controlPlaneProposals(found, reads) : [];
-  const others = found.map((one) => {
+  const scope = allNamespaces ? null : (namespace ?? api.namespace ?? 'default');
+  const reader = new OptionalReader(api);
+  const namespaces = await readEtcdNamespaces(api, reader, scope);
+  const planeProposals = isControlPlaneWanted(scope, names)
+    ? await proposeForControlPlane(namespaces, reader)
+    : [];
+  const podProposals = namespaces.map((one) => {
     // The control plane's static pods are covered by its proposal, and need no EtcdGuard of their
     // own.
-    const isOfPlane = ({ members }: FoundCluster) =>
-      planes.length > 0 && one.name === OF_CONTROL_PLANE && members[0].pod.mirror;
-    const clusters = one.clusters.filter((etcd) => isWanted(etcd, names) && !isOfPlane(etcd));
-    return proposalFor(clusters, one, reads, trial);
+    const isControlPlaneCluster = ({ members }: DiscoveredCluster) =>
+      planeProposals.length > 0 && one.name === STATIC_POD_NAMESPACE && members[0].pod.mirror;
+    const clusters = one.clusters.filter(
+      (etcd) => isWanted(etcd, names) && !isControlPlaneCluster(etcd),
+    );
+    return proposeForNamespace(clusters, one, reader, testConnection);
   });
-  const proposals = [...planes, ...(await Promise.all(others))];
+  const proposals = [...planeProposals, ...(await Promise.all(podProposals))];
   for (const { report } of proposals) err(report);
-  err(unseenWords(reads));
+  err(describeForbiddenReads(reader));
   const objects = proposals.flatMap((one) => one.objects);
   if (objects.length === 0) {
-    const where = place === null ? 'in any namespace' : `in namespace ${place} (-A for all)`;
+    const where = scope === null ? 'in any namespace' : `in namespace ${scope} (-A for all)`;
     const which = names.length === 0 ? '' : ` called ${names.join(' or ')}`;
     err(`etcd-guard: no etcd${which} to protect ${where}\n`);
-    return EXIT_NONE;
+    return EXIT_NOTHING_FOUND;
   }
-  out(objects.map((object) => printedDocument(object, 'yaml')).join('---\n'));
+  out(objects.map((object) => formatDocument(object, 'yaml')).join('---\n'));
   return 0;
 }
 
 /** Returns the proposal for the control plane, or none if its distribution is not recognised. */
-async function controlPlaneProposals(found: readonly EtcdNamespace[], reads: Reads) {
-  const clusters = found.find(({ name }) => name === OF_CONTROL_PLANE)?.clusters ?? [];
+async function proposeForControlPlane(
+  namespaces: readonly EtcdNamespace[],
+  reader: OptionalReader,
+) {
+  const clusters = namespaces.find(({ name }) => name === STATIC_POD_NAMESPACE)?.clusters ?? [];
   const members = clusters.flatMap((cluster) => cluster.members);
-  const plane = controlPlaneOf(members, (await reads.list(NODES)) ?? []);
+  const plane = detectControlPlane(members, (await reader.list(NODES)) ?? []);
   if (plane === null) return [];
-  const { objects, notes } = await protectionOfPlane(plane, reads);
+  const { objects, notes } = await proposeControlPlaneProtection(plane, reader);
   const title = `control plane: etcd of ${plane.distribution} on ${plane.nodes.join(', ')}`;
-  return [{ report: reportOf(title, notes), objects: objects ?? [] }];
+  return [{ report: formatReport(title, notes), objects: objects ?? [] }];
 }
 
-async function proposalFor(
-  clusters: readonly FoundCluster[],
+async function proposeForNamespace(
+  clusters: readonly DiscoveredCluster[],
   namespace: EtcdNamespace,
-  reads: Reads,
-  trial: Try,
+  reader: OptionalReader,
+  testConnection: ConnectionTest,
 ): Promise<Proposal> {
-  const all = await Promise.all(
+  const results = await Promise.all(
     clusters.map(async (cluster) => {
-      const { objects, notes } = await protectionOf(cluster, namespace, reads, trial);
-      return { objects, report: reportOf(titleOf(cluster), notes) };
+      const { objects, notes } = await proposeProtection(
+        cluster,
+        namespace,
+        reader,
+        testConnection,
+      );
+      return { objects, report: formatReport(formatTitle(cluster), notes) };
     }),
   );
-  const objects = all.flatMap((one) => (one.objects === null ? [] : [one.objects]));
-  const labelled = namespaceWith(namespace.name, PROTECTED, namespace.object);
+  const objects = results.flatMap((result) => (result.objects === null ? [] : [result.objects]));
+  const labelled = buildNamespace(namespace.name, PROTECTED_NAMESPACE_LABELS, namespace.object);
   return {
-    report: all.map(({ report }) => report).join(''),
+    report: results.map(({ report }) => report).join(''),
     objects: objects.length === 0 ? [] : [labelled, ...objects.flat()],
   };
 }
 
-function isPlaneWanted(place: string | null, names: readonly string[]): boolean {
+function isControlPlaneWanted(scope: string | null, names: readonly string[]): boolean {
   const isNamed = names.length === 0 || names.includes('control-plane');
-  return isNamed && (place === null || place === OF_CONTROL_PLANE);
+  return isNamed && (scope === null || scope === STATIC_POD_NAMESPACE);
 }
 
-function isWanted({ name, members }: FoundCluster, names: readonly string[]): boolean {
-  const own = members.flatMap(({ pod, owner }) => [pod.name, owner?.split('/')[1]]);
-  const known = new Set([name, ...own]);
-  return names.length === 0 || names.some((one) => known.has(one));
+function isWanted({ name, members }: DiscoveredCluster, names: readonly string[]): boolean {
+  const aliases = members.flatMap(({ pod, owner }) => [pod.name, owner?.split('/')[1]]);
+  const known = new Set([name, ...aliases]);
+  return names.length === 0 || names.some((wanted) => known.has(wanted));
 }
 
-function reportOf(title: string, notes: readonly string[]): string {
+function formatReport(title: string, notes: readonly string[]): string {
   return `${[title, ...notes].join('\n  ')}\n`;
 }
 
 /** Formats a report's title: `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP`. */
-function titleOf({ namespace, name, members }: FoundCluster): string {
+function formatTitle({ namespace, name, members }: DiscoveredCluster): string {
   const isCertain = members.some(({ certain }) => certain);
-  const what = isCertain ? 'etcd' : 'probably etcd, by image, ports and labels';
+  const kind = isCertain ? 'etcd' : 'probably etcd, by image, ports and labels';
   const pods = members.map(({ pod }) => pod.name).join(', ');
-  return `${namespace}/${name}: ${what} (${pods}), ${transportOf(members)}`;
+  return `${namespace}/${name}: ${kind} (${pods}), ${describeTransport(members)}`;
 }
 
-function transportOf(members: readonly Member[]): string {
-  if (members.some(speaksTls)) return 'TLS';
-  if (members.some((member) => clientUrl(member) !== null)) return 'plain HTTP';
-  const isHidden = members.some(({ settings }) => settings.hidden !== null);
+function describeTransport(members: readonly Member[]): string {
+  if (members.some(servesTls)) return 'TLS';
+  if (members.some((member) => findClientUrl(member) !== null)) return 'plain HTTP';
+  const isHidden = members.some(({ settings }) => settings.unreadableConfigFile !== null);
   return isHidden ? 'plain HTTP or TLS' : 'plain HTTP as far as its pods tell';
 }
 
-const OPERATOR = 'the accounts of operators are not found';
+const NO_OPERATOR_ACCOUNTS = 'the accounts of operators are not found';
 /** The consequence of lacking permission to read each resource. */
-const SO: Readonly<Record<string, string>> = {
+const CONSEQUENCES: Readonly<Record<string, string>> = {
   secrets: 'certificates and passwords are named as the pods show them, and not tried',
   configmaps: 'what they tell an etcd is not known',
   poddisruptionbudgets: 'none is printed',
   nodes: 'the etcd of the control plane may be missed',
-  roles: OPERATOR,
-  rolebindings: OPERATOR,
-  clusterroles: OPERATOR,
-  clusterrolebindings: OPERATOR,
+  roles: NO_OPERATOR_ACCOUNTS,
+  rolebindings: NO_OPERATOR_ACCOUNTS,
+  clusterroles: NO_OPERATOR_ACCOUNTS,
+  clusterrolebindings: NO_OPERATOR_ACCOUNTS,
 };
 
-function unseenWords({ forbidden }: Reads): string {
-  return [...Map.groupBy([...forbidden].toSorted(), (plural) => SO[plural] ?? 'they are left out')]
-    .map(([so, plurals]) => `etcd-guard: no right to read ${plurals.join(', ')}, so ${so}\n`)
+function describeForbiddenReads({ forbidden }: OptionalReader): string {
+  return [
+    ...Map.groupBy(
+      [...forbidden].toSorted(),
+      (plural) => CONSEQUENCES[plural] ?? 'they are left out',
+    ),
+  ]
+    .map(
+      ([consequence, plurals]) =>
+        `etcd-guard: no right to read ${plurals.join(', ')}, so ${consequence}\n`,
+    )
     .join('');
 }

@@ -1,43 +1,53 @@
 import type { ApiReader, KubernetesObject } from '../../../cluster/api/api.ts';
 import { NAMESPACES, podsIn } from '../../../cluster/api/resources.ts';
-import { decodeGuard, guardsIn, type EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
-import { mayRunEtcd, narrowed } from '../../../cluster/members/member.ts';
-import { clustersIn, membersIn, type FoundCluster } from '../clusters.ts';
-import { filesOf, readConfigMaps, readSecrets, type Material } from '../material.ts';
+import { parseGuard, guardsIn, type EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
+import { mayRunEtcd, stripUnlessEtcd } from '../../../cluster/members/member.ts';
+import { findClusters, findMembers, type DiscoveredCluster } from '../clusters.ts';
+import { getConfigSources, readConfigMaps, readSecrets, type NamespaceData } from '../material.ts';
 import { needsSecrets } from '../reach.ts';
-import type { Reads } from '../reads.ts';
+import type { OptionalReader } from '../reads.ts';
 
 /** Long enough to list all pods of a large Kubernetes cluster. */
-const LIST_MS = 60_000;
+const LIST_TIMEOUT_MS = 60_000;
 
 export interface EtcdNamespace {
   readonly name: string;
   /** Null if the Namespace can't be read. */
   readonly object: KubernetesObject | null;
-  readonly clusters: readonly FoundCluster[];
+  readonly clusters: readonly DiscoveredCluster[];
   readonly guards: readonly EtcdGuard[];
-  readonly material: Material;
+  readonly material: NamespaceData;
 }
 
 /**
  * Reads the namespaces that may run etcd, sorted by name: the given one, or all if null. Missing
  * permissions cause a rejection only for pods.
  */
-export async function etcdNamespaces(api: ApiReader, reads: Reads, place: string | null) {
-  const all = await api.list(podsIn(place), { narrowed }, LIST_MS);
-  const byNamespace = Map.groupBy(all, ({ metadata }) => metadata.namespace ?? '');
-  const found: EtcdNamespace[] = [];
+export async function readEtcdNamespaces(
+  api: ApiReader,
+  reader: OptionalReader,
+  scope: string | null,
+) {
+  const allPods = await api.list(podsIn(scope), { transform: stripUnlessEtcd }, LIST_TIMEOUT_MS);
+  const byNamespace = Map.groupBy(allPods, ({ metadata }) => metadata.namespace ?? '');
+  const namespaces: EtcdNamespace[] = [];
   for (const [name, pods] of [...byNamespace].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     if (!pods.some(mayRunEtcd)) continue;
-    const configMaps = await readConfigMaps(reads, name, pods);
+    const configMaps = await readConfigMaps(reader, name, pods);
     const [object, stored, secrets] = await Promise.all([
-      reads.get(NAMESPACES, name),
-      reads.list(guardsIn(name)),
-      membersIn(pods, configMaps).some(needsSecrets) ? readSecrets(reads, name) : null,
+      reader.get(NAMESPACES, name),
+      reader.list(guardsIn(name)),
+      findMembers(pods, configMaps).some(needsSecrets) ? readSecrets(reader, name) : null,
     ]);
     const material = { configMaps, secrets };
-    const guards = (stored ?? []).flatMap((one) => decodeGuard(one).guard ?? []);
-    found.push({ name, object, clusters: clustersIn(pods, filesOf(material)), guards, material });
+    const guards = (stored ?? []).flatMap((storedGuard) => parseGuard(storedGuard).guard ?? []);
+    namespaces.push({
+      name,
+      object,
+      clusters: findClusters(pods, getConfigSources(material)),
+      guards,
+      material,
+    });
   }
-  return found;
+  return namespaces;
 }

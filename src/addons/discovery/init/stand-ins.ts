@@ -1,13 +1,13 @@
 import type { Json } from '../../../text/json.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
-import { appliedWith } from '../applied.ts';
-import type { ControlPlane, EtcdOnNode } from './distributions.ts';
-import { namespaceWith, PROTECTED } from './guard-objects.ts';
+import { extendLastApplied } from '../applied.ts';
+import type { ControlPlane, NodeEtcdSettings } from './distributions.ts';
+import { buildNamespace, PROTECTED_NAMESPACE_LABELS } from './guard-objects.ts';
 import type { Deployment, Namespace } from '../../../objects/kinds.ts';
 
 const NAME = 'etcd-stand-in';
 const LABELS = { 'app.kubernetes.io/name': NAME };
-const HOST_ACCESS = {
+const PRIVILEGED_LABELS = {
   'pod-security.kubernetes.io/enforce': 'privileged',
   'pod-security.kubernetes.io/warn': 'privileged',
 };
@@ -16,7 +16,7 @@ const HOST_ACCESS = {
  * Tolerations for control-plane nodes. The cordon taint is left out, so that a drained node gets no
  * new stand-in.
  */
-const OF_ROLES = [
+const ROLE_TOLERATIONS = [
   { key: 'node-role.kubernetes.io/control-plane', operator: 'Exists' },
   { key: 'node-role.kubernetes.io/master', operator: 'Exists' },
   { key: 'node-role.kubernetes.io/etcd', operator: 'Exists' },
@@ -27,7 +27,7 @@ const OF_ROLES = [
  * Tolerations that keep a stand-in on an unhealthy node. The guard checks the etcd member, not the
  * kubelet.
  */
-const OF_TROUBLE = [
+const NODE_CONDITION_TOLERATIONS = [
   { key: 'node.kubernetes.io/not-ready', operator: 'Exists', effect: 'NoExecute' },
   { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute' },
   { key: 'node.kubernetes.io/disk-pressure', operator: 'Exists', effect: 'NoSchedule' },
@@ -36,11 +36,11 @@ const OF_TROUBLE = [
 ];
 
 /** Builds the stand-in pods for a control plane's members, with their namespace and EtcdGuard. */
-export function standInObjects({ nodes, settings, addresses }: ControlPlane): readonly Json[] {
+export function buildStandInObjects({ nodes, settings, addresses }: ControlPlane): readonly Json[] {
   const namespace = CONTROL_PLANE_NAMESPACE;
   const { serverName } = settings;
   return [
-    namespaceWith(namespace, { ...PROTECTED, ...HOST_ACCESS }),
+    buildNamespace(namespace, { ...PROTECTED_NAMESPACE_LABELS, ...PRIVILEGED_LABELS }),
     {
       apiVersion: 'apps/v1',
       kind: 'Deployment',
@@ -49,7 +49,7 @@ export function standInObjects({ nodes, settings, addresses }: ControlPlane): re
         replicas: nodes.length,
         selector: { matchLabels: LABELS },
         strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 1, maxSurge: 0 } },
-        template: { metadata: { labels: LABELS }, spec: podSpec(settings) },
+        template: { metadata: { labels: LABELS }, spec: buildStandInPodSpec(settings) },
       },
     },
     {
@@ -74,7 +74,7 @@ export function standInObjects({ nodes, settings, addresses }: ControlPlane): re
  * Builds a budget that lets fewer than half of the members be drained at a time, even while the
  * guard is down.
  */
-export function standInBudget({ nodes }: ControlPlane): Json {
+export function buildStandInBudget({ nodes }: ControlPlane): Json {
   return {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
@@ -86,21 +86,21 @@ export function standInBudget({ nodes }: ControlPlane): Json {
   };
 }
 
-function podSpec({ nodeLabel }: EtcdOnNode): Json {
+function buildStandInPodSpec({ nodeLabel }: NodeEtcdSettings): Json {
   return {
     hostNetwork: true,
     priorityClassName: 'system-node-critical',
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     affinity: {
-      ...onNodesWith(nodeLabel),
+      ...buildNodeAffinity(nodeLabel),
       podAntiAffinity: {
         requiredDuringSchedulingIgnoredDuringExecution: [
           { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: LABELS } },
         ],
       },
     },
-    tolerations: [...OF_ROLES, ...OF_TROUBLE],
+    tolerations: [...ROLE_TOLERATIONS, ...NODE_CONDITION_TOLERATIONS],
     securityContext: {
       runAsNonRoot: true,
       runAsUser: 65535,
@@ -121,7 +121,7 @@ function podSpec({ nodeLabel }: EtcdOnNode): Json {
   };
 }
 
-function onNodesWith(...anyOf: readonly string[]): Json {
+function buildNodeAffinity(...anyOf: readonly string[]): Json {
   const terms = anyOf.map((key) => ({ matchExpressions: [{ key, operator: 'Exists' }] }));
   const required = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms } };
   return { nodeAffinity: required };
@@ -138,58 +138,60 @@ const MANAGED_WORKERS = [
 ];
 
 /** Where the node's certificate directory is mounted in the guard's container. */
-const MOUNTED = '/etc/etcd-guard/node';
+const CERT_MOUNT_PATH = '/etc/etcd-guard/node';
 
 /**
  * Builds the guard's Namespace, Deployment and NetworkPolicy, changed so that it can reach etcd on
  * the nodes.
  */
-export function guardOnControlPlane(
+export function buildGuardPatches(
   { settings, addresses }: ControlPlane,
   live: { readonly namespace: Namespace | null; readonly deployment: Deployment },
 ): readonly Json[] {
-  const named = { name: 'etcd-guard', namespace: 'etcd-guard' };
+  const guardMetadata = { name: 'etcd-guard', namespace: 'etcd-guard' };
   return [
-    namespaceWith(named.namespace, HOST_ACCESS, live.namespace),
-    appliedWith(live.deployment, {
+    buildNamespace(guardMetadata.namespace, PRIVILEGED_LABELS, live.namespace),
+    extendLastApplied(live.deployment, {
       apiVersion: 'apps/v1',
       kind: 'Deployment',
-      metadata: named,
+      metadata: guardMetadata,
       spec: {
         progressDeadlineSeconds: 120,
-        template: { spec: guardPod(settings, argumentsOf(live.deployment)) },
+        template: { spec: buildGuardPodSpec(settings, getGuardArgs(live.deployment)) },
       },
     }),
     {
       apiVersion: 'networking.k8s.io/v1',
       kind: 'NetworkPolicy',
-      metadata: { name: 'etcd-guard-control-plane', namespace: named.namespace },
+      metadata: { name: 'etcd-guard-control-plane', namespace: guardMetadata.namespace },
       spec: {
         podSelector: { matchLabels: { 'app.kubernetes.io/name': 'etcd-guard' } },
         policyTypes: ['Egress'],
-        egress: [{ ports: portsOf(addresses).map((port) => ({ port, protocol: 'TCP' })) }],
+        egress: [{ ports: listPorts(addresses).map((port) => ({ port, protocol: 'TCP' })) }],
       },
     },
   ];
 }
 
 /** Returns etcd's default port and any other ports that the members listen on. */
-function portsOf(addresses: ControlPlane['addresses']): readonly number[] {
-  const others = Object.values(addresses).map((at) => Number(/\d+$/.exec(at)?.[0]));
+function listPorts(addresses: ControlPlane['addresses']): readonly number[] {
+  const others = Object.values(addresses).map((address) => Number(/\d+$/.exec(address)?.[0]));
   return [...new Set([2379, ...others])];
 }
 
-function argumentsOf({ spec }: Deployment): readonly string[] {
-  const own = spec?.template?.spec?.containers?.find(({ name }) => name === 'etcd-guard');
-  return (own?.args ?? []).filter((word) => !word.startsWith('--control-plane-'));
+function getGuardArgs({ spec }: Deployment): readonly string[] {
+  const guardContainer = spec?.template?.spec?.containers?.find(
+    ({ name }) => name === 'etcd-guard',
+  );
+  return (guardContainer?.args ?? []).filter((arg) => !arg.startsWith('--control-plane-'));
 }
 
-function guardPod(settings: EtcdOnNode, args: readonly string[]): Json {
+function buildGuardPodSpec(settings: NodeEtcdSettings, args: readonly string[]): Json {
   const { nodeLabel, directory, ca, cert, key } = settings;
   const volume = 'node-etcd';
   return {
-    affinity: onNodesWith(nodeLabel, ...MANAGED_WORKERS),
-    tolerations: OF_ROLES,
+    affinity: buildNodeAffinity(nodeLabel, ...MANAGED_WORKERS),
+    tolerations: ROLE_TOLERATIONS,
     // Only root can read the files. The container still has no capabilities.
     securityContext: {
       runAsNonRoot: false,
@@ -203,11 +205,11 @@ function guardPod(settings: EtcdOnNode, args: readonly string[]): Json {
         name: 'etcd-guard',
         args: [
           ...args,
-          `--control-plane-ca=${MOUNTED}/${ca}`,
-          `--control-plane-cert=${MOUNTED}/${cert}`,
-          `--control-plane-key=${MOUNTED}/${key}`,
+          `--control-plane-ca=${CERT_MOUNT_PATH}/${ca}`,
+          `--control-plane-cert=${CERT_MOUNT_PATH}/${cert}`,
+          `--control-plane-key=${CERT_MOUNT_PATH}/${key}`,
         ],
-        volumeMounts: [{ name: volume, mountPath: MOUNTED, readOnly: true }],
+        volumeMounts: [{ name: volume, mountPath: CERT_MOUNT_PATH, readOnly: true }],
       },
     ],
     // With type Directory, a missing directory would block the pod and the rollout.

@@ -1,4 +1,4 @@
-import { seriesOf, type MetricDescription } from '../../../telemetry/metric-definitions.ts';
+import { listSeries, type MetricDescription } from '../../../telemetry/metric-definitions.ts';
 import type { Metrics } from '../../../telemetry/metrics.ts';
 
 export const metricDescriptions = {
@@ -14,10 +14,10 @@ export const metricDescriptions = {
 type InjectionOutcome = (typeof metricDescriptions.injections.labels.outcome)[number];
 
 /** Registers the injection counter and returns a function that increments it. */
-export function countInjections(
+export function createInjectionCounter(
   metrics: Pick<Metrics, 'add'>,
 ): (outcome: InjectionOutcome) => void {
   const { injections } = metrics.add(metricDescriptions);
-  for (const one of seriesOf(metricDescriptions.injections)) injections.inc(one, 0);
+  for (const labels of listSeries(metricDescriptions.injections)) injections.inc(labels, 0);
   return (outcome) => injections.inc({ outcome });
 }

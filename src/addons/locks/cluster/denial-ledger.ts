@@ -5,9 +5,9 @@ import {
   type KubernetesObject,
 } from '../../../cluster/api/api.ts';
 import { WorkQueue } from '../../../sharing/work-queue.ts';
-import { shortLine } from '../../../text/plain.ts';
+import { truncateLine } from '../../../text/plain.ts';
 import type { Lock } from '../judge.ts';
-import { decodeLock, getRawStatus, locksIn, type LockStatus } from './resource.ts';
+import { parseLock, getRawStatus, getLockResource, type LockStatus } from './resource.ts';
 
 type LastDenied = NonNullable<LockStatus['lastDenied']>;
 
@@ -22,23 +22,23 @@ interface Tally {
 }
 
 /** The minimum interval between this replica's writes to one lock. */
-const SPACING_MS = 3_000;
+const WRITE_INTERVAL_MS = 3_000;
 const RETRY_MS = 300;
-const ATTEMPTS = 8;
+const MAX_ATTEMPTS = 8;
 /** How many locks' statuses are written concurrently. */
-const AT_ONCE = 4;
-const WRITE_MS = 3_000;
-const LONGEST_USER = 512;
+const CONCURRENCY = 4;
+const API_TIMEOUT_MS = 3_000;
+const MAX_USER_LENGTH = 512;
 
 /**
  * Records denials in the status of their locks, in the background. Each replica batches its own
  * denials and writes them with compare-and-swap.
  */
-export class DenialLedger {
+export class DenialRecorder {
   readonly #api: Pick<KubernetesApi, 'get' | 'replace'>;
   readonly #onDropped: (error: unknown, denials: number) => void;
   // The queue defers the write, so that the admission response is sent first.
-  readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: AT_ONCE });
+  readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: CONCURRENCY });
   readonly #tallies = new Map<string, Tally>();
 
   /**
@@ -53,10 +53,10 @@ export class DenialLedger {
     this.#onDropped = onDropped;
   }
 
-  denied(lock: Tally['lock'], { user, ...what }: Omit<LastDenied, 'time'>): void {
+  record(lock: Tally['lock'], { user, ...target }: Omit<LastDenied, 'time'>): void {
     const key = `${lock.namespace}/${lock.name}/${lock.uid}`;
     const time = new Date().toISOString();
-    const last = { time, user: shortLine(user, LONGEST_USER), ...what };
+    const last = { time, user: truncateLine(user, MAX_USER_LENGTH), ...target };
     const tally = this.#tallies.get(key) ?? { lock, count: 0, last, failures: 0 };
     tally.count += 1;
     tally.last = last;
@@ -65,8 +65,8 @@ export class DenialLedger {
   }
 
   /** Flushes pending denials until the timeout. Never rejects. */
-  close(withinMs: number): Promise<void> {
-    return this.#queue.close(withinMs);
+  close(timeoutMs: number): Promise<void> {
+    return this.#queue.close(timeoutMs);
   }
 
   /** Writes one lock's pending denials and returns the delay in milliseconds until the next write. */
@@ -82,34 +82,34 @@ export class DenialLedger {
     try {
       await this.#add(tally, count).catch(onApiError(undefined, 'not-found'));
     } catch (error) {
-      const hopeless = !(error instanceof ApiError) || error.code === 'forbidden';
+      const isPermanent = !(error instanceof ApiError) || error.code === 'forbidden';
       tally.failures += 1;
-      if (!hopeless && tally.failures < ATTEMPTS) {
+      if (!isPermanent && tally.failures < MAX_ATTEMPTS) {
         tally.count += count;
         return RETRY_MS * 2 ** tally.failures * (0.5 + Math.random());
       }
       this.#onDropped(error, count);
     }
     tally.failures = 0;
-    return SPACING_MS;
+    return WRITE_INTERVAL_MS;
   }
 
   async #add({ lock, last }: Tally, count: number): Promise<void> {
-    const resource = locksIn(lock.namespace);
-    const object = await this.#api.get(resource, lock.name, WRITE_MS);
+    const resource = getLockResource(lock.namespace);
+    const object = await this.#api.get(resource, lock.name, API_TIMEOUT_MS);
     // The lock was deleted, or replaced by another with the same name.
     if (object === null || object.metadata.uid !== lock.uid) return;
-    await this.#api.replace(resource, withDenials(object, count, last), {
+    await this.#api.replace(resource, addDenials(object, count, last), {
       subresource: 'status',
-      withinMs: WRITE_MS,
+      timeoutMs: API_TIMEOUT_MS,
     });
   }
 }
 
 /** Returns the object with the denials added. Keeps status fields that other versions wrote. */
-function withDenials(object: KubernetesObject, count: number, last: LastDenied): KubernetesObject {
-  const { denials = 0, lastDenied: before } = decodeLock(object).status;
-  const isLater = before !== undefined && Date.parse(before.time) > Date.parse(last.time);
-  const status = { denials: denials + count, lastDenied: isLater ? before : last };
+function addDenials(object: KubernetesObject, count: number, last: LastDenied): KubernetesObject {
+  const { denials = 0, lastDenied: stored } = parseLock(object).status;
+  const isLater = stored !== undefined && Date.parse(stored.time) > Date.parse(last.time);
+  const status = { denials: denials + count, lastDenied: isLater ? stored : last };
   return { ...object, status: { ...getRawStatus(object), ...status } };
 }

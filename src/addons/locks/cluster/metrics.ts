@@ -24,23 +24,25 @@ interface Denial {
 }
 
 /** Series expire after this time, because only the Lease holder learns that a lock was deleted. */
-const SERIES_MS = 86_400_000;
+const SERIES_TTL_MS = 86_400_000;
 
 /** Registers the denial counter and returns a function that increments it. */
-export function countDenials(metrics: Pick<Metrics, 'add' | 'atScrape'>): (denial: Denial) => void {
+export function createDenialCounter(
+  metrics: Pick<Metrics, 'add' | 'onScrape'>,
+): (denial: Denial) => void {
   const { lockDenials } = metrics.add(metricDescriptions);
-  const last = new Map<string, { readonly labels: Denial; readonly at: number }>();
-  metrics.atScrape(() => {
-    const over = performance.now() - SERIES_MS;
-    for (const [key, { labels, at }] of last) {
-      if (at > over) continue;
-      last.delete(key);
+  const lastDenials = new Map<string, { readonly labels: Denial; readonly timeMs: number }>();
+  metrics.onScrape(() => {
+    const cutoff = performance.now() - SERIES_TTL_MS;
+    for (const [key, { labels, timeMs }] of lastDenials) {
+      if (timeMs > cutoff) continue;
+      lastDenials.delete(key);
       lockDenials.remove({ ...labels });
     }
   });
   return ({ operation, resource, namespace, lock }) => {
     const labels = { operation, resource, namespace, lock };
-    last.set(JSON.stringify(labels), { labels, at: performance.now() });
+    lastDenials.set(JSON.stringify(labels), { labels, timeMs: performance.now() });
     lockDenials.inc(labels);
   };
 }

@@ -1,12 +1,12 @@
 import { z } from 'zod';
-import { recordOf, type Json } from '../../../text/json.ts';
-import { faultsIn, type Fault } from '../../../cluster/guards/faults.ts';
-import { contradiction } from '../../../cluster/guards/label-selector.ts';
+import { toRecord, type Json } from '../../../text/json.ts';
+import { listSpecProblems, type SpecProblem } from '../../../cluster/guards/faults.ts';
+import { findContradictoryKey } from '../../../cluster/guards/label-selector.ts';
 import type { KubernetesObject, Resource } from '../../../cluster/api/api.ts';
-import { readableFields } from '../../../cluster/guards/guard-resource.ts';
-import type { ObjectPlace } from '../change.ts';
+import { parseValidFields } from '../../../cluster/guards/guard-resource.ts';
+import type { ObjectLocation } from '../change.ts';
 import { isInForce, type Lock } from '../judge.ts';
-import { lockSpec, lockStatus, readableSpec } from './schema.ts';
+import { lockSpec, lockStatus, lenientSpec } from './schema.ts';
 import { untypedResource } from '../../../cluster/api/resources.ts';
 import type { AnyObject } from '../../../objects/metadata.ts';
 
@@ -16,12 +16,12 @@ export const API_VERSION = 'etcd-guard.io/v1alpha1';
  * Returns the ExclusiveLock resource of a namespace. Null means all namespaces, for lists and
  * watches only.
  */
-export function locksIn(namespace: string | null): Resource {
+export function getLockResource(namespace: string | null): Resource {
   return untypedResource(`/apis/${API_VERSION}`, 'exclusivelocks', namespace);
 }
 
 /** Returns the API resource for an arbitrary namespaced object. */
-export function resourceOf(place: Omit<ObjectPlace, 'name'>): Resource {
+export function toResource(place: Omit<ObjectLocation, 'name'>): Resource {
   const { group, version, resource, namespace } = place;
   const prefix = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
   return untypedResource(prefix, resource, namespace);
@@ -41,14 +41,14 @@ export interface LockObject {
   /** True if it has a deletionTimestamp. A terminating lock is not enforced. */
   readonly terminating: boolean;
   /** All problems in the spec. */
-  readonly problems: readonly Fault[];
+  readonly problems: readonly SpecProblem[];
   /** The stored status, without fields that another version wrote in a different format. */
   readonly status: LockStatus;
 }
 
 /** Returns the stored status with all its fields, including those that only other versions know. */
 export function getRawStatus(object: KubernetesObject): Json {
-  return recordOf(object['status']);
+  return toRecord(object['status']);
 }
 
 const specOnly = z.object({ spec: lockSpec });
@@ -58,30 +58,34 @@ const specOnly = z.object({ spec: lockSpec });
  * version wrote is enforced as far as it is valid. An invalid field never weakens the lock, except
  * for the selector: without it, the locked objects are unknown.
  */
-export function decodeLock(object: KubernetesObject): LockObject {
+export function parseLock(object: KubernetesObject): LockObject {
   const { namespace = '', name, uid, generation = 0, deletionTimestamp } = object.metadata;
-  const spec = recordOf(object['spec']);
-  const problems = faultsIn({ spec }, specOnly.safeParse({ spec }).error?.issues ?? [], specOnly);
+  const spec = toRecord(object['spec']);
+  const problems = listSpecProblems(
+    { spec },
+    specOnly.safeParse({ spec }).error?.issues ?? [],
+    specOnly,
+  );
   const identity = { namespace, name, uid };
   return {
     ...identity,
     generation,
     terminating: deletionTimestamp !== undefined,
-    lock: lockOf(identity, spec, problems),
+    lock: buildLock(identity, spec, problems),
     problems,
-    status: readableFields(lockStatus, object['status']),
+    status: parseValidFields(lockStatus, object['status']),
   };
 }
 
-function lockOf(
+function buildLock(
   identity: Pick<Lock, 'namespace' | 'name' | 'uid'>,
   spec: unknown,
-  problems: readonly Fault[],
+  problems: readonly SpecProblem[],
 ): Lock | null {
-  const { data } = readableSpec.safeParse(spec);
+  const { data } = lenientSpec.safeParse(spec);
   if (data === undefined || problems.some(({ path }) => path.includes('__proto__'))) return null;
   // In Kubernetes a contradictory selector matches nothing, so it must not deny anything.
-  if (contradiction(data.selector) !== null) return null;
+  if (findContradictoryKey(data.selector) !== null) return null;
   const { exclusive, reason = '', until, ...rest } = data;
   const [first] = problems;
   return {
@@ -92,31 +96,32 @@ function lockOf(
     ),
     reason,
     untilMs: until === undefined ? null : Date.parse(until),
-    fault: first === undefined ? null : faultText(first),
+    problem: first === undefined ? null : formatSpecProblem(first),
   };
 }
 
 /** Describes a problem and its effect on the lock. */
-export function withEffect(fault: Fault, { lock }: Pick<LockObject, 'lock'>): string {
-  const so = lock === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
-  return `${faultText(fault)}; ${so}`;
+export function describeProblem(problem: SpecProblem, { lock }: Pick<LockObject, 'lock'>): string {
+  const effect =
+    lock === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
+  return `${formatSpecProblem(problem)}; ${effect}`;
 }
 
 /**
  * Returns admission warnings for an ExclusiveLock that is being written. They never cause a denial.
  */
-export function adviceOn(object: AnyObject): readonly string[] {
+export function listLockWarnings(object: AnyObject): readonly string[] {
   const { name = '', namespace = '' } = object.metadata ?? {};
-  const decoded = decodeLock({
+  const decoded = parseLock({
     ...object,
     metadata: { name, namespace, uid: '', resourceVersion: '' },
   });
-  const faults = decoded.problems.map((fault) => withEffect(fault, decoded));
-  if (decoded.lock === null || isInForce(decoded.lock, Date.now())) return faults;
-  return [...faults, 'spec.until has passed: the lock has no effect'];
+  const warnings = decoded.problems.map((fault) => describeProblem(fault, decoded));
+  if (decoded.lock === null || isInForce(decoded.lock, Date.now())) return warnings;
+  return [...warnings, 'spec.until has passed: the lock has no effect'];
 }
 
 /** Formats a problem: `spec.until: must be a date and time (RFC 3339)`. */
-export function faultText({ path, message }: Fault): string {
+export function formatSpecProblem({ path, message }: SpecProblem): string {
   return `${path}: ${message}`;
 }

@@ -1,16 +1,16 @@
 import type { ApiReader, KubernetesObject } from '../../../cluster/api/api.ts';
-import { guardKey } from '../../../cluster/guards/guard-name.ts';
-import { orRefuse } from '../../../cluster/guards/kubernetes-source.ts';
-import { factsOf, identityOf, type Change } from '../change.ts';
+import { toGuardKey } from '../../../cluster/guards/guard-name.ts';
+import { denyOnApiError } from '../../../cluster/guards/kubernetes-source.ts';
+import { toObjectFacts, getIdentity, type Change } from '../change.ts';
 import { isEssential, type KnownChange } from '../essential.ts';
-import { allow, concerns, judgeChange, type Lock, type LockVerdict } from '../judge.ts';
-import { decodeLock, locksIn, resourceOf } from './resource.ts';
+import { allow, mayApply, evaluateChange, type Lock, type LockVerdict } from '../judge.ts';
+import { parseLock, getLockResource, toResource } from './resource.ts';
 
 /**
  * The timeout of one API request. A review has 10 s and makes at most three requests in sequence:
  * the list of locks, the object, and the matching locks.
  */
-const API_MS = 2_500;
+const API_TIMEOUT_MS = 2_500;
 
 const HELP = {
   forbidden:
@@ -26,44 +26,55 @@ const HELP = {
 export async function reviewChange(
   change: Change,
   api: ApiReader,
-  readMs: number,
+  readTimeoutMs: number,
 ): Promise<readonly [Change, LockVerdict]> {
   // Check this before any API request, because kubelets and controllers write status constantly.
   if (isKnown(change) && isEssential(change)) return [change, allow('Essential')];
-  const withinMs = Math.min(API_MS, readMs);
-  const { namespace } = change.place;
-  const listing = api.list(locksIn(namespace), { cached: true }, withinMs);
-  const cached = await orRefuse(listing, `which ExclusiveLocks there are in ${namespace}`, HELP);
-  const concerned = cached.flatMap(holding).filter((lock) => concerns(lock, change, Date.now()));
-  const whole = concerned.length > 0 ? await withObject(change, api, withinMs) : null;
+  const timeoutMs = Math.min(API_TIMEOUT_MS, readTimeoutMs);
+  const { namespace } = change.location;
+  const listing = api.list(getLockResource(namespace), { cached: true }, timeoutMs);
+  const cached = await denyOnApiError(
+    listing,
+    `which ExclusiveLocks there are in ${namespace}`,
+    HELP,
+  );
+  const candidates = cached
+    .flatMap(toActiveLocks)
+    .filter((lock) => mayApply(lock, change, Date.now()));
+  const knownChange =
+    candidates.length > 0 ? await readMissingObject(change, api, timeoutMs) : null;
   // If the object does not exist, the API server rejects the request itself.
-  if (whole === null) return [change, allow('NotLocked')];
+  if (knownChange === null) return [change, allow('NotLocked')];
   // Read each matching lock again, uncached: it may have been deleted or list other actors by now.
-  const readings = judgeChange(whole, concerned, Date.now()).locks.map((lock) => {
-    const reading = api.get(locksIn(namespace), lock.name, withinMs);
-    return orRefuse(reading, `what ExclusiveLock ${guardKey(lock)} says`, HELP);
+  const reads = evaluateChange(knownChange, candidates, Date.now()).locks.map((lock) => {
+    const request = api.get(getLockResource(namespace), lock.name, timeoutMs);
+    return denyOnApiError(request, `what ExclusiveLock ${toGuardKey(lock)} says`, HELP);
   });
-  const live = (await Promise.all(readings)).filter((object) => object !== null);
-  return [whole, judgeChange(whole, live.flatMap(holding), Date.now())];
+  const live = (await Promise.all(reads)).filter((object) => object !== null);
+  return [knownChange, evaluateChange(knownChange, live.flatMap(toActiveLocks), Date.now())];
 }
 
 /** Returns the lock as a list of one, or an empty list if it is unusable or terminating. */
-function holding(object: KubernetesObject): readonly Lock[] {
-  const { lock, terminating } = decodeLock(object);
+function toActiveLocks(object: KubernetesObject): readonly Lock[] {
+  const { lock, terminating } = parseLock(object);
   return lock === null || terminating ? [] : [lock];
 }
 
 /** Reads the object if the review does not include it. Returns null if the object does not exist. */
-async function withObject(
+async function readMissingObject(
   change: Change,
   api: ApiReader,
-  withinMs: number,
+  timeoutMs: number,
 ): Promise<KnownChange | null> {
   if (isKnown(change)) return change;
-  const { resource, namespace, name } = change.place;
-  const reading = api.get(resourceOf(change.place), name, withinMs);
-  const object = await orRefuse(reading, `what labels ${resource} ${namespace}/${name} has`, HELP);
-  return object && { ...change, before: factsOf(object), object: identityOf(object) };
+  const { resource, namespace, name } = change.location;
+  const request = api.get(toResource(change.location), name, timeoutMs);
+  const object = await denyOnApiError(
+    request,
+    `what labels ${resource} ${namespace}/${name} has`,
+    HELP,
+  );
+  return object && { ...change, before: toObjectFacts(object), object: getIdentity(object) };
 }
 
 function isKnown(change: Change): change is KnownChange {

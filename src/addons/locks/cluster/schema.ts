@@ -1,11 +1,11 @@
 import { z } from 'zod';
-import { isSatisfiableBy, objectName } from '../../../cluster/guards/schema.ts';
+import { requireSatisfiable, objectName } from '../../../cluster/guards/schema.ts';
 import {
   condition,
   conditionReason,
   count,
   dateTime,
-  selectorOfSome,
+  nonEmptySelector,
 } from '../../../cluster/api/metav1.ts';
 
 /*
@@ -35,7 +35,7 @@ const resource = z
     'must be a plural name in lower case with its group, such as pods or statefulsets.apps',
   );
 
-const MAX_USER = 512;
+const MAX_USER_LENGTH = 512;
 
 const actor = z
   .strictObject({
@@ -43,7 +43,7 @@ const actor = z
     name: z
       .string()
       .min(1)
-      .max(MAX_USER)
+      .max(MAX_USER_LENGTH)
       .regex(/^\S(.*\S)?$/, 'must not begin or end with a blank'),
     namespace: objectName.optional(),
   })
@@ -62,7 +62,7 @@ const actor = z
 export const lockSpec = z.strictObject({
   operations: z.array(operation).min(1).max(3).default(['UPDATE', 'DELETE']),
   // To lock every object, use `key: x, operator: DoesNotExist`.
-  selector: selectorOfSome.superRefine(isSatisfiableBy('object')),
+  selector: nonEmptySelector.superRefine(requireSatisfiable('object')),
   resources: z
     .array(resource)
     .min(1)
@@ -76,22 +76,22 @@ export const lockSpec = z.strictObject({
 });
 
 /** Builds a list schema that drops invalid entries, and uses the fallback if none are valid. */
-function readable<T>(entry: z.ZodType<T>, otherwise: readonly NoInfer<T>[]) {
+function buildLenientList<T>(entry: z.ZodType<T>, fallback: readonly NoInfer<T>[]) {
   return z
     .array(z.unknown())
     .catch([])
-    .transform((all) => {
-      const read = all.flatMap((one) => entry.safeParse(one).data ?? []);
-      return read.length > 0 ? read : [...otherwise];
+    .transform((values) => {
+      const valid = values.flatMap((value) => entry.safeParse(value).data ?? []);
+      return valid.length > 0 ? valid : [...fallback];
     });
 }
 
 /** Parses the valid parts of a spec. Fails only if the selector is invalid. */
-export const readableSpec = z.object({
-  selector: selectorOfSome,
-  operations: readable(operation, ['UPDATE', 'DELETE']),
-  resources: readable(resource, DEFAULT_RESOURCES),
-  exclusive: readable(actor, []),
+export const lenientSpec = z.object({
+  selector: nonEmptySelector,
+  operations: buildLenientList(operation, ['UPDATE', 'DELETE']),
+  resources: buildLenientList(resource, DEFAULT_RESOURCES),
+  exclusive: buildLenientList(actor, []),
   reason: lockSpec.shape.reason.catch(undefined),
   until: lockSpec.shape.until.catch(undefined),
   enforcement: lockSpec.shape.enforcement.catch('Deny'),

@@ -1,24 +1,30 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
-  reportable,
+  toApiError,
   type ApiError,
   type KubernetesApi,
   type KubernetesObject,
-  API_MS,
+  API_TIMEOUT_MS,
 } from '../../../cluster/api/api.ts';
 import type { ResourceDiscovery } from '../../../cluster/api/discovery.ts';
 import { Informer } from '../../../cluster/api/informer.ts';
-import { guardKey, guardOf } from '../../../cluster/guards/guard-name.ts';
-import { readScope, type NamespaceLabels } from '../../../cluster/guards/protection.ts';
+import { toGuardKey, parseGuardKey } from '../../../cluster/guards/guard-name.ts';
+import { readWebhookScope, type NamespaceLabels } from '../../../cluster/guards/protection.ts';
 import { WorkQueue, type QueueTiming } from '../../../sharing/work-queue.ts';
-import { isOld, renewAfterMs } from '../../../status/intervals.ts';
+import { needsRenewal, getRenewAfterMs } from '../../../status/intervals.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import { watchRegistrations } from '../../../serve/certificates/registration-watch.ts';
-import type { Registration } from '../../../serve/certificates/context.ts';
+import type { WebhookRegistration } from '../../../serve/certificates/context.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
-import { LockCounting } from './counting.ts';
-import { decodeLock, getRawStatus, locksIn, type LockObject, type LockStatus } from './resource.ts';
-import { isCovered, lockStatusOf, whyNotHeld, type LockFindings } from './status.ts';
+import { MatchCounter } from './counting.ts';
+import {
+  parseLock,
+  getRawStatus,
+  getLockResource,
+  type LockObject,
+  type LockStatus,
+} from './resource.ts';
+import { isCovered, buildLockStatus, findEnforcementGap, type LockFindings } from './status.ts';
 import { NAMESPACES } from '../../../cluster/api/resources.ts';
 
 /** The dependencies of the status reconciler. */
@@ -26,78 +32,78 @@ interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {
   readonly api: KubernetesApi;
   readonly discovery: ResourceDiscovery;
   /** The webhook configuration that sends changes to this webhook. */
-  readonly registration: Registration;
+  readonly registration: WebhookRegistration;
   /**
    * True if this process serves that webhook. If false, a configuration that it may not read counts
    * as absent.
    */
-  readonly answers: boolean;
+  readonly isEnabled: boolean;
 }
 
 const REFRESH_MS = 30_000;
-const CONFLICT_MS = 1_000;
+const CONFLICT_RETRY_MS = 1_000;
 /** A reconcile lists many objects, so run few at a time and limit the rate for each lock. */
-const TIMING: QueueTiming = { settleMs: 100, spacingMs: 2_000, concurrency: 2 };
+const TIMING: QueueTiming = { debounceMs: 100, minIntervalMs: 2_000, concurrency: 2 };
 
 /** Updates the status of each lock while this replica holds the Lease. */
 export class LockStatusReconciler {
   readonly #context: LockStatusContext;
   readonly #warnings: Warnings;
   readonly #locks: Informer<LockObject>;
-  readonly #counting: LockCounting;
-  readonly #queue = new WorkQueue((key) => this.#refresh(key), TIMING);
+  readonly #counter: MatchCounter;
+  readonly #queue = new WorkQueue((key) => this.#reconcile(key), TIMING);
   /** When this reconciler last wrote each lock's status, on the monotonic clock. */
-  readonly #written = new Map<string, number>();
+  readonly #lastWriteTimes = new Map<string, number>();
   /** Namespaces are watched for their labels, which decide where locks are enforced. */
   readonly #namespaces: Informer<NamespaceLabels>;
   #configurationWatch: { stop(): void } | null = null;
 
   constructor(context: LockStatusContext) {
-    const { api, log, answers } = context;
+    const { api, log, isEnabled } = context;
     this.#context = context;
     this.#warnings = new Warnings(log);
     this.#locks = new Informer(
       api,
-      { resource: locksIn(null), read: decodeLock },
+      { resource: getLockResource(null), read: parseLock },
       {
-        onChanged: (now, before) => {
-          const isSame = before?.uid === now.uid && before.generation === now.generation;
-          if (!isSame || before.terminating !== now.terminating) this.#changed([now]);
+        onChanged: (current, before) => {
+          const isSame = before?.uid === current.uid && before.generation === current.generation;
+          if (!isSame || before.terminating !== current.terminating) this.#enqueue([current]);
         },
-        onGone: (lock) => {
-          this.#written.delete(guardKey(lock));
-          this.#queue.forget(guardKey(lock));
+        onDeleted: (lock) => {
+          this.#lastWriteTimes.delete(toGuardKey(lock));
+          this.#queue.forget(toGuardKey(lock));
         },
         onFailed: (error) => {
           // Expected without the component: the CRD may be absent, and RBAC from earlier versions
           // omits locks.
-          if (!answers && (error.code === 'not-found' || error.code === 'forbidden')) return;
+          if (!isEnabled && (error.code === 'not-found' || error.code === 'forbidden')) return;
           this.#warnings.warn('ExclusiveLocks', "can't follow the ExclusiveLocks", error);
         },
       },
     );
-    this.#counting = new LockCounting(context);
+    this.#counter = new MatchCounter(context);
     this.#namespaces = new Informer(
       api,
-      { resource: NAMESPACES, options: { metadataOnly: true }, read: labelsOf },
+      { resource: NAMESPACES, options: { metadataOnly: true }, read: toNamespaceLabels },
       {
-        onChanged: (now, before) => {
-          if (before === null || isDeepStrictEqual(now, before)) return;
-          this.#changed(this.#locks.in(now.name));
+        onChanged: (current, before) => {
+          if (before === null || isDeepStrictEqual(current, before)) return;
+          this.#enqueue(this.#locks.listInNamespace(current.name));
         },
-        onGone: () => undefined,
+        onDeleted: () => undefined,
         onFailed: (error) => this.#warn('namespaces', error),
       },
     );
   }
 
   start(): void {
-    const { api, registration, answers } = this.#context;
-    const onChanged = (): void => this.#changed(this.#locks.all);
+    const { api, registration, isEnabled } = this.#context;
+    const onChanged = (): void => this.#enqueue(this.#locks.all);
     this.#locks.start();
     // Queue the locks that are still cached from an earlier term as leader.
     onChanged();
-    if (!answers) return;
+    if (!isEnabled) return;
     this.#namespaces.start();
     const events = { onChanged, monotonicMs: () => performance.now() };
     this.#configurationWatch = watchRegistrations(api, [registration], events);
@@ -108,66 +114,69 @@ export class LockStatusReconciler {
     this.#namespaces.stop();
     this.#configurationWatch?.stop();
     this.#queue.clear();
-    this.#written.clear();
+    this.#lastWriteTimes.clear();
   }
 
-  #changed(locks: readonly LockObject[]): void {
-    for (const lock of locks) this.#queue.changed(guardKey(lock));
+  #enqueue(locks: readonly LockObject[]): void {
+    for (const lock of locks) this.#queue.markChanged(toGuardKey(lock));
   }
 
-  #warn(about: string, error: ApiError): void {
-    this.#warnings.warn(about, "can't keep the status of locks", error);
+  #warn(subject: string, error: ApiError): void {
+    this.#warnings.warn(subject, "can't keep the status of locks", error);
   }
 
   /**
    * Reconciles one lock and returns the delay in milliseconds until the next reconcile. Never
    * rejects.
    */
-  async #refresh(key: string): Promise<number> {
-    const { namespace, name } = guardOf(key);
+  async #reconcile(key: string): Promise<number> {
+    const { namespace, name } = parseGuardKey(key);
     const { api, mayWrite } = this.#context;
     try {
-      const object = await api.get(locksIn(namespace), name, API_MS);
+      const object = await api.get(getLockResource(namespace), name, API_TIMEOUT_MS);
       if (object === null) return REFRESH_MS;
-      const lock = decodeLock(object);
-      const findings = await this.#findings(lock);
-      const sinceWrittenMs = performance.now() - (this.#written.get(key) ?? -Infinity);
-      const mayAgeMs = renewAfterMs(this.#locks.count, sinceWrittenMs);
-      const next = withStatus(object, lock, lockStatusOf(findings), mayAgeMs);
+      const lock = parseLock(object);
+      const findings = await this.#gatherFindings(lock);
+      const sinceWrittenMs = performance.now() - (this.#lastWriteTimes.get(key) ?? -Infinity);
+      const maxAgeMs = getRenewAfterMs(this.#locks.count, sinceWrittenMs);
+      const next = buildStatusUpdate(object, lock, buildLockStatus(findings), maxAgeMs);
       if (next !== null && mayWrite()) {
-        await api.replace(locksIn(namespace), next, { subresource: 'status', withinMs: API_MS });
-        this.#written.set(key, performance.now());
+        await api.replace(getLockResource(namespace), next, {
+          subresource: 'status',
+          timeoutMs: API_TIMEOUT_MS,
+        });
+        this.#lastWriteTimes.set(key, performance.now());
       }
-      return Math.min(REFRESH_MS, untilItsEnd(lock));
+      return Math.min(REFRESH_MS, getMsUntilExpiry(lock));
     } catch (error) {
-      return this.#failed(key, reportable(error, 'the status of a lock could not be kept'));
+      return this.#handleFailure(key, toApiError(error, 'the status of a lock could not be kept'));
     }
   }
 
-  #failed(key: string, failure: ApiError): number {
+  #handleFailure(key: string, failure: ApiError): number {
     // Another replica recorded a denial in the meantime.
-    if (failure.code === 'conflict') return CONFLICT_MS;
+    if (failure.code === 'conflict') return CONFLICT_RETRY_MS;
     if (failure.code !== 'not-found') this.#warn(key, failure);
     return REFRESH_MS;
   }
 
-  async #findings(object: LockObject): Promise<LockFindings> {
-    const { api, registration, answers } = this.#context;
+  async #gatherFindings(object: LockObject): Promise<LockFindings> {
+    const { api, registration, isEnabled } = this.#context;
     const { lock } = object;
     if (lock === null) {
-      return { lock: object, matched: 0, unknown: [], uncounted: [], notHeld: null };
+      return { lock: object, matched: 0, unknown: [], uncounted: [], enforcementGap: null };
     }
     const [scope, namespace] = await Promise.all([
-      readScope(api, registration.name, 'locks', answers ? undefined : []),
-      api.get(NAMESPACES, lock.namespace, API_MS),
+      readWebhookScope(api, registration.name, 'locks', isEnabled ? undefined : []),
+      api.get(NAMESPACES, lock.namespace, API_TIMEOUT_MS),
     ]);
-    const counted = await this.#counting.count(lock, (name) => isCovered(scope, lock, name));
-    const notHeld = whyNotHeld(scope, lock, namespace?.metadata.labels ?? {});
-    return { lock: object, ...counted, notHeld };
+    const counted = await this.#counter.count(lock, (name) => isCovered(scope, lock, name));
+    const notHeld = findEnforcementGap(scope, lock, namespace?.metadata.labels ?? {});
+    return { lock: object, ...counted, enforcementGap: notHeld };
   }
 }
 
-function labelsOf({ metadata: { name, labels = {} } }: KubernetesObject): NamespaceLabels {
+function toNamespaceLabels({ metadata: { name, labels = {} } }: KubernetesObject): NamespaceLabels {
   return { name, labels };
 }
 
@@ -175,20 +184,21 @@ function labelsOf({ metadata: { name, labels = {} } }: KubernetesObject): Namesp
  * Returns the object with the new status, or null if no write is needed. Keeps status fields that
  * other versions wrote.
  */
-function withStatus(
+function buildStatusUpdate(
   object: KubernetesObject,
   lock: LockObject,
   status: LockStatus,
-  mayAgeMs: number,
+  maxAgeMs: number,
 ): KubernetesObject | null {
-  const { lastCheckTime: checked, ...before } = lock.status;
-  if (isDeepStrictEqual(before, status) && !isOld(checked, Date.now(), mayAgeMs)) return null;
+  const { lastCheckTime: checkedAt, ...before } = lock.status;
+  if (isDeepStrictEqual(before, status) && !needsRenewal(checkedAt, Date.now(), maxAgeMs))
+    return null;
   const { reason: _reason, ...rest } = getRawStatus(object);
   const lastCheckTime = new Date().toISOString();
   return { ...object, status: { ...rest, ...status, lastCheckTime } };
 }
 
-function untilItsEnd({ lock }: LockObject): number {
-  const leftMs = (lock?.untilMs ?? Infinity) - Date.now();
-  return leftMs > 0 ? leftMs : Infinity;
+function getMsUntilExpiry({ lock }: LockObject): number {
+  const remainingMs = (lock?.untilMs ?? Infinity) - Date.now();
+  return remainingMs > 0 ? remainingMs : Infinity;
 }

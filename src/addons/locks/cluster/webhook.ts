@@ -1,24 +1,24 @@
-import { readMs } from '../../../webhook/admission/deadline.ts';
-import { shownUser, type NewEvent } from '../../../webhook/admission/events.ts';
+import { getReadTimeoutMs } from '../../../webhook/admission/deadline.ts';
+import { formatUserName, type NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 import { allowed, denied, errored } from '../../../webhook/admission/response.ts';
-import { PATHS, reviewHandler } from '../../../webhook/admission/review-handler.ts';
+import { PATHS, createReviewHandler } from '../../../webhook/admission/review-handler.ts';
 import type { KubernetesApi } from '../../../cluster/api/api.ts';
-import { guardKey } from '../../../cluster/guards/guard-name.ts';
+import { toGuardKey } from '../../../cluster/guards/guard-name.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import type { Json } from '../../../text/json.ts';
-import { changeIn, resourceName, targetName, type Change } from '../change.ts';
+import { parseChange, formatResourceName, formatTarget, type Change } from '../change.ts';
 import type { Lock, LockVerdict } from '../judge.ts';
-import { DenialLedger } from './denial-ledger.ts';
-import { countDenials } from './metrics.ts';
-import { adviceOn, API_VERSION } from './resource.ts';
+import { DenialRecorder } from './denial-ledger.ts';
+import { createDenialCounter } from './metrics.ts';
+import { listLockWarnings, API_VERSION } from './resource.ts';
 import { reviewChange } from './review.ts';
 import { parseAnyObject } from '../../../objects/metadata.ts';
 
 /** How long a replica may spend at shutdown flushing denials to the status of locks. */
-const LAST_DENIALS_MS = 2_000;
+const FLUSH_TIMEOUT_MS = 2_000;
 
-const OUR_FAILURE =
+const INTERNAL_ERROR_MESSAGE =
   'etcd-guard failed to judge this request by the ExclusiveLocks here, so it is refused. Next: retry; its log has the cause.';
 
 type LocksContext = Pick<AddOnContext, 'recordEvent' | 'metrics' | 'log'> & {
@@ -27,91 +27,91 @@ type LocksContext = Pick<AddOnContext, 'recordEvent' | 'metrics' | 'log'> & {
 
 /** Builds the webhook that evaluates changes against the ExclusiveLocks of their namespace. */
 export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
-  const count = countDenials(metrics);
-  const denials = new DenialLedger(api, (error, lost) =>
-    log.warn({ err: error, denials: lost }, 'the status of a lock lacks some denials'),
+  const count = createDenialCounter(metrics);
+  const denials = new DenialRecorder(api, (error, dropped) =>
+    log.warn({ err: error, denials: dropped }, 'the status of a lock lacks some denials'),
   );
   const logFailure = (fields: Json): void => log.error(fields, 'could not judge by ExclusiveLocks');
 
   function report(change: Change, verdict: LockVerdict): void {
     const { kind: decision, reason, lock } = verdict;
     const locks = verdict.locks.map(({ name }) => name);
-    const line = { ...described(change), decision, reason };
+    const fields = { ...buildLogFields(change), decision, reason };
     // Most changes match no lock, and kubelets make them constantly.
-    if (locks.length === 0) log.debug(line, 'decided by locks');
-    else log.info({ ...line, locks }, 'decided by locks');
-    for (const one of eventsFor(change, verdict)) recordEvent(one);
-    const { operation, place, user, dryRun } = change;
+    if (locks.length === 0) log.debug(fields, 'decided by locks');
+    else log.info({ ...fields, locks }, 'decided by locks');
+    for (const event of buildEvents(change, verdict)) recordEvent(event);
+    const { operation, location, user, dryRun } = change;
     if (decision === 'allow' || lock === null || dryRun) return;
-    const resource = resourceName(place);
+    const resource = formatResourceName(location);
     count({ operation, resource, namespace: lock.namespace, lock: lock.name });
-    denials.denied(lock, { user: user.name, resource, name: place.name });
+    denials.record(lock, { user: user.name, resource, name: location.name });
   }
 
-  const handle = reviewHandler({
-    read: requestIn,
-    async judge({ asked, request, at }) {
-      const [change, verdict] = await reviewChange(request.change, api, readMs(at));
+  const handle = createReviewHandler({
+    parse: parseRequest,
+    async evaluate({ reviewId, request, timing }) {
+      const [change, verdict] = await reviewChange(request.change, api, getReadTimeoutMs(timing));
       report(change, verdict);
       const { kind: decision, reason, message, warnings, lock } = verdict;
-      const audit = lock === null ? {} : { decision, reason, lock: guardKey(lock) };
+      const audit = lock === null ? {} : { decision, reason, lock: toGuardKey(lock) };
       // Evictions also get 403 instead of 429: a lock stays until it is removed, so retries would
       // not help.
       return message === null
-        ? allowed(asked, { warnings: [...warnings, ...request.advice], audit })
-        : denied(asked, { operation: 'delete', message, warnings, audit });
+        ? allowed(reviewId, { warnings: [...warnings, ...request.advice], audit })
+        : denied(reviewId, { operation: 'delete', message, warnings, audit });
     },
-    failed({ asked, request }, error, message) {
-      logFailure({ ...described(request.change), err: error });
-      return errored(asked, message ?? OUR_FAILURE);
+    onError({ reviewId, request }, error, message) {
+      logFailure({ ...buildLogFields(request.change), err: error });
+      return errored(reviewId, message ?? INTERNAL_ERROR_MESSAGE);
     },
-    unreadable: (error) => logFailure({ err: new Error(error) }),
+    onMalformed: (error) => logFailure({ err: new Error(error) }),
   });
-  return { path: PATHS.locks, handle, close: () => denials.close(LAST_DENIALS_MS) };
+  return { path: PATHS.locks, handle, close: () => denials.close(FLUSH_TIMEOUT_MS) };
 }
 
 /** Parses the request into a change, with warnings if the object being written is itself a lock. */
-function requestIn(uid: string, request: Json) {
-  const change = changeIn(uid, request);
+function parseRequest(uid: string, request: Json) {
+  const change = parseChange(uid, request);
   if (change === null) return null;
   const writesLock =
-    change.operation !== 'DELETE' && targetName(change) === 'exclusivelocks.etcd-guard.io';
-  return { change, advice: writesLock ? adviceOn(parseAnyObject(request['object'])) : [] };
+    change.operation !== 'DELETE' && formatTarget(change) === 'exclusivelocks.etcd-guard.io';
+  return { change, advice: writesLock ? listLockWarnings(parseAnyObject(request['object'])) : [] };
 }
 
 /** Builds the log fields. They hold only names, because the review of a Secret includes its data. */
-function described(change: Change): Json {
-  const { requestId, operation, place, user, dryRun } = change;
+function buildLogFields(change: Change): Json {
+  const { requestId, operation, location, user, dryRun } = change;
   return {
     requestId,
     operation,
-    namespace: place.namespace,
-    resource: targetName(change),
-    name: place.name,
+    namespace: location.namespace,
+    resource: formatTarget(change),
+    name: location.name,
     user: user.name,
     ...(dryRun && { dryRun }),
   };
 }
 
 /** Builds the Events for a denial or warning, on both the object and the lock. */
-export function eventsFor(change: Change, verdict: LockVerdict): readonly NewEvent[] {
+export function buildEvents(change: Change, verdict: LockVerdict): readonly NewEvent[] {
   const { reason, message, warnings, lock } = verdict;
-  const isTold = reason === 'Locked' || reason === 'Warned';
-  if (change.dryRun || lock === null || !isTold) return [];
-  const { operation, place, user } = change;
-  const asked = `${operation} of ${targetName(change)} ${place.name} by ${shownUser(user.name)}`;
-  const told = { about: objectsOf(change, lock), type: 'Warning' } as const;
+  const needsEvent = reason === 'Locked' || reason === 'Warned';
+  if (change.dryRun || lock === null || !needsEvent) return [];
+  const { operation, location, user } = change;
+  const summary = `${operation} of ${formatTarget(change)} ${location.name} by ${formatUserName(user.name)}`;
+  const common = { about: listEventObjects(change, lock), type: 'Warning' } as const;
   if (message !== null) {
-    const refused = `${asked} refused: ${message}`;
-    return [{ ...told, reason: 'Locked', action: 'Refused', message: refused }];
+    const deniedMessage = `${summary} refused: ${message}`;
+    return [{ ...common, reason: 'Locked', action: 'Refused', message: deniedMessage }];
   }
-  const warned = `${asked} allowed: ${warnings.join('; ')}`;
-  return [{ ...told, reason: 'LockedAllowed', action: 'Allowed', message: warned }];
+  const warningMessage = `${summary} allowed: ${warnings.join('; ')}`;
+  return [{ ...common, reason: 'LockedAllowed', action: 'Allowed', message: warningMessage }];
 }
 
-function objectsOf({ object, place }: Change, lock: Lock): readonly ObjectReference[] {
-  const { namespace, name } = place;
-  const of: ObjectReference = {
+function listEventObjects({ object, location }: Change, lock: Lock): readonly ObjectReference[] {
+  const { namespace, name } = location;
+  const lockReference: ObjectReference = {
     apiVersion: API_VERSION,
     kind: 'ExclusiveLock',
     namespace: lock.namespace,
@@ -119,5 +119,5 @@ function objectsOf({ object, place }: Change, lock: Lock): readonly ObjectRefere
     uid: lock.uid,
   };
   // An object that is still being created can't have Events.
-  return object === null ? [of] : [{ ...object, namespace, name }, of];
+  return object === null ? [lockReference] : [{ ...object, namespace, name }, lockReference];
 }

@@ -1,6 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { AutoProtectController } from '../../../../src/addons/discovery/auto/controller.ts';
-import type { Trial, Try } from '../../../../src/addons/discovery/trial.ts';
+import type {
+  ConnectionTestResult,
+  ConnectionTest,
+} from '../../../../src/addons/discovery/trial.ts';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
 import { guardsIn } from '../../../../src/cluster/guards/guard-resource.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
@@ -21,12 +24,12 @@ const LISTENS = '--listen-client-urls=http://0.0.0.0:2379';
 const SELF_SIGNED = ['--listen-client-urls=https://0.0.0.0:2379', '--auto-tls'];
 const GOING = { deletionTimestamp: '2026-03-04T05:06:07Z' };
 const HEALTHY = { leader: 'etcd-0', voters: 3, healthyVoters: 3, health: '3/3' };
-const WITHIN = { withinMs: 1_000 };
+const WITHIN = { timeoutMs: 1_000 };
 
 let api: FakeKubernetes;
 let controller: AutoProtectController;
 let events: NewEvent[];
-let trial: () => Promise<Trial>;
+let trial: () => Promise<ConnectionTestResult>;
 let generation = 0;
 
 function start(
@@ -293,7 +296,7 @@ describe('a new etcd', () => {
   });
 
   it('waits for no namespace that has many, and is tried with few others at once', async () => {
-    const never = vi.fn<Try>(() => new Promise(() => undefined));
+    const never = vi.fn<ConnectionTest>(() => new Promise(() => undefined));
     start({
       trial: (etcd, members) => (etcd.namespace === 'default' ? trial() : never(etcd, members)),
     });

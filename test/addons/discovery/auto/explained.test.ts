@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { UNPROTECTED } from '../../../../src/addons/discovery/auto/findings.ts';
+import { UNPROTECTED_MESSAGES } from '../../../../src/addons/discovery/auto/findings.ts';
 import { EXPLANATIONS } from '../../../../src/cli/explain/reasons.ts';
 
 it("explain knows every reason of auto-protect's Events and metric, and no other", () => {
@@ -10,7 +10,7 @@ it("explain knows every reason of auto-protect's Events and metric, and no other
       'NotReplaced',
       'QuorumNotEnforced',
       'GuardRemoved',
-      ...Object.keys(UNPROTECTED),
+      ...Object.keys(UNPROTECTED_MESSAGES),
     ]),
   );
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { budgetFor } from '../../../../src/addons/discovery/init/budget.ts';
-import { clustersIn } from '../../../../src/addons/discovery/clusters.ts';
+import { buildBudget } from '../../../../src/addons/discovery/init/budget.ts';
+import { findClusters } from '../../../../src/addons/discovery/clusters.ts';
 import { PLAIN_FLAGS, podsOf, type PodsOptions } from '../pods.ts';
 import { parseBudget } from '../../../../src/objects/kinds.ts';
 
@@ -8,10 +8,10 @@ const NO_JOB = { key: 'job-name', operator: 'DoesNotExist' };
 const SELECTOR = { matchLabels: { app: 'etcd' }, matchExpressions: [NO_JOB] };
 
 function budgetBeside(budgets: readonly object[], options?: PodsOptions): unknown {
-  const [cluster] = clustersIn(podsOf(PLAIN_FLAGS, options), new Map());
+  const [cluster] = findClusters(podsOf(PLAIN_FLAGS, options), new Map());
   if (cluster === undefined) throw new Error('an etcd is needed');
   const objects = budgets.map((spec) => parseBudget({ metadata: { name: 'one' }, spec }));
-  return budgetFor(cluster, cluster.members.length, objects);
+  return buildBudget(cluster, cluster.members.length, objects);
 }
 
 it('an etcd without a budget is given one that keeps its quorum', () => {
@@ -30,11 +30,11 @@ it('one whose owner does not say how many members there are to be is counted by 
 });
 
 it('its own is given again, as the EtcdGuard is', () => {
-  const [cluster] = clustersIn(podsOf(PLAIN_FLAGS), new Map());
+  const [cluster] = findClusters(podsOf(PLAIN_FLAGS), new Map());
   if (cluster === undefined) throw new Error('an etcd is needed');
-  const own = budgetFor(cluster, 3, []);
+  const own = buildBudget(cluster, 3, []);
   expect(own).not.toBeNull();
-  expect(budgetFor(cluster, 3, own === null ? [] : [parseBudget(own)])).toStrictEqual(own);
+  expect(buildBudget(cluster, 3, own === null ? [] : [parseBudget(own)])).toStrictEqual(own);
 });
 
 it.each([

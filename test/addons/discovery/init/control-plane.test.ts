@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { propose } from '../../../../src/addons/discovery/init/init.ts';
-import { UNTRIED } from '../../../../src/addons/discovery/trial.ts';
+import { NOT_TESTED } from '../../../../src/addons/discovery/trial.ts';
 import { podsOf } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';
@@ -103,7 +103,7 @@ async function run(kubernetes: FakeKubernetes, namespace: string | null = null) 
     allNamespaces: namespace === null,
   } as const;
   const api = Object.assign(kubernetes, { namespace: null });
-  const exitCode = await propose(config, api, async () => UNTRIED, streams);
+  const exitCode = await propose(config, api, async () => NOT_TESTED, streams);
   const objects = parseAllDocuments(out()).map((one): unknown => one.toJS());
   return { exitCode, objects, err: err() };
 }

@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { propose } from '../../../../src/addons/discovery/init/init.ts';
-import type { Members } from '../../../../src/addons/discovery/part.ts';
-import type { Trial, Try } from '../../../../src/addons/discovery/trial.ts';
+import type { MembersSpec } from '../../../../src/addons/discovery/part.ts';
+import type {
+  ConnectionTestResult,
+  ConnectionTest,
+} from '../../../../src/addons/discovery/trial.ts';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
 import { PLAIN_FLAGS, podsOf } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
@@ -19,20 +22,21 @@ const ASKED = {
 
 type Options = Partial<Parameters<typeof propose>[0]>;
 
-function reached(voters: number): Trial {
+function reached(voters: number): ConnectionTestResult {
   return { kind: 'reached', voters, words: 'tried' };
 }
 
-const UNHEARD: Trial = { kind: 'unheard', words: 'tried' };
+const UNHEARD: ConnectionTestResult = { kind: 'unheard', words: 'tried' };
 
 async function run(
   kubernetes: FakeKubernetes,
   options: Options = {},
-  trial: Trial | ((members: Members) => Trial) = UNHEARD,
+  trial: ConnectionTestResult | ((members: MembersSpec) => ConnectionTestResult) = UNHEARD,
 ) {
   const { streams, out, err } = said();
   const api = Object.assign(kubernetes, { namespace: null });
-  const ask: Try = async (_, members) => (typeof trial === 'function' ? trial(members) : trial);
+  const ask: ConnectionTest = async (_, members) =>
+    typeof trial === 'function' ? trial(members) : trial;
   const exitCode = await propose({ ...ASKED, ...options }, api, ask, streams);
   return { exitCode, out: out(), err: err() };
 }
@@ -190,7 +194,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
     const HIDDEN = '{containers: [{name: c, command: [etcd, --config-file=/node/etcd.conf]}]}';
     const LOCAL = ALONE.replace('http://[::]', 'unix:///run/etcd.sock,http://127.0.0.1');
 
-    it.each<[string, string, Trial, string]>([
+    it.each<[string, string, ConnectionTestResult, string]>([
       ['each pod may be an etcd', ALONE, UNHEARD, 'each of its pods runs an etcd of its own'],
       ['each pod is an etcd', ALONE, reached(1), 'each of its pods runs an etcd of its own'],
       [

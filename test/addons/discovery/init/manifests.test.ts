@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SETTINGS } from '../../../../src/addons/discovery/init/distributions.ts';
-import { standInObjects } from '../../../../src/addons/discovery/init/stand-ins.ts';
+import { buildStandInObjects } from '../../../../src/addons/discovery/init/stand-ins.ts';
 import { kustomization, ownObjects } from '../../../deploy/manifests.ts';
 
 it('deploy/control-plane is what init prints for kubeadm', () => {
@@ -11,5 +11,5 @@ it('deploy/control-plane is what init prints for kubeadm', () => {
     addresses: {},
     obstacles: [],
   } as const;
-  expect(ownObjects(kustomization('control-plane'))).toEqual(standInObjects(plane));
+  expect(ownObjects(kustomization('control-plane'))).toEqual(buildStandInObjects(plane));
 });

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { countInjections } from '../../../../src/addons/injection/cluster/metrics.ts';
+import { createInjectionCounter } from '../../../../src/addons/injection/cluster/metrics.ts';
 import { Metrics } from '../../../../src/telemetry/metrics.ts';
 
 test('has every outcome from the start, so that the first failure is an increase', async () => {
   const metrics = new Metrics('test');
-  const counted = countInjections(metrics);
+  const counted = createInjectionCounter(metrics);
   counted('incomplete');
   const { body } = await metrics.exposition('');
   const outcomes = { injected: 0, unchanged: 0, incomplete: 1, failed: 0 };

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
-import { memberId } from '../../../../src/decision/member-id.ts';
+import { parseMemberId } from '../../../../src/decision/member-id.ts';
 import {
   ReadinessGates,
-  UNFIT_MS,
+  UNHEALTHY_GRACE_MS,
 } from '../../../../src/addons/injection/cluster/readiness-gates.ts';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
 import { ClusterReader } from '../../../../src/cluster/guards/cluster-reader.ts';
@@ -62,11 +62,15 @@ async function look(): Promise<boolean> {
     api,
     connect: () => etcd,
     nowMs: () => Date.parse(NOW),
-    viewed: () => undefined,
+    onView: () => undefined,
   });
   try {
     const seen = await reader.resolve(api.at('EtcdGuard', 'etcd'), () => 1_000);
-    return await gates.follow('default/etcd', seen, await etcd.ask(seen.cluster.endpoints, 0));
+    return await gates.onReconciled(
+      'default/etcd',
+      seen,
+      await etcd.ask(seen.cluster.endpoints, 0),
+    );
   } finally {
     reader.close();
   }
@@ -123,7 +127,7 @@ describe('a pod with the gate', () => {
     ],
     [
       'names another leader',
-      () => void (etcd.member('etcd-2').names = memberId('a2')),
+      () => void (etcd.member('etcd-2').names = parseMemberId('a2')),
       'False Unhealthy: Its member does not name the confirmed leader.',
     ],
     [
@@ -183,7 +187,7 @@ describe('a pod that was ready', () => {
     happens();
     for (const _ of [1, 2, 3]) {
       await look();
-      await clock.advance(10 * UNFIT_MS);
+      await clock.advance(10 * UNHEALTHY_GRACE_MS);
     }
     expect(said('etcd-2')).toBe(GOOD);
     expect(writes()).toBe(before);
@@ -192,7 +196,7 @@ describe('a pod that was ready', () => {
   test('stays ready for a while when its member is behind, and is looked at again', async () => {
     etcd.member('etcd-2').lagEntries = 5_000;
     expect(await look()).toBe(true);
-    await clock.advance(UNFIT_MS - 1);
+    await clock.advance(UNHEALTHY_GRACE_MS - 1);
     expect(await look()).toBe(true);
     expect(said('etcd-2')).toBe(GOOD);
     await clock.advance(1);
@@ -206,7 +210,7 @@ describe('a pod that was ready', () => {
     for (const lagEntries of [5_000, 0, 5_000]) {
       member.lagEntries = lagEntries;
       await look();
-      await clock.advance(UNFIT_MS - 1);
+      await clock.advance(UNHEALTHY_GRACE_MS - 1);
     }
     await look();
     expect(said('etcd-2')).toBe(GOOD);
@@ -220,7 +224,7 @@ describe('a pod that was ready', () => {
     const before = writes();
     for (const _ of [1, 2]) {
       await look();
-      await clock.advance(UNFIT_MS);
+      await clock.advance(UNHEALTHY_GRACE_MS);
     }
     expect(writes()).toBe(before);
   });
@@ -228,7 +232,7 @@ describe('a pod that was ready', () => {
   test('is told a new reason, but no new time, while it stays unready', async () => {
     etcd.member('etcd-2').lagEntries = 5_000;
     await look();
-    await clock.advance(UNFIT_MS);
+    await clock.advance(UNHEALTHY_GRACE_MS);
     await look();
     const { lastTransitionTime } = conditionOf('etcd-2') ?? {};
     await clock.advance(5_000);

@@ -8,7 +8,7 @@ import {
   type ListOptions,
   type Resource,
 } from '../../../../src/cluster/api/api.ts';
-import { AUTO_MADE } from '../../../../src/cluster/guards/auto-made.ts';
+import { AUTO_MADE_LABELS } from '../../../../src/cluster/guards/auto-made.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { guardObject } from '../../../fakes/kubernetes-objects.ts';
@@ -115,7 +115,7 @@ describe('a pod that asks', () => {
     const made = guardObject({ name: 'made', status: { voters: 3 } });
     const api = new FakeKubernetes(GUARD, HELLO, {
       ...made,
-      metadata: { ...made.metadata, labels: AUTO_MADE },
+      metadata: { ...made.metadata, labels: AUTO_MADE_LABELS },
     });
     expect((await answered(review(), api)).counted).toEqual(['injected']);
   });
@@ -142,7 +142,7 @@ describe('a pod that asks', () => {
       }
     }
     const { reply } = await answered(review({ namespace: 'other' }), new Api(GUARD));
-    expect(asked).toEqual([{ namespace: 'other', withinMs: 2_000 }]);
+    expect(asked).toEqual([{ namespace: 'other', timeoutMs: 2_000 }]);
     const why = 'no EtcdGuard in namespace other selects this pod.';
     expect(reply).toEqual(plain([`Nothing is injected: ${why}`]));
   });

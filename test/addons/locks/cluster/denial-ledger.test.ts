@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
-import { DenialLedger } from '../../../../src/addons/locks/cluster/denial-ledger.ts';
+import { DenialRecorder } from '../../../../src/addons/locks/cluster/denial-ledger.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { lockObject } from './lock-objects.ts';
 
@@ -18,12 +18,12 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-function ledger(): DenialLedger {
-  return new DenialLedger(api, (_error, denials) => (lost += denials));
+function ledger(): DenialRecorder {
+  return new DenialRecorder(api, (_error, denials) => (lost += denials));
 }
 
-function deny(to: DenialLedger, user = 'alice', lock = LOCK): void {
-  to.denied(lock, { user, resource: 'pods', name: 'my-pod' });
+function deny(to: DenialRecorder, user = 'alice', lock = LOCK): void {
+  to.record(lock, { user, resource: 'pods', name: 'my-pod' });
 }
 
 function status(): unknown {

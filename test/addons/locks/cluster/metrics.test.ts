@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { countDenials } from '../../../../src/addons/locks/cluster/metrics.ts';
+import { createDenialCounter } from '../../../../src/addons/locks/cluster/metrics.ts';
 import { Metrics } from '../../../../src/telemetry/metrics.ts';
 
 const HOUR_MS = 3_600_000;
@@ -17,7 +17,7 @@ test('refusals are forgotten after a day without another', async () => {
     const { body } = await metrics.exposition('');
     return body.split('\n').filter((line) => line.startsWith('etcdguard_lock'));
   };
-  const denied = countDenials(metrics);
+  const denied = createDenialCounter(metrics);
   expect(await counted()).toEqual([]);
   const denial = { resource: 'pods', namespace: 'default', lock: 'lockred' } as const;
   denied({ ...denial, operation: 'UPDATE' });

@@ -1,5 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { adviceOn, decodeLock, faultText } from '../../../../src/addons/locks/cluster/resource.ts';
+import {
+  listLockWarnings,
+  parseLock,
+  formatSpecProblem,
+} from '../../../../src/addons/locks/cluster/resource.ts';
 import { DEFAULT_RESOURCES } from '../../../../src/addons/locks/cluster/schema.ts';
 import { lockObject } from './lock-objects.ts';
 import { parseAnyObject } from '../../../../src/objects/metadata.ts';
@@ -14,12 +18,12 @@ afterEach(() => {
 });
 
 function faults(spec: Readonly<Record<string, unknown>>): readonly string[] {
-  return decodeLock(lockObject(spec)).problems.map(faultText);
+  return parseLock(lockObject(spec)).problems.map(formatSpecProblem);
 }
 
 describe('a lock', () => {
   test('has what it does not say', () => {
-    expect(decodeLock(lockObject())).toEqual({
+    expect(parseLock(lockObject())).toEqual({
       namespace: 'default',
       name: 'lockred',
       uid: 'uid-of-lockred',
@@ -38,7 +42,7 @@ describe('a lock', () => {
         reason: '',
         untilMs: null,
         enforcement: 'Deny',
-        fault: null,
+        problem: null,
       },
     });
   });
@@ -49,7 +53,7 @@ describe('a lock', () => {
       { kind: 'User', name: 'oidc:alice' },
     ];
     const spec = { exclusive, until: '2027-01-01T01:00:00+01:00', enforcement: 'Warn' };
-    expect(decodeLock(lockObject(spec)).lock).toMatchObject({
+    expect(parseLock(lockObject(spec)).lock).toMatchObject({
       exclusive,
       untilMs: Date.parse('2027-01-01T00:00:00Z'),
       enforcement: 'Warn',
@@ -58,7 +62,7 @@ describe('a lock', () => {
 
   test('that is being deleted says so', () => {
     const object = lockObject({}, { deletionTimestamp: '2026-05-01T12:00:00Z' });
-    expect(decodeLock(object).terminating).toBe(true);
+    expect(parseLock(object).terminating).toBe(true);
   });
 
   test.each([
@@ -111,7 +115,7 @@ describe('a lock that can be read in part', () => {
       enforcement: 'Audit',
       reason: 'restoring',
     };
-    const { lock, problems } = decodeLock(lockObject(spec));
+    const { lock, problems } = parseLock(lockObject(spec));
     expect(lock).toMatchObject({
       operations: ['DELETE'],
       resources: ['pods'],
@@ -119,13 +123,13 @@ describe('a lock that can be read in part', () => {
       reason: 'restoring',
       untilMs: null,
       enforcement: 'Deny',
-      fault: 'spec.operations[1]: must be CREATE or UPDATE or DELETE (found "READ")',
+      problem: 'spec.operations[1]: must be CREATE or UPDATE or DELETE (found "READ")',
     });
     expect(problems).toHaveLength(6);
   });
 
   test('holds what it would without those fields', () => {
-    const { lock } = decodeLock(lockObject({ operations: 7, resources: [], exclusive: 'alice' }));
+    const { lock } = parseLock(lockObject({ operations: 7, resources: [], exclusive: 'alice' }));
     expect(lock).toMatchObject({
       operations: ['UPDATE', 'DELETE'],
       resources: DEFAULT_RESOURCES,
@@ -141,19 +145,19 @@ describe('a lock that can be read in part', () => {
     ['aura=red'],
     [null],
   ])('holds nothing if its selector is the part that can’t: %j', (selector) => {
-    const { lock, problems } = decodeLock(lockObject({ selector }));
+    const { lock, problems } = parseLock(lockObject({ selector }));
     expect(lock).toBeNull();
     expect(problems.length).toBeGreaterThan(0);
   });
 
   test.each([[undefined], [null], ['spec'], [[]]])('is whatever it is: spec %j', (spec) => {
-    expect(decodeLock({ ...lockObject(), spec })).toMatchObject({ lock: null, name: 'lockred' });
+    expect(parseLock({ ...lockObject(), spec })).toMatchObject({ lock: null, name: 'lockred' });
   });
 });
 
 test('what another version has written into the status is passed over', () => {
   const status = { matched: 'many', denials: 4, conditions: [{ type: 7 }] };
-  expect(decodeLock({ ...lockObject(), status }).status).toEqual({ denials: 4 });
+  expect(parseLock({ ...lockObject(), status }).status).toEqual({ denials: 4 });
 });
 
 test.each([
@@ -174,12 +178,12 @@ test.each([
     ],
   ],
 ])('whoever writes %j is warned', (spec, advice) => {
-  expect(adviceOn({ ...lockObject(spec) })).toEqual(advice);
+  expect(listLockWarnings({ ...lockObject(spec) })).toEqual(advice);
 });
 
 test.each([[{}], [{ metadata: null }], [{ metadata: { generateName: 'x' }, spec: 7 }]])(
   'never throws: %j',
   (object) => {
-    expect(adviceOn(parseAnyObject(object))).not.toEqual([]);
+    expect(listLockWarnings(parseAnyObject(object))).not.toEqual([]);
   },
 );

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
 import type { ResourceDiscovery, ServedResource } from '../../../../src/cluster/api/discovery.ts';
-import { LockCounting } from '../../../../src/addons/locks/cluster/counting.ts';
-import { decodeLock } from '../../../../src/addons/locks/cluster/resource.ts';
+import { MatchCounter } from '../../../../src/addons/locks/cluster/counting.ts';
+import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';
@@ -17,7 +17,7 @@ const SERVED: Readonly<Record<string, readonly string[]>> = {
 };
 
 const discovery: ResourceDiscovery = {
-  async served(group) {
+  async listResources(group) {
     const names = SERVED[group];
     if (names === undefined) return null;
     return new Map(
@@ -39,9 +39,9 @@ async function count(
   spec: Readonly<Record<string, unknown>>,
   { api = new FakeKubernetes(POD), unheld = '' } = {},
 ) {
-  const { lock } = decodeLock(lockObject(spec));
+  const { lock } = parseLock(lockObject(spec));
   if (lock === null) throw new Error('a lock that holds is needed');
-  return new LockCounting({ api, discovery }).count(lock, (name) => name !== unheld);
+  return new MatchCounter({ api, discovery }).count(lock, (name) => name !== unheld);
 }
 
 describe('counting', () => {
@@ -101,7 +101,7 @@ describe('the reconciler of their status', () => {
       api,
       discovery,
       registration: REGISTRATION,
-      answers: true,
+      isEnabled: true,
       mayWrite: () => mayWrite,
       log: createLogger('warn', {
         write(line) {
@@ -117,7 +117,7 @@ describe('the reconciler of their status', () => {
   });
 
   function status(name = 'lockred') {
-    return decodeLock(api.at('ExclusiveLock', name)).status;
+    return parseLock(api.at('ExclusiveLock', name)).status;
   }
 
   function inForce(): string | undefined {

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ApiError, type KubernetesObject } from '../../../../src/cluster/api/api.ts';
-import { isFalse } from '../../../../src/cluster/api/metav1.ts';
-import { decodeLock } from '../../../../src/addons/locks/cluster/resource.ts';
-import { readScope, scopeOf } from '../../../../src/cluster/guards/protection.ts';
+import { buildFalseCondition } from '../../../../src/cluster/api/metav1.ts';
+import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
+import { readWebhookScope, parseWebhookScope } from '../../../../src/cluster/guards/protection.ts';
 import {
-  lockStatusOf,
-  whyNotHeld,
+  buildLockStatus,
+  findEnforcementGap,
   type LockFindings,
 } from '../../../../src/addons/locks/cluster/status.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
@@ -23,7 +23,7 @@ afterEach(() => {
 });
 
 /** As shipped. */
-const shipped = scopeOf(
+const shipped = parseWebhookScope(
   JSON.parse(JSON.stringify(manifest('components/exclusive-locks/webhook.yaml'))),
   'etcd-guard-locks',
   'locks',
@@ -34,9 +34,9 @@ function status(
   found: Partial<LockFindings> = {},
   object: KubernetesObject = lockObject(spec),
 ) {
-  return lockStatusOf({
-    lock: decodeLock(object),
-    notHeld: null,
+  return buildLockStatus({
+    lock: parseLock(object),
+    enforcementGap: null,
     unknown: [],
     matched: 2,
     uncounted: [],
@@ -57,9 +57,9 @@ function reasonFor(
   labels: Readonly<Record<string, string>> = LABELLED,
   scope = shipped,
 ): string | null {
-  const { lock } = decodeLock(lockObject(spec));
+  const { lock } = parseLock(lockObject(spec));
   if (lock === null) throw new Error('a lock that holds is needed');
-  const found = whyNotHeld(scope, lock, labels);
+  const found = findEnforcementGap(scope, lock, labels);
   return found === null ? null : `${found.reason}: ${found.message}`;
 }
 
@@ -139,7 +139,7 @@ describe('the status of a lock', () => {
     [
       'nobody asking',
       {},
-      { notHeld: isFalse('NamespaceNotLabelled', 'm') },
+      { enforcementGap: buildFalseCondition('NamespaceNotLabelled', 'm') },
       'NamespaceNotLabelled',
       ['Accepted True Accepted', 'InForce False NamespaceNotLabelled'],
     ],
@@ -168,7 +168,8 @@ describe('the status of a lock', () => {
   test('calls locked only what is', () => {
     const uncounted = ['secrets (no right to list them)'];
     const counted = (reason: string) =>
-      status({}, { uncounted, notHeld: isFalse(reason, 'm') }).conditions?.[2]?.message;
+      status({}, { uncounted, enforcementGap: buildFalseCondition(reason, 'm') }).conditions?.[2]
+        ?.message;
     expect(counted('NamespaceNotLabelled')).toBe(
       'matched leaves out secrets (no right to list them)',
     );
@@ -218,7 +219,7 @@ describe('whether changes are held against a lock', () => {
   });
 
   test('they are not without a configuration', () => {
-    expect(reasonFor({}, LABELLED, scopeOf(null, 'etcd-guard-locks', 'locks'))).toMatch(
+    expect(reasonFor({}, LABELLED, parseWebhookScope(null, 'etcd-guard-locks', 'locks'))).toMatch(
       /^WebhookNotRegistered: there is no ValidatingWebhookConfiguration etcd-guard-locks/,
     );
   });
@@ -226,14 +227,14 @@ describe('whether changes are held against a lock', () => {
   test('nothing is said where nobody may know', async () => {
     const api = new FakeKubernetes();
     api.fault = () => new ApiError('forbidden', 'no');
-    expect(reasonFor({}, {}, await readScope(api, 'etcd-guard-locks', 'locks'))).toBeNull();
+    expect(reasonFor({}, {}, await readWebhookScope(api, 'etcd-guard-locks', 'locks'))).toBeNull();
   });
 
   test('a webhook that asks about etcd holds no lock', () => {
     const rules = [{ apiGroups: ['*'], operations: ['*'], resources: ['*/*'] }];
     const asked = (path: string) => {
       const webhooks = [{ clientConfig: { url: `https://10.0.0.1:8443${path}` }, rules }];
-      return reasonFor({}, {}, scopeOf({ ...lockObject(), webhooks }, 'x', 'locks'));
+      return reasonFor({}, {}, parseWebhookScope({ ...lockObject(), webhooks }, 'x', 'locks'));
     };
     expect(asked('/lock')).toBeNull();
     expect(asked('/validate')).toMatch(/^WebhookNotRegistered/);
@@ -241,7 +242,7 @@ describe('whether changes are held against a lock', () => {
 
   test('rules may name everything', () => {
     const webhooks = [{ rules: [{ apiGroups: ['*'], operations: ['*'], resources: ['*/*'] }] }];
-    const scope = scopeOf({ ...lockObject(), webhooks }, 'x', 'locks');
+    const scope = parseWebhookScope({ ...lockObject(), webhooks }, 'x', 'locks');
     expect(reasonFor({ resources: ['jobs.batch'] }, {}, scope)).toBeNull();
   });
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ApiError } from '../../../../src/cluster/api/api.ts';
-import { decodeLock } from '../../../../src/addons/locks/cluster/resource.ts';
+import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { DEFAULT_RESOURCES } from '../../../../src/addons/locks/cluster/schema.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
@@ -21,15 +21,15 @@ test.each([
   api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? fault : null);
   const said: string[] = [];
   const reconciler = new LockStatusReconciler({
-    answers: false,
+    isEnabled: false,
     api,
-    discovery: { served: async () => SERVED },
+    discovery: { listResources: async () => SERVED },
     registration: REGISTRATION,
     mayWrite: () => true,
     log: createLogger('info', { write: (line) => void said.push(line) }),
   });
   reconciler.start();
-  const status = () => decodeLock(api.at('ExclusiveLock', 'lockred')).status;
+  const status = () => parseLock(api.at('ExclusiveLock', 'lockred')).status;
   await until('it says so', () => status().reason === 'WebhookNotRegistered');
   expect(status()).toMatchObject({ matched: 0 });
   reconciler.stop();
