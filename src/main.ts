@@ -4,7 +4,7 @@ import packageJson from '../package.json' with { type: 'json' };
 import type { Streams, Terminal } from './cli/streams.ts';
 import { parseConfig, type Config, type ConfigOf } from './cli/options.ts';
 import { checkNodeRelease } from './cli/node-release.ts';
-import { stripControlCharacters } from './text/plain.ts';
+import { stripControlCharacters } from './text/sanitize.ts';
 import { ADD_ONS } from './addons/registry.ts';
 import { getErrorMessage } from './text/error.ts';
 

@@ -4,25 +4,25 @@ import { describe, expect, test } from 'vitest';
 
 const SRC = resolve(import.meta.dirname, '../src');
 
-/** The floors of the house, from the top down: each imports only from those below it. */
-const FLOORS = [
+/** The layers of src, from the top down: each imports only from those below it. */
+const LAYERS = [
   'main.ts',
   'addons',
   'serve',
   'cli',
   'status',
-  'cluster',
+  'kubernetes',
   'webhook',
   'telemetry',
   'etcd',
   'decision',
   'pods',
   'objects',
-  'sharing',
+  'concurrency',
   'text',
 ];
 
-/** Of folders that do I/O, upper floors may use only these files: ports, and what is as pure as they are. */
+/** Of folders that do I/O, upper layers may use only these files: ports, and what is as pure as they are. */
 const PORTS_ONLY: Readonly<Record<string, RegExp>> = {
   etcd: /^etcd\/(port|connect)\.ts$/,
 };
@@ -67,13 +67,13 @@ function addOn(file: string): string | null {
 
 describe('the layout of src', () => {
   test('has no folder or file that is not placed', () => {
-    expect([...new Set(filesOf(SRC).map(place))].sort()).toEqual([...FLOORS].sort());
+    expect([...new Set(filesOf(SRC).map(place))].sort()).toEqual([...LAYERS].sort());
   });
 
   test('imports lead downwards only', () => {
     const wrong = imports().filter(({ file, target }) => {
       const [from, to] = [place(file), place(target)];
-      return from !== to && !target.startsWith('..') && FLOORS.indexOf(to) < FLOORS.indexOf(from);
+      return from !== to && !target.startsWith('..') && LAYERS.indexOf(to) < LAYERS.indexOf(from);
     });
     expect(wrong).toEqual([]);
   });

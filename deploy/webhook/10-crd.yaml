@@ -1,5 +1,5 @@
 # EtcdGuard: which etcd is guarded, and how. The descriptions are what `kubectl explain etcdguard.spec`
-# shows. Fields, types and bounds come from src/cluster/guards/guard-resource-schema.ts: npm run crd.
+# shows. Fields, types and bounds come from src/kubernetes/guards/guard-resource-schema.ts: npm run crd.
 #
 # Rules under x-kubernetes-validations are CEL, for Kubernetes 1.25 and newer. An older server drops
 # them, but kubectl refuses to send it what it does not know: overlays/webhook/legacy takes them out.

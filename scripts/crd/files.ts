@@ -5,7 +5,7 @@ import {
   statusSchema,
   STATUS_COLUMNS,
   volumes,
-} from '../../src/cluster/guards/guard-resource-schema.ts';
+} from '../../src/kubernetes/guards/guard-resource-schema.ts';
 import { ADD_ONS } from '../../src/addons/registry.ts';
 import { loadHooks } from '../../src/cli/hooks.ts';
 import type { Checked } from './structure.ts';

@@ -1,9 +1,9 @@
 import { GuardSourceError } from '../webhook/admission/guard-source.ts';
-import { ApiError } from '../cluster/api/api.ts';
-import { toSingleLine } from '../text/plain.ts';
+import { ApiError } from '../kubernetes/api/api.ts';
+import { toSingleLine } from '../text/sanitize.ts';
 import { getErrorMessage } from '../text/error.ts';
 import type { Streams } from './streams.ts';
-import type { CommandContext } from './surroundings.ts';
+import type { CommandContext } from './context.ts';
 
 /** An expected failure of a command, with one line per problem and the exit code. */
 export class CommandError extends Error {

@@ -1,6 +1,6 @@
 import { connectEtcd } from '../etcd/connect.ts';
 import type { ConnectionSettings, EtcdCluster } from '../etcd/port.ts';
-import { getProcessActiveMs, type ActiveMs } from '../sharing/clock.ts';
+import { getProcessActiveMs, type ActiveMs } from '../concurrency/clock.ts';
 
 /** Creates an etcd client for a command. Its requests are not recorded in metrics. */
 export function connectForCommand(settings: ConnectionSettings): EtcdCluster {

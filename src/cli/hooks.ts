@@ -1,5 +1,5 @@
 import { CommandError } from './command.ts';
-import type { LazyHooks } from './surroundings.ts';
+import type { LazyHooks } from './context.ts';
 
 /** Imports the named hook from every add-on that has it. */
 export function loadHooks<Hooks, Name extends keyof Hooks>(

@@ -1,10 +1,10 @@
-import type { RuleContext } from './case.ts';
+import type { RuleContext } from './rule-context.ts';
 import { buildClusterView, type ClusterView } from './cluster-view.ts';
 import { wouldHandOff } from './rules/leader-protected.ts';
 import type { Evidence, Guard, Situation } from './situation.ts';
 import { RULES } from './table.ts';
 import type { Decision } from './verdict.ts';
-import { buildVerdict } from './worded.ts';
+import { buildVerdict } from './build-verdict.ts';
 
 /**
  * Evaluates the decision table in `table.ts`. Deterministic, free of I/O, and defined for every

@@ -1,5 +1,5 @@
 import { isLeader, type ClusterView, type MemberView } from './cluster-view.ts';
-import { hasTooFewVoters, countRequiredVoters, type RuleContext } from './case.ts';
+import { hasTooFewVoters, countRequiredVoters, type RuleContext } from './rule-context.ts';
 import type { ProofAnswer } from './situation.ts';
 import type { ProofStep } from './verdict.ts';
 

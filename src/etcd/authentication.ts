@@ -1,5 +1,5 @@
 import { InterceptingCall } from '@grpc/grpc-js';
-import type { Clock } from '../sharing/clock.ts';
+import type { Clock } from '../concurrency/clock.ts';
 import type { Failure, Outcome } from './failure.ts';
 import {
   createRequestWindow,

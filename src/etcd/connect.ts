@@ -1,7 +1,7 @@
 import { lookup as lookUpName } from 'node:dns/promises';
 import { formatDecimalMemberId } from '../decision/member-id.ts';
-import { systemClock, type Clock } from '../sharing/clock.ts';
-import { Semaphore } from '../sharing/semaphore.ts';
+import { systemClock, type Clock } from '../concurrency/clock.ts';
+import { Semaphore } from '../concurrency/semaphore.ts';
 import { Authentication } from './authentication.ts';
 import { describeTimeout, TIMED_OUT, type Outcome } from './failure.ts';
 import { createRequestWindow, type MemberRequest } from './member-connection.ts';
@@ -14,7 +14,7 @@ import {
   type MemberEndpoint,
   type RoundOptions,
 } from './port.ts';
-import { askProof, askStatus, type MemberQuery } from './questions.ts';
+import { askProof, askStatus, type MemberQuery } from './queries.ts';
 import { SingleFlight } from './single-flight.ts';
 
 /** Overrides for tests and for the command line. */

@@ -1,5 +1,5 @@
 import { CONNECTION_REFUSED } from '../decision/situation.ts';
-import { truncateLine } from '../text/plain.ts';
+import { truncateLine } from '../text/sanitize.ts';
 import { getErrorMessage } from '../text/error.ts';
 
 /** The maximum length of an error text from a member. */

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { InterceptingCall } from '@grpc/grpc-js';
 import type { Etcd3 } from 'etcd3';
-import type { Clock } from '../sharing/clock.ts';
+import type { Clock } from '../concurrency/clock.ts';
 import {
   classifyError,
   classifyLookupError,

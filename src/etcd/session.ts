@@ -11,8 +11,8 @@ import {
 } from '@grpc/grpc-js';
 import { noop } from 'cockatiel';
 import { Etcd3, type IOptions } from 'etcd3';
-import { checkIdentities } from '../sharing/server-identity.ts';
-import type { Clock } from '../sharing/clock.ts';
+import { checkIdentities } from '../concurrency/server-identity.ts';
+import type { Clock } from '../concurrency/clock.ts';
 import type { TlsSettings } from './port.ts';
 
 /*

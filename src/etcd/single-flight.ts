@@ -1,5 +1,5 @@
-import type { Clock } from '../sharing/clock.ts';
-import type { Semaphore } from '../sharing/semaphore.ts';
+import type { Clock } from '../concurrency/clock.ts';
+import type { Semaphore } from '../concurrency/semaphore.ts';
 
 /** After this time a round is only waiting for a hung member, so it stops blocking other rounds. */
 const MAX_BLOCK_MS = 250;

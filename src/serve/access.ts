@@ -3,7 +3,7 @@ import { loadBearerToken } from '../webhook/server/bearer-token.ts';
 import { loadCertificate, buildSecureContextOptions } from '../webhook/server/certificate.ts';
 import { loadClientAuthority } from '../webhook/server/client-authority.ts';
 import type { ServerSetup } from '../webhook/server/lifecycle.ts';
-import type { Poller } from '../sharing/repeat.ts';
+import type { Poller } from '../concurrency/poll.ts';
 import type { Observers } from './observers.ts';
 
 type AccessObservers = Pick<Observers, 'metrics' | 'log'>;

@@ -4,12 +4,12 @@ import { StatusReconciler } from '../status/status-reconciler.ts';
 import { watchGuards } from '../status/watched-guards.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
-import { toGuardKey } from '../cluster/guards/guard-name.ts';
-import type { ApiError } from '../cluster/api/api.ts';
-import { Lease, type LeaseConfig } from '../cluster/api/lease.ts';
+import { toGuardKey } from '../kubernetes/guards/guard-name.ts';
+import type { ApiError } from '../kubernetes/api/api.ts';
+import { Lease, type LeaseConfig } from '../kubernetes/api/lease.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
 import { Warnings } from '../telemetry/warnings.ts';
-import type { CommandContext } from '../cli/surroundings.ts';
+import type { CommandContext } from '../cli/context.ts';
 import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
 interface ControllersContext

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { hostname } from 'node:os';
 import { createPodReviewHandler } from '../webhook/admission/admit.ts';
 import { PATHS } from '../webhook/admission/review-handler.ts';
-import type { CommandContext } from '../cli/surroundings.ts';
+import type { CommandContext } from '../cli/context.ts';
 import { reportCommandError } from '../cli/command.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import { startServers, type RunningServers } from '../webhook/server/lifecycle.ts';
@@ -18,7 +18,7 @@ import type { Backend } from './backend.ts';
 import type { Observers } from './observers.ts';
 import { openTraces } from './traces.ts';
 import { openLog } from './open-log.ts';
-import { RejectionLog } from './refused-requests.ts';
+import { RejectionLog } from './rejection-log.ts';
 import { manageCertificate } from './serving-certificate.ts';
 import type { AddOn } from './add-on.ts';
 
@@ -54,7 +54,7 @@ async function openBackend(config: ServeConfig, context: ServeContext): Promise<
     return (await requireHook(context.addOns, 'serveFiles', '--guards'))(guards.files, context);
   }
   // Imported lazily: loading client-node costs 0.4 s and 40 MiB.
-  const { openKubernetesBackend } = await import('./serve-cluster.ts');
+  const { openKubernetesBackend } = await import('./kubernetes-backend.ts');
   return openKubernetesBackend(guards.kubeconfig, { ...context, config });
 }
 

@@ -1,7 +1,7 @@
 import type { CertificateLocation } from './certificates/context.ts';
 import { CertificateRotator } from './certificates/rotator.ts';
 import type { ServeConfig } from '../cli/options.ts';
-import type { KubernetesApi } from '../cluster/api/api.ts';
+import type { KubernetesApi } from '../kubernetes/api/api.ts';
 import {
   loadCertificate,
   type CertificateFiles,
@@ -10,7 +10,7 @@ import {
 import { createSelfSignedCertificate } from './certificates/issue.ts';
 import { listRegistrations, watchRegistrations } from './certificates/registration-watch.ts';
 import type { WebhookServer } from '../webhook/server/webhook-server.ts';
-import { WorkQueue } from '../sharing/work-queue.ts';
+import { WorkQueue } from '../concurrency/work-queue.ts';
 import type { Observers } from './observers.ts';
 
 export interface CertificateStorage extends Pick<CertificateLocation, 'namespace' | 'others'> {

@@ -2,8 +2,8 @@ import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import { connectEtcd } from '../etcd/connect.ts';
 import type { ConnectionSettings, EtcdCluster, EtcdRequestObserver } from '../etcd/port.ts';
 import type { Logger } from '../telemetry/logger.ts';
-import { traceEtcd, traceEtcdRequests, traceReviews } from '../webhook/admission/traced.ts';
-import { parseTraceSettings } from '../telemetry/tracing/wanted.ts';
+import { traceEtcd, traceEtcdRequests, traceReviews } from '../webhook/admission/tracing.ts';
+import { parseTraceSettings } from '../telemetry/tracing/settings.ts';
 
 /** Wraps etcd connections and review handlers with tracing, or passes them through if tracing is off. */
 export interface Traces {

@@ -1,9 +1,9 @@
 import { hasQuorum } from '../decision/cluster-view.ts';
-import { formatSelector } from '../cluster/guards/label-selector.ts';
-import { hasInjectSpec, type MemberStatus } from '../cluster/guards/guard-resource.ts';
-import { compareNames } from '../text/by-name.ts';
-import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
-import { type ConditionState, buildFalseCondition } from '../cluster/api/metav1.ts';
+import { formatSelector } from '../kubernetes/guards/label-selector.ts';
+import { hasInjectSpec, type MemberStatus } from '../kubernetes/guards/guard-resource.ts';
+import { compareNames } from '../text/compare-names.ts';
+import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
+import { type ConditionState, buildFalseCondition } from '../kubernetes/api/metav1.ts';
 import { INJECTION_MISSING_WARNING } from '../webhook/admission/components.ts';
 import {
   buildClusterStatus,

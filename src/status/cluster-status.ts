@@ -1,4 +1,4 @@
-import { compareNames } from '../text/by-name.ts';
+import { compareNames } from '../text/compare-names.ts';
 import {
   countAllowedDisruptions,
   isLeader,
@@ -7,16 +7,16 @@ import {
   type MemberView,
 } from '../decision/cluster-view.ts';
 import type { Answer, PodFacts } from '../decision/situation.ts';
-import { describeMissingMemberList } from '../decision/words/wording.ts';
+import { describeMissingMemberList } from '../decision/messages/format.ts';
 import {
   buildFalseCondition,
   buildTrueCondition,
   buildUnknownCondition,
   type ConditionState,
-} from '../cluster/api/metav1.ts';
-import type { EtcdGuard, MemberStatus } from '../cluster/guards/guard-resource.ts';
-import { STATUS_COLUMNS } from '../cluster/guards/guard-resource-schema.ts';
-import { buildDataKeptCondition } from './losing.ts';
+} from '../kubernetes/api/metav1.ts';
+import type { EtcdGuard, MemberStatus } from '../kubernetes/guards/guard-resource.ts';
+import { STATUS_COLUMNS } from '../kubernetes/guards/guard-resource-schema.ts';
+import { buildDataKeptCondition } from './data-kept.ts';
 import { describeNoPodSelected, type AcceptedCondition } from './spec-acceptance.ts';
 import { findWeaknesses } from './weaknesses.ts';
 

@@ -4,8 +4,8 @@ import { reviewPodRequest } from '../webhook/admission/review.ts';
 import { parsePodSnapshot, type PodSnapshot } from '../pods/pod.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard, Reason, Operation } from '../decision/situation.ts';
-import type { DryRunAnswer } from '../cluster/api/dry-run.ts';
-import type { ProtectionGap } from '../cluster/guards/protection.ts';
+import type { DryRunAnswer } from '../kubernetes/api/dry-run.ts';
+import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import { toSentence } from '../text/sentence.ts';
 
 /** The result of a dry run, evaluated locally or through the API server. */

@@ -3,7 +3,7 @@ import {
   buildFalseCondition,
   buildTrueCondition,
   type ConditionState,
-} from '../cluster/api/metav1.ts';
+} from '../kubernetes/api/metav1.ts';
 
 /** Maps the members' error messages to a condition reason. The first match wins. */
 const REASONS_BY_CAUSE: readonly (readonly [RegExp, reason: string])[] = [

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../text/json.ts';
-import type { KubernetesObject } from '../cluster/api/api.ts';
-import { getActiveEntries, type LedgerReading } from '../cluster/guards/resource-ledger.ts';
+import type { KubernetesObject } from '../kubernetes/api/api.ts';
+import { getActiveEntries, type LedgerReading } from '../kubernetes/guards/resource-ledger.ts';
 import {
   getRawLedger,
   getRawStatus,
@@ -10,11 +10,11 @@ import {
   type Condition,
   type GuardStatus,
   type MemberStatus,
-} from '../cluster/guards/guard-resource.ts';
-import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
-import type { VolumeRecords } from '../cluster/guards/volume-records.ts';
+} from '../kubernetes/guards/guard-resource.ts';
+import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
+import type { VolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { ClusterStatus } from './cluster-status.ts';
-import { toSingleLine, truncateLine } from '../text/plain.ts';
+import { toSingleLine, truncateLine } from '../text/sanitize.ts';
 import { needsRenewal } from './intervals.ts';
 
 interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {

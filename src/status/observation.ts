@@ -5,9 +5,9 @@ import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Answer, Guard, Operation, Reason } from '../decision/situation.ts';
-import type { ObjectMeta } from '../cluster/api/api.ts';
-import type { ProtectionGap } from '../cluster/guards/protection.ts';
-import type { GuardName } from '../cluster/guards/guard-name.ts';
+import type { ObjectMeta } from '../kubernetes/api/api.ts';
+import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
+import type { GuardName } from '../kubernetes/guards/guard-name.ts';
 import type { RoundResult, ClusterStatus } from './cluster-status.ts';
 import { isSkippedByDrain } from './drain.ts';
 import {

@@ -1,12 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Pod } from '../objects/pod.ts';
 import { type PodSnapshot, isFinished } from '../pods/pod.ts';
-import type { LabelSelector } from '../cluster/guards/label-selector.ts';
-import type { ApiError, KubernetesApi, ListOptions, Resource, Stored } from '../cluster/api/api.ts';
-import { Informer } from '../cluster/api/informer.ts';
+import type { LabelSelector } from '../kubernetes/guards/label-selector.ts';
+import type {
+  ApiError,
+  KubernetesApi,
+  ListOptions,
+  Resource,
+  Stored,
+} from '../kubernetes/api/api.ts';
+import { Informer } from '../kubernetes/api/informer.ts';
 import type { ProtectedNamespaces } from './protected-namespaces.ts';
 import { type WatchedGuards, maySelect } from './watched-guards.ts';
-import { podsIn } from '../cluster/api/resources.ts';
+import { podsIn } from '../kubernetes/api/resources.ts';
 
 export interface CachedPod extends Pick<PodSnapshot, 'namespace' | 'labels' | 'uid'> {
   /** True if the pod is neither terminating nor finished. */

@@ -4,19 +4,19 @@ import {
   type ApiError,
   type KubernetesApi,
   type KubernetesObject,
-} from '../cluster/api/api.ts';
-import { Informer } from '../cluster/api/informer.ts';
+} from '../kubernetes/api/api.ts';
+import { Informer } from '../kubernetes/api/informer.ts';
 import {
   readWebhookScope,
   findNamespaceGap,
   type NamespaceLabels,
   type WebhookScope,
   type ProtectionGap,
-} from '../cluster/guards/protection.ts';
-import { findProtectionGap } from '../cluster/guards/unprotected-pods.ts';
+} from '../kubernetes/guards/protection.ts';
+import { findProtectionGap } from '../kubernetes/guards/unprotected-pods.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
-import { WorkQueue } from '../sharing/work-queue.ts';
-import { NAMESPACES } from '../cluster/api/resources.ts';
+import { WorkQueue } from '../concurrency/work-queue.ts';
+import { NAMESPACES } from '../kubernetes/api/resources.ts';
 
 interface NamespaceEvents {
   /** Called when a namespace's protection may have changed. Null means all namespaces. */

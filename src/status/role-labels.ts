@@ -1,10 +1,10 @@
 import { isLeader, type ClusterView } from '../decision/cluster-view.ts';
-import { toApiError, API_TIMEOUT_MS } from '../cluster/api/api.ts';
-import type { ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
-import { toLivePod, type LivePod } from '../cluster/members/live-pod.ts';
+import { toApiError, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
+import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
+import { toLivePod, type LivePod } from '../kubernetes/members/live-pod.ts';
 import { maySelect, type WatchedGuards } from './watched-guards.ts';
-import type { WriteContext } from './look-follower.ts';
-import { podsIn } from '../cluster/api/resources.ts';
+import type { WriteContext } from './reconcile-hook.ts';
+import { podsIn } from '../kubernetes/api/resources.ts';
 
 /** The label that shows a member's role on its pod, for admission policies that can't ask etcd. */
 export const ROLE_LABEL = 'etcd-guard.io/role';

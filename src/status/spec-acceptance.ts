@@ -1,14 +1,14 @@
-import { isAutoMade, isEstablished } from '../cluster/guards/auto-made.ts';
-import { matchesLabels, formatSelector } from '../cluster/guards/label-selector.ts';
-import type { ClusterReading, ResolvedGuard } from '../cluster/guards/cluster-reader.ts';
-import type { EtcdGuard } from '../cluster/guards/guard-resource.ts';
-import type { ProtectionGap } from '../cluster/guards/protection.ts';
+import { isAutoMade, isEstablished } from '../kubernetes/guards/auto-made.ts';
+import { matchesLabels, formatSelector } from '../kubernetes/guards/label-selector.ts';
+import type { ClusterReading, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
+import type { EtcdGuard } from '../kubernetes/guards/guard-resource.ts';
+import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import {
   buildFalseCondition,
   buildTrueCondition,
   buildUnknownCondition,
   type ConditionState,
-} from '../cluster/api/metav1.ts';
+} from '../kubernetes/api/metav1.ts';
 import type { CachedGuard } from './watched-guards.ts';
 
 /** A resolved EtcdGuard, with the context needed to compute its conditions. */

@@ -1,16 +1,16 @@
 import type { OverallHealth } from './weaknesses.ts';
-import type { GuardName } from '../cluster/guards/guard-name.ts';
-import { isAutoMade, isEstablished } from '../cluster/guards/auto-made.ts';
-import { type LabelSelector, matchesLabels } from '../cluster/guards/label-selector.ts';
-import { parseVolumeRecords } from '../cluster/guards/volume-records.ts';
-import type { KubernetesApi, KubernetesObject } from '../cluster/api/api.ts';
-import { Informer, type InformerEvents } from '../cluster/api/informer.ts';
+import type { GuardName } from '../kubernetes/guards/guard-name.ts';
+import { isAutoMade, isEstablished } from '../kubernetes/guards/auto-made.ts';
+import { type LabelSelector, matchesLabels } from '../kubernetes/guards/label-selector.ts';
+import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
+import type { KubernetesApi, KubernetesObject } from '../kubernetes/api/api.ts';
+import { Informer, type InformerEvents } from '../kubernetes/api/informer.ts';
 import {
   parseGuard,
   guardsIn,
   parseGuardStatus,
   type GuardStatus,
-} from '../cluster/guards/guard-resource.ts';
+} from '../kubernetes/guards/guard-resource.ts';
 
 /** The cached part of a guard. It is kept small because there may be thousands. */
 export interface CachedGuard extends GuardName {

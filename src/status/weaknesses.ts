@@ -1,5 +1,5 @@
 import { getMemberName, type ClusterView, type MemberView } from '../decision/cluster-view.ts';
-import { formatNames } from '../decision/words/wording.ts';
+import { formatNames } from '../decision/messages/format.ts';
 
 /**
  * A reason why a cluster would not survive the loss of a member, even if all voters are healthy.

@@ -1,6 +1,6 @@
 import { pino, type DestinationStream, type Logger } from 'pino';
 import { toRecord } from '../text/json.ts';
-import { escapeJsonControls, toSingleLine } from '../text/plain.ts';
+import { escapeJsonControls, toSingleLine } from '../text/sanitize.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 

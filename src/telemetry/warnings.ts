@@ -1,4 +1,4 @@
-import { ExpiringCache } from '../sharing/expiring-cache.ts';
+import { ExpiringCache } from '../concurrency/expiring-cache.ts';
 import type { Logger } from './logger.ts';
 
 /** How often a warning is repeated while its cause lasts. */

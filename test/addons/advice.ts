@@ -4,7 +4,7 @@ import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import type { AddOnContext, RunningAddOn } from '../../src/serve/add-on.ts';
 import { parseConfig } from '../../src/cli/options.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
-import { ClusterReader } from '../../src/cluster/guards/cluster-reader.ts';
+import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { openTraces } from '../../src/serve/traces.ts';
 import { createAdviceWebhook } from '../../src/webhook/admission/advice.ts';

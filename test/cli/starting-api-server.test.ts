@@ -12,7 +12,7 @@ import {
   listOf,
   object,
   status as refusal,
-} from '../cluster/api/fake-api-server.ts';
+} from '../kubernetes/api/fake-api-server.ts';
 import { said } from './said.ts';
 
 const GUARD = { ...object('etcd', 1), spec: { selector: { matchLabels: { app: 'etcd' } } } };

@@ -6,7 +6,7 @@ import { parse as parseYaml } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
 import { PATHS } from '../../src/webhook/admission/review-handler.ts';
-import { parseWebhookScope, findNamespaceGap } from '../../src/cluster/guards/protection.ts';
+import { parseWebhookScope, findNamespaceGap } from '../../src/kubernetes/guards/protection.ts';
 import { parseConfig } from '../../src/cli/options.ts';
 import { PROTECTED, webhookConfiguration, WEBHOOK } from '../harness/admission-webhook.ts';
 import { containerEnvironment } from '../harness/container-environment.ts';

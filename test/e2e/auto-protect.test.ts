@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { Semaphore } from '../../src/sharing/semaphore.ts';
+import { Semaphore } from '../../src/concurrency/semaphore.ts';
 import { AutoProtected } from '../harness/auto-protected.ts';
 import {
   startEtcdCluster,

@@ -3,14 +3,18 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import type { KubernetesObject } from '../../src/cluster/api/api.ts';
-import { parseGuard, type GuardStatus } from '../../src/cluster/guards/guard-resource.ts';
+import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
+import { parseGuard, type GuardStatus } from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { hasCel } from '../harness/server-abilities.ts';
-import { DEFAULT_SPEC, FULL_SPEC, INVALID_SPECS } from '../cluster/guards/guard-resource-specs.ts';
+import {
+  DEFAULT_SPEC,
+  FULL_SPEC,
+  INVALID_SPECS,
+} from '../kubernetes/guards/guard-resource-specs.ts';
 
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));

@@ -4,20 +4,17 @@ import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { ApiError, type KubernetesObject, type Resource } from '../../src/cluster/api/api.ts';
-import {
-  connectKubernetes,
-  type KubernetesConnection,
-} from '../../src/cluster/api/client-node-api.ts';
-import type { ClusterAccess } from '../../src/cluster/api/kube-config.ts';
+import { ApiError, type KubernetesObject, type Resource } from '../../src/kubernetes/api/api.ts';
+import { connectKubernetes, type KubernetesConnection } from '../../src/kubernetes/api/client.ts';
+import type { ClusterAccess } from '../../src/kubernetes/api/kube-config.ts';
 import { getBoundAddress } from '../../src/webhook/server/listen.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
-import { parseGuard } from '../../src/cluster/guards/guard-resource.ts';
-import { ResourceLedger } from '../../src/cluster/guards/resource-ledger.ts';
+import { parseGuard } from '../../src/kubernetes/guards/guard-resource.ts';
+import { ResourceLedger } from '../../src/kubernetes/guards/resource-ledger.ts';
 import { newerCrd } from '../harness/newer-crd.ts';
-import { untypedResource } from '../../src/cluster/api/resources.ts';
+import { untypedResource } from '../../src/kubernetes/api/resources.ts';
 
 const MAPS: Resource = untypedResource('/api/v1', 'configmaps', 'default');
 const GUARDS: Resource = untypedResource('/apis/etcd-guard.io/v1alpha1', 'etcdguards', 'default');

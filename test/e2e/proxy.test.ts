@@ -5,15 +5,15 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
-import { connectKubernetes } from '../../src/cluster/api/client-node-api.ts';
-import { findClusterAccess } from '../../src/cluster/api/kube-config.ts';
+import { connectKubernetes } from '../../src/kubernetes/api/client.ts';
+import { findClusterAccess } from '../../src/kubernetes/api/kube-config.ts';
 import { runCommand, runProgram } from '../harness/command-line.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { requirePlatform } from '../harness/platform.ts';
 import { connectProxy, socksProxy, type Proxy } from '../harness/proxies.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
-import { untypedResource } from '../../src/cluster/api/resources.ts';
+import { untypedResource } from '../../src/kubernetes/api/resources.ts';
 
 const CRD = fileURLToPath(new URL('../../deploy/webhook/10-crd.yaml', import.meta.url));
 /** In the API server's certificate, and known to the proxies alone. */

@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 
 import { Authentication } from '../../src/etcd/authentication.ts';
 import type { Requester } from '../../src/etcd/authentication.ts';
-import { systemClock } from '../../src/sharing/clock.ts';
+import { systemClock } from '../../src/concurrency/clock.ts';
 import type { Failure, Outcome } from '../../src/etcd/failure.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
 import { createRequestWindow } from '../../src/etcd/member-connection.ts';
-import { STATUS } from '../../src/etcd/questions.ts';
+import { STATUS } from '../../src/etcd/queries.ts';
 
 const CREDENTIALS = { username: 'guard', password: 'secret' };
 

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
 import { MemberConnections, type IdlePool } from '../../src/etcd/member-connections.ts';
 import { silentListener } from '../harness/loopback.ts';
-import { FakeClock } from '../sharing/fake-clock.ts';
+import { FakeClock } from '../concurrency/fake-clock.ts';
 import { Observations } from './asking.ts';
 
 const ENDPOINT = { pod: 'etcd-0', address: '127.0.0.1:2379' };

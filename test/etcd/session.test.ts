@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { Session } from '../../src/etcd/session.ts';
 import { silentListener } from '../harness/loopback.ts';
 import { until } from '../harness/until.ts';
-import { FakeClock } from '../sharing/fake-clock.ts';
+import { FakeClock } from '../concurrency/fake-clock.ts';
 
 /** A session whose client connects when it is told to, however late. */
 async function connectingWhenTold() {

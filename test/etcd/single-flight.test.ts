@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SingleFlight } from '../../src/etcd/single-flight.ts';
-import { Semaphore } from '../../src/sharing/semaphore.ts';
-import { FakeClock, settled } from '../sharing/fake-clock.ts';
+import { Semaphore } from '../../src/concurrency/semaphore.ts';
+import { FakeClock, settled } from '../concurrency/fake-clock.ts';
 
 /** Rounds end when the test says so. */
 function flights(slots: number) {

@@ -9,8 +9,8 @@ import {
   type WatchEvents,
   type WriteParameters,
   type WriteOptions,
-} from '../../src/cluster/api/api.ts';
-import { parseStored } from '../../src/cluster/api/objects.ts';
+} from '../../src/kubernetes/api/api.ts';
+import { parseStored } from '../../src/kubernetes/api/objects.ts';
 
 /** One call of the port, as far as a test may want to look at it or interfere with it. */
 export interface FakeApiCall {

@@ -1,6 +1,6 @@
-import { matchesLabels, type LabelSelector } from '../../src/cluster/guards/label-selector.ts';
-import { policy as policySchema } from '../../src/cluster/guards/schema.ts';
-import { getFactsByName, getTargetFacts } from '../../src/cluster/members/pod-facts.ts';
+import { matchesLabels, type LabelSelector } from '../../src/kubernetes/guards/label-selector.ts';
+import { policy as policySchema } from '../../src/kubernetes/guards/schema.ts';
+import { getFactsByName, getTargetFacts } from '../../src/kubernetes/members/pod-facts.ts';
 import type { Guard, PodFacts, Policy } from '../../src/decision/situation.ts';
 import type { EtcdCluster } from '../../src/etcd/port.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { KubernetesObject } from '../../src/cluster/api/api.ts';
-import { parseGuard, type EtcdGuard } from '../../src/cluster/guards/guard-resource.ts';
+import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
+import { parseGuard, type EtcdGuard } from '../../src/kubernetes/guards/guard-resource.ts';
 import { junk, mutate, type Json } from './mutate.ts';
 import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
 import { checkMeaning, checkProblem, FIXED, specOf, WORDS } from './guard-meaning.ts';

@@ -5,12 +5,12 @@ import {
   askStatus,
   type MemberQuery,
   type RoundContext,
-} from '../../src/etcd/questions.ts';
+} from '../../src/etcd/queries.ts';
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { classifyError, type Outcome } from '../../src/etcd/failure.ts';
 import { createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
 import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/port.ts';
-import { systemClock } from '../../src/sharing/clock.ts';
+import { systemClock } from '../../src/concurrency/clock.ts';
 import { addressOf } from '../fakes/etcd.ts';
 import type { Random } from './random.ts';
 

@@ -5,7 +5,7 @@ import { check } from '../../src/cli/check/check.ts';
 import { handOff } from '../../src/cli/handoff/handoff.ts';
 import { parseConfig, type Config } from '../../src/cli/options.ts';
 import { status } from '../../src/cli/status/status.ts';
-import type { CommandContext } from '../../src/cli/surroundings.ts';
+import type { CommandContext } from '../../src/cli/context.ts';
 import { wait } from '../../src/cli/wait/wait.ts';
 import { said } from '../cli/said.ts';
 import type { CommandResult } from './etcd-cluster.ts';

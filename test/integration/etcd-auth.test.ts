@@ -2,13 +2,13 @@ import { lookup } from 'node:dns/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { Authentication } from '../../src/etcd/authentication.ts';
-import { systemClock } from '../../src/sharing/clock.ts';
+import { systemClock } from '../../src/concurrency/clock.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
 import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { ConnectionSettings } from '../../src/etcd/port.ts';
-import { LINEARIZABLE_READ } from '../../src/etcd/questions.ts';
+import { LINEARIZABLE_READ } from '../../src/etcd/queries.ts';
 import { endpointsOf, kindsOf, Observations } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';

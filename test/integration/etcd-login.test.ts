@@ -10,7 +10,7 @@ import type { Outcome } from '../../src/etcd/failure.ts';
 import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
 import type { ConnectionSettings, TlsSettings } from '../../src/etcd/port.ts';
-import { systemClock } from '../../src/sharing/clock.ts';
+import { systemClock } from '../../src/concurrency/clock.ts';
 import { endpointsOf, Observations } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster, EtcdMember } from '../harness/etcd-cluster.ts';

@@ -1,7 +1,7 @@
 import { evaluate } from '@marcbachmann/cel-js';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { isJobPod } from '../../src/cluster/members/pod-facts.ts';
+import { isJobPod } from '../../src/kubernetes/members/pod-facts.ts';
 import { parsePodSnapshot } from '../../src/pods/pod.ts';
 import { looksLikeMember } from '../../src/pods/signs.ts';
 import { matchConditions } from '../harness/match-conditions.ts';

@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { parseConfig } from '../../src/cli/options.ts';
-import { ApiError } from '../../src/cluster/api/api.ts';
-import { ClusterReader } from '../../src/cluster/guards/cluster-reader.ts';
+import { ApiError } from '../../src/kubernetes/api/api.ts';
+import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { createControllers } from '../../src/serve/controllers.ts';
 import { openTraces } from '../../src/serve/traces.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { buildClusterView } from '../../src/decision/cluster-view.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import type { Answer } from '../../src/decision/situation.ts';
-import { describeMissingMemberList } from '../../src/decision/words/wording.ts';
-import { policy } from '../../src/cluster/guards/schema.ts';
+import { describeMissingMemberList } from '../../src/decision/messages/format.ts';
+import { policy } from '../../src/kubernetes/guards/schema.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';
 import { buildGuardingCondition } from '../../src/status/spec-acceptance.ts';
 

@@ -5,7 +5,7 @@ import type {
   ListOptions,
   Resource,
   WatchEvents,
-} from '../../src/cluster/api/api.ts';
+} from '../../src/kubernetes/api/api.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import { podObject, type PodOptions } from '../fakes/kubernetes-objects.ts';
 

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { StatusReconciler, type ClusterMetrics } from '../../src/status/status-reconciler.ts';
 import { watchGuards } from '../../src/status/watched-guards.ts';
 import { buildClusterView } from '../../src/decision/cluster-view.ts';
-import { policy } from '../../src/cluster/guards/schema.ts';
+import { policy } from '../../src/kubernetes/guards/schema.ts';
 import {
   ApiError,
   type KubernetesObject,
@@ -10,10 +10,10 @@ import {
   type Resource,
   type WatchEvents,
   type WriteOptions,
-} from '../../src/cluster/api/api.ts';
-import { ClusterReader } from '../../src/cluster/guards/cluster-reader.ts';
-import { guardsIn } from '../../src/cluster/guards/guard-resource.ts';
-import { LOOKS_LIKE_ETCD } from '../../src/cluster/guards/protection.ts';
+} from '../../src/kubernetes/api/api.ts';
+import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
+import { guardsIn } from '../../src/kubernetes/guards/guard-resource.ts';
+import { LOOKS_LIKE_ETCD } from '../../src/kubernetes/guards/protection.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import {
@@ -26,7 +26,7 @@ import {
   webhookObject,
 } from '../fakes/kubernetes-objects.ts';
 import { randomNumbers } from '../fakes/random-numbers.ts';
-import type { ReconcileHook } from '../../src/status/look-follower.ts';
+import type { ReconcileHook } from '../../src/status/reconcile-hook.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 /** What has the API server ask about pods of the namespace default. */

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { PodWatches, countUnguardedPods } from '../../src/status/pod-watches.ts';
 import { ProtectedNamespaces } from '../../src/status/protected-namespaces.ts';
 import { watchGuards, type WatchedGuards } from '../../src/status/watched-guards.ts';
-import { ApiError } from '../../src/cluster/api/api.ts';
+import { ApiError } from '../../src/kubernetes/api/api.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import { guardObject, podObject, webhookObject } from '../fakes/kubernetes-objects.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { policy } from '../../src/cluster/guards/schema.ts';
-import type { ProtectionGap } from '../../src/cluster/guards/protection.ts';
+import { policy } from '../../src/kubernetes/guards/schema.ts';
+import type { ProtectionGap } from '../../src/kubernetes/guards/protection.ts';
 import { type DryRunResult, overrideIfUnprotected } from '../../src/status/dry-run.ts';
 
 const UNPROTECTED: ProtectionGap = {

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CredentialSource } from '../../src/cluster/api/credentials.ts';
+import { CredentialSource } from '../../src/kubernetes/api/credentials.ts';
 import { loadBearerToken } from '../../src/webhook/server/bearer-token.ts';
 import { loadCertificate } from '../../src/webhook/server/certificate.ts';
 import { loadClientAuthority } from '../../src/webhook/server/client-authority.ts';

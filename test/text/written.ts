@@ -1,5 +1,5 @@
 import type { NewEvent } from '../../src/webhook/admission/events.ts';
-import { buildEvent } from '../../src/cluster/events/event-object.ts';
+import { buildEvent } from '../../src/kubernetes/events/event-object.ts';
 
 /** What a user may write into a reason, or call a member, with what a terminal, a line or a page would obey. */
 export const WRITTEN = 'do not\u001B[2J\u009B31m \u202Etouch\u0085 this <b>';

@@ -1,18 +1,18 @@
-import { API_TIMEOUT_MS, type KubernetesObject } from '../../cluster/api/api.ts';
-import { podsIn } from '../../cluster/api/resources.ts';
-import { applyPrecedence } from '../../cluster/guards/auto-made.ts';
+import { API_TIMEOUT_MS, type KubernetesObject } from '../../kubernetes/api/api.ts';
+import { podsIn } from '../../kubernetes/api/resources.ts';
+import { applyPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import {
   buildUnreadCluster,
   type ClusterReader,
   type GuardCandidate,
-} from '../../cluster/guards/cluster-reader.ts';
-import { parseGuard, guardsIn } from '../../cluster/guards/guard-resource.ts';
-import { guardSpec } from '../../cluster/guards/guard-resource-schema.ts';
-import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
-import { isSuspended, findSelectingGuards } from '../../cluster/guards/selecting-guards.ts';
-import { parseVolumeRecords, toDataRecord } from '../../cluster/guards/volume-records.ts';
-import { toLivePod, getPodFacts, type LivePod } from '../../cluster/members/live-pod.ts';
-import { isJobPod } from '../../cluster/members/pod-facts.ts';
+} from '../../kubernetes/guards/cluster-reader.ts';
+import { parseGuard, guardsIn } from '../../kubernetes/guards/guard-resource.ts';
+import { guardSpec } from '../../kubernetes/guards/guard-resource-schema.ts';
+import { isNamespaceTerminating } from '../../kubernetes/guards/protection.ts';
+import { isSuspended, findSelectingGuards } from '../../kubernetes/guards/selecting-guards.ts';
+import { parseVolumeRecords, toDataRecord } from '../../kubernetes/guards/volume-records.ts';
+import { toLivePod, getPodFacts, type LivePod } from '../../kubernetes/members/live-pod.ts';
+import { isJobPod } from '../../kubernetes/members/pod-facts.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { getOwn } from '../../text/json.ts';
 import { createTimeBudget, type TimeBudget } from '../../webhook/admission/deadline.ts';
@@ -24,7 +24,7 @@ import {
   listMountingPods,
   losesDataAnyway,
   readPodFromTemplate,
-} from './claim-users.ts';
+} from './claim-pods.ts';
 import type { ClaimFacts } from './table.ts';
 
 /** What was read about a claim: first the ledger, then pods and claims. */

@@ -1,5 +1,5 @@
 import { isExempt } from '../../decision/callers.ts';
-import type { RuleContext } from '../../decision/case.ts';
+import type { RuleContext } from '../../decision/rule-context.ts';
 import {
   hasQuorum,
   buildClusterView,
@@ -13,7 +13,7 @@ import { evaluateProof, buildProofStep } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
 import type { BreakGlass, DataRecord, Reason, Situation } from '../../decision/situation.ts';
 import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
-import { getFactsByName } from '../../cluster/members/pod-facts.ts';
+import { getFactsByName } from '../../kubernetes/members/pod-facts.ts';
 
 /** The reasons of the decision table for pods that apply to claims, plus `DataInUse`. */
 export type ClaimReason =

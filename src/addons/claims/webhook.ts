@@ -1,4 +1,4 @@
-import { toSingleLine } from '../../text/plain.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
 import { EVENT_TYPES } from '../../webhook/admission/events.ts';
 import { createDeadline, withDeadline, type Deadline } from '../../webhook/admission/deadline.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
@@ -11,8 +11,8 @@ import {
 import { ReviewLoop, type ReviewKind } from '../../webhook/admission/review-loop.ts';
 import type { Obstacle } from '../../decision/situation.ts';
 import { isLabelledAsEtcd } from '../../pods/signs.ts';
-import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
-import { denyOnApiError } from '../../cluster/guards/kubernetes-source.ts';
+import type { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
+import { denyOnApiError } from '../../kubernetes/guards/kubernetes-source.ts';
 import type { AddOnContext } from '../../serve/add-on.ts';
 import {
   reportVerdict,
@@ -25,7 +25,7 @@ import { metricDescriptions } from './metrics.ts';
 import { parseClaimRequest, type ClaimRequest } from './claim-request.ts';
 import { readClaim, type ClaimReading } from './read-claim.ts';
 import { decideClaim, type ClaimSituation } from './table.ts';
-import { formatVerdict } from './words.ts';
+import { formatVerdict } from './messages.ts';
 import { getErrorMessage } from '../../text/error.ts';
 
 /** Matches names like `data-etcd-0`, which a StatefulSet gives to the claims of its pods. */

@@ -3,7 +3,7 @@ import { findMountedKey, type KeySource } from '../../pods/mounted-file.ts';
 import { getMounts } from '../../pods/volumes.ts';
 import { nonEmpty } from '../../text/json.ts';
 import type { NamespaceData } from './material.ts';
-import type { Member } from '../../cluster/members/member.ts';
+import type { Member } from '../../kubernetes/members/member.ts';
 import { toKeyReference, missing, buildFragment, type SpecFragment } from './part.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 

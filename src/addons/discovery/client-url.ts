@@ -1,6 +1,6 @@
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { findTlsEtcdctl } from './etcdctl.ts';
-import type { Member } from '../../cluster/members/member.ts';
+import type { Member } from '../../kubernetes/members/member.ts';
 
 /**
  * A placeholder for a host that the pod spec does not reveal, such as the pod IP, so that the URL

@@ -2,10 +2,10 @@ import {
   type LabelSelector,
   matchesLabels,
   type LabelRequirement,
-} from '../../cluster/guards/label-selector.ts';
-import { compareNames } from '../../text/by-name.ts';
-import type { ConfigMaps } from '../../cluster/members/etcd-settings.ts';
-import { getLabels, findMember, type Member } from '../../cluster/members/member.ts';
+} from '../../kubernetes/guards/label-selector.ts';
+import { compareNames } from '../../text/compare-names.ts';
+import type { ConfigMaps } from '../../kubernetes/members/etcd-settings.ts';
+import { getLabels, findMember, type Member } from '../../kubernetes/members/member.ts';
 import { getInitialHosts, getPeerHosts } from './peers.ts';
 import type { Pod } from '../../objects/pod.ts';
 

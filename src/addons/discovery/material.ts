@@ -1,6 +1,6 @@
-import { configMapsIn, secretsIn } from '../../cluster/api/resources.ts';
-import { listConfigMapNames, type ConfigMaps } from '../../cluster/members/etcd-settings.ts';
-import type { Member } from '../../cluster/members/member.ts';
+import { configMapsIn, secretsIn } from '../../kubernetes/api/resources.ts';
+import { listConfigMapNames, type ConfigMaps } from '../../kubernetes/members/etcd-settings.ts';
+import type { Member } from '../../kubernetes/members/member.ts';
 import type { OptionLookup } from '../../pods/etcd-options.ts';
 import { findMountedKey, type KeySource } from '../../pods/mounted-file.ts';
 import { getMounts } from '../../pods/volumes.ts';

@@ -1,4 +1,4 @@
-import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
+import type { GuardSpec } from '../../kubernetes/guards/guard-resource.ts';
 import type { KeySource } from '../../pods/mounted-file.ts';
 
 /** `spec.members` of an EtcdGuard. */

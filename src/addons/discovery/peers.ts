@@ -1,6 +1,6 @@
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { nonEmpty } from '../../text/json.ts';
-import { startsEtcd, type Member } from '../../cluster/members/member.ts';
+import { startsEtcd, type Member } from '../../kubernetes/members/member.ts';
 
 /** A smaller cluster can't lose any member, so every drain of its nodes would be denied forever. */
 export const MIN_FAULT_TOLERANT_SIZE = 3;

@@ -1,4 +1,4 @@
-import type { Member } from '../../cluster/members/member.ts';
+import type { Member } from '../../kubernetes/members/member.ts';
 import { deriveAuth } from './authentication.ts';
 import { CLIENT_PORT, findClientUrl, servesTls } from './client-url.ts';
 import type { DiscoveredCluster } from './clusters.ts';

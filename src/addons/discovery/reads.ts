@@ -5,7 +5,7 @@ import {
   type KubernetesObject,
   type ListOptions,
   type Resource,
-} from '../../cluster/api/api.ts';
+} from '../../kubernetes/api/api.ts';
 
 const READ_TIMEOUT_MS = 10_000;
 

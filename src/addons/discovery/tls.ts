@@ -1,9 +1,9 @@
 import type { X509Certificate } from 'node:crypto';
-import type { Member } from '../../cluster/members/member.ts';
+import type { Member } from '../../kubernetes/members/member.ts';
 import { listVolumeSources, type KeySource } from '../../pods/mounted-file.ts';
 import { getMounts } from '../../pods/volumes.ts';
 import { nonEmpty } from '../../text/json.ts';
-import { toSingleLine } from '../../text/plain.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
 import { getSubject } from '../../webhook/server/certificate.ts';
 import {
   canSign,

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { MemberEndpoint } from '../../etcd/port.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, StatusAnswer } from '../../decision/situation.ts';
-import type { ClusterReader } from '../../cluster/guards/cluster-reader.ts';
+import type { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
 import { askMembers, describeNoAnswers } from '../../status/observation.ts';
 import type { DiscoveredCluster } from './clusters.ts';
 import type { MembersSpec } from './part.ts';

@@ -1,6 +1,6 @@
 import type { GuardAccess } from '../../cli/guards/access.ts';
 import { connectForCommand } from '../../cli/connect.ts';
-import { getProcessActiveMs } from '../../sharing/clock.ts';
+import { getProcessActiveMs } from '../../concurrency/clock.ts';
 import { buildPodFromName } from '../../status/dry-run.ts';
 import { CommandError } from '../../cli/command.ts';
 import { FileSource } from './file-source.ts';

@@ -3,7 +3,7 @@ import {
   findLineProblem,
   findTlsProblem,
   decodeLine,
-} from '../../cluster/connections/credentials.ts';
+} from '../../kubernetes/connections/credentials.ts';
 import type { ConnectionSettings } from '../../etcd/port.ts';
 import { toUtf8 } from '../../text/decode.ts';
 import { getErrorCode } from '../../text/error.ts';

@@ -1,8 +1,12 @@
 import { Composer, LineCounter, Parser, type Document } from 'yaml';
 import type { z } from 'zod';
-import { withDefaultPort } from '../../cluster/connections/address.ts';
-import { findPasteArtifacts, findIndentationTab, type TextProblem } from '../../text/pasted.ts';
-import { listSpecProblems, type SpecProblem } from '../../cluster/guards/faults.ts';
+import { withDefaultPort } from '../../kubernetes/connections/address.ts';
+import {
+  findPasteArtifacts,
+  findIndentationTab,
+  type TextProblem,
+} from '../../text/paste-artifacts.ts';
+import { listSpecProblems, type SpecProblem } from '../../kubernetes/guards/spec-problems.ts';
 import { guardDocument } from './schema.ts';
 
 /** An EtcdGuard parsed from a file, with defaults applied and a port on every address. */

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import type { ConnectionSettings } from '../../etcd/port.ts';
-import { startPolling, type Poller } from '../../sharing/repeat.ts';
+import { startPolling, type Poller } from '../../concurrency/poll.ts';
 import { readText } from '../../text/decode.ts';
 import { getErrorCode } from '../../text/error.ts';
 import { readConnection } from './connection.ts';
@@ -10,7 +10,7 @@ import {
   type GuardDocument,
   type Problem,
 } from './document.ts';
-import { toGuardKey } from '../../cluster/guards/guard-name.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
 
 /** A guard from a file, with the certificates and credentials that it references loaded. */
 export interface LoadedGuard {

@@ -9,13 +9,13 @@ import type { TargetPod } from '../../webhook/admission/request.ts';
 import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, Guard, PodFacts } from '../../decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../etcd/port.ts';
-import type { ActiveMs } from '../../sharing/clock.ts';
-import { parseHost } from '../../cluster/connections/address.ts';
+import type { ActiveMs } from '../../concurrency/clock.ts';
+import { parseHost } from '../../kubernetes/connections/address.ts';
 import type { LoadedGuard } from './file-guards.ts';
-import { toGuardKey } from '../../cluster/guards/guard-name.ts';
-import { matchesLabels } from '../../cluster/guards/label-selector.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
-import { getFactsByName, getTargetFacts, isJobPod } from '../../cluster/members/pod-facts.ts';
+import { getFactsByName, getTargetFacts, isJobPod } from '../../kubernetes/members/pod-facts.ts';
 
 /** If this process was busy for this long during a round, a timeout may be its own doing. */
 const BUSY_THRESHOLD_MS = 1_000;

@@ -6,7 +6,7 @@ import {
   labelSelector,
   requireSatisfiable,
   policy,
-} from '../../cluster/guards/schema.ts';
+} from '../../kubernetes/guards/schema.ts';
 
 const DNS_LABEL = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/;
 

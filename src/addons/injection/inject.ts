@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
-import type { GuardSpec } from '../../cluster/guards/guard-resource.ts';
+import type { GuardSpec } from '../../kubernetes/guards/guard-resource.ts';
 import type { Metadata } from '../../objects/metadata.ts';
 import type { Container, Pod, PodSpec, Volume } from '../../objects/pod.ts';
 import type { Wire } from '../../objects/shape.ts';

@@ -2,9 +2,9 @@ import {
   matchesLabels,
   formatSelector,
   type LabelSelector,
-} from '../../cluster/guards/label-selector.ts';
-import { toSingleLine } from '../../text/plain.ts';
-import { formatDenial, type Advice } from '../../text/refusal.ts';
+} from '../../kubernetes/guards/label-selector.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
+import { formatDenial, type Advice } from '../../text/denial.ts';
 import { formatResourceName, type Change, type ObjectFacts } from './change.ts';
 import { isEssential, type KnownChange } from './essential.ts';
 

@@ -2,13 +2,13 @@ import {
   nullIfUnreadable,
   type KubernetesApi,
   type KubernetesObject,
-} from '../../cluster/api/api.ts';
-import { formatSelector } from '../../cluster/guards/label-selector.ts';
+} from '../../kubernetes/api/api.ts';
+import { formatSelector } from '../../kubernetes/guards/label-selector.ts';
 import { parseLock, getRawStatus, getLockResource } from './cluster/resource.ts';
 import { formatActors } from './cluster/status.ts';
 import { isInForce } from './judge.ts';
-import { toSingleLine } from '../../text/plain.ts';
-import { buildDocument, type ObjectReport } from '../../cli/status/shown.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
+import { buildDocument, type ObjectReport } from '../../cli/status/report.ts';
 
 const LIST_TIMEOUT_MS = 10_000;
 

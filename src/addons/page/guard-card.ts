@@ -1,15 +1,15 @@
 import type { Reason } from '../../decision/situation.ts';
-import { toGuardKey } from '../../cluster/guards/guard-name.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
 import { formatStatusColumns } from '../../status/cluster-status.ts';
 import type { Observation, ListedGuard } from '../../status/observation.ts';
 import { getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
 import { capitalize } from '../../text/sentence.ts';
 import { html, type Html, renderTable } from './html.ts';
-import type { ObservationResult } from './looks.ts';
-import { renderDiagram } from './picture.ts';
+import type { ObservationResult } from './observation-cache.ts';
+import { renderDiagram } from './diagram.ts';
 import { formatGuardQuery } from './query.ts';
 import { buildRows, type PodRow } from './rows.ts';
-import { buildHeadline, formatHealth, formatLag, formatRole, describeReason } from './words.ts';
+import { buildHeadline, formatHealth, formatLag, formatRole, describeReason } from './messages.ts';
 
 /** More than any etcd cluster has members. Further pods appear only in the JSON. */
 const MAX_ROWS = 30;

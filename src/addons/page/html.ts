@@ -1,4 +1,4 @@
-import { escapeHtml } from '../../text/plain.ts';
+import { escapeHtml } from '../../text/sanitize.ts';
 
 /** Markup that is already escaped. Create it only with `html` or `trustMarkup`. */
 export class Html {

@@ -1,7 +1,7 @@
-import { toGuardKey } from '../../cluster/guards/guard-name.ts';
-import { formatGuardCommand } from '../../decision/words/guard-command.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import type { BriefVerdict, Observation } from '../../status/observation.ts';
-import { compareNames } from '../../text/by-name.ts';
+import { compareNames } from '../../text/compare-names.ts';
 import { html, type Html, renderTable } from './html.ts';
 import { renderVerdictBadge } from './guard-card.ts';
 

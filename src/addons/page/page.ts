@@ -4,7 +4,7 @@ import { DECISIONS } from '../../telemetry/metric-definitions.ts';
 import { MAX_DECISIONS } from './decisions.ts';
 import { renderTime, renderGuardCard } from './guard-card.ts';
 import { html, trustMarkup, type Html } from './html.ts';
-import type { ObservationResult } from './looks.ts';
+import type { ObservationResult } from './observation-cache.ts';
 import { DECISION_REASONS, formatQuery, type GuardPage, type PageQuery } from './query.ts';
 import { SCRIPT } from './script.ts';
 import { STYLE } from './style.ts';

@@ -1,6 +1,6 @@
 import { isLeader, type MemberView } from '../../decision/cluster-view.ts';
 import { describeAnswer, type Observation, type PodVerdict } from '../../status/observation.ts';
-import { compareNames } from '../../text/by-name.ts';
+import { compareNames } from '../../text/compare-names.ts';
 
 /** A table row for a pod, or for a member that has no known pod. */
 export interface PodRow extends Pick<MemberView, 'health' | 'why' | 'lag'> {

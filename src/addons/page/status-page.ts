@@ -1,15 +1,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Router, type Request } from 'express';
-import { toGuardKey } from '../../cluster/guards/guard-name.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
 import { toRecord } from '../../text/json.ts';
-import { escapeJsonControls } from '../../text/plain.ts';
+import { escapeJsonControls } from '../../text/sanitize.ts';
 import type { ListedGuard } from '../../status/observation.ts';
 import type { PageContext, RunningPage } from '../../serve/add-on.ts';
 import type { DecisionRecord } from '../../webhook/admission/events.ts';
-import { ExpiringCache } from '../../sharing/expiring-cache.ts';
+import { ExpiringCache } from '../../concurrency/expiring-cache.ts';
 import { filterDecisions, renderDecisionTable, DecisionLog } from './decisions.ts';
 import { EventStreams } from './event-streams.ts';
-import { ObservationCache, type ObservationResult } from './looks.ts';
+import { ObservationCache, type ObservationResult } from './observation-cache.ts';
 import { groupByNode, renderNodeTable, type DrainedNode } from './nodes.ts';
 import {
   CONTENT_SECURITY_POLICY,

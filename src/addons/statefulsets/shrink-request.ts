@@ -1,5 +1,5 @@
 import { isDryRun, parseCaller } from '../../webhook/admission/request.ts';
-import type { Shrink } from './shrinking.ts';
+import type { Shrink } from './decide-shrink.ts';
 import { toPodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { parseDeleteOptions, parseStatefulSet, type StatefulSet } from '../../objects/kinds.ts';

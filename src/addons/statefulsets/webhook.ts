@@ -18,16 +18,16 @@ import {
   type ObjectRequest,
   type ObjectReporter,
 } from '../../webhook/admission/object-reviews.ts';
-import { decideWithEtcd, decideWithoutEtcd, type ShrinkVerdict } from './shrinking.ts';
+import { decideWithEtcd, decideWithoutEtcd, type ShrinkVerdict } from './decide-shrink.ts';
 import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import { findNewerData, UNNAMED_CORRUPTION } from '../../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
-import { formatNames } from '../../decision/words/wording.ts';
-import { buildUnreadCluster, type ClusterReader } from '../../cluster/guards/cluster-reader.ts';
-import { guardsIn } from '../../cluster/guards/guard-resource.ts';
-import { denyOnApiError } from '../../cluster/guards/kubernetes-source.ts';
-import { isNamespaceTerminating } from '../../cluster/guards/protection.ts';
-import { findSelectingGuards } from '../../cluster/guards/selecting-guards.ts';
+import { formatNames } from '../../decision/messages/format.ts';
+import { buildUnreadCluster, type ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
+import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
+import { denyOnApiError } from '../../kubernetes/guards/kubernetes-source.ts';
+import { isNamespaceTerminating } from '../../kubernetes/guards/protection.ts';
+import { findSelectingGuards } from '../../kubernetes/guards/selecting-guards.ts';
 import type { AddOnContext } from '../../serve/add-on.ts';
 import { metricDescriptions } from './metrics.ts';
 import {
@@ -37,8 +37,8 @@ import {
   type ShrinkRequest,
   type StatefulSetFacts,
 } from './shrink-request.ts';
-import { statefulSetsIn } from '../../cluster/api/resources.ts';
-import { API_TIMEOUT_MS } from '../../cluster/api/api.ts';
+import { statefulSetsIn } from '../../kubernetes/api/resources.ts';
+import { API_TIMEOUT_MS } from '../../kubernetes/api/api.ts';
 
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {

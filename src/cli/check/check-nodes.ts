@@ -2,10 +2,10 @@ import type { ConfigOf } from '../options.ts';
 import { withAssumedDeletions, planDrainRounds, isSkippedByDrain } from '../../status/drain.ts';
 import { type DryRunResult, reviewLocally } from '../../status/dry-run.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
-import { toSingleLine, stripControlCharacters } from '../../text/plain.ts';
+import { toSingleLine, stripControlCharacters } from '../../text/sanitize.ts';
 import { defineCommand } from '../command.ts';
-import { openKubernetes } from '../guards/from-cluster.ts';
-import { formatDocument } from '../printed-document.ts';
+import { openKubernetes } from '../guards/from-kubernetes.ts';
+import { formatDocument } from '../format-document.ts';
 import { formatTable } from '../table.ts';
 import {
   dryRunPod,

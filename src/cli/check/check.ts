@@ -7,12 +7,12 @@ import {
   type MemberView,
   getQuorumSize,
 } from '../../decision/cluster-view.ts';
-import { formatNames } from '../../decision/words/wording.ts';
+import { formatNames } from '../../decision/messages/format.ts';
 import type { DryRunResult } from '../../status/dry-run.ts';
-import { compareNames } from '../../text/by-name.ts';
-import { toSingleLine } from '../../text/plain.ts';
+import { compareNames } from '../../text/compare-names.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
 import { openGuards } from '../guards/guards.ts';
-import { formatDocument } from '../printed-document.ts';
+import { formatDocument } from '../format-document.ts';
 import { defineCommand, CommandError } from '../command.ts';
 import { dryRunByName, EXIT_CODES, toCheckResult, formatDecision } from './dry-run.ts';
 

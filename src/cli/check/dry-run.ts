@@ -2,10 +2,10 @@ import { toRecord } from '../../text/json.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Via } from '../options.ts';
 import type { Guard, Operation } from '../../decision/situation.ts';
-import { formatNames } from '../../decision/words/wording.ts';
-import { toGuardKey } from '../../cluster/guards/guard-name.ts';
-import { discoverWebhookScope } from '../../cluster/guards/protection.ts';
-import { readProtectionGap } from '../../cluster/guards/unprotected-pods.ts';
+import { formatNames } from '../../decision/messages/format.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
+import { readProtectionGap } from '../../kubernetes/guards/unprotected-pods.ts';
 import {
   toDryRunResult,
   isConclusive,

@@ -1,17 +1,17 @@
 import { parsePodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
-import { findMember } from '../../cluster/members/member.ts';
-import { isJobPod } from '../../cluster/members/pod-facts.ts';
+import { findMember } from '../../kubernetes/members/member.ts';
+import { isJobPod } from '../../kubernetes/members/pod-facts.ts';
 import {
   type KubernetesApi,
   type KubernetesObject,
   onApiError,
   type Stored,
-} from '../../cluster/api/api.ts';
+} from '../../kubernetes/api/api.ts';
 import type { Pod } from '../../objects/pod.ts';
-import { guardsIn, parseGuardStatus } from '../../cluster/guards/guard-resource.ts';
-import { compareNames } from '../../text/by-name.ts';
-import { findSelectingGuards } from '../../cluster/guards/selecting-guards.ts';
-import { podsIn, NODES } from '../../cluster/api/resources.ts';
+import { guardsIn, parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
+import { compareNames } from '../../text/compare-names.ts';
+import { findSelectingGuards } from '../../kubernetes/guards/selecting-guards.ts';
+import { podsIn, NODES } from '../../kubernetes/api/resources.ts';
 import { CommandError } from '../command.ts';
 import { READ_TIMEOUT_MS } from '../guards/guards.ts';
 

@@ -1,14 +1,14 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Arguments, COMMANDS, parseGuardsConfig } from '../options.ts';
 import type { Command, Completable, ConfigOf } from '../options.ts';
-import { matchesLabels } from '../../cluster/guards/label-selector.ts';
-import { parseGuard, guardsIn } from '../../cluster/guards/guard-resource.ts';
+import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
+import { parseGuard, guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { EXPLAINED_REASONS } from '../explain/reasons.ts';
 import { openGuards } from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
-import type { CommandContext } from '../surroundings.ts';
+import type { CommandContext } from '../context.ts';
 import { loadHooks } from '../hooks.ts';
-import { podsIn } from '../../cluster/api/resources.ts';
+import { podsIn } from '../../kubernetes/api/resources.ts';
 
 /**
  * Cobra's completion directives, which kubectl also understands. One is printed after the last

@@ -1,8 +1,8 @@
 import type { Reason } from '../../decision/situation.ts';
-import { formatGuardCommand } from '../../decision/words/guard-command.ts';
+import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { AUTO_PROTECT_REASONS } from './auto-protect.ts';
 import type { Explanations } from './explanations.ts';
-import { DENIALS } from './refusals.ts';
+import { DENIALS } from './denials.ts';
 import { GATE_STATES, LOCK_STATES, STATES } from './states.ts';
 
 function describeOverride(risk: string, object = 'pod POD'): string {

@@ -1,4 +1,4 @@
-import { formatGuardCommand } from '../../decision/words/guard-command.ts';
+import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import type { Explanations } from './explanations.ts';
 import { STEPS_BELOW } from './replacement.ts';
 

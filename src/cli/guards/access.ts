@@ -1,8 +1,8 @@
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { GuardSource } from '../../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
-import type { KubernetesConnection } from '../../cluster/api/client-node-api.ts';
-import type { ObjectReport } from '../status/shown.ts';
+import type { KubernetesConnection } from '../../kubernetes/api/client.ts';
+import type { ObjectReport } from '../status/report.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 
 /** The API server operations that commands use. */

@@ -1,8 +1,8 @@
 import type { GuardsConfig } from '../options.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
-import { applyPrecedence } from '../../cluster/guards/auto-made.ts';
+import { applyPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
-import type { CommandContext } from '../surroundings.ts';
+import type { CommandContext } from '../context.ts';
 import type { GuardAccess } from './access.ts';
 import { requireHook } from '../hooks.ts';
 
@@ -26,7 +26,7 @@ export async function openGuards(
     return (await requireHook(context.addOns, 'openFiles', '--guards'))(guards.files, namespace);
   }
   // Imported lazily, because loading client-node takes 0.4 s.
-  const { openKubernetes, NO_CONFIG_HINT } = await import('./from-cluster.ts');
+  const { openKubernetes, NO_CONFIG_HINT } = await import('./from-kubernetes.ts');
   return openKubernetes({ cluster: guards, namespace }, context, NO_CONFIG_HINT);
 }
 

@@ -1,8 +1,8 @@
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import { toGuardReference, type ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { ConfigOf } from '../options.ts';
-import { toGuardKey } from '../../cluster/guards/guard-name.ts';
-import { toSingleLine } from '../../text/plain.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
 import { defineCommand, CommandError, describeError } from '../command.ts';
 import { filterEffectiveGuards, openGuards, READ_TIMEOUT_MS } from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';

@@ -1,6 +1,6 @@
 import { formatHealthyVoters } from '../../status/cluster-status.ts';
 import { formatDeleteVerdict } from './output.ts';
-import type { StatusReport, GuardReport, ObjectReport } from './shown.ts';
+import type { StatusReport, GuardReport, ObjectReport } from './report.ts';
 
 type Facts = ReadonlyMap<string, string>;
 

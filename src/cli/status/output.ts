@@ -1,11 +1,11 @@
 import type { ConfigOf } from '../options.ts';
 import { formatStatusColumns } from '../../status/cluster-status.ts';
-import { toSingleLine } from '../../text/plain.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDecision } from '../check/dry-run.ts';
-import { formatDocument } from '../printed-document.ts';
+import { formatDocument } from '../format-document.ts';
 import type { Terminal } from '../streams.ts';
 import { formatTable, wrap, type Column } from '../table.ts';
-import type { StatusReport, PodReport, GuardReport, ObjectReport } from './shown.ts';
+import type { StatusReport, PodReport, GuardReport, ObjectReport } from './report.ts';
 
 const POD: Column = { title: 'POD', wraps: true };
 const DELETE_NOW: Column = { title: 'DELETE NOW' };

@@ -1,5 +1,5 @@
 import type { StoredObject } from '../../status/observation.ts';
-import { parseGuardStatus } from '../../cluster/guards/guard-resource.ts';
+import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { nonEmpty, toRecord } from '../../text/json.ts';
 import { capitalize } from '../../text/sentence.ts';
 

@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { stripControlCharacters } from '../../text/plain.ts';
+import { stripControlCharacters } from '../../text/sanitize.ts';
 import type { Streams, Terminal } from '../streams.ts';
 import { wrap } from '../table.ts';
 

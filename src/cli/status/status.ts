@@ -3,10 +3,10 @@ import { defineCommand } from '../command.ts';
 import { openGuards, READ_TIMEOUT_MS } from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
 import { formatStatus } from './output.ts';
-import { readStatusReport, type StatusQuery } from './look.ts';
-import type { StatusReport } from './shown.ts';
+import { readStatusReport, type StatusQuery } from './read-report.ts';
+import type { StatusReport } from './report.ts';
 import { watch } from './watch.ts';
-import { NAMESPACES } from '../../cluster/api/resources.ts';
+import { NAMESPACES } from '../../kubernetes/api/resources.ts';
 
 /** `etcd-guard status` */
 export const status = defineCommand(

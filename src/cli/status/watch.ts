@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConfigOf } from '../options.ts';
-import { raceWithSignal } from '../../sharing/abort.ts';
-import { toSingleLine } from '../../text/plain.ts';
+import { raceWithSignal } from '../../concurrency/abort.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
 import { describeError } from '../command.ts';
 import type { Streams, Terminal } from '../streams.ts';
 import { describeChanges, LeaderTracker } from './changes.ts';
 import { formatStatusTables, formatStatus } from './output.ts';
 import { openScreen, type Line } from './screen.ts';
-import type { StatusReport } from './shown.ts';
+import type { StatusReport } from './report.ts';
 
 /** The time between polls, so that programs get at most one document per second. */
 const POLL_INTERVAL_MS = 1_000;

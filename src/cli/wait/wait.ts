@@ -1,14 +1,14 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConfigOf } from '../options.ts';
-import { describeMissingMemberList } from '../../decision/words/wording.ts';
+import { describeMissingMemberList } from '../../decision/messages/format.ts';
 import { hasNoAnswers } from '../../status/dry-run.ts';
 import { describeAnswer, askMembers, type GuardSnapshot } from '../../status/observation.ts';
-import { raceWithSignal } from '../../sharing/abort.ts';
-import { toSingleLine } from '../../text/plain.ts';
-import { flattenDenial } from '../../text/refusal.ts';
+import { raceWithSignal } from '../../concurrency/abort.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
+import { flattenDenial } from '../../text/denial.ts';
 import { dryRunByName, toCheckResult, formatDecision } from '../check/dry-run.ts';
 import { defineCommand, describeError } from '../command.ts';
-import { applyPrecedence } from '../../cluster/guards/auto-made.ts';
+import { applyPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import { filterEffectiveGuards, openGuards } from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
 

@@ -1,5 +1,5 @@
-import { formatPodDenial } from '../words/advice.ts';
-import { formatNames, SINGLE_GUARD_ADVICE, getTargetName } from '../words/wording.ts';
+import { formatPodDenial } from '../messages/advice.ts';
+import { formatNames, SINGLE_GUARD_ADVICE, getTargetName } from '../messages/format.ts';
 import { deny, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {

@@ -1,6 +1,6 @@
-import { truncateLine } from '../../text/plain.ts';
+import { truncateLine } from '../../text/sanitize.ts';
 import type { BreakGlass, Situation } from '../situation.ts';
-import { getTargetName } from '../words/wording.ts';
+import { getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 /** The annotation that, with a non-blank value, allows deleting its pod whatever the state of etcd. */

@@ -1,6 +1,11 @@
-import { findLastCopyRisk, hasTooFewVoters, losesVolume, type RuleContext } from '../case.ts';
+import {
+  findLastCopyRisk,
+  hasTooFewVoters,
+  losesVolume,
+  type RuleContext,
+} from '../rule-context.ts';
 import type { DownCause } from '../situation.ts';
-import { formatClusterName, getTargetName } from '../words/wording.ts';
+import { formatClusterName, getTargetName } from '../messages/format.ts';
 import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {

@@ -1,11 +1,11 @@
-import type { Advice } from '../../text/refusal.ts';
+import type { Advice } from '../../text/denial.ts';
 import {
   acceptsDowntime,
   isConfirmedLeader,
   hasStaleReservation,
   hasTooFewVoters,
   type RuleContext,
-} from '../case.ts';
+} from '../rule-context.ts';
 import { isEligibleForHandOff } from '../callers.ts';
 import { UNNAMED_CORRUPTION } from '../last-copy.ts';
 import {
@@ -22,8 +22,8 @@ import {
   describeVoterShortage,
   describeVotersKept,
   type PodDenial,
-} from '../words/advice.ts';
-import { formatGuardCommand } from '../words/guard-command.ts';
+} from '../messages/advice.ts';
+import { formatGuardCommand } from '../messages/guard-command.ts';
 import {
   describeRequest,
   formatRetrySuffix,
@@ -31,7 +31,7 @@ import {
   formatClusterName,
   formatNames,
   getTargetName,
-} from '../words/wording.ts';
+} from '../messages/format.ts';
 import { allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
 import { applyUnknownPolicy } from './unverifiable.ts';
 

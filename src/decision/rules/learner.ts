@@ -1,4 +1,4 @@
-import { formatClusterSummary, formatClusterName, getTargetName } from '../words/wording.ts';
+import { formatClusterSummary, formatClusterName, getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {

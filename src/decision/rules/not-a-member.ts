@@ -1,10 +1,10 @@
-import { hasNeverSeenQuorum, type RuleContext } from '../case.ts';
+import { hasNeverSeenQuorum, type RuleContext } from '../rule-context.ts';
 import {
   formatClusterName,
   formatGuardName,
   formatNames,
   getTargetName,
-} from '../words/wording.ts';
+} from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const noSignOfEtcd: Rule = {

@@ -1,4 +1,4 @@
-import { getTargetName } from '../words/wording.ts';
+import { getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {

@@ -1,5 +1,5 @@
-import { losesVolume, type RuleContext } from '../case.ts';
-import { getTargetName } from '../words/wording.ts';
+import { losesVolume, type RuleContext } from '../rule-context.ts';
+import { getTargetName } from '../messages/format.ts';
 import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const neverRan: Rule = {

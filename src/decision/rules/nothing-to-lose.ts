@@ -1,11 +1,11 @@
-import { hasTooFewVoters } from '../case.ts';
+import { hasTooFewVoters } from '../rule-context.ts';
 import {
   formatClusterSummary,
   describeRemainingVoters,
   describeUnhealthyTarget,
   formatClusterName,
   getTargetName,
-} from '../words/wording.ts';
+} from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {

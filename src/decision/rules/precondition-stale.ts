@@ -1,5 +1,5 @@
 import { formatExcerpt } from './break-glass.ts';
-import { getTargetName } from '../words/wording.ts';
+import { getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {

@@ -5,7 +5,7 @@ import {
   hasTooFewVoters,
   isBelowExpectedQuorum,
   type RuleContext,
-} from '../case.ts';
+} from '../rule-context.ts';
 import { dependsOnLaggingVoters, buildProofStep } from '../proof.ts';
 import type { DataLocation, Reservation } from '../situation.ts';
 import {
@@ -14,7 +14,7 @@ import {
   describeVoterShortage,
   describeVotersKept,
   type PodDenial,
-} from '../words/advice.ts';
+} from '../messages/advice.ts';
 import {
   formatReservationAge,
   describeRequest,
@@ -24,7 +24,7 @@ import {
   formatReservationExpiry,
   formatClusterName,
   getTargetName,
-} from '../words/wording.ts';
+} from '../messages/format.ts';
 import { allow, deny, type Rule, type RuleMessages } from './rule.ts';
 
 export const onlyVoterWarned: Rule = {

@@ -1,5 +1,5 @@
-import type { RuleContext } from '../case.ts';
-import { describeDataAtRisk, formatPodDenial } from '../words/advice.ts';
+import type { RuleContext } from '../rule-context.ts';
+import { describeDataAtRisk, formatPodDenial } from '../messages/advice.ts';
 import {
   describeSilentPods,
   formatClusterName,
@@ -7,7 +7,7 @@ import {
   formatClusterSummary,
   getTargetName,
   SNAPSHOT_ADVICE,
-} from '../words/wording.ts';
+} from '../messages/format.ts';
 import { deny, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {

@@ -1,4 +1,4 @@
-import type { RuleContext } from '../case.ts';
+import type { RuleContext } from '../rule-context.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import type { Answer, Reason } from '../situation.ts';
 import type { Allow, QueryStep, Deny, HandOffStep, ProofStep } from '../verdict.ts';

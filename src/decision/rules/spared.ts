@@ -1,4 +1,4 @@
-import { isConfirmedLeader, countRequiredVoters, type RuleContext } from '../case.ts';
+import { isConfirmedLeader, countRequiredVoters, type RuleContext } from '../rule-context.ts';
 import {
   formatClusterSummary,
   formatHealthyVoterCount,
@@ -6,7 +6,7 @@ import {
   formatExpectedVotersSuffix,
   formatClusterName,
   getTargetName,
-} from '../words/wording.ts';
+} from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {

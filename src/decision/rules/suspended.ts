@@ -1,4 +1,4 @@
-import { formatClusterName, getTargetName } from '../words/wording.ts';
+import { formatClusterName, getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {

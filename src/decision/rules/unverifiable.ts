@@ -4,10 +4,10 @@ import {
   hasNeverSeenQuorum,
   losesVolume,
   type RuleContext,
-} from '../case.ts';
+} from '../rule-context.ts';
 import { evaluateProof, buildProofStep } from '../proof.ts';
 import type { Obstacle } from '../situation.ts';
-import { describeDataAtRisk, formatPodDenial, type PodDenial } from '../words/advice.ts';
+import { describeDataAtRisk, formatPodDenial, type PodDenial } from '../messages/advice.ts';
 import {
   describeSilentPods,
   formatClusterName,
@@ -15,7 +15,7 @@ import {
   formatNames,
   getTargetName,
   describeMissingMemberList,
-} from '../words/wording.ts';
+} from '../messages/format.ts';
 import {
   evaluateAfterQuery,
   allow,

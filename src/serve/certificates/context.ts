@@ -1,4 +1,4 @@
-import type { KubernetesApi } from '../../cluster/api/api.ts';
+import type { KubernetesApi } from '../../kubernetes/api/api.ts';
 import type { ServingCertificate } from '../../webhook/server/certificate.ts';
 
 /** A webhook configuration that points to this guard. */

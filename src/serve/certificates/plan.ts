@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { CaBundles } from './caller-trust.ts';
+import type { CaBundles } from './ca-bundles.ts';
 import type { CertificateLog } from './context.ts';
 import { issueServingCertificate, createAuthority } from './issue.ts';
 import { includesCertificate, isSameCertificate, formatAuthority } from './pem.ts';

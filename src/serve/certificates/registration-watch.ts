@@ -1,5 +1,5 @@
-import type { KubernetesApi } from '../../cluster/api/api.ts';
-import { MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS } from '../../cluster/api/resources.ts';
+import type { KubernetesApi } from '../../kubernetes/api/api.ts';
+import { MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS } from '../../kubernetes/api/resources.ts';
 import type { CertificateLocation, WebhookRegistration } from './context.ts';
 
 /** The rate limit on change notifications: a burst size, and the time in which one more is allowed. */

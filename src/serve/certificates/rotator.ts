@@ -1,5 +1,5 @@
-import { ApiError } from '../../cluster/api/api.ts';
-import { CaBundles } from './caller-trust.ts';
+import { ApiError } from '../../kubernetes/api/api.ts';
+import { CaBundles } from './ca-bundles.ts';
 import { ProblemLog, type RotatorContext, type RotatorOptions } from './context.ts';
 import { planNextChange } from './plan.ts';
 import { isSameCertificate, formatAuthority } from './pem.ts';

@@ -1,12 +1,12 @@
 import type { X509Certificate } from 'node:crypto';
-import { ApiError, orApiError, type Stored, type Resource } from '../../cluster/api/api.ts';
+import { ApiError, orApiError, type Stored, type Resource } from '../../kubernetes/api/api.ts';
 import { checkCertificate, type ServingCertificate } from '../../webhook/server/certificate.ts';
 import type { Secret } from '../../objects/kinds.ts';
 import { getErrorMessage } from '../../text/error.ts';
 import { REQUEST_TIMEOUT_MS, type RotatorContext } from './context.ts';
 import { parseCertificates, hasSigned, isSigningKey, formatPem } from './pem.ts';
 import { WriteBackoff } from './write-backoff.ts';
-import { secretsIn } from '../../cluster/api/resources.ts';
+import { secretsIn } from '../../kubernetes/api/resources.ts';
 
 /** The serving certificate in the Secret, and the CA that signed it. */
 export interface SignedCertificate extends ServingCertificate {

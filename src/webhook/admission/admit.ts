@@ -1,4 +1,4 @@
-import { flattenDenial } from '../../text/refusal.ts';
+import { flattenDenial } from '../../text/denial.ts';
 import { isEligibleForHandOff } from '../../decision/callers.ts';
 import type { Reason } from '../../decision/situation.ts';
 import type { Logger } from '../../telemetry/logger.ts';

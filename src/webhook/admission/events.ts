@@ -1,7 +1,7 @@
 import { isLeader } from '../../decision/cluster-view.ts';
 import type { Guard, Operation, Reason } from '../../decision/situation.ts';
 import type { HandOffOutcome } from '../../telemetry/metrics.ts';
-import { truncateLine } from '../../text/plain.ts';
+import { truncateLine } from '../../text/sanitize.ts';
 import type { ObjectReference } from './guard-source.ts';
 import type { ReviewResult } from './review.ts';
 import type { GuardedRequest } from './request.ts';

@@ -1,4 +1,4 @@
-import { flattenDenial } from '../../text/refusal.ts';
+import { flattenDenial } from '../../text/denial.ts';
 import type { Json } from '../../text/json.ts';
 import type { Verdict } from '../../decision/verdict.ts';
 import { getGuardLabels } from '../../telemetry/metrics.ts';

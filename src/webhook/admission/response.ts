@@ -1,5 +1,5 @@
 import { REASONS, type Reason } from '../../decision/situation.ts';
-import { toSingleLine, truncateLine } from '../../text/plain.ts';
+import { toSingleLine, truncateLine } from '../../text/sanitize.ts';
 
 /** The fields of a review that its response echoes. The API server may use either version. */
 export interface ReviewId {

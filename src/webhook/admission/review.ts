@@ -19,7 +19,7 @@ import {
   type ObjectReference,
   type ReadBy,
 } from './guard-source.ts';
-import { LastKnownState } from './last-word.ts';
+import { LastKnownState } from './last-known-state.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 import type { GuardedRequest } from './request.ts';
 import { buildReservation, persistReservation } from './reservation.ts';

@@ -1,6 +1,6 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { ServerError } from './error.ts';
-import { loadFiles, type ReloadableFiles } from './followed-files.ts';
+import { loadFiles, type ReloadableFiles } from './reloadable-files.ts';
 
 /** The token syntax of RFC 6750, with optional padding at the end. */
 const TOKEN = /^[A-Za-z0-9\-._~+/]{8,4096}=*$/;

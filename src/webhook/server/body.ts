@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { HttpRejection } from './refusal.ts';
+import type { HttpRejection } from './rejection.ts';
 
 /** The complete body, the reason why it is rejected, or 'gone' if the client aborted the request. */
 export type Body = Buffer | HttpRejection | 'gone';

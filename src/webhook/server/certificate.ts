@@ -2,7 +2,7 @@ import { X509Certificate, constants, createPrivateKey } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { getErrorMessage } from '../../text/error.ts';
 import { ServerError } from './error.ts';
-import { loadFiles, type ReloadableFiles } from './followed-files.ts';
+import { loadFiles, type ReloadableFiles } from './reloadable-files.ts';
 
 /** A certificate and its matching private key, in PEM. */
 export interface ServingCertificate {

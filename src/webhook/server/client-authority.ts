@@ -1,9 +1,9 @@
 import type { X509Certificate } from 'node:crypto';
 import { TLSSocket } from 'node:tls';
-import { validateCaBundle } from '../../sharing/server-identity.ts';
+import { validateCaBundle } from '../../concurrency/server-identity.ts';
 import { wrapCertificateError, getSubject } from './certificate.ts';
-import { loadFiles, type ReloadableFiles } from './followed-files.ts';
-import type { HttpRejection } from './refusal.ts';
+import { loadFiles, type ReloadableFiles } from './reloadable-files.ts';
+import type { HttpRejection } from './rejection.ts';
 
 /**
  * Loads the CA bundle (PEM) that client certificates are verified against. Throws a ServerError that names the

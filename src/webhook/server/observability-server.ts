@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type express from 'express';
-import { escapeHtml } from '../../text/plain.ts';
+import { escapeHtml } from '../../text/sanitize.ts';
 import { buildSecureContextOptions, type ServingCertificate } from './certificate.ts';
 import { createExpressApp } from './express-app.ts';
 

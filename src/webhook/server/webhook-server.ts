@@ -19,7 +19,7 @@ import {
   sendJson,
   type BadRequestKind,
   type HttpRejection,
-} from './refusal.ts';
+} from './rejection.ts';
 import { RequestTimeouts } from './request-timeout.ts';
 
 export interface WebhookOptions {

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { decideClaim, ROWS, type ClaimSituation } from '../../../src/addons/claims/table.ts';
-import { formatVerdict } from '../../../src/addons/claims/words.ts';
+import { formatVerdict } from '../../../src/addons/claims/messages.ts';
 import { clusterOf } from '../../decision/described-cluster.ts';
 import { parse } from '../../decision/dsl.ts';
 

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { serveCluster } from '../../../src/addons/claims/webhook.ts';
-import { ApiError, type KubernetesObject } from '../../../src/cluster/api/api.ts';
-import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
+import { ApiError, type KubernetesObject } from '../../../src/kubernetes/api/api.ts';
+import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';

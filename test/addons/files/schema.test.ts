@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { suggestField } from '../../../src/cluster/guards/faults.ts';
+import { suggestField } from '../../../src/kubernetes/guards/spec-problems.ts';
 import { guardDocument } from '../../../src/addons/files/schema.ts';
 
 it.each([

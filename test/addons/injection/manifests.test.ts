@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { parseConfig } from '../../../src/cli/options.ts';
 import { serveInjection } from '../../../src/addons/injection/cluster/webhook.ts';
 import { OPT_IN } from '../../../src/addons/injection/inject.ts';
-import { guardSpec } from '../../../src/cluster/guards/guard-resource-schema.ts';
+import { guardSpec } from '../../../src/kubernetes/guards/guard-resource-schema.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';

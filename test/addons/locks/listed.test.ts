@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { formatStatus } from '../../../src/cli/status/output.ts';
 import { listObjects } from '../../../src/addons/locks/listed.ts';
-import { ApiError } from '../../../src/cluster/api/api.ts';
+import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { lockObject } from './cluster/lock-objects.ts';
 

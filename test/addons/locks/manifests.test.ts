@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 import { parseConfig } from '../../../src/cli/options.ts';
 import { DEFAULT_RESOURCES } from '../../../src/addons/locks/cluster/schema.ts';
-import { parseWebhookScope } from '../../../src/cluster/guards/protection.ts';
+import { parseWebhookScope } from '../../../src/kubernetes/guards/protection.ts';
 import { findEnforcementGap } from '../../../src/addons/locks/cluster/status.ts';
 import { lock } from './world.ts';
 import { DEPLOY, kustomization, only, ownObjects } from '../../deploy/manifests.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { eventOf, OBEYED, SHOWN, textsIn, WRITTEN } from '../../text/written.ts';
 import { buildLockStatus } from '../../../src/addons/locks/cluster/status.ts';
 import { parseLock } from '../../../src/addons/locks/cluster/resource.ts';
-import { buildFalseCondition } from '../../../src/cluster/api/metav1.ts';
+import { buildFalseCondition } from '../../../src/kubernetes/api/metav1.ts';
 import { evaluateChange } from '../../../src/addons/locks/judge.ts';
 import { buildEvents } from '../../../src/addons/locks/cluster/webhook.ts';
 import { lockObject } from './cluster/lock-objects.ts';

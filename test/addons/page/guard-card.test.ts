@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { REASONS } from '../../../src/decision/situation.ts';
-import { STATUS_COLUMNS } from '../../../src/cluster/guards/guard-resource-schema.ts';
+import { STATUS_COLUMNS } from '../../../src/kubernetes/guards/guard-resource-schema.ts';
 import { renderGuardCard } from '../../../src/addons/page/guard-card.ts';
 import { buildRows } from '../../../src/addons/page/rows.ts';
-import { buildHeadline, SHORT_REASONS } from '../../../src/addons/page/words.ts';
+import { buildHeadline, SHORT_REASONS } from '../../../src/addons/page/messages.ts';
 import type { ListedGuard } from '../../../src/status/observation.ts';
 import { guardLook, type LookOptions } from './guard-look.ts';
 

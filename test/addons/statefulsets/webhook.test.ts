@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
-import { ApiError } from '../../../src/cluster/api/api.ts';
-import { ClusterReader } from '../../../src/cluster/guards/cluster-reader.ts';
+import { ApiError } from '../../../src/kubernetes/api/api.ts';
+import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { serveCluster } from '../../../src/addons/statefulsets/webhook.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';

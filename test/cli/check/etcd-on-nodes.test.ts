@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createNodeReader, formatPodTitle } from '../../../src/cli/check/etcd-on-nodes.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
-import { AUTO_MADE_LABELS } from '../../../src/cluster/guards/auto-made.ts';
+import { AUTO_MADE_LABELS } from '../../../src/kubernetes/guards/auto-made.ts';
 
 const MIRROR = { 'kubernetes.io/config.mirror': 'x' };
 

@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { AUTO_PROTECT_REASONS } from '../../../src/cli/explain/auto-protect.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
-import { DENIALS } from '../../../src/cli/explain/refusals.ts';
+import { DENIALS } from '../../../src/cli/explain/denials.ts';
 import { REPLACEMENT_STEPS, STEPS_BELOW } from '../../../src/cli/explain/replacement.ts';
 import { GATE_STATES, LOCK_STATES, FAILURE_STATES } from '../../../src/cli/explain/states.ts';
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { EVENT_TYPES } from '../../../src/webhook/admission/events.ts';
 import { explain } from '../../../src/cli/explain/explain.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
-import { DENIALS } from '../../../src/cli/explain/refusals.ts';
+import { DENIALS } from '../../../src/cli/explain/denials.ts';
 import { STATES } from '../../../src/cli/explain/states.ts';
 import { REASONS } from '../../../src/decision/situation.ts';
 import { said } from '../said.ts';
@@ -34,8 +34,8 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
     'status/losing',
     'status/weaknesses',
     'status/spec-acceptance',
-    'cluster/guards/protection',
-    'cluster/guards/unprotected-pods',
+    'kubernetes/guards/protection',
+    'kubernetes/guards/unprotected-pods',
   ];
   const texts = await Promise.all(
     files.map((file) => readFile(new URL(`../../../src/${file}.ts`, import.meta.url), 'utf8')),

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { openGuards } from '../../../src/cli/guards/guards.ts';
 import type { GuardAccess } from '../../../src/cli/guards/access.ts';
-import { answers, FakeApiServer, object, status } from '../../cluster/api/fake-api-server.ts';
+import { answers, FakeApiServer, object, status } from '../../kubernetes/api/fake-api-server.ts';
 
 const MOVED: NewEvent = {
   about: [

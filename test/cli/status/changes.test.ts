@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { describeChanges, LeaderTracker } from '../../../src/cli/status/changes.ts';
-import type { StatusReport, GuardReport, ObjectReport } from '../../../src/cli/status/shown.ts';
+import type { StatusReport, GuardReport, ObjectReport } from '../../../src/cli/status/report.ts';
 import { shownLock } from './shown-lock.ts';
 
 function shown(leader: string | null, more: Partial<GuardReport> = {}): GuardReport {

@@ -5,7 +5,7 @@ import {
   describeRecordedStatus,
   describeStaleStatus,
 } from '../../../src/cli/status/recorded-status.ts';
-import type { KubernetesObject } from '../../../src/cluster/api/api.ts';
+import type { KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 
 const NOW = Date.parse('2026-03-04T12:00:00Z');
 

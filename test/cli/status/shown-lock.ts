@@ -1,4 +1,4 @@
-import type { ObjectReport } from '../../../src/cli/status/shown.ts';
+import type { ObjectReport } from '../../../src/cli/status/report.ts';
 
 const KIND = {
   noun: 'lock',

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import type { GuardAccess } from '../../../src/cli/guards/access.ts';
-import { readStatusReport } from '../../../src/cli/status/look.ts';
-import { ApiError } from '../../../src/cluster/api/api.ts';
+import { readStatusReport } from '../../../src/cli/status/read-report.ts';
+import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 import { shownLock } from './shown-lock.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { StatusReport, ObjectReport } from '../../../src/cli/status/shown.ts';
+import type { StatusReport, ObjectReport } from '../../../src/cli/status/report.ts';
 import { watch } from '../../../src/cli/status/watch.ts';
 import { until } from '../../harness/until.ts';
 import { said } from '../said.ts';

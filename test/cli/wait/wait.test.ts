@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkPodHealth } from '../../../src/cli/wait/wait.ts';
-import { AUTO_MADE_LABELS } from '../../../src/cluster/guards/auto-made.ts';
+import { AUTO_MADE_LABELS } from '../../../src/kubernetes/guards/auto-made.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { X509Certificate } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ApiError, type KubernetesApi } from '../../../src/cluster/api/api.ts';
+import { ApiError, type KubernetesApi } from '../../../src/kubernetes/api/api.ts';
 import {
   certificates,
   CONFIGURATION,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { watchRegistrations } from '../../../src/serve/certificates/registration-watch.ts';
-import type { KubernetesApi, WatchEvents } from '../../../src/cluster/api/api.ts';
+import type { KubernetesApi, WatchEvents } from '../../../src/kubernetes/api/api.ts';
 import { OURS, World } from './world.ts';
 
 const MINUTE_MS = 60_000;

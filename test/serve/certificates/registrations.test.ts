@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { CertificateLocation } from '../../../src/serve/certificates/context.ts';
-import { ApiError } from '../../../src/cluster/api/api.ts';
+import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { certificateWithoutSubject } from '../../webhook/server/without-subject.ts';
 import {
   bundlesOf,

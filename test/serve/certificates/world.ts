@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { CertificateLocation } from '../../../src/serve/certificates/context.ts';
 import { CertificateRotator } from '../../../src/serve/certificates/rotator.ts';
-import type { KubernetesApi, KubernetesObject } from '../../../src/cluster/api/api.ts';
+import type { KubernetesApi, KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 import type { ServingCertificate } from '../../../src/webhook/server/certificate.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 

@@ -10,7 +10,7 @@ import {
   type ServingCertificate,
 } from '../../../src/webhook/server/certificate.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
-import type { Poller } from '../../../src/sharing/repeat.ts';
+import type { Poller } from '../../../src/concurrency/poll.ts';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { REVIEW, send, startWebhook } from './client.ts';
 

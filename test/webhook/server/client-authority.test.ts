@@ -7,7 +7,7 @@ import { connect, createServer, type TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ClientGate, loadClientAuthority } from '../../../src/webhook/server/client-authority.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
-import type { BadRequestKind } from '../../../src/webhook/server/refusal.ts';
+import type { BadRequestKind } from '../../../src/webhook/server/rejection.ts';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 import { ALLOWED, listen, REVIEW, send, startWebhook, type Answer } from './client.ts';

@@ -6,7 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Reply } from '../../../src/webhook/admission/response.ts';
 import type { ReviewTiming } from '../../../src/webhook/admission/request.ts';
-import type { BadRequestKind } from '../../../src/webhook/server/refusal.ts';
+import type { BadRequestKind } from '../../../src/webhook/server/rejection.ts';
 import type { ReviewHandler } from '../../../src/webhook/admission/review-handler.ts';
 import { ALLOWED, RawConnection, REVIEW, send, startWebhook } from './client.ts';
 

@@ -1,5 +1,5 @@
-import { toApiError } from '../../../cluster/api/api.ts';
-import { WorkQueue } from '../../../sharing/work-queue.ts';
+import { toApiError } from '../../../kubernetes/api/api.ts';
+import { WorkQueue } from '../../../concurrency/work-queue.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
 import { Backoff } from './backoff.ts';
 import { buildFindingEvent, type Finding } from './findings.ts';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { LabelSelector } from '../../../cluster/guards/label-selector.ts';
-import type { Member } from '../../../cluster/members/member.ts';
+import type { LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
+import type { Member } from '../../../kubernetes/members/member.ts';
 import { getQuorumSize } from '../../../decision/cluster-view.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import { listensOnlyLocally } from '../client-url.ts';
@@ -12,7 +12,7 @@ import { needsSecrets, discoverConnection, type DiscoveredConnection } from '../
 import type { OptionalReader } from '../reads.ts';
 import type { ConnectionTest } from '../trial.ts';
 import type { ReconcileResult } from './findings.ts';
-import { getRevision, type DiscoveredFields } from './made-guard.ts';
+import { getRevision, type DiscoveredFields } from './guard-object.ts';
 import { getPodPorts, type StatefulEtcd } from './stateful-etcd.ts';
 
 /** The sources that discovery uses in one namespace. */

@@ -1,6 +1,6 @@
-import type { ApiError } from '../../../cluster/api/api.ts';
-import type { GuardName } from '../../../cluster/guards/guard-name.ts';
-import { formatGuardCommand } from '../../../decision/words/guard-command.ts';
+import type { ApiError } from '../../../kubernetes/api/api.ts';
+import type { GuardName } from '../../../kubernetes/guards/guard-name.ts';
+import { formatGuardCommand } from '../../../decision/messages/guard-command.ts';
 import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 

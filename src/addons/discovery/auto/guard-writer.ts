@@ -1,6 +1,10 @@
-import { ApiError, type KubernetesApi, type KubernetesObject } from '../../../cluster/api/api.ts';
-import { NAMESPACES } from '../../../cluster/api/resources.ts';
-import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
+import {
+  ApiError,
+  type KubernetesApi,
+  type KubernetesObject,
+} from '../../../kubernetes/api/api.ts';
+import { NAMESPACES } from '../../../kubernetes/api/resources.ts';
+import { guardsIn } from '../../../kubernetes/guards/guard-resource.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import type { Json } from '../../../text/json.ts';
 import { PROTECT_LABEL } from './findings.ts';

@@ -1,9 +1,13 @@
-import type { ApiReader, KubernetesObject, Stored } from '../../../cluster/api/api.ts';
-import { NAMESPACES, podsIn, statefulSetsIn } from '../../../cluster/api/resources.ts';
-import { isAutoMade } from '../../../cluster/guards/auto-made.ts';
-import { parseGuard, guardsIn, type ParsedGuard } from '../../../cluster/guards/guard-resource.ts';
-import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
-import { getLabels, stripUnlessEtcd } from '../../../cluster/members/member.ts';
+import type { ApiReader, KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
+import { NAMESPACES, podsIn, statefulSetsIn } from '../../../kubernetes/api/resources.ts';
+import { isAutoMade } from '../../../kubernetes/guards/auto-made.ts';
+import {
+  parseGuard,
+  guardsIn,
+  type ParsedGuard,
+} from '../../../kubernetes/guards/guard-resource.ts';
+import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
+import { getLabels, stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
 import type { Namespace, StatefulSet } from '../../../objects/kinds.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import { findStatefulEtcds, type StatefulEtcd } from './stateful-etcd.ts';

@@ -1,5 +1,5 @@
-import { ApiError, isTransient, orApiError } from '../../../cluster/api/api.ts';
-import type { EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
+import { ApiError, isTransient, orApiError } from '../../../kubernetes/api/api.ts';
+import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import type { RecordEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 import { findMembers } from '../clusters.ts';
@@ -16,9 +16,9 @@ import {
   type Finding,
   type ReconcileResult,
 } from './findings.ts';
-import { discoverChanges, reportsNoLeader } from './follow.ts';
+import { discoverChanges, reportsNoLeader } from './guard-changes.ts';
 import { GuardWriter, type WriterContext } from './guard-writer.ts';
-import { buildGuard, buildReleasePatch, buildUpdatePatch } from './made-guard.ts';
+import { buildGuard, buildReleasePatch, buildUpdatePatch } from './guard-object.ts';
 import {
   isSelected,
   isTerminating,

@@ -1,4 +1,4 @@
-import { AUTO_MADE_LABELS } from '../../../cluster/guards/auto-made.ts';
+import { AUTO_MADE_LABELS } from '../../../kubernetes/guards/auto-made.ts';
 import type { AddOnContext, RunningAddOn } from '../../../serve/add-on.ts';
 import { createConnectionTest } from '../trial.ts';
 import { AutoProtectController } from './controller.ts';

@@ -1,11 +1,11 @@
-import type { KubernetesObject, Stored } from '../../../cluster/api/api.ts';
-import { matchesLabels, type LabelSelector } from '../../../cluster/guards/label-selector.ts';
-import { labelSelector } from '../../../cluster/guards/schema.ts';
-import { findCondition, toLivePod, getMemberPort } from '../../../cluster/members/live-pod.ts';
+import type { KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
+import { matchesLabels, type LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
+import { labelSelector } from '../../../kubernetes/guards/schema.ts';
+import { findCondition, toLivePod, getMemberPort } from '../../../kubernetes/members/live-pod.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import { NOT_A_JOB, buildSelector } from '../clusters.ts';
-import { getLabels, mayRunEtcd } from '../../../cluster/members/member.ts';
+import { getLabels, mayRunEtcd } from '../../../kubernetes/members/member.ts';
 
 /** A StatefulSet that may run an etcd. */
 export interface StatefulEtcd {

@@ -1,5 +1,5 @@
-import { isStatefulSet } from '../../../cluster/api/resources.ts';
-import type { Member } from '../../../cluster/members/member.ts';
+import { isStatefulSet } from '../../../kubernetes/api/resources.ts';
+import type { Member } from '../../../kubernetes/members/member.ts';
 import { findMembers } from '../clusters.ts';
 import { findExclusion } from './exclusions.ts';
 import type { Finding } from './findings.ts';

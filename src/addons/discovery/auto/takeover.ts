@@ -1,4 +1,4 @@
-import { reportsNoLeader } from './follow.ts';
+import { reportsNoLeader } from './guard-changes.ts';
 import { isSelected, selectsPod, type StoredGuard } from './namespace-state.ts';
 import type { StatefulEtcd } from './stateful-etcd.ts';
 

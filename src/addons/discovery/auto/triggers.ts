@@ -5,10 +5,10 @@ import type {
   ListOptions,
   Resource,
   Stored,
-} from '../../../cluster/api/api.ts';
-import { Informer } from '../../../cluster/api/informer.ts';
-import { NAMESPACES, podsIn, statefulSetsIn } from '../../../cluster/api/resources.ts';
-import { guardsIn, parseGuardStatus } from '../../../cluster/guards/guard-resource.ts';
+} from '../../../kubernetes/api/api.ts';
+import { Informer } from '../../../kubernetes/api/informer.ts';
+import { NAMESPACES, podsIn, statefulSetsIn } from '../../../kubernetes/api/resources.ts';
+import { guardsIn, parseGuardStatus } from '../../../kubernetes/guards/guard-resource.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import { mayBeEtcd } from './stateful-etcd.ts';
 

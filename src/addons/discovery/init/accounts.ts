@@ -1,11 +1,11 @@
 import type { OptionalReader } from '../reads.ts';
-import type { KubernetesObject, Resource } from '../../../cluster/api/api.ts';
+import type { KubernetesObject, Resource } from '../../../kubernetes/api/api.ts';
 import {
   CLUSTER_ROLE_BINDINGS,
   CLUSTER_ROLES,
   roleBindingsIn,
   rolesIn,
-} from '../../../cluster/api/resources.ts';
+} from '../../../kubernetes/api/resources.ts';
 import type { Role, RoleBinding } from '../../../objects/kinds.ts';
 
 /**

@@ -1,11 +1,11 @@
-import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
-import { labelSelector } from '../../../cluster/guards/schema.ts';
+import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
+import { labelSelector } from '../../../kubernetes/guards/schema.ts';
 import { getQuorumSize } from '../../../decision/cluster-view.ts';
 import type { Json } from '../../../text/json.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import type { OptionalReader } from '../reads.ts';
-import { budgetsIn } from '../../../cluster/api/resources.ts';
+import { budgetsIn } from '../../../kubernetes/api/resources.ts';
 import type { PodDisruptionBudget } from '../../../objects/kinds.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { deploymentsIn, NAMESPACES } from '../../../cluster/api/resources.ts';
-import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
+import { deploymentsIn, NAMESPACES } from '../../../kubernetes/api/resources.ts';
+import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/guard-name.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import type { OptionalReader } from '../reads.ts';
 import { readBudgets } from './budget.ts';

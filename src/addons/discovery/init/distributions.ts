@@ -1,5 +1,5 @@
-import type { Stored } from '../../../cluster/api/api.ts';
-import type { Member } from '../../../cluster/members/member.ts';
+import type { Stored } from '../../../kubernetes/api/api.ts';
+import type { Member } from '../../../kubernetes/members/member.ts';
 import {
   ADVERTISED_URLS_ANNOTATION,
   findCertDirectory,

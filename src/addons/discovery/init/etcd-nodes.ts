@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
-import type { Stored } from '../../../cluster/api/api.ts';
-import type { Member } from '../../../cluster/members/member.ts';
+import type { Stored } from '../../../kubernetes/api/api.ts';
+import type { Member } from '../../../kubernetes/members/member.ts';
 import { toList, nonEmpty, parseJson, toRecord } from '../../../text/json.ts';
 import { CLIENT_PORT, LOOPBACK, parseUrls, type ClientUrl } from '../client-url.ts';
 import type { Node } from '../../../objects/kinds.ts';

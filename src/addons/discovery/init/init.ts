@@ -1,12 +1,12 @@
 import { defineCommand } from '../../../cli/command.ts';
-import { openKubernetes } from '../../../cli/guards/from-cluster.ts';
+import { openKubernetes } from '../../../cli/guards/from-kubernetes.ts';
 import type { ConfigOf } from '../../../cli/options.ts';
-import { formatDocument } from '../../../cli/printed-document.ts';
+import { formatDocument } from '../../../cli/format-document.ts';
 import type { Streams } from '../../../cli/streams.ts';
-import type { KubernetesConnection } from '../../../cluster/api/client-node-api.ts';
-import { NODES } from '../../../cluster/api/resources.ts';
-import type { Member } from '../../../cluster/members/member.ts';
-import { Semaphore } from '../../../sharing/semaphore.ts';
+import type { KubernetesConnection } from '../../../kubernetes/api/client.ts';
+import { NODES } from '../../../kubernetes/api/resources.ts';
+import type { Member } from '../../../kubernetes/members/member.ts';
+import { Semaphore } from '../../../concurrency/semaphore.ts';
 import type { Json } from '../../../text/json.ts';
 import { findClientUrl, servesTls } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';

@@ -1,4 +1,4 @@
-import { statefulSetsIn } from '../../../cluster/api/resources.ts';
+import { statefulSetsIn } from '../../../kubernetes/api/resources.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { findOperatorOwner, type OperatorOwner } from '../operators.ts';
 import { MIN_FAULT_TOLERANT_SIZE, countInitialMembers } from '../peers.ts';

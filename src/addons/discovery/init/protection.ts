@@ -1,4 +1,4 @@
-import { matchesLabels } from '../../../cluster/guards/label-selector.ts';
+import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
 import type { Json } from '../../../text/json.ts';
 import { listensOnlyLocally } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';

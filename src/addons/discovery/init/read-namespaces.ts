@@ -1,7 +1,7 @@
-import type { ApiReader, KubernetesObject } from '../../../cluster/api/api.ts';
-import { NAMESPACES, podsIn } from '../../../cluster/api/resources.ts';
-import { parseGuard, guardsIn, type EtcdGuard } from '../../../cluster/guards/guard-resource.ts';
-import { mayRunEtcd, stripUnlessEtcd } from '../../../cluster/members/member.ts';
+import type { ApiReader, KubernetesObject } from '../../../kubernetes/api/api.ts';
+import { NAMESPACES, podsIn } from '../../../kubernetes/api/resources.ts';
+import { parseGuard, guardsIn, type EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
+import { mayRunEtcd, stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
 import { findClusters, findMembers, type DiscoveredCluster } from '../clusters.ts';
 import { getConfigSources, readConfigMaps, readSecrets, type NamespaceData } from '../material.ts';
 import { needsSecrets } from '../reach.ts';

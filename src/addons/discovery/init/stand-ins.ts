@@ -1,5 +1,5 @@
 import type { Json } from '../../../text/json.ts';
-import { CONTROL_PLANE_NAMESPACE } from '../../../cluster/guards/guard-name.ts';
+import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/guard-name.ts';
 import { extendLastApplied } from '../applied.ts';
 import type { ControlPlane, NodeEtcdSettings } from './distributions.ts';
 import { buildNamespace, PROTECTED_NAMESPACE_LABELS } from './guard-objects.ts';

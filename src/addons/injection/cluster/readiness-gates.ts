@@ -4,21 +4,21 @@ import {
   type MemberView,
 } from '../../../decision/cluster-view.ts';
 import type { Answer } from '../../../decision/situation.ts';
-import { describeMissingMemberList } from '../../../decision/words/wording.ts';
-import { ApiError, onApiError, orApiError, API_TIMEOUT_MS } from '../../../cluster/api/api.ts';
+import { describeMissingMemberList } from '../../../decision/messages/format.ts';
+import { ApiError, onApiError, orApiError, API_TIMEOUT_MS } from '../../../kubernetes/api/api.ts';
 import {
   buildFalseCondition,
   buildTrueCondition,
   buildUnknownCondition,
   type ConditionState,
-} from '../../../cluster/api/metav1.ts';
-import type { ResolvedGuard } from '../../../cluster/guards/cluster-reader.ts';
-import { findCondition, type LivePod } from '../../../cluster/members/live-pod.ts';
-import type { WriteContext, ReconcileHook } from '../../../status/look-follower.ts';
-import { toSingleLine } from '../../../text/plain.ts';
+} from '../../../kubernetes/api/metav1.ts';
+import type { ResolvedGuard } from '../../../kubernetes/guards/cluster-reader.ts';
+import { findCondition, type LivePod } from '../../../kubernetes/members/live-pod.ts';
+import type { WriteContext, ReconcileHook } from '../../../status/reconcile-hook.ts';
+import { toSingleLine } from '../../../text/sanitize.ts';
 import { capitalize } from '../../../text/sentence.ts';
 import { IN_SYNC } from '../inject.ts';
-import { podsIn } from '../../../cluster/api/resources.ts';
+import { podsIn } from '../../../kubernetes/api/resources.ts';
 
 /**
  * How long a member must be unhealthy before its ready pod is marked unready. An unready pod is

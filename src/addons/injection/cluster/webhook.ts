@@ -8,16 +8,21 @@ import {
 } from '../../../webhook/admission/review-handler.ts';
 import { allowed, patched } from '../../../webhook/admission/response.ts';
 import { MIRROR_ANNOTATION } from '../../../pods/pod.ts';
-import { ApiError, orApiError, type ApiReader, API_TIMEOUT_MS } from '../../../cluster/api/api.ts';
-import { guardsIn } from '../../../cluster/guards/guard-resource.ts';
-import { preferUserGuards } from '../../../cluster/guards/auto-made.ts';
-import { findSelectingGuards } from '../../../cluster/guards/selecting-guards.ts';
+import {
+  ApiError,
+  orApiError,
+  type ApiReader,
+  API_TIMEOUT_MS,
+} from '../../../kubernetes/api/api.ts';
+import { guardsIn } from '../../../kubernetes/guards/guard-resource.ts';
+import { preferUserGuards } from '../../../kubernetes/guards/auto-made.ts';
+import { findSelectingGuards } from '../../../kubernetes/guards/selecting-guards.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
-import type { WriteContext } from '../../../status/look-follower.ts';
+import type { WriteContext } from '../../../status/reconcile-hook.ts';
 import { createInjectionCounter } from './metrics.ts';
 import { ReadinessGates } from './readiness-gates.ts';
 import { OPT_IN, inject, type InjectionResult, type InjectedFile } from '../inject.ts';
-import { configMapsIn } from '../../../cluster/api/resources.ts';
+import { configMapsIn } from '../../../kubernetes/api/resources.ts';
 import { parsePod, type Pod } from '../../../objects/pod.ts';
 import type { Metadata } from '../../../objects/metadata.ts';
 

@@ -1,9 +1,9 @@
-import { ApiError, type KubernetesApi, type Resource } from '../../../cluster/api/api.ts';
-import type { ResourceDiscovery, ServedResource } from '../../../cluster/api/discovery.ts';
-import { formatSelector } from '../../../cluster/guards/label-selector.ts';
+import { ApiError, type KubernetesApi, type Resource } from '../../../kubernetes/api/api.ts';
+import type { ResourceDiscovery, ServedResource } from '../../../kubernetes/api/discovery.ts';
+import { formatSelector } from '../../../kubernetes/guards/label-selector.ts';
 import { parseResourceName } from '../change.ts';
 import type { Lock } from '../judge.ts';
-import { ExpiringCache } from '../../../sharing/expiring-cache.ts';
+import { ExpiringCache } from '../../../concurrency/expiring-cache.ts';
 import { toResource } from './resource.ts';
 
 /** The result of counting the objects that a lock matches. */

@@ -3,9 +3,9 @@ import {
   onApiError,
   type KubernetesApi,
   type KubernetesObject,
-} from '../../../cluster/api/api.ts';
-import { WorkQueue } from '../../../sharing/work-queue.ts';
-import { truncateLine } from '../../../text/plain.ts';
+} from '../../../kubernetes/api/api.ts';
+import { WorkQueue } from '../../../concurrency/work-queue.ts';
+import { truncateLine } from '../../../text/sanitize.ts';
 import type { Lock } from '../judge.ts';
 import { parseLock, getRawStatus, getLockResource, type LockStatus } from './resource.ts';
 

@@ -1,13 +1,13 @@
 import { z } from 'zod';
 import { toRecord, type Json } from '../../../text/json.ts';
-import { listSpecProblems, type SpecProblem } from '../../../cluster/guards/faults.ts';
-import { findContradictoryKey } from '../../../cluster/guards/label-selector.ts';
-import type { KubernetesObject, Resource } from '../../../cluster/api/api.ts';
-import { parseValidFields } from '../../../cluster/guards/guard-resource.ts';
+import { listSpecProblems, type SpecProblem } from '../../../kubernetes/guards/spec-problems.ts';
+import { findContradictoryKey } from '../../../kubernetes/guards/label-selector.ts';
+import type { KubernetesObject, Resource } from '../../../kubernetes/api/api.ts';
+import { parseValidFields } from '../../../kubernetes/guards/guard-resource.ts';
 import type { ObjectLocation } from '../change.ts';
 import { isInForce, type Lock } from '../judge.ts';
 import { lockSpec, lockStatus, lenientSpec } from './schema.ts';
-import { untypedResource } from '../../../cluster/api/resources.ts';
+import { untypedResource } from '../../../kubernetes/api/resources.ts';
 import type { AnyObject } from '../../../objects/metadata.ts';
 
 export const API_VERSION = 'etcd-guard.io/v1alpha1';

@@ -1,6 +1,6 @@
-import type { ApiReader, KubernetesObject } from '../../../cluster/api/api.ts';
-import { toGuardKey } from '../../../cluster/guards/guard-name.ts';
-import { denyOnApiError } from '../../../cluster/guards/kubernetes-source.ts';
+import type { ApiReader, KubernetesObject } from '../../../kubernetes/api/api.ts';
+import { toGuardKey } from '../../../kubernetes/guards/guard-name.ts';
+import { denyOnApiError } from '../../../kubernetes/guards/kubernetes-source.ts';
 import { toObjectFacts, getIdentity, type Change } from '../change.ts';
 import { isEssential, type KnownChange } from '../essential.ts';
 import { allow, mayApply, evaluateChange, type Lock, type LockVerdict } from '../judge.ts';

@@ -1,12 +1,12 @@
 import { z } from 'zod';
-import { requireSatisfiable, objectName } from '../../../cluster/guards/schema.ts';
+import { requireSatisfiable, objectName } from '../../../kubernetes/guards/schema.ts';
 import {
   condition,
   conditionReason,
   count,
   dateTime,
   nonEmptySelector,
-} from '../../../cluster/api/metav1.ts';
+} from '../../../kubernetes/api/metav1.ts';
 
 /*
  * These schemas mirror deploy/webhook/components/exclusive-locks/crd.yaml, which documents the

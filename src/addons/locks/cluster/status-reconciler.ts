@@ -5,12 +5,12 @@ import {
   type KubernetesApi,
   type KubernetesObject,
   API_TIMEOUT_MS,
-} from '../../../cluster/api/api.ts';
-import type { ResourceDiscovery } from '../../../cluster/api/discovery.ts';
-import { Informer } from '../../../cluster/api/informer.ts';
-import { toGuardKey, parseGuardKey } from '../../../cluster/guards/guard-name.ts';
-import { readWebhookScope, type NamespaceLabels } from '../../../cluster/guards/protection.ts';
-import { WorkQueue, type QueueTiming } from '../../../sharing/work-queue.ts';
+} from '../../../kubernetes/api/api.ts';
+import type { ResourceDiscovery } from '../../../kubernetes/api/discovery.ts';
+import { Informer } from '../../../kubernetes/api/informer.ts';
+import { toGuardKey, parseGuardKey } from '../../../kubernetes/guards/guard-name.ts';
+import { readWebhookScope, type NamespaceLabels } from '../../../kubernetes/guards/protection.ts';
+import { WorkQueue, type QueueTiming } from '../../../concurrency/work-queue.ts';
 import { needsRenewal, getRenewAfterMs } from '../../../status/intervals.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import { watchRegistrations } from '../../../serve/certificates/registration-watch.ts';
@@ -25,7 +25,7 @@ import {
   type LockStatus,
 } from './resource.ts';
 import { isCovered, buildLockStatus, findEnforcementGap, type LockFindings } from './status.ts';
-import { NAMESPACES } from '../../../cluster/api/resources.ts';
+import { NAMESPACES } from '../../../kubernetes/api/resources.ts';
 
 /** The dependencies of the status reconciler. */
 interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {

@@ -3,14 +3,14 @@ import {
   buildFalseCondition,
   buildTrueCondition,
   type ConditionState,
-} from '../../../cluster/api/metav1.ts';
-import { toSingleLine, truncateLine } from '../../../text/plain.ts';
+} from '../../../kubernetes/api/metav1.ts';
+import { toSingleLine, truncateLine } from '../../../text/sanitize.ts';
 import {
   matchesRules,
   describeExcludedNamespace,
   type WebhookScope,
-} from '../../../cluster/guards/protection.ts';
-import { matchesLabels, findUnmetRequirements } from '../../../cluster/guards/label-selector.ts';
+} from '../../../kubernetes/guards/protection.ts';
+import { matchesLabels, findUnmetRequirements } from '../../../kubernetes/guards/label-selector.ts';
 import { parseResourceName } from '../change.ts';
 import { formatActor, type Actor, type Lock } from '../judge.ts';
 import type { MatchCount } from './counting.ts';

@@ -3,8 +3,8 @@ import { formatUserName, type NewEvent } from '../../../webhook/admission/events
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 import { allowed, denied, errored } from '../../../webhook/admission/response.ts';
 import { PATHS, createReviewHandler } from '../../../webhook/admission/review-handler.ts';
-import type { KubernetesApi } from '../../../cluster/api/api.ts';
-import { toGuardKey } from '../../../cluster/guards/guard-name.ts';
+import type { KubernetesApi } from '../../../kubernetes/api/api.ts';
+import { toGuardKey } from '../../../kubernetes/guards/guard-name.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import type { Json } from '../../../text/json.ts';
 import { parseChange, formatResourceName, formatTarget, type Change } from '../change.ts';

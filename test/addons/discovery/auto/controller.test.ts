@@ -4,8 +4,8 @@ import type {
   ConnectionTestResult,
   ConnectionTest,
 } from '../../../../src/addons/discovery/trial.ts';
-import { ApiError } from '../../../../src/cluster/api/api.ts';
-import { guardsIn } from '../../../../src/cluster/guards/guard-resource.ts';
+import { ApiError } from '../../../../src/kubernetes/api/api.ts';
+import { guardsIn } from '../../../../src/kubernetes/guards/guard-resource.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import type { Json } from '../../../../src/text/json.ts';
 import type { NewEvent } from '../../../../src/webhook/admission/events.ts';
@@ -17,7 +17,7 @@ import {
   secretObject,
   statefulSetObject,
 } from '../../../fakes/kubernetes-objects.ts';
-import { NAMESPACES } from '../../../../src/cluster/api/resources.ts';
+import { NAMESPACES } from '../../../../src/kubernetes/api/resources.ts';
 
 const PROTECT = 'etcd-guard.io/protect';
 const LISTENS = '--listen-client-urls=http://0.0.0.0:2379';

@@ -5,7 +5,7 @@ import type {
   ConnectionTestResult,
   ConnectionTest,
 } from '../../../../src/addons/discovery/trial.ts';
-import { ApiError } from '../../../../src/cluster/api/api.ts';
+import { ApiError } from '../../../../src/kubernetes/api/api.ts';
 import { PLAIN_FLAGS, podsOf } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { guardObject, namespaceObject } from '../../../fakes/kubernetes-objects.ts';

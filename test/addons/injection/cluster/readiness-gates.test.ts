@@ -5,12 +5,12 @@ import {
   ReadinessGates,
   UNHEALTHY_GRACE_MS,
 } from '../../../../src/addons/injection/cluster/readiness-gates.ts';
-import { ApiError } from '../../../../src/cluster/api/api.ts';
-import { ClusterReader } from '../../../../src/cluster/guards/cluster-reader.ts';
+import { ApiError } from '../../../../src/kubernetes/api/api.ts';
+import { ClusterReader } from '../../../../src/kubernetes/guards/cluster-reader.ts';
 import { FakeEtcd } from '../../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../../fakes/kubernetes-objects.ts';
-import { fakeTimers } from '../../../sharing/fake-timers.ts';
+import { fakeTimers } from '../../../concurrency/fake-timers.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const NOW = '2026-03-04T05:06:07.000Z';

@@ -7,8 +7,8 @@ import {
   type KubernetesObject,
   type ListOptions,
   type Resource,
-} from '../../../../src/cluster/api/api.ts';
-import { AUTO_MADE_LABELS } from '../../../../src/cluster/guards/auto-made.ts';
+} from '../../../../src/kubernetes/api/api.ts';
+import { AUTO_MADE_LABELS } from '../../../../src/kubernetes/guards/auto-made.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { guardObject } from '../../../fakes/kubernetes-objects.ts';

@@ -1,4 +1,4 @@
-import type { KubernetesObject } from '../../../../src/cluster/api/api.ts';
+import type { KubernetesObject } from '../../../../src/kubernetes/api/api.ts';
 
 /** The lock of the documentation, as an API server has it. */
 export function lockObject(

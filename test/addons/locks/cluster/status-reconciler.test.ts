@@ -1,6 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { ApiError } from '../../../../src/cluster/api/api.ts';
-import type { ResourceDiscovery, ServedResource } from '../../../../src/cluster/api/discovery.ts';
+import { ApiError } from '../../../../src/kubernetes/api/api.ts';
+import type {
+  ResourceDiscovery,
+  ServedResource,
+} from '../../../../src/kubernetes/api/discovery.ts';
 import { MatchCounter } from '../../../../src/addons/locks/cluster/counting.ts';
 import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';

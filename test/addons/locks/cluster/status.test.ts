@@ -1,8 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { ApiError, type KubernetesObject } from '../../../../src/cluster/api/api.ts';
-import { buildFalseCondition } from '../../../../src/cluster/api/metav1.ts';
+import { ApiError, type KubernetesObject } from '../../../../src/kubernetes/api/api.ts';
+import { buildFalseCondition } from '../../../../src/kubernetes/api/metav1.ts';
 import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
-import { readWebhookScope, parseWebhookScope } from '../../../../src/cluster/guards/protection.ts';
+import {
+  readWebhookScope,
+  parseWebhookScope,
+} from '../../../../src/kubernetes/guards/protection.ts';
 import {
   buildLockStatus,
   findEnforcementGap,

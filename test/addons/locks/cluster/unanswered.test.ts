@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ApiError } from '../../../../src/cluster/api/api.ts';
+import { ApiError } from '../../../../src/kubernetes/api/api.ts';
 import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { DEFAULT_RESOURCES } from '../../../../src/addons/locks/cluster/schema.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { serveLocks } from '../../../../src/addons/locks/cluster/webhook.ts';
-import { ApiError, type KubernetesObject } from '../../../../src/cluster/api/api.ts';
+import { ApiError, type KubernetesObject } from '../../../../src/kubernetes/api/api.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../../src/telemetry/metrics.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';

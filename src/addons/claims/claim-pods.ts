@@ -1,0 +1,170 @@
+import {
+  ApiError,
+  orApiError,
+  type ApiGetter,
+  type ApiReader,
+  type Stored,
+} from '../../kubernetes/api/api.ts';
+import { getClaimNames, readClaimStates } from '../../kubernetes/members/claims.ts';
+import { readCurrentDataPlace } from '../../kubernetes/members/data-loss.ts';
+import type { GuardSpec } from '../../kubernetes/guards/guard-resource.ts';
+import { toLivePod, getMemberPort, type LivePod } from '../../kubernetes/members/live-pod.ts';
+import type { StatefulSet } from '../../objects/kinds.ts';
+import { formatSelector, type LabelSelector } from '../../kubernetes/guards/label-selector.ts';
+import { podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
+
+/** A guarded pod, with the client and the timeout for reading the objects that it refers to. */
+interface GuardedPod {
+  readonly pod: LivePod;
+  readonly spec: GuardSpec;
+  readonly reads: ApiGetter;
+  readonly remainingMs: () => number;
+}
+
+/**
+ * Lists the pods that mount the claim and match one of the selectors; a null selector matches all pods. A failed list
+ * is an error only if no other list finds such a pod, so that one guard's failure does not affect another's claims.
+ */
+export async function listMountingPods(
+  claim: { readonly namespace: string; readonly name: string },
+  selectors: readonly (LabelSelector | null)[],
+  reads: ApiReader,
+  remainingMs: () => number,
+): Promise<readonly LivePod[]> {
+  const labelSelectors = new Set(selectors.map((selector) => formatSelector(selector ?? {})));
+  const lists = await Promise.all(
+    [...labelSelectors].map((labelSelector) =>
+      orApiError(reads.list(podsIn(claim.namespace), { labelSelector }, remainingMs())),
+    ),
+  );
+  const pods = lists
+    .flatMap((list) => (list instanceof ApiError ? [] : list))
+    .filter(({ spec }) =>
+      spec?.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === claim.name),
+    );
+  const failure = lists.find((list) => list instanceof ApiError);
+  if (pods.length === 0 && failure !== undefined) throw failure;
+  const podsByName = new Map(pods.map((pod) => [pod.metadata.name, pod]));
+  return [...podsByName.values()].flatMap((pod) => toLivePod(pod) ?? []);
+}
+
+/** True if the pod keeps, or may keep, its etcd data on the claim. */
+export async function keepsDataOn(
+  claim: string,
+  { pod, spec, reads, remainingMs }: GuardedPod,
+): Promise<boolean> {
+  const port = getMemberPort(spec, pod);
+  if (!getClaimNames(pod, port).includes(claim)) return false;
+  // Assume that only this claim is deleted, and check whether the data would be lost with it.
+  const claimStates = new Map([[claim, { outlivesPod: false, type: `claim ${claim}` }]]);
+  const data = await readCurrentDataPlace(
+    pod,
+    { spec, port, down: null, claimStates },
+    reads,
+    remainingMs,
+  );
+  return data.kind !== 'stays' && data.byClaim === true;
+}
+
+/**
+ * True if the pod is already certain to lose its data with a claim. A possible loss is enough to stop counting the
+ * member (`PodFacts.losing`), but is no reason to delete its data.
+ */
+export async function losesDataAnyway({
+  pod,
+  spec,
+  reads,
+  remainingMs,
+}: GuardedPod): Promise<boolean> {
+  const port = getMemberPort(spec, pod);
+  // A claim that its pod owns is not lost yet: the pod's deletion may be denied, or the scale-down undone.
+  const states = [...(await readClaimStates(reads, pod, port, remainingMs))];
+  const claimStates = new Map(states.filter(([, state]) => state?.isOwnedByPod !== true));
+  const data = await readCurrentDataPlace(
+    pod,
+    { spec, port, down: null, claimStates },
+    reads,
+    remainingMs,
+  );
+  return data.kind === 'goes' && data.byClaim === true;
+}
+
+/**
+ * Builds, from its StatefulSet's template, the pod that is about to use the claim. While a pod is being replaced
+ * nothing uses its claim, so a deletion would complete within half a second. Returns null if no StatefulSet wants such
+ * a pod.
+ */
+export async function readPodFromTemplate(
+  namespace: string,
+  claim: string,
+  reads: ApiGetter,
+  remainingMs: () => number,
+): Promise<LivePod | null> {
+  // The name is ambiguous: in `data-my-etcd-2` the claim template may be `data` or `data-my`.
+  for (const { template, set, ordinal } of parseClaimName(claim)) {
+    const object = await reads.get(statefulSetsIn(namespace), set, remainingMs());
+    const pod = object === null ? null : buildPodFromTemplate(object, { template, ordinal, claim });
+    if (pod !== null) return pod;
+  }
+  return null;
+}
+
+/** True if the claim is named after a StatefulSet that has replicas and is not being deleted. */
+export async function hasReplicas(
+  namespace: string,
+  claim: string,
+  reads: ApiGetter,
+  remainingMs: () => number,
+): Promise<boolean> {
+  const sets = await Promise.all(
+    parseClaimName(claim).map(({ set }) =>
+      reads.get(statefulSetsIn(namespace), set, remainingMs()),
+    ),
+  );
+  return sets.some(
+    (set) =>
+      set !== null && set.metadata.deletionTimestamp === undefined && set.spec?.replicas !== 0,
+  );
+}
+
+interface ClaimNameParts {
+  readonly template: string;
+  readonly ordinal: number;
+}
+
+function parseClaimName(claim: string): readonly (ClaimNameParts & { readonly set: string })[] {
+  const parts = claim.split('-');
+  const suffix = parts.pop() ?? '';
+  if (!/^\d{1,9}$/.test(suffix)) return [];
+  return parts.slice(1).map((_, index) => ({
+    template: parts.slice(0, index + 1).join('-'),
+    set: parts.slice(index + 1).join('-'),
+    ordinal: Number(suffix),
+  }));
+}
+
+function buildPodFromTemplate(
+  set: Stored<StatefulSet>,
+  nameParts: ClaimNameParts & { readonly claim: string },
+): LivePod | null {
+  if (!wantsClaim(set, nameParts)) return null;
+  const { template, ordinal, claim } = nameParts;
+  const { namespace = '', name, uid } = set.metadata;
+  const { metadata, spec } = set.spec?.template ?? {};
+  const volume = { name: template, persistentVolumeClaim: { claimName: claim } };
+  return toLivePod({
+    metadata: { ...metadata, namespace, name: `${name}-${ordinal}`, uid: `${uid}-${ordinal}` },
+    spec: { ...spec, volumes: [...(spec?.volumes ?? []), volume] },
+  });
+}
+
+/** True if the StatefulSet wants a pod of that ordinal and has a claim template of that name. */
+function wantsClaim(
+  { metadata, spec = {} }: Stored<StatefulSet>,
+  { template, ordinal }: ClaimNameParts,
+): boolean {
+  const { replicas = 1, ordinals, volumeClaimTemplates = [] } = spec;
+  const index = ordinal - (ordinals?.start ?? 0);
+  const isWanted = metadata.deletionTimestamp === undefined && index >= 0 && index < replicas;
+  return isWanted && volumeClaimTemplates.some((claim) => claim.metadata?.name === template);
+}

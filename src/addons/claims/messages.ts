@@ -1,0 +1,192 @@
+import { isLeader, getMemberName } from '../../decision/cluster-view.ts';
+import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
+import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
+import {
+  isShellSafe,
+  formatHealthyVoterCount,
+  formatNames,
+  SINGLE_GUARD_ADVICE,
+  SNAPSHOT_ADVICE,
+  describeMissingMemberList,
+} from '../../decision/messages/format.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
+import { formatDenial, type Advice, type DenialParts } from '../../text/denial.ts';
+import type { ClaimDecision, ClaimReason, ClaimEvaluation } from './table.ts';
+
+/**
+ * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allow for a
+ * claim that holds data warns about what is lost.
+ */
+export function formatVerdict({ kind, reason, evaluation }: ClaimDecision) {
+  const isNotInForce = kind === 'allow' && reason === 'Unverifiable';
+  const content = isNotInForce
+    ? describeUncheckedAllow(evaluation, NOT_IN_FORCE)
+    : MESSAGES[reason](evaluation);
+  const message = typeof content === 'string' ? toSingleLine(content) : formatDenial(content);
+  const isShutDown = reason === 'NotRunningHere' && !evaluation.situation.claim.empty;
+  const isLoss = kind === 'allow' && (DATA_LOSS_REASONS.has(reason) || isShutDown);
+  return { message, warnings: isLoss ? [message] : [] };
+}
+
+const NOT_IN_FORCE = 'its EtcdGuard has never reached a quorum of this etcd';
+
+const DATA_LOSS_REASONS: ReadonlySet<ClaimReason> = new Set([
+  'Unverifiable',
+  'Suspended',
+  'BreakGlass',
+  'ExemptCaller',
+  'NothingToLose',
+]);
+
+const MESSAGES: Readonly<
+  Record<ClaimReason, (evaluation: ClaimEvaluation) => string | DenialParts>
+> = {
+  NotGuarded: (evaluation) => `${formatClaim(evaluation)} holds no data of a guarded etcd.`,
+  AlreadyGoing: (evaluation) => `${describeClaimData(evaluation)}, which goes already.`,
+  NotRunningHere: (evaluation) =>
+    evaluation.situation.claim.empty
+      ? `${formatClaim(evaluation)} has no volume.`
+      : describeUncheckedAllow(evaluation, 'its etcd is scaled to 0 or deleted'),
+  NotAMember: (evaluation) =>
+    evaluation.situation.claim.unused
+      ? `${formatClaim(evaluation)} is used by no member that etcd lists.`
+      : `${formatClaim(evaluation)} is of ${evaluation.view?.list === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
+  Learner: (evaluation) =>
+    `${formatClaim(evaluation)} is of a learner, which gets its data from the others.`,
+  Suspended: (evaluation) =>
+    describeUncheckedAllow(evaluation, 'its EtcdGuard is suspended (spec.suspend)'),
+  BreakGlass: (evaluation) =>
+    describeUncheckedAllow(evaluation, `${BREAK_GLASS_ANNOTATION} is set`),
+  ExemptCaller: (evaluation) =>
+    describeUncheckedAllow(evaluation, 'policy.exempt names the caller'),
+  NothingToLose: (evaluation) =>
+    `${formatNames(evaluation.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again. The steps: ${formatGuardCommand('explain DataInUse')}`,
+  AmbiguousGuard: (evaluation) => {
+    const guardNames = formatNames(evaluation.situation.guards.map(toGuardKey));
+    const why = `${describeClaimData(evaluation)}, and ${evaluation.situation.guards.length} EtcdGuards select its pod (${guardNames}).`;
+    return { why: [why], next: [SINGLE_GUARD_ADVICE] };
+  },
+  Unverifiable: (evaluation) =>
+    describeLastCopy(evaluation) ?? {
+      why: [
+        `${describeClaimData(evaluation)}, and the others may not have all of it (${describeUnverifiable(evaluation)}).`,
+      ],
+      next: [['retry once etcd is healthy'], buildOverrideAdvice(evaluation)],
+    },
+  QuorumLost: (evaluation) => ({
+    why: [`${describeClaimData(evaluation)}, which has no leader: this may be the last copy.`],
+    next: [
+      ["bring back the members that don't answer"],
+      SNAPSHOT_ADVICE,
+      buildOverrideAdvice(evaluation),
+    ],
+  }),
+  QuorumAtRisk: (evaluation) => ({
+    why: [`${describeClaimData(evaluation)}, which needs it.`],
+    next: [buildRepairAdvice(evaluation), buildOverrideAdvice(evaluation)],
+    numbers: `${formatHealthyVoterCount(evaluation.remainingHealthyVoters.length)} would keep the data, quorum ${evaluation.view?.quorum ?? '?'}`,
+  }),
+  DataInUse: (evaluation) => ({
+    why: [
+      `${describeClaimData(evaluation)}: it would be lost as soon as the pod ends.`,
+      describeUnreachable(evaluation),
+    ],
+    next: [buildReplaceAdvice(evaluation), buildOverrideAdvice(evaluation)],
+  }),
+};
+
+function formatClaim({ situation: { claim } }: ClaimEvaluation): string {
+  return `PersistentVolumeClaim ${claim.name}`;
+}
+
+/** For example: `PersistentVolumeClaim data-etcd-2 holds the data of etcd-2 in etcd cluster default/etcd`. */
+function describeClaimData(evaluation: ClaimEvaluation): string {
+  const { claim, guards } = evaluation.situation;
+  const [guard] = guards;
+  const cluster = guard === undefined ? '' : ` in etcd cluster ${toGuardKey(guard)}`;
+  return `${formatClaim(evaluation)} holds the data of ${formatNames(claim.pods)}${cluster}`;
+}
+
+function describeUncheckedAllow(evaluation: ClaimEvaluation, why: string): string {
+  return `etcd-guard lets ${formatClaim(evaluation)} go unchecked: ${why}. The data of ${formatNames(evaluation.situation.claim.pods)} goes with it.`;
+}
+
+function describeLastCopy(evaluation: ClaimEvaluation): DenialParts | null {
+  const [guard] = evaluation.situation.guards;
+  if (evaluation.lastCopyRisk === null || guard === undefined) return null;
+  return {
+    why: [
+      `${describeClaimData(evaluation)}, and may be the last good copy: ${evaluation.lastCopyRisk.cause}.`,
+    ],
+    next: [...evaluation.lastCopyRisk.next(guard), buildOverrideAdvice(evaluation)],
+  };
+}
+
+/** Explains why a member that gives the guard no status counts as in use; empty for any other member. */
+function describeUnreachable({ members: [member], view }: ClaimEvaluation): string {
+  if (member?.lag !== null || isLeader(view, member.id)) return '';
+  return `etcd-guard can't talk to it (${member.why}), but its pod is Ready, so it may be serving clients.`;
+}
+
+function describeUnverifiable({ view, proofFailure }: ClaimEvaluation): string {
+  if (proofFailure !== '') return proofFailure;
+  return (
+    describeMissingMemberList(view?.list ?? 'none') ?? 'no quorum of voters agrees on a leader'
+  );
+}
+
+/** Advises repairing the other voters that are unhealthy or about to lose their data. */
+function buildRepairAdvice({ view, members }: ClaimEvaluation): Advice {
+  const others = (view?.members ?? []).filter(
+    (member) => !member.learner && !members.includes(member),
+  );
+  const descriptions = others.flatMap((member) => {
+    const why =
+      member.health === 'Healthy'
+        ? member.dataLossReason && `its data is ${member.dataLossReason}`
+        : member.why;
+    return why === null ? [] : `${getMemberName(member)} (${why})`;
+  });
+  return [
+    descriptions.length === 0 ? 'add members first' : `first repair ${formatNames(descriptions)}`,
+  ];
+}
+
+/** Builds the commands that replace a healthy member without losing a write. */
+function buildReplaceAdvice(evaluation: ClaimEvaluation): Advice {
+  const { namespace, name } = evaluation.situation.claim;
+  const [member] = evaluation.members;
+  const [pod] = member?.pods ?? [];
+  const [healthyPod] = evaluation.remainingHealthyVoters.flatMap(({ pods }) => pods);
+  if (
+    member === undefined ||
+    pod === undefined ||
+    healthyPod === undefined ||
+    !isShellSafe(member)
+  ) {
+    return [
+      'remove the member from etcd first. The steps',
+      formatGuardCommand('explain DataInUse'),
+    ];
+  }
+  const handOffPrefix = isLeader(evaluation.view, member.id)
+    ? `${formatGuardCommand(`handoff ${pod} -n ${namespace} --yes`)} && `
+    : '';
+  const etcdctl = `kubectl -n ${namespace} exec ${healthyPod} -- etcdctl`;
+  const removeCommand = `${etcdctl} member remove ${member.id}`;
+  const deleteCommand = `kubectl -n ${namespace} delete pvc/${name} pod/${pod}`;
+  const addCommand = `${etcdctl} member add ${member.name} --peer-urls=${member.peerUrls.join(',')}`;
+  return [
+    'to replace the member, first have its pod start with --initial-cluster-state=existing, or it never joins. Then run this',
+    `${handOffPrefix}${removeCommand} && ${deleteCommand} && ${addCommand}`,
+  ];
+}
+
+function buildOverrideAdvice({ situation: { claim } }: ClaimEvaluation): Advice {
+  const overwrite = claim.breakGlass === null ? '' : ' --overwrite';
+  return [
+    'override (its data is lost): annotate the claim, then delete it again',
+    `kubectl annotate${overwrite} pvc ${claim.name} -n ${claim.namespace} ${BREAK_GLASS_ANNOTATION}="REASON"`,
+  ];
+}

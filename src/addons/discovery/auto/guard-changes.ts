@@ -1,0 +1,113 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { KubernetesObject } from '../../../kubernetes/api/api.ts';
+import { configMapsIn } from '../../../kubernetes/api/resources.ts';
+import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
+import { listReferencedObjects, type MembersSpec } from '../part.ts';
+import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
+import { NOT_TESTED, type ConnectionTest } from '../trial.ts';
+import { discover, type DiscoverySources } from './discover.ts';
+import { isOutdated, type DiscoveredFields } from './guard-object.ts';
+import {
+  selectsExactly,
+  buildPodsAfterRollout,
+  buildGuardSelector,
+  getPodPorts,
+  type StatefulEtcd,
+} from './stateful-etcd.ts';
+
+interface ValidGuard {
+  readonly object: KubernetesObject;
+  readonly guard: EtcdGuard;
+}
+
+/** Returns the fields of a guard as its etcd needs them now. A selector or connection that works is left out. */
+export async function discoverChanges(
+  etcd: StatefulEtcd,
+  stored: ValidGuard,
+  sources: DiscoverySources,
+): Promise<DiscoveredFields> {
+  const { guard } = stored;
+  if (etcd.replicas === 0 || guard.spec.suspend === true) return {};
+  const { selector } = guard.spec;
+  const quorum = chooseQuorumPolicy(etcd, guard);
+  // The template lacks labels that the controller adds, so a selector narrowed by it alone could miss every pod.
+  if (etcd.pods.length > 0 && !selectsExactly(selector, etcd)) {
+    return { quorum, selector: buildGuardSelector(etcd) ?? selector };
+  }
+  return reportsNoLeader(guard)
+    ? { quorum, ...(await findNewConnection(etcd, stored, sources)) }
+    : { quorum };
+}
+
+/** Looks for a connection for a guard that finds no leader. Returns no fields if its connection should stay. */
+async function findNewConnection(
+  etcd: StatefulEtcd,
+  { object, guard }: ValidGuard,
+  sources: DiscoverySources,
+): Promise<DiscoveredFields> {
+  const { selector } = guard.spec;
+  const trial: ConnectionTest = async (cluster, members) =>
+    isKnownSilent(members, guard, etcd) ? NOT_TESTED : sources.trial(cluster, members);
+  // The template is tried first: a guard whose Secret is gone blocks the rollout that would bring the new Secret.
+  const candidates = [
+    await discover(etcd, { pods: buildPodsAfterRollout(etcd), selector }, { ...sources, trial }),
+    await discover(etcd, { pods: etcd.pods, selector }, { ...sources, trial }),
+  ].filter((result) => 'fields' in result);
+  const confirmed = candidates.find(({ voters }) => voters !== null);
+  if (confirmed !== undefined) return confirmed.fields;
+  // Silence says nothing against a connection that has worked, and etcd may refuse the one that its pods suggest.
+  const mayGuess =
+    isOutdated(object, etcd.object) &&
+    (!guard.hasSeenQuorum || (await namesMissingObject(guard, sources)));
+  return mayGuess ? { ...candidates.at(-1)?.fields } : {};
+}
+
+/** True if a Secret or ConfigMap that the guard's connection needs is known not to exist. */
+async function namesMissingObject(
+  { namespace, spec }: EtcdGuard,
+  sources: DiscoverySources,
+): Promise<boolean> {
+  const { secrets, configmaps } = listReferencedObjects(spec.members);
+  const existingSecrets = secrets.length > 0 ? await sources.secrets() : null;
+  if (existingSecrets !== null && secrets.some((name) => !existingSecrets.has(name))) return true;
+  const { reads } = sources;
+  const objects = await Promise.all(
+    configmaps.map((name) => reads.get(configMapsIn(namespace), name)),
+  );
+  return objects.includes(null) && !reads.forbidden.has('configmaps');
+}
+
+/**
+ * True if a trial would use the connection on which the guard already gets no answer. Such trials are skipped: in an
+ * outage of many etcds, new connections to all of them would slow down reviews.
+ */
+function isKnownSilent(
+  candidate: MembersSpec,
+  { spec, status }: EtcdGuard,
+  etcd: StatefulEtcd,
+): boolean {
+  // These members answer with an error, which makes discovery try other connections.
+  if (/^NotInForce(TLS|Login|NoQuorum)/.test(status.reason ?? '')) return false;
+  const getPorts = ({ port }: MembersSpec) => (port === undefined ? getPodPorts(etcd) : [port]);
+  const { members } = spec;
+  return (
+    getPorts(candidate).some((port) => getPorts(members).includes(port)) &&
+    isDeepStrictEqual([candidate.tls, candidate.auth], [members.tls, members.auth])
+  );
+}
+
+/** True if the guard's status is for its current spec, and names no leader. */
+export function reportsNoLeader({ generation, status }: EtcdGuard): boolean {
+  return status.observedGeneration === generation && status.leader === undefined;
+}
+
+/**
+ * Returns the `policy.quorum` that the guard should have. It becomes `Warn` only if both the StatefulSet and etcd have
+ * shrunk below three. Neither is enough alone: a scale-down leaves the member list as it is, and the member list is one
+ * short during every replacement.
+ */
+function chooseQuorumPolicy({ replicas }: StatefulEtcd, { spec, status }: EtcdGuard) {
+  const { voters = Infinity, expectedVoters = voters, healthyVoters = 0 } = status;
+  if (Math.max(replicas, expectedVoters) < MIN_FAULT_TOLERANT_SIZE) return 'Warn';
+  return healthyVoters >= MIN_FAULT_TOLERANT_SIZE ? 'Enforce' : spec.policy.quorum;
+}

@@ -1,0 +1,156 @@
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import type { KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
+import { AUTO_MADE_LABELS } from '../../../kubernetes/guards/auto-made.ts';
+import type { LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
+import type { StatefulSet } from '../../../objects/kinds.ts';
+import { asRecord, type Json } from '../../../text/json.ts';
+import { parseJsonAnnotation, getLastApplied } from '../applied.ts';
+import { findOperatorOwner } from '../operators.ts';
+import { isOwnedBy } from './stateful-etcd.ts';
+
+/** The fields of a guard's spec that auto-protect keeps up to date. */
+export interface DiscoveredFields {
+  readonly selector?: LabelSelector;
+  readonly port?: unknown;
+  readonly tls?: unknown;
+  readonly auth?: unknown;
+  readonly quorum?: 'Enforce' | 'Warn';
+  /** The uid and generation of the StatefulSet when the connection was discovered. */
+  readonly revision?: string;
+}
+
+/**
+ * The annotation with the values that auto-protect wrote last. A field that differs from it was edited by a user. Unlike
+ * managedFields, an annotation survives backup and restore.
+ */
+const DISCOVERED_ANNOTATION = 'etcd-guard.io/discovered';
+
+const fields = z.record(z.string(), z.unknown()).catch({});
+
+/** An EtcdGuard as it was stored or applied. Unlike `parseGuard`, this fills in no defaults. */
+const literalGuard = z.object({
+  metadata: z.object({ annotations: fields }).catch({ annotations: {} }),
+  spec: z
+    .object({ selector: z.unknown().optional(), members: fields, policy: fields })
+    .catch({ members: {}, policy: {} }),
+});
+
+/** Builds the EtcdGuard for a StatefulSet. Labels are not copied, since Argo CD and applysets prune objects with theirs. */
+export function buildGuard(statefulSet: Stored<StatefulSet>, discovered: DiscoveredFields): Json {
+  const { name, namespace } = statefulSet.metadata;
+  const { policy, ...spec } = buildSpec(discovered);
+  const annotations = { [DISCOVERED_ANNOTATION]: JSON.stringify(discovered) };
+  // An operator must be able to replace the leader, and can't be exempted since its account is unknown.
+  const leader = findOperatorOwner({}, statefulSet) === null ? 'Deny' : 'HandOff';
+  return {
+    apiVersion: 'etcd-guard.io/v1alpha1',
+    kind: 'EtcdGuard',
+    metadata: {
+      name,
+      namespace,
+      labels: AUTO_MADE_LABELS,
+      annotations,
+      ownerReferences: [buildOwnerReference(statefulSet)],
+    },
+    spec: { ...spec, policy: { ...policy, leader, unknown: 'AllowUntilSeen', shutdown: 'Allow' } },
+  };
+}
+
+/** Omits blockOwnerDeletion, which OpenShift rejects unless the caller may update the owner. */
+function buildOwnerReference({ metadata: { name, uid } }: KubernetesObject): Json {
+  return { apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid };
+}
+
+function buildSpec({ selector, port, tls, auth, quorum }: DiscoveredFields) {
+  return { selector, members: { port, tls, auth }, policy: { quorum } };
+}
+
+export function getRevision({ metadata }: KubernetesObject): string {
+  return `${metadata.uid}/${metadata.generation}`;
+}
+
+/** True if the StatefulSet has changed since the guard's connection was written. */
+export function isOutdated(guard: KubernetesObject, statefulSet: KubernetesObject): boolean {
+  return parseJsonAnnotation(guard, DISCOVERED_ANNOTATION)['revision'] !== getRevision(statefulSet);
+}
+
+/**
+ * Builds a merge patch that sets the owner and the changed fields, except those that a user has edited. Returns null if
+ * there is nothing to change.
+ */
+export function buildUpdatePatch(
+  guard: KubernetesObject,
+  statefulSet: KubernetesObject,
+  { revision, ...discovered }: DiscoveredFields,
+) {
+  const written = parseJsonAnnotation(guard, DISCOVERED_ANNOTATION);
+  const { selector, members, policy } = literalGuard.parse(guard).spec;
+  const live: Json = { selector, ...members, ...policy };
+  const changes = Object.entries(discovered).filter(
+    ([key, value]) =>
+      isDeepStrictEqual(live[key], written[key]) && !isDeepStrictEqual(live[key], value),
+  );
+  const isOwned = isOwnedBy(guard, statefulSet.metadata.uid);
+  if (changes.length === 0 && isOwned) return null;
+  const record = { ...written, ...Object.fromEntries(changes), ...(revision && { revision }) };
+  const patches = changes.map(([key, value]) => [key, buildMergePatch(live[key], value)]);
+  return {
+    metadata: {
+      resourceVersion: guard.metadata.resourceVersion,
+      annotations: { [DISCOVERED_ANNOTATION]: JSON.stringify(record) },
+      ...(!isOwned && { ownerReferences: [buildOwnerReference(statefulSet)] }),
+    },
+    spec: buildSpec(Object.fromEntries(patches)),
+  };
+}
+
+/** Returns the JSON merge patch (RFC 7386) from `before` to `after`. Removed keys become null. */
+function buildMergePatch(before: unknown, after: unknown): unknown {
+  const [old, next] = [asRecord(before), asRecord(after)];
+  if (old === null || next === null) return after ?? null;
+  const keys = Object.keys({ ...old, ...next });
+  return Object.fromEntries(keys.map((key) => [key, buildMergePatch(old[key], next[key])]));
+}
+
+/**
+ * Builds a merge patch that turns the guard into a user guard, if a user has applied one of the same name, such as the
+ * output of `init`. Only the policy fields that the user applied are kept. Returns null if no user has applied one.
+ */
+export function buildReleasePatch(guard: KubernetesObject): Json | null {
+  const applied = [getLastApplied(guard), ...getServerSideAppliedFields(guard)]
+    .map((object) => literalGuard.parse(object))
+    .find(
+      ({ metadata, spec }) =>
+        spec.selector !== undefined &&
+        // Applying an exported copy of the auto-made guard only counts as an edit.
+        metadata.annotations[DISCOVERED_ANNOTATION] === undefined,
+    );
+  if (applied === undefined) return null;
+  const { policy } = applied.spec;
+  const policyKeysToRemove = ['leader', 'quorum', 'unknown', 'shutdown'].filter(
+    (key) => !(key in policy),
+  );
+  return {
+    metadata: {
+      resourceVersion: guard.metadata.resourceVersion,
+      labels: buildNullFields(Object.keys(AUTO_MADE_LABELS)),
+      annotations: buildNullFields([DISCOVERED_ANNOTATION]),
+      ownerReferences: null,
+    },
+    spec: { policy: buildNullFields(policyKeysToRemove) },
+  };
+}
+
+/** Returns the fields that each server-side apply manager owns, in the shape of the object. */
+function getServerSideAppliedFields({ metadata }: KubernetesObject): readonly Json[] {
+  return (metadata.managedFields ?? [])
+    .filter(({ operation }) => operation === 'Apply')
+    .map(({ fieldsV1 = {} }) =>
+      fields.parse(JSON.parse(JSON.stringify(fieldsV1).replaceAll('"f:', '"'))),
+    );
+}
+
+function buildNullFields(keys: readonly string[]): Json {
+  return Object.fromEntries(keys.map((key) => [key, null]));
+}

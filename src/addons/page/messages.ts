@@ -1,0 +1,131 @@
+import { compareNames } from '../../text/compare-names.ts';
+import { getQuorumSize } from '../../decision/cluster-view.ts';
+import { formatNames } from '../../decision/messages/format.ts';
+import type { Reason } from '../../decision/situation.ts';
+import type { Observation, PodVerdict } from '../../status/observation.ts';
+import type { PodRow } from './rows.ts';
+
+/** A short explanation of each reason, for readers who are new to etcd. */
+export const SHORT_REASONS: Readonly<Record<Reason, string>> = {
+  NotGuarded: 'No guard selects it.',
+  AlreadyGoing: 'It is being deleted already.',
+  Suspended:
+    'Its etcd is being shut down (spec.suspend or policy.shutdown), so nothing is checked.',
+  NotRunningHere: 'No etcd member runs in it.',
+  PreconditionStale: 'The request is for an earlier pod of that name.',
+  BreakGlass: 'It has the break-glass annotation, so nothing is checked.',
+  ExemptCaller: 'The caller is exempt, so nothing is checked.',
+  AmbiguousGuard: 'More than one guard selects it: only one may.',
+  KnownDown: 'Its container is down already: deleting it can only help.',
+  Unverifiable: 'It is not known whether the others work without it.',
+  NotAMember: 'It is no member of this cluster.',
+  Learner: 'It is a learner: it has no vote, so the quorum does not need it.',
+  LeaderProtected: 'It leads the cluster, or is about to. Another member has to lead first.',
+  QuorumLost: 'The cluster has no leader, and this pod may hold the last copy of its data.',
+  NothingToLose: 'It is not healthy, and enough others are.',
+  QuorumAtRisk: 'Without it too few healthy voters would be left.',
+  Spared: 'It follows, and enough healthy voters would be left.',
+};
+
+/** Returns one short sentence on why a pod may or may not be deleted now. */
+export function describeReason(
+  { decision, reason, terminating, reserved }: PodVerdict,
+  { unprotected }: Pick<Observation, 'unprotected'>,
+): string {
+  if (unprotected !== null && reason === 'Unverifiable')
+    return 'The guard is not asked about it, so it would be deleted even if etcd needs it.';
+  if (decision === 'allow' && reserved && !terminating)
+    return 'Its deletion was allowed a moment ago. The others are judged as if it were gone.';
+  return SHORT_REASONS[reason];
+}
+
+const HEALTH = { Healthy: 'Healthy', Unhealthy: 'Not healthy', Unknown: 'Not known' };
+
+/** Returns `Healthy`, or the health state with its cause. */
+export function formatHealth({ health, why }: PodRow): string {
+  return health === 'Healthy' || why === '' ? HEALTH[health] : `${HEALTH[health]}: ${why}`;
+}
+
+/** Returns the member's role for display. */
+export function formatRole({ role, isPod }: PodRow): string {
+  return isPod ? (role ?? 'No known member') : `${role}, in no known pod`;
+}
+
+/** A smaller lag counts as up to date, because every write makes followers lag briefly. */
+const NOTABLE_LAG = 10n;
+
+/**
+ * Returns for example `about 1,200 behind`. Empty if the lag is unknown or is already shown as the
+ * cause of ill health.
+ */
+export function formatLag({ lag, why }: PodRow): string {
+  if (lag === null || why.endsWith('entries behind')) return '';
+  return lag < NOTABLE_LAG ? 'up to date' : `about ${formatRounded(lag)} behind`;
+}
+
+/**
+ * Rounds to two significant digits, so that the text does not change constantly. Avoids
+ * `Intl.NumberFormat`, whose tables would stay in memory.
+ */
+function formatRounded(count: bigint): string {
+  const unit = 10n ** BigInt(Math.max(0, String(count).length - 2));
+  const rounded = ((count + unit / 2n) / unit) * unit;
+  return String(rounded).replaceAll(/\B(?=(?:\d{3})+$)/g, ',');
+}
+
+/** Returns two sentences: the cluster's state, and which pods may be deleted. */
+export function buildHeadline(
+  observation: Observation,
+  rows: readonly PodRow[],
+): readonly [string, string] {
+  return [describeCluster(observation, rows), describeDeletablePods(observation, rows)];
+}
+
+function describeCluster({ fault, view }: Observation, rows: readonly PodRow[]): string {
+  if (fault !== null) return `Its etcd can't be asked: ${fault}.`;
+  if (view === null) return 'Its etcd was not asked.';
+  if (rows.length === 0) return 'No pod matches its selector.';
+  if (view.list === 'several') return 'Its pods answer for two clusters: the selector is too wide.';
+  if (view.leader.kind === 'leaderless') return 'No leader: the members that answer report none.';
+  if (view.list === 'none') return 'Too few members answer to tell how the cluster stands.';
+  const counts = `${view.healthyVoters} of ${view.voters} voters are healthy, ${getQuorumSize(view.expectedVoters)} are needed.`;
+  if (view.leader.kind === 'unclear') return `There is no confirmed leader. ${counts}`;
+  const leader = rows.find(({ role }) => role === 'Leader')?.name ?? 'A member in no known pod';
+  return `${leader} leads. ${counts}`;
+}
+
+function describeDeletablePods(
+  { guard, unprotected }: Observation,
+  rows: readonly PodRow[],
+): string {
+  if (guard.suspended === true) {
+    return 'It is being shut down (spec.suspend): any of its pods may be deleted.';
+  }
+  if (unprotected !== null) {
+    return 'These pods are not protected now: each of them would be deleted, even if etcd needs it.';
+  }
+  const terminating = rows.filter(isTerminatingOrReserved);
+  const deletable = rows.filter(
+    (row) => row.verdict?.decision === 'allow' && !isTerminatingOrReserved(row),
+  );
+  const terminatingNote =
+    terminating.length === 0
+      ? ''
+      : ` Being deleted already, or about to be: ${formatPodNames(terminating)}.`;
+  if (deletable.length === 0)
+    return `No ${terminatingNote === '' ? '' : 'other '}pod may be deleted now.${terminatingNote}`;
+  if (deletable.length === 1)
+    return `Only ${formatPodNames(deletable)} may be deleted now.${terminatingNote}`;
+  return `One of these may be deleted now: ${formatPodNames(deletable)}. Then look again.${terminatingNote}`;
+}
+
+/** True if the pod is being deleted, or its deletion was just allowed. */
+function isTerminatingOrReserved({ verdict }: PodRow): boolean {
+  return verdict !== null && (verdict.terminating || verdict.reserved);
+}
+
+const MAX_NAMES = 8;
+
+function formatPodNames(rows: readonly PodRow[]): string {
+  return formatNames(rows.map(({ name }) => name).sort(compareNames), MAX_NAMES);
+}

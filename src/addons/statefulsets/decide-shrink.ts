@@ -1,0 +1,245 @@
+import { toSingleLine } from '../../text/sanitize.ts';
+import { formatDenial, type Advice, type DenialParts } from '../../text/denial.ts';
+import { isExempt } from '../../decision/callers.ts';
+import {
+  getMemberName,
+  countVotersToKeep,
+  type ClusterView,
+  type MemberView,
+} from '../../decision/cluster-view.ts';
+import type { LastCopyRisk } from '../../decision/last-copy.ts';
+import type { Caller, Guard, Reason } from '../../decision/situation.ts';
+import type { Verdict } from '../../decision/verdict.ts';
+import {
+  formatNames,
+  SINGLE_GUARD_ADVICE,
+  formatSuspendCommand,
+  describeMissingMemberList,
+} from '../../decision/messages/format.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+
+/** A request that permanently removes pods from a StatefulSet. */
+export interface Shrink {
+  /** The name of the StatefulSet. */
+  readonly name: string;
+  readonly operation: 'scale' | 'delete';
+  /** The number of replicas before and after the request. */
+  readonly from: number;
+  readonly to: number;
+  /** `spec.ordinals.start` before and after the request; absent if it does not change. */
+  readonly firstOrdinals?: readonly [before: number, after: number];
+  /** True if the retention policy deletes the claims along with the pods. */
+  readonly deletesClaims?: boolean;
+  readonly user: Caller;
+  /** The guards that select the pods. */
+  readonly guards: readonly [Guard, ...Guard[]];
+}
+
+/** The observed state of the etcd cluster, when exactly one guard selects the pods. */
+export interface ClusterObservation {
+  /** The pods that the request would remove. */
+  readonly removedPods: readonly string[];
+  readonly view: ClusterView;
+  /** Why etcd could not be queried; null if it was. */
+  readonly failure: string | null;
+  /** Why the claims that the request deletes may hold the last good copy; absent if nothing suggests that. */
+  readonly lastCopyRisk?: LastCopyRisk | undefined;
+  /** True if the failure to query etcd may go away by itself. */
+  readonly isTransient?: boolean;
+}
+
+/** One verdict for all removed pods together. It uses the reasons of the decision table for pods. */
+export type ShrinkVerdict = Pick<Verdict, 'kind' | 'reason' | 'message' | 'warnings'>;
+
+/** Returns the verdict if it does not depend on etcd's state. Otherwise returns null, and `decideWithEtcd` decides. */
+export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
+  if (shrink.guards.every(({ suspended }) => suspended === true)) {
+    return allowWithWarning(
+      shrink,
+      'Suspended',
+      'unchecked: its EtcdGuard is suspended (spec.suspend)',
+    );
+  }
+  if (shrink.to === 0 && shrink.guards.every(({ policy }) => policy.shutdown === 'Allow')) {
+    const dataLossNote = shrink.deletesClaims ? ', and its data is deleted with its claims' : '';
+    return allowWithWarning(
+      shrink,
+      'Suspended',
+      `(policy.shutdown: Allow): etcd stops${dataLossNote}`,
+    );
+  }
+  if (isExempt(shrink.user, shrink.guards)) {
+    return allowWithWarning(shrink, 'ExemptCaller', 'unchecked: policy.exempt names the caller');
+  }
+  if (shrink.guards.length === 1) return null;
+  const guardNames = formatNames(shrink.guards.map(toGuardKey));
+  const why = `${describeShrink(shrink)} is refused: ${shrink.guards.length} EtcdGuards select its pods (${guardNames}).`;
+  return deny('AmbiguousGuard', { why: [why], next: [SINGLE_GUARD_ADVICE] });
+}
+
+/**
+ * Denies up front a change that the reviews of the individual pods would stop halfway (see "StatefulSets" in
+ * docs/decision.md). Those reviews still follow and are the real protection, so this one needs no proof and writes no
+ * reservation.
+ */
+export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {
+  const { removedPods, view, failure, lastCopyRisk } = observation;
+  const cluster = `etcd cluster ${toGuardKey(shrink.guards[0])}`;
+  // Claims hold data even while their pods don't run.
+  const mayDeleteData = shrink.deletesClaims === true && shrink.guards[0].neverSeen !== true;
+  if (failure === null && removedPods.length === 0 && !mayDeleteData) {
+    return allow('NotRunningHere', `${describeShrink(shrink)} takes no pod.`);
+  }
+  const unverifiableCause =
+    failure ?? describeMissingMemberList(view.list) ?? describeMissingLeader(view);
+  if (unverifiableCause !== null)
+    return decideUnverifiable(
+      shrink,
+      observation,
+      `${cluster} can't be judged (${unverifiableCause})`,
+    );
+  if (lastCopyRisk !== undefined) {
+    const why = `${describeShrink(shrink)} may delete the last good copy of ${cluster}: ${lastCopyRisk.cause}.`;
+    return deny('Unverifiable', {
+      why: [why, describeClaimLoss(shrink)],
+      next: lastCopyRisk.next(shrink.guards[0]),
+    });
+  }
+  const removedVoters = getVotersInPods(removedPods, view);
+  if (removedVoters.length === 0) {
+    return allow('NotAMember', `${describeShrink(shrink)} takes no voter of ${cluster}.`);
+  }
+  const remainingVoters = view.members.filter((member) => isRemainingVoter(member, removedVoters));
+  // As in pod reviews, members whose volume is being deleted don't count towards the quorum.
+  const votersLosingData = remainingVoters
+    .filter((member) => member.dataLossReason !== null)
+    .map(getMemberName);
+  const remainingCount = remainingVoters.length - votersLosingData.length;
+  const requiredCount = Math.max(...removedVoters.map((member) => countVotersToKeep(view, member)));
+  if (remainingCount < requiredCount) {
+    const dataLossNote =
+      votersLosingData.length === 0
+        ? ''
+        : ` besides ${formatNames(votersLosingData)}, whose data is about to go`;
+    const numbers = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
+    return decideTooFewVoters(
+      shrink,
+      remainingCount < view.quorum
+        ? `would stop ${cluster}`
+        : `would leave ${cluster} too few voters`,
+      numbers,
+    );
+  }
+  const removedNames = formatNames(
+    removedVoters.map((member) => `${getMemberName(member)} (${member.id})`),
+  );
+  return {
+    ...allow('Spared', `${describeShrink(shrink)} leaves ${cluster} its quorum.`),
+    warnings: [
+      `${cluster} still counts ${removedNames} among its voters, so it can spare fewer. Next: etcdctl member remove ID`,
+    ],
+  };
+}
+
+function decideUnverifiable(
+  shrink: Shrink,
+  observation: ClusterObservation,
+  why: string,
+): ShrinkVerdict {
+  if (canAllowUnverified(shrink, observation))
+    return allowWithWarning(shrink, 'Unverifiable', `by policy, although ${why}`);
+  return deny('Unverifiable', {
+    why: [`${describeShrink(shrink)} is refused: ${why}.`, describeClaimLoss(shrink)],
+    next: [['retry once etcd can be judged'], ...buildAdvice(shrink)],
+  });
+}
+
+function canAllowUnverified(
+  { guards: [{ policy, neverSeen }], deletesClaims }: Shrink,
+  { view, isTransient }: ClusterObservation,
+): boolean {
+  if (policy.unknown === 'Allow') return !deletesClaims;
+  // Neither survivors without a leader nor a failure of the guard's own show that there is no data.
+  if (deletesClaims && (isTransient === true || view.leader.kind === 'leaderless')) return false;
+  return policy.unknown === 'AllowUntilSeen' && neverSeen === true;
+}
+
+/** Returns the voters that run, or may run, in these pods. */
+function getVotersInPods(pods: readonly string[], view: ClusterView): readonly MemberView[] {
+  const ids = new Set(pods.flatMap((pod) => view.candidateMemberIds(pod)));
+  return view.members.filter(({ id, learner }) => !learner && ids.has(id));
+}
+
+/** True if the member remains as a healthy voter. A lagging one counts: the pod reviews check that it has caught up. */
+function isRemainingVoter(member: MemberView, removedVoters: readonly MemberView[]): boolean {
+  const isHealthyVoter = !member.learner && (member.health === 'Healthy' || member.isOnlyLagging);
+  return isHealthyVoter && !removedVoters.includes(member);
+}
+
+function describeMissingLeader({ leader }: ClusterView): string | null {
+  return leader.kind === 'confirmed' ? null : 'no quorum of voters agrees on a leader';
+}
+
+/**
+ * Denies a change that leaves too few voters. `quorum: Warn` allows it unless claims would be deleted, because that
+ * policy accepts downtime but not data loss.
+ */
+function decideTooFewVoters(shrink: Shrink, effect: string, numbers: string): ShrinkVerdict {
+  if (shrink.guards[0].policy.quorum === 'Warn' && !shrink.deletesClaims) {
+    return allowWithWarning(
+      shrink,
+      'QuorumAtRisk',
+      `by policy, although it ${effect} (${numbers})`,
+    );
+  }
+  const why = [`${describeShrink(shrink)} ${effect}.`, describeClaimLoss(shrink)];
+  return deny('QuorumAtRisk', { why, next: buildAdvice(shrink), numbers });
+}
+
+function describeClaimLoss({ deletesClaims }: Shrink): string {
+  return deletesClaims
+    ? 'The claims of its pods would go with them (persistentVolumeClaimRetentionPolicy).'
+    : '';
+}
+
+/** Returns advice on how to reduce the number of members safely, or to stop etcd. */
+function buildAdvice({ operation, to, firstOrdinals, guards }: Shrink): readonly Advice[] {
+  const stopAdvice = [
+    'if you mean to stop etcd, suspend its guard, then retry',
+    formatSuspendCommand(guards[0]),
+  ] as const;
+  if (operation === 'delete') return [['to keep the pods, add --cascade=orphan'], stopAdvice];
+  if (to === 0) return [stopAdvice];
+  const removalStep =
+    firstOrdinals === undefined
+      ? 'for fewer members, remove them'
+      : 'take one pod at a time, and remove its member';
+  return [[`${removalStep} from etcd first`, 'etcdctl member remove ID'], stopAdvice];
+}
+
+/** Builds a verdict that allows the request and shows the reason to the caller as a warning. */
+function allowWithWarning(shrink: Shrink, reason: Reason, why: string): ShrinkVerdict {
+  const verdict = allow(reason, `${describeShrink(shrink)} is allowed ${why}.`);
+  return { ...verdict, warnings: [verdict.message] };
+}
+
+function allow(reason: Reason, message: string): ShrinkVerdict {
+  return { kind: 'allow', reason, message: toSingleLine(message), warnings: [] };
+}
+
+function deny(reason: Reason, denial: DenialParts): ShrinkVerdict {
+  return { kind: 'deny', reason, message: formatDenial(denial), warnings: [] };
+}
+
+function describeShrink({ operation, name, from, to, firstOrdinals }: Shrink): string {
+  if (operation === 'delete') return `Deleting StatefulSet ${name} with its pods`;
+  if (firstOrdinals === undefined || to === 0) {
+    return `Scaling StatefulSet ${name} from ${from} to ${to}`;
+  }
+  const [before, after] = firstOrdinals;
+  return `Changing the ordinals of StatefulSet ${name} from ${formatOrdinals(before, from)} to ${formatOrdinals(after, to)}`;
+}
+
+function formatOrdinals(first: number, replicas: number): string {
+  return replicas === 1 ? `${first}` : `${first}-${first + replicas - 1}`;
+}

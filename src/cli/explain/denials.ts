@@ -1,0 +1,159 @@
+import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
+import { STEPS_BELOW } from './replacement.ts';
+
+/**
+ * One kind of denial: how its message starts (capitals and … are placeholders), its cause, and the
+ * steps to take.
+ */
+export type DenialCase = readonly [heading: string, cause: string, ...next: string[]];
+
+/** The kinds of denial by reason, in the order of docs/refused.md. */
+export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
+  LeaderProtected: [
+    [
+      'POD leads etcd cluster NAME',
+      'All writes pass through this member. If the message goes on with "and can\'t be …", the quorum needs it as well: see QuorumAtRisk. If it says that leadership is not handed off, see CorruptAlarm.',
+      'Evict it, with the command in the message or by `kubectl drain`: leadership is moved first.',
+      `Or move leadership yourself, then retry: \`${formatGuardCommand('handoff POD -n NS --yes')}\`.`,
+    ],
+    [
+      'POD claims to lead etcd cluster NAME',
+      'It has just won or lost an election, or it is cut off from the others.',
+      'Retry in a few seconds.',
+    ],
+    [
+      'Leadership of etcd cluster NAME is being handed to POD',
+      'The leader is being evicted, and this member takes over.',
+      'Retry in a few seconds.',
+    ],
+  ],
+  QuorumAtRisk: [
+    [
+      'POD has to wait',
+      'Nothing is broken: another member is being deleted, or was just allowed to go. If that pod stays after all, it counts again after two minutes.',
+      `Retry once that member is healthy. To wait for it: \`${formatGuardCommand('wait POD -n NS --for=deletable --timeout=5m')}\`.`,
+    ],
+    [
+      "… MEMBER doesn't answer",
+      'Another member is down, or the guard is cut off from it.',
+      'Check its pod, node and network: `kubectl describe pod MEMBER -n NS`. The pod of MEMBER may be deleted while the others are healthy.',
+    ],
+    [
+      '… MEMBER is down',
+      "Another member's container has ended, or its pod waits for a cordoned node.",
+      'Uncordon that node, or read why it ended: `kubectl logs MEMBER -n NS`.',
+      `Only if the log says that it can't rejoin (its data is lost or broken, or it was removed), replace it (${STEPS_BELOW}).`,
+    ],
+    [
+      '… MEMBER is not healthy',
+      'Another member answers, but lags, has a CORRUPT alarm, disagrees with the others, or refuses the guard.',
+      `Lag passes by itself. For the rest: \`${formatGuardCommand('status -n NS')}\`.`,
+    ],
+    [
+      '… MEMBER has no pod',
+      'etcd still counts a member whose pod is gone, or is not selected by the EtcdGuard.',
+      'Wait for the pod, scale the StatefulSet up again, or compare spec.selector with `kubectl get pods -n NS --show-labels`.',
+      'Only if the member is gone for good, and `etcdctl endpoint status --cluster` shows that it runs nowhere: `etcdctl member remove ID`.',
+    ],
+    [
+      "… MEMBER can't be asked",
+      'Two pods have the same address.',
+      'Correct spec.members.addresses of the EtcdGuard.',
+    ],
+    [
+      '… MEMBER would lose its data with its pod',
+      "Another member's PersistentVolumeClaim is being deleted.",
+      'Replace that member first: see ClaimTerminating.',
+    ],
+    [
+      '… the node of MEMBER is still drained, or down',
+      'Another control-plane node has no running stand-in, so it may reboot at any moment.',
+      'Once it is back: `kubectl uncordon NODE`.',
+    ],
+    [
+      '… a cluster of … can spare none',
+      'With one or two voters, the quorum is all of them.',
+      'Add members. Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
+    ],
+    [
+      '… only N of M expected voters are members',
+      'Members were removed from etcd, and not replaced.',
+      "Add them again, or lower the StatefulSet's replicas or spec.members.voters.",
+    ],
+    [
+      '… a PodDisruptionBudget or another webhook refused it',
+      'The guard allowed this pod more than a minute ago, and it is still there. Other members get their turn now.',
+      'Look at `kubectl get pdb -n NS`, and retry when the message says.',
+    ],
+    [
+      '… StatefulSet NAME … would stop etcd cluster NAME',
+      'Or "would leave … too few voters". Scaling, renumbering or deleting it would take more pods than etcd can spare.',
+      'For fewer members, remove them from etcd first. To keep the pods of a StatefulSet that you delete, add --cascade=orphan.',
+      `To stop etcd, suspend its guard, then retry: \`kubectl patch etcdguard GUARD -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
+    ],
+  ],
+  QuorumLost: [
+    [
+      'etcd cluster NAME has no leader',
+      'An election takes seconds. If it lasts, too few members run, and etcd takes no writes.',
+      "Bring back the members that don't answer. Their pods can be deleted once they are known to be down.",
+      "If they are lost for good, save the survivor's data, which takes no quorum: `etcdctl snapshot save FILE`. Then restore that, or start the survivor once with --force-new-cluster.",
+    ],
+  ],
+  Unverifiable: [
+    [
+      "etcd-guard can't reach etcd cluster NAME",
+      'No member answers: etcd is down, or the guard asks the wrong way.',
+      'See whether the pods run: `kubectl get pods -n NS`.',
+      `If they do, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints.`,
+    ],
+    [
+      "Can't tell whether etcd cluster NAME can spare POD",
+      "The message goes on with the cause: members disagree or can't serve a read, time ran out, a Secret is unusable, or the reservation could not be written.",
+      `Retry in a few seconds. If it lasts, see what each member answers: \`${formatGuardCommand('status -n NS')}\`.`,
+    ],
+    [
+      "… StatefulSet NAME … is refused: etcd cluster NAME can't be judged",
+      'It would lose pods, and whether etcd can spare them is not known.',
+      'As above. To stop this etcd anyway, set spec.suspend of its EtcdGuard.',
+    ],
+    [
+      '… the last good copy …',
+      'The request would delete data that the other voters may not have: they have a lower raft index or another cluster id. No policy allows that.',
+      'If the others came back empty, keep this data and restore etcd from it.',
+      'If you restored etcd or created it anew on purpose, set spec.suspend of its EtcdGuard, retry, then set it back.',
+      'If the message names a CORRUPT alarm instead, see CorruptAlarm.',
+    ],
+  ],
+  AmbiguousGuard: [
+    [
+      'POD is selected by N EtcdGuards',
+      'Their selectors overlap. Of a StatefulSet the message says "N EtcdGuards select its pods".',
+      'Change them so that only one matches, or delete the others.',
+    ],
+  ],
+  DataInUse: [
+    [
+      'PersistentVolumeClaim CLAIM holds the data of POD',
+      'A member that comes back empty under its old id ends at once, or votes and can lose acknowledged writes.',
+      'If the message says that etcd needs this copy, or may, repair the other members first.',
+      `If etcd is healthy, replace the member (${STEPS_BELOW}). The message has the commands filled in.`,
+      "If the message says that the guard can't talk to a member whose pod is Ready, check its certificate, the login and the network first.",
+      'To remove the whole etcd, first set spec.suspend of its EtcdGuard.',
+    ],
+  ],
+  Locked: [
+    [
+      'denied by ExclusiveLock NAME',
+      "The message has the lock's reason, and who may pass.",
+      'Ask whoever set it: `kubectl get exclusivelocks -n NS`.',
+    ],
+  ],
+  InternalError: [
+    [
+      "Refused, since etcd-guard can't find out …",
+      'The API server does not answer the guard, or a right or the CRD is missing.',
+      'Retry. If it lasts: `kubectl logs -n etcd-guard deploy/etcd-guard`.',
+    ],
+  ],
+};

@@ -1,0 +1,157 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { createTimeBudget } from '../../webhook/admission/deadline.ts';
+import type { NewEvent } from '../../webhook/admission/events.ts';
+import { parsePodSnapshot } from '../../pods/pod.ts';
+import type { KubernetesConfig } from '../options.ts';
+import { toCachedGuard } from '../../status/watched-guards.ts';
+import { ApiError, type KubernetesApi, type KubernetesObject } from '../../kubernetes/api/api.ts';
+import { connectKubernetes, type KubernetesConnection } from '../../kubernetes/api/client.ts';
+import { findClusterAccess, type ClusterAccess } from '../../kubernetes/api/kube-config.ts';
+import { podsIn } from '../../kubernetes/api/resources.ts';
+import { withSharedReads } from '../../kubernetes/api/shared-reads.ts';
+import { Events } from '../../kubernetes/events/events.ts';
+import { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
+import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
+import { KubernetesSource } from '../../kubernetes/guards/kubernetes-source.ts';
+import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
+import { readProtectionGap } from '../../kubernetes/guards/unprotected-pods.ts';
+import { buildGuardSnapshot } from '../../status/cluster-snapshot.ts';
+import type { GuardSnapshot } from '../../status/observation.ts';
+import { Semaphore } from '../../concurrency/semaphore.ts';
+import { describeError, CommandError } from '../command.ts';
+import { connectForCommand } from '../connect.ts';
+import type { CommandContext } from '../context.ts';
+import { loadHooks } from '../hooks.ts';
+import { isGuarding, READ_TIMEOUT_MS } from './guards.ts';
+import type { GuardAccess } from './access.ts';
+
+interface KubernetesGuardAccess extends GuardAccess {
+  readonly api: KubernetesConnection;
+  readonly reader: ClusterReader;
+}
+
+/** Longer than the timeout of one write, so that a failed write is reported. */
+const EVENT_TIMEOUT_MS = 6_000;
+const MAX_CONCURRENT_READS = 8;
+
+/**
+ * Loads the Kubernetes configuration without connecting. Throws a CommandError with a hint if there
+ * is no usable configuration. Importing this file loads client-node.
+ */
+export async function openKubernetes(
+  { cluster, namespace }: { readonly cluster: KubernetesConfig; readonly namespace: string | null },
+  { environment, addOns }: Omit<CommandContext, 'streams'>,
+  hint = 'give --kubeconfig FILE or set KUBECONFIG',
+): Promise<KubernetesGuardAccess> {
+  const api = await connectOrThrow(resolveAccess(cluster, environment), hint);
+  const reader = new ClusterReader({
+    api,
+    connect: connectForCommand,
+    readsAllSecrets: environment['ETCD_GUARD_READS_ALL_SECRETS'] === 'true',
+    nowMs: () => Date.now(),
+    onView: () => undefined,
+  });
+  const defaultNamespace = namespace ?? api.namespace ?? 'default';
+  return {
+    api,
+    reader,
+    source: new KubernetesSource(reader),
+    namespace: defaultNamespace,
+    find: (searchNamespace, name = null) => readGuards({ api, reader }, searchNamespace, name),
+    async listAddOnObjects(searchNamespace) {
+      const lists = await loadHooks(addOns, 'listObjects');
+      return (
+        await Promise.all(lists.map((list) => list(api, searchNamespace, Date.now())))
+      ).flat();
+    },
+    async readPod(name) {
+      const object = await api.get(podsIn(defaultNamespace), name, READ_TIMEOUT_MS);
+      return object === null ? null : parsePodSnapshot(object);
+    },
+    recordEvent: (newEvent) => writeEvent(api, newEvent),
+    close() {
+      reader.close();
+      api.close();
+    },
+  };
+}
+
+/** The hint for a missing configuration, for commands that also accept guards from files. */
+export const NO_CONFIG_HINT = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
+
+/** Creates the API client. Throws a CommandError if the configuration is missing or unusable. */
+export async function connectOrThrow(
+  access: ClusterAccess | null,
+  hint: string,
+): Promise<KubernetesConnection> {
+  if (access === null) throw new CommandError([`no Kubernetes configuration: ${hint}`]);
+  try {
+    return await connectKubernetes(access);
+  } catch (error) {
+    throw error instanceof ApiError ? new CommandError([error.message]) : error;
+  }
+}
+
+/** Finds the configuration as kubectl does: the user's own file comes before the service account of the pod. */
+function resolveAccess(
+  { kubeconfig, context }: KubernetesConfig,
+  environment: CommandContext['environment'],
+): ClusterAccess | null {
+  const { HOME: home = '', KUBECONFIG: kubeconfigVariable = '' } = environment;
+  const homeKubeconfig = join(home, '.kube', 'config');
+  const file =
+    kubeconfig ??
+    (kubeconfigVariable === '' && home !== '' && existsSync(homeKubeconfig)
+      ? homeKubeconfig
+      : null);
+  // HOME is cleared because its kubeconfig was already considered above.
+  const access = findClusterAccess(file, { ...environment, HOME: '' });
+  if (access === null || context === null) return access;
+  if (access.kind === 'kubeconfig') return { ...access, context };
+  throw new CommandError(['--context needs a kubeconfig; this pod has only its service account']);
+}
+
+async function readGuards(
+  { api, reader }: Pick<KubernetesGuardAccess, 'api' | 'reader'>,
+  searchNamespace: string | null,
+  guardName: string | null,
+): Promise<readonly GuardSnapshot[]> {
+  const objects = await api.list(guardsIn(searchNamespace), {}, READ_TIMEOUT_MS);
+  const others = objects.filter((object) => isGuarding({ object })).map(toCachedGuard);
+  // Share reads, so that each namespace and the webhook configuration are fetched once for all
+  // guards.
+  const reads = withSharedReads(api, Infinity);
+  const read = async (object: KubernetesObject): Promise<GuardSnapshot> => {
+    const { namespace = '' } = object.metadata;
+    const resolved = await reader.resolve(
+      object,
+      createTimeBudget(READ_TIMEOUT_MS, READ_TIMEOUT_MS),
+    );
+    const pods = resolved.reading?.livePods ?? [];
+    const unprotected = await readProtectionGap(
+      reads,
+      namespace,
+      discoverWebhookScope(reads),
+      pods,
+    );
+    return buildGuardSnapshot({ ...resolved, namespaceGuards: others, unprotected });
+  };
+  const semaphore = new Semaphore(MAX_CONCURRENT_READS);
+  const selected = objects.filter(
+    ({ metadata }) => guardName === null || metadata.name === guardName,
+  );
+  return Promise.all(selected.map((object) => semaphore.run(() => read(object))));
+}
+
+async function writeEvent(api: KubernetesApi, newEvent: NewEvent): Promise<string | null> {
+  let failure: string | null = null;
+  const events = new Events(api, {
+    onFailing: (error) => void (failure = describeError(error)),
+    onWrittenAgain: () => undefined,
+    onDropped: () => undefined,
+  });
+  events.recordEvent(newEvent);
+  await events.close(EVENT_TIMEOUT_MS);
+  return failure;
+}

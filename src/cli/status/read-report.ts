@@ -1,0 +1,184 @@
+import type { PodSnapshot } from '../../pods/pod.ts';
+import type { ConfigOf } from '../options.ts';
+import { ApiError } from '../../kubernetes/api/api.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
+import { hasNoAnswers, overrideIfUnprotected } from '../../status/dry-run.ts';
+import {
+  describeNoAnswers,
+  observe,
+  type GuardSnapshot,
+  type Observation,
+} from '../../status/observation.ts';
+import { Semaphore } from '../../concurrency/semaphore.ts';
+import { toSentence } from '../../text/sentence.ts';
+import { dryRunViaApiServer } from '../check/dry-run.ts';
+import { describeError } from '../command.ts';
+import { isGuarding } from '../guards/guards.ts';
+import type { CommandApi, GuardAccess } from '../guards/access.ts';
+import {
+  describeUnjudgedPods,
+  isJudged,
+  listSpecNotes,
+  toPodReport,
+  buildGuardReport,
+  buildDocument,
+  type StatusReport,
+  type PodReport,
+  type GuardReport,
+} from './report.ts';
+import {
+  describeLastKnownVoters,
+  getLastStatusWrite,
+  describeRecordedStatus,
+  describeStaleStatus,
+} from './recorded-status.ts';
+
+/** Limits concurrent requests: clusters asked directly, or pods checked through the API server. */
+const MAX_CONCURRENCY = 8;
+
+/** Selects the guards to show. A null namespace means all namespaces. */
+export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
+
+/**
+ * Reads the status of the guards and, unless one guard is named, the add-ons' objects. etcd gets
+ * the same time as in a review with `timeoutMs`, which defaults to the API server's default
+ * timeout.
+ */
+export async function readStatusReport(
+  guards: GuardAccess,
+  { name, namespace, via }: StatusQuery,
+  timeoutMs?: number,
+): Promise<StatusReport> {
+  const context = { guards, via, semaphore: new Semaphore(MAX_CONCURRENCY), timeoutMs };
+  const [reports, others = []] = await Promise.all([
+    guards
+      .find(namespace, name)
+      .then((snapshots) =>
+        Promise.all(snapshots.map((snapshot) => readGuardReport(snapshot, context))),
+      ),
+    name === null ? guards.listAddOnObjects?.(namespace) : [],
+  ]);
+  return { guards: reports, others };
+}
+
+interface ReadContext extends Pick<StatusQuery, 'via'> {
+  readonly guards: GuardAccess;
+  readonly semaphore: Semaphore;
+  readonly timeoutMs: number | undefined;
+}
+
+async function readGuardReport(
+  snapshot: GuardSnapshot,
+  context: ReadContext,
+): Promise<GuardReport> {
+  const { guards, via, semaphore } = context;
+  const report =
+    via === 'webhook' && guards.api !== null
+      ? await readViaWebhook(snapshot, guards.api, semaphore)
+      : await semaphore.run(() => readFromEtcd(snapshot, context));
+  const deletionNote = 'This EtcdGuard is being deleted, and protects nothing.';
+  const notes = [
+    ...(isGuarding(snapshot) ? [] : [deletionNote]),
+    ...describeStaleStatus(snapshot.object, Date.now()),
+    ...report.notes,
+    ...listSpecNotes(snapshot),
+  ];
+  return { ...report, notes };
+}
+
+/**
+ * Asks etcd directly. With `--via=auto`, falls back to the recorded status if no member answers.
+ */
+async function readFromEtcd(
+  snapshot: GuardSnapshot,
+  { guards, via, timeoutMs }: ReadContext,
+): Promise<GuardReport> {
+  const observation = await observe(snapshot, { source: guards.source, timeoutMs });
+  if (via !== 'auto' || !isUnreachable(observation) || !hasRecordedStatus(snapshot))
+    return buildGuardReport(observation);
+  const pods = observation.pods.map((pod) =>
+    pod.conclusive || observation.unprotected !== null
+      ? toPodReport(pod)
+      : { ...toPodReport(pod), decision: null, reason: 'Unverifiable' as const },
+  );
+  return buildRecordedReport(
+    snapshot,
+    observation.fault ?? describeNoAnswers(observation.answers),
+    pods,
+    [VIA_WEBHOOK_HINT],
+  );
+}
+
+const VIA_WEBHOOK_HINT =
+  'The API server can be asked instead: etcd-guard status --via=webhook, or etcd-guard check POD.';
+
+/** True if no member answered or none could be asked. */
+function isUnreachable({ view, answers }: Observation): boolean {
+  return view === null || (answers.size > 0 && hasNoAnswers(view));
+}
+
+async function readViaWebhook(
+  snapshot: GuardSnapshot,
+  api: CommandApi,
+  semaphore: Semaphore,
+): Promise<GuardReport> {
+  const pods = await Promise.all(
+    snapshot.pods.map((pod) => semaphore.run(() => judgeByWebhook(pod, snapshot, api))),
+  );
+  const why = 'etcd was not asked (--via=webhook)';
+  // If the namespace is unprotected, one note already covers all pods.
+  const hint = snapshot.unprotected === null ? describeUnjudgedPods(pods) : [];
+  return buildRecordedReport(snapshot, why, pods, hint);
+}
+
+/** Builds a report from the status that the guard has written. */
+function buildRecordedReport(
+  snapshot: GuardSnapshot,
+  why: string,
+  pods: readonly PodReport[],
+  hint: readonly string[],
+): GuardReport {
+  const { object } = snapshot;
+  const status = parseGuardStatus(object);
+  const reachable = status.conditions?.find(({ type }) => type === 'Reachable');
+  const lastKnown = reachable?.status === 'True' ? [] : describeLastKnownVoters(object, Date.now());
+  const notes = hasRecordedStatus(snapshot)
+    ? [describeRecordedStatus(object, why, Date.now()), ...lastKnown]
+    : [`${toSentence(why)} The guard has recorded nothing about the cluster yet, either.`];
+  return {
+    title: toGuardKey(snapshot.cluster.guard),
+    item: {
+      ...buildDocument('EtcdGuard', object),
+      pods,
+      status,
+      recorded: { lastWritten: getLastStatusWrite(object), why },
+    },
+    memberAnswers: null,
+    leaderless: false,
+    notes: [...notes, ...hint],
+    isConclusive: pods.every(isJudged),
+  };
+}
+
+/** True if the status describes the cluster, not just reservations or a failure to reach it. */
+function hasRecordedStatus({ object }: GuardSnapshot): boolean {
+  return parseGuardStatus(object).voters !== undefined;
+}
+
+async function judgeByWebhook(
+  pod: PodSnapshot,
+  { cluster: { guard }, unprotected }: GuardSnapshot,
+  api: CommandApi,
+): Promise<PodReport> {
+  const { name } = pod;
+  const undecided = { pod: name, decision: null, reason: null };
+  try {
+    const result = await dryRunViaApiServer(api, { pod, operation: 'delete' }, guard);
+    if (result === null) return { ...undecided, message: `${name} has just gone.` };
+    return toPodReport({ pod: name, ...overrideIfUnprotected(result, name, unprotected) });
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    return { ...undecided, message: describeError(error) };
+  }
+}

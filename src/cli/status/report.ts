@@ -1,0 +1,168 @@
+import { getMemberName, type ClusterView } from '../../decision/cluster-view.ts';
+import type { Reason } from '../../decision/situation.ts';
+import { describeMissingMemberList } from '../../decision/messages/format.ts';
+import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import type { DisplayedStatus } from '../../status/cluster-status.ts';
+import { type StoredObject, describeAnswer, type Observation } from '../../status/observation.ts';
+import { findWeaknesses } from '../../status/weaknesses.ts';
+import { toSentence, capitalize } from '../../text/sentence.ts';
+import type { Column } from '../table.ts';
+import { describeLastKnownVoters, getLedgerField } from './recorded-status.ts';
+
+/**
+ * The verdict that deleting a pod would get now. `decision` is null if it cannot be determined from
+ * here.
+ */
+export interface PodReport {
+  readonly pod: string;
+  readonly decision: 'allow' | 'deny' | null;
+  readonly reason: Reason | null;
+  readonly message: string;
+}
+
+/** Returns the object for `-o json`, without status and managedFields. */
+export function buildDocument(kind: string, object: StoredObject) {
+  const { managedFields: _, ...metadata } = { managedFields: null, ...object.metadata };
+  return { apiVersion: 'etcd-guard.io/v1alpha1', kind, metadata, spec: object['spec'] };
+}
+
+/** One guard in the output of `etcd-guard status -o json`. */
+interface GuardItem extends ReturnType<typeof buildDocument> {
+  readonly status: DisplayedStatus;
+  /** Present if `status` is the guard's recorded status instead of a live one, with the reason. */
+  readonly recorded?: { readonly lastWritten: string | null; readonly why: string };
+  readonly pods: readonly PodReport[];
+}
+
+/** A guard's JSON item, plus details that only the text output shows. */
+export interface GuardReport {
+  /** `default/etcd` */
+  readonly title: string;
+  readonly item: GuardItem;
+  /** Each pod's answer, if the members agree on no member list. Otherwise null. */
+  readonly memberAnswers: ReadonlyMap<string, string> | null;
+  /** True if members answer but none names a leader. */
+  readonly leaderless: boolean;
+  /** Notes printed below the tables. */
+  readonly notes: readonly string[];
+  /** False if the cluster or any pod could not be judged. */
+  readonly isConclusive: boolean;
+}
+
+/** An add-on's object, which is a row in the table of its kind. */
+export interface ObjectReport {
+  /** The kind's singular name, its key in `-o json`, and its table columns. */
+  readonly kind: {
+    readonly noun: string;
+    readonly plural: string;
+    readonly columns: readonly Column[];
+  };
+  /** `NAMESPACE/NAME` */
+  readonly title: string;
+  /** The table cells in column order. A cell may be empty. */
+  readonly facts: Readonly<Record<string, string>>;
+  /** The stored object, as printed by `etcd-guard status -o json`. */
+  readonly item: ReturnType<typeof buildDocument> & { readonly status: unknown };
+}
+
+export interface StatusReport {
+  readonly guards: readonly GuardReport[];
+  readonly others: readonly ObjectReport[];
+}
+
+export function buildGuardReport(observation: Observation): GuardReport {
+  const { object, view, status, answers } = observation;
+  const pods = observation.pods.map(toPodReport);
+  const isAgreed = view?.list === 'agreed';
+  const memberAnswers = new Map(
+    Array.from(answers, ([pod, answer]) => [pod, describeAnswer(answer)]),
+  );
+  const isLastKnown = !isAgreed && status.voters !== null;
+  return {
+    title: toGuardKey(observation.guard),
+    item: {
+      ...buildDocument('EtcdGuard', object),
+      pods,
+      status: { ...getLedgerField(object), ...status },
+    },
+    memberAnswers: view === null || isAgreed ? null : memberAnswers,
+    leaderless: view?.leader.kind === 'leaderless',
+    notes: [
+      ...listObservationNotes(observation),
+      ...(isLastKnown ? describeLastKnownVoters(object, Date.now()) : []),
+    ],
+    isConclusive: isAgreed && pods.every(isJudged),
+  };
+}
+
+/** Keeps only the fields that are printed in `pods`. */
+export function toPodReport({ pod, decision, reason, message }: PodReport): PodReport {
+  return { pod, decision, reason, message };
+}
+
+export function isJudged({ decision, reason }: PodReport): boolean {
+  return decision !== null && reason !== 'Unverifiable';
+}
+
+function listObservationNotes({ view, fault, status, pods }: Observation): readonly string[] {
+  if (view === null) return [`It can't be asked: ${fault}.`];
+  const noPodsCondition = status.conditions.find(({ reason }) => reason === 'NoPodSelected');
+  if (noPodsCondition !== undefined) return [toSentence(noPodsCondition.message)];
+  const noList = capitalize(describeMissingMemberList(view.list) ?? '');
+  if (view.list === 'several') return [`${noList}: the selector is too wide.`];
+  const leaderlessNote =
+    view.leader.kind === 'leaderless' ? 'Voters answer, but none reports a leader.' : '';
+  if (view.list === 'none') return [`${noList}. ${leaderlessNote}`.trim()];
+  const weaknesses = findWeaknesses(
+    view,
+    pods.map(({ pod }) => pod),
+  );
+  return [
+    ...(leaderlessNote === '' ? [] : [leaderlessNote]),
+    ...describeUnhealthyVoters(view),
+    ...weaknesses.map((weakness) => toSentence(weakness.sentence)),
+  ];
+}
+
+const MAX_VOTERS = 9;
+
+/** Returns one sentence per unhealthy voter. */
+function describeUnhealthyVoters({ members }: ClusterView): readonly string[] {
+  const unhealthy = members.filter(({ learner, health }) => !learner && health !== 'Healthy');
+  const notes = unhealthy
+    .slice(0, MAX_VOTERS)
+    .map((member) => `Voter ${getMemberName(member)} is not healthy: ${member.why}.`);
+  const omittedCount = unhealthy.length - notes.length;
+  return omittedCount > 0 ? [...notes, `And ${omittedCount} more voters are not healthy.`] : notes;
+}
+
+/** Reasons of the Accepted condition that appear nowhere else in the output. */
+const NOTED_REASONS: ReadonlySet<string> = new Set([
+  'Suspended',
+  'NamespaceNotLabelled',
+  'WebhookNotRegistered',
+  'NoSignOfEtcd',
+  'OverlapsAnotherGuard',
+  'FieldsIgnored',
+  'CertificatesNotChecked',
+]);
+
+/** Returns the notes about the guard's spec. */
+export function listSpecNotes({ accepted }: Pick<Observation, 'accepted'>): readonly string[] {
+  return NOTED_REASONS.has(accepted.reason) ? [toSentence(accepted.message)] : [];
+}
+
+const MAX_REASONS = 3;
+
+/** Returns one note per distinct message among the pods that the API server did not judge. */
+export function describeUnjudgedPods(pods: readonly PodReport[]): readonly string[] {
+  const unjudged = pods.filter((pod) => !isJudged(pod));
+  const byMessage = Map.groupBy(unjudged, ({ message }) => message);
+  const notes = Array.from(
+    byMessage,
+    ([message, group]) => `${group.map(({ pod }) => pod).join(', ')}: ${message}`,
+  );
+  const omittedCount = notes.length - MAX_REASONS;
+  if (omittedCount <= 0) return notes;
+  return [...notes.slice(0, MAX_REASONS), `And ${omittedCount} more like that: see -o json.`];
+}

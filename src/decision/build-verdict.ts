@@ -1,0 +1,101 @@
+import { toSingleLine } from '../text/sanitize.ts';
+import {
+  hasNeverSeenQuorum,
+  hasStaleReservation,
+  losesVolume,
+  type RuleContext,
+} from './rule-context.ts';
+import type { AllowOutcome, RuleResult } from './rules/rule.ts';
+import { MESSAGES } from './table.ts';
+import type { Allow, Verdict } from './verdict.ts';
+import { describeLeaderWithoutPod } from './messages/missing-voters.ts';
+import {
+  formatClusterName,
+  formatGuardName,
+  formatNames,
+  getTargetName,
+  describeSharedAddress,
+} from './messages/format.ts';
+
+/** Builds the verdict for a rule's result by adding the message and warnings. */
+export function buildVerdict(context: RuleContext, outcome: RuleResult): Verdict {
+  if (outcome.kind === 'allow') return buildAllowVerdict(context, outcome);
+  const message = MESSAGES[outcome.reason].message(context);
+  return { ...outcome, member: context.memberId, message, warnings: buildClusterWarnings(context) };
+}
+
+function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
+  const { reason, reserve } = outcome;
+  const { message, policyMessage = message } = MESSAGES[reason];
+  // Write a new reservation in two cases. An old one might expire before this deletion happens. And
+  // an allow that relies on no quorum ever having been seen needs the compare-and-swap to confirm
+  // that this is still true.
+  const needsNewReservation =
+    hasStaleReservation(context) || (reserve === 'required' && hasNeverSeenQuorum(context));
+  const reusedReservation = needsNewReservation ? null : context.ownReservation;
+  return {
+    ...outcome,
+    reason: reserve === 'required' ? (reusedReservation?.reason ?? reason) : reason,
+    member: context.memberId,
+    message: toSingleLine(policyMessage(context)),
+    warnings: buildAllowWarnings(context, outcome),
+    reserve: context.situation.request.dryRun || reusedReservation !== null ? 'no' : reserve,
+  };
+}
+
+function buildAllowWarnings(
+  context: RuleContext,
+  { reason, reserve, successor }: AllowOutcome,
+): readonly string[] {
+  const { data } = context.situation.target;
+  const warnings = [
+    ...(MESSAGES[reason].warnings?.(context) ?? []),
+    ...buildClusterWarnings(context),
+    describeLeaderWithoutPod(context),
+  ];
+  // An only voter is not included: its rule's warning already mentions the data loss.
+  const isMember = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
+  if (data.kind === 'goes' && isMember) {
+    warnings.push(`${getTargetName(context)} keeps its data ${data.where}: it goes with the pod.`);
+  }
+  if (successor !== undefined) {
+    warnings.push(
+      `Leadership of ${formatClusterName(context)} would be moved from ${getTargetName(context)} to ${successor} first.`,
+    );
+  }
+  return warnings.map(toSingleLine).filter((text) => text !== '');
+}
+
+/** Returns the warnings about the cluster that both allows and denials carry. */
+function buildClusterWarnings(context: RuleContext): readonly string[] {
+  if (context.view === null) return [];
+  const warnings: string[] = [];
+  // The decision is about the member that answers, so a wrong address would protect the wrong pod.
+  const otherPodName = findMismatchedMemberName(context);
+  if (otherPodName !== null) {
+    warnings.push(
+      `The member that answers for pod ${getTargetName(context)} calls itself ${otherPodName}: check the addresses of EtcdGuard ${formatGuardName(context)}.`,
+    );
+  }
+  const addressConflict = describeSharedAddress(context.situation.pods);
+  if (addressConflict !== null)
+    warnings.push(`${addressConflict}: only one member can be asked there.`);
+  const noSpaceMembers = context.view.noSpace;
+  if (noSpaceMembers.length > 0) {
+    warnings.push(
+      `${formatClusterName(context)} has a NOSPACE alarm (member ${formatNames(noSpaceMembers)}): it refuses writes until it is defragmented and disarmed.`,
+    );
+  }
+  return warnings;
+}
+
+/**
+ * Returns the name of the member that answers for the target if another guarded pod has that name;
+ * otherwise null.
+ */
+function findMismatchedMemberName({ answer, situation }: RuleContext): string | null {
+  if (answer?.kind !== 'status') return null;
+  const name = answer.list?.find(({ id }) => id === answer.id)?.name;
+  if (name === undefined || name === situation.target.name) return null;
+  return situation.pods.some((guardedPod) => guardedPod.name === name) ? name : null;
+}

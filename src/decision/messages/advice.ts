@@ -1,0 +1,111 @@
+import { formatDenial, type Advice, type DenialParts } from '../../text/denial.ts';
+import {
+  findLastCopyRisk,
+  hasTooFewVoters,
+  isBelowExpectedQuorum,
+  losesVolume,
+  countRequiredVoters,
+  type RuleContext,
+} from '../rule-context.ts';
+import { formatBreakGlassCommand, describeInactiveBreakGlass } from '../rules/break-glass.ts';
+import { describeMissingVoters } from './missing-voters.ts';
+import {
+  formatExpectedVotersSuffix,
+  formatGuardName,
+  formatHealthyVoterCount,
+  formatClusterSummary,
+} from './format.ts';
+
+export interface PodDenial extends DenialParts {
+  /**
+   * Whether to show the break-glass command. Set it only if there may be no alternative, because
+   * users copy the commands they are shown.
+   */
+  readonly offersOverride?: boolean;
+}
+
+/**
+ * Formats a denial message. If the pod has an invalid or expired break-glass annotation, the
+ * message always explains the problem and shows the command that fixes it.
+ */
+export function formatPodDenial(
+  context: RuleContext,
+  { offersOverride = false, ...parts }: PodDenial,
+): string {
+  const breakGlassProblem = describeInactiveBreakGlass(context.situation);
+  const next =
+    offersOverride || breakGlassProblem !== ''
+      ? [...parts.next, buildOverrideAdvice(context)]
+      : parts.next;
+  return formatDenial({
+    why: [...parts.why, breakGlassProblem],
+    next,
+    numbers: parts.numbers ?? formatClusterSummary(context),
+  });
+}
+
+function buildOverrideAdvice(context: RuleContext): Advice {
+  const { request, target } = context.situation;
+  // If only the pod's name is known, an eviction can't see its annotations. A DELETE request
+  // includes them.
+  const evictionStep = target.uid === null ? 'delete it instead of evicting it' : 'retry';
+  const retryStep = request.operation === 'delete' ? 'delete it again' : evictionStep;
+  const text = `override (${describeOverrideRisk(context)}): annotate the pod, then ${retryStep}`;
+  return [text, formatBreakGlassCommand(context.situation)];
+}
+
+function describeOverrideRisk(context: RuleContext): string {
+  const { view, situation } = context;
+  if (view?.leader.kind === 'leaderless' || findLastCopyRisk(context) !== null)
+    return 'data may be lost';
+  if (view?.leader.kind !== 'confirmed' || !hasTooFewVoters(context))
+    return 'unchecked, etcd may stop';
+  if (isBelowExpectedQuorum(context)) return 'etcd runs on with too few voters';
+  // Re-adding the member needs a quorum, which a two-voter cluster lacks once that member's data is
+  // lost.
+  const isPermanent = view.voters <= 2 && situation.target.data.kind === 'goes';
+  return isPermanent
+    ? 'etcd stops for good, as its data goes with it'
+    : 'etcd stops until it is back';
+}
+
+/**
+ * Returns a clause that explains why too few voters would remain, and the suggested steps. `isTransient`
+ * is true if nothing is broken and waiting is enough.
+ */
+export function describeVoterShortage(
+  context: RuleContext,
+): Omit<PodDenial, 'why'> & { cause: string; isTransient?: boolean } {
+  const { voters = 0, expectedVoters = 0 } = context.view ?? {};
+  if (voters <= 2) {
+    const cause = `a cluster of ${voters === 1 ? 'one voter' : 'two voters'} can spare none`;
+    return { cause, next: [['add members until there are three']], offersOverride: true };
+  }
+  const missing = describeMissingVoters(context);
+  if (!isBelowExpectedQuorum(context)) return missing;
+  const tooFewMembers = `only ${voters} of ${expectedVoters} expected voters are members`;
+  const lowerExpectedAdvice = `if there are to be fewer, lower the replicas of the StatefulSet or spec.members.voters of EtcdGuard ${formatGuardName(context)}`;
+  return {
+    cause: missing.cause === '' ? tooFewMembers : `${missing.cause}; ${tooFewMembers}`,
+    next: [...missing.next, ['add the missing voters to etcd'], [lowerExpectedAdvice]],
+    offersOverride: true,
+  };
+}
+
+export function describeVotersKept(context: RuleContext): string {
+  return `would keep ${formatHealthyVoterCount(context.remainingHealthyVoters.length)} and needs ${countRequiredVoters(context)}${formatExpectedVotersSuffix(context)}`;
+}
+
+/**
+ * Returns a sentence about possible data loss if the pod is down or its claim would be deleted too;
+ * otherwise an empty string.
+ */
+export function describeDataAtRisk(context: RuleContext): string {
+  const { down, data } = context.situation.target;
+  const isDown = down !== null && context.answer?.kind === 'silent';
+  if (data.kind === 'stays' || !(isDown || losesVolume(context))) return '';
+  const subject = isDown ? 'It is down, but its' : 'Its';
+  return data.kind === 'goes'
+    ? `${subject} data would go with it (${data.where}).`
+    : `${subject} data may go with it: ${data.why}.`;
+}

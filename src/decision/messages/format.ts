@@ -1,0 +1,147 @@
+import type { RuleContext } from '../rule-context.ts';
+import type { MemberListState, MemberView } from '../cluster-view.ts';
+import type { Guard, PodFacts, Reservation } from '../situation.ts';
+
+/** The number of names that a message lists before it says "and N more". */
+export const MAX_NAMES_SHOWN = 5;
+
+/** Returns the target's name. */
+export function getTargetName({ situation: { target } }: RuleContext): string {
+  return target.name;
+}
+
+/**
+ * Returns the subject and verb that describe the request in a message. For the eviction of a
+ * stand-in the subject is the node, because the caller is draining it.
+ */
+export function describeRequest({ guard, situation: { request, target } }: RuleContext) {
+  if (request.operation === 'delete') return { subject: target.name, verb: 'deleted' };
+  if (request.restart === true) return { subject: target.name, verb: 'restarted' };
+  if (request.endsAtMs !== undefined) return { subject: target.name, verb: 'ended' };
+  return guard?.membersRunOnNodes === true && target.node !== undefined
+    ? { subject: `Node ${target.node}`, verb: 'drained yet', isRetried: true }
+    : { subject: target.name, verb: 'evicted yet', isRetried: true };
+}
+
+export function formatRetrySuffix(context: RuleContext): string {
+  return describeRequest(context).isRetried === true
+    ? '; a drain retries by itself'
+    : ', then retry';
+}
+
+export function formatReservationAge({ ageMs }: Reservation): string {
+  return `${Math.round(ageMs / 1000)} s ago`;
+}
+
+export function formatReservationExpiry({ expiresInMs }: Reservation): string {
+  return expiresInMs === undefined ? 'later' : `in ${Math.ceil(expiresInMs / 1000)} s`;
+}
+
+/** True if the member's name and peer URLs are safe to print in a shell command. */
+export function isShellSafe({ name, peerUrls }: Pick<MemberView, 'name' | 'peerUrls'>): boolean {
+  return /^[\w.-]{1,253}$/.test(name) && peerUrls.length > 0;
+}
+
+export const SNAPSHOT_ADVICE = [
+  'before any override, save the data of a member that answers',
+  'etcdctl snapshot save FILE',
+] as const;
+
+export const SINGLE_GUARD_ADVICE = [
+  'change their selectors so that only one matches, or delete the others',
+] as const;
+
+/** Returns, for example, `etcd cluster default/etcd`. */
+export function formatClusterName(context: RuleContext): string {
+  return `etcd cluster ${formatGuardName(context)}`;
+}
+
+/** Returns, for example, `default/etcd`. Messages use this name for both the guard and its cluster. */
+export function formatGuardName({ guard, situation: { target } }: RuleContext): string {
+  return `${guard?.namespace ?? target.namespace}/${guard?.name ?? '?'}`;
+}
+
+/** Returns the command that suspends a guard, so that its cluster can be shut down. */
+export function formatSuspendCommand({
+  namespace,
+  name,
+}: Pick<Guard, 'namespace' | 'name'>): string {
+  return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
+}
+
+/** Joins the first few names with commas and appends how many more there are. */
+export function formatNames(names: readonly string[], limit = MAX_NAMES_SHOWN): string {
+  const shown = names.slice(0, limit).join(', ');
+  return names.length > limit ? `${shown} and ${names.length - limit} more` : shown;
+}
+
+/** Returns a clause that explains why there is no agreed member list, or null if there is one. */
+export function describeMissingMemberList(list: MemberListState, silentSuffix = ''): string | null {
+  if (list === 'several') return 'its pods answer for two clusters, each with a quorum';
+  return list === 'none' ? `no quorum of voters agrees on a member list${silentSuffix}` : null;
+}
+
+/**
+ * Returns, for example, `member 950d1acfbb4914e5, term 2; 3/3 voters healthy, quorum 2`, or an
+ * empty string without an agreed member list.
+ */
+export function formatClusterSummary({ memberId, candidateIds, view }: RuleContext): string {
+  if (view === null || view.list !== 'agreed') return '';
+  const qualifier = candidateIds.length > 1 ? 'perhaps ' : '';
+  const id = memberId === null ? '' : `${qualifier}member ${memberId}, `;
+  return `${id}term ${view.term ?? '?'}; ${view.healthyVoters}/${view.voters} voters healthy, quorum ${view.quorum}`;
+}
+
+export function describeRemainingVoters({ remainingHealthyVoters }: RuleContext): string {
+  return `${formatHealthyVoterCount(remainingHealthyVoters.length)} would be left`;
+}
+
+export function formatHealthyVoterCount(count: number): string {
+  return `${count} healthy ${count === 1 ? 'voter' : 'voters'}`;
+}
+
+/** Returns ` for N expected voters` if more voters are expected than exist; otherwise an empty string. */
+export function formatExpectedVotersSuffix({ view }: RuleContext): string {
+  const expectsMoreVoters = view !== null && view.expectedVoters > view.voters;
+  return expectsMoreVoters ? ` for ${view.expectedVoters} expected voters` : '';
+}
+
+/**
+ * Explains why the target is not healthy. The pod's own failure to answer takes precedence, because
+ * another pod may answer as its member.
+ */
+export function describeUnhealthyTarget({ answer, member }: RuleContext): string {
+  if (answer !== null && answer.kind !== 'status') return answer.cause;
+  return member?.why ?? 'no answer';
+}
+
+/** Lists the pods that did not answer, with the causes. Returns an empty string if all answered. */
+export function describeSilentPods(context: RuleContext): string {
+  const descriptions = context.situation.pods.flatMap(({ name }) => {
+    const answer = context.situation.answers?.get(name);
+    if (answer?.kind === 'status') return [];
+    const address = findPodAddress(context, name);
+    return [`${name}${address === null ? '' : ` at ${address}`}: ${answer?.cause ?? 'not asked'}`];
+  });
+  return formatNames(descriptions);
+}
+
+/** Returns the address of a pod's member, or null if the pod has none. */
+export function findPodAddress({ situation }: RuleContext, name: string): string | null {
+  return situation.pods.find((pod) => pod.name === name)?.address ?? null;
+}
+
+/**
+ * Describes the first address that several pods share (`a and b have the same address x:2379`), or
+ * returns null.
+ */
+export function describeSharedAddress(pods: readonly PodFacts[]): string | null {
+  for (const { name, address } of pods) {
+    const podsAtAddress = address === null ? [] : pods.filter((pod) => pod.address === address);
+    const [, second, third] = podsAtAddress;
+    if (second === undefined) continue;
+    if (third !== undefined) return `${podsAtAddress.length} pods have the same address ${address}`;
+    return `${name} and ${second.name} have the same address ${address}`;
+  }
+  return null;
+}

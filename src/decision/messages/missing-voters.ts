@@ -1,0 +1,256 @@
+import type { Advice } from '../../text/denial.ts';
+import { countRequiredVoters, type RuleContext } from '../rule-context.ts';
+import { isLeader, getMemberName, type MemberView } from '../cluster-view.ts';
+import { CONNECTION_REFUSED, NODE_CORDONED } from '../situation.ts';
+import { formatGuardCommand } from './guard-command.ts';
+import {
+  findPodAddress,
+  formatReservationAge,
+  isShellSafe,
+  formatGuardName,
+  formatNames,
+  MAX_NAMES_SHOWN,
+  formatReservationExpiry,
+  describeSharedAddress,
+  formatSuspendCommand,
+  formatRetrySuffix,
+} from './format.ts';
+
+/** A clause that explains why a voter does not count towards the quorum, and the suggested steps. */
+interface MissingVoter {
+  readonly cause: string;
+  readonly next: readonly [Advice, ...Advice[]];
+  /** Set if the voter was taken down on purpose and will come back by itself. */
+  readonly isTransient?: true;
+  /** Set if the first step says only that the voter has to come back. */
+  readonly hasGenericAdvice?: true;
+}
+
+/** Describes the voters, other than the target, that don't count towards the quorum. */
+export function describeMissingVoters(context: RuleContext): {
+  cause: string;
+  next: readonly Advice[];
+  isTransient: boolean;
+} {
+  const members = (context.view?.members ?? []).filter(
+    (item) =>
+      !item.learner &&
+      item.id !== context.memberId &&
+      !context.remainingHealthyVoters.includes(item),
+  );
+  const descriptions = members
+    .slice(0, MAX_NAMES_SHOWN)
+    .map(
+      (item) =>
+        describeDrainedMember(item, context) ??
+        describeDisruptedMember(item, context) ??
+        describeMemberWithoutPod(item, context) ??
+        describeUnhealthyMember(item, context),
+    );
+  const cause = descriptions.map((item) => item.cause).join('; ');
+  const isTransient = descriptions.every((item) => item.isTransient === true);
+  if (descriptions.length <= 1)
+    return { cause, isTransient, next: descriptions.flatMap((item) => item.next) };
+  // For several voters, say how many are needed, then add each voter's first step unless it is
+  // generic.
+  const needed = countRequiredVoters(context) - context.remainingHealthyVoters.length;
+  const voterNames = `${needed < members.length ? `${needed} of ` : ''}${formatNames(members.map(getMemberName))}`;
+  const firstSteps = descriptions
+    .filter((item) => !(item.isTransient ?? item.hasGenericAdvice))
+    .map(({ next }) => next[0]);
+  const distinctSteps = new Map(firstSteps.map((item) => [item.join(), item])).values();
+  return {
+    cause,
+    isTransient,
+    next: [
+      [`${isTransient ? 'wait for' : 'bring back'} ${voterNames}${formatRetrySuffix(context)}`],
+      ...distinctSteps,
+    ],
+  };
+}
+
+/** Describes a member whose stand-in was evicted by a drain. Returns null for any other member. */
+function describeDrainedMember(member: MemberView, context: RuleContext): MissingVoter | null {
+  if (context.guard?.membersRunOnNodes !== true) return null;
+  const standIns = context.situation.pods.filter(({ name }) =>
+    getCandidatePods(member, context).includes(name),
+  );
+  if (standIns.some(({ pending, terminating }) => pending !== true && !terminating)) return null;
+  const node = `the node of ${member.name || member.id}`;
+  return {
+    cause: `${node} is still drained, or down`,
+    next: [[`uncordon ${node} once it is back${formatRetrySuffix(context)}`]],
+  };
+}
+
+function describeDisruptedMember(
+  member: MemberView,
+  { situation }: RuleContext,
+): MissingVoter | null {
+  if (member.disruptionReason === null) return null;
+  const name = getMemberName(member);
+  const retry = `retry once ${name} is healthy again`;
+  const isDeleted = situation.pods.some(
+    (podFacts) => podFacts.terminating && member.pods.includes(podFacts.name),
+  );
+  const reservation = situation.reservations.find(({ pod }) => member.pods.includes(pod));
+  if (isDeleted || reservation === undefined) {
+    return { cause: `${name} is being deleted`, next: [[retry]], isTransient: true };
+  }
+  if (reservation.hypothetical)
+    return { cause: `${name} would go first`, next: [[retry]], isTransient: true };
+  return {
+    cause: `the deletion of ${name} was allowed ${formatReservationAge(reservation)}`,
+    next: [[`${retry}, or ${formatReservationExpiry(reservation)} if it was never deleted`]],
+    isTransient: true,
+  };
+}
+
+function describeMemberWithoutPod(member: MemberView, context: RuleContext): MissingVoter | null {
+  if (member.pods.length > 0) return null;
+  const name = getMemberName(member);
+  const candidatePods = getCandidatePods(member, context);
+  const addressConflict = describeSharedAddress(
+    context.situation.pods.filter((pod) => candidatePods.includes(pod.name)),
+  );
+  if (addressConflict !== null) {
+    const next = [[`give each pod an address of its own${formatRetrySuffix(context)}`]] as const;
+    return { cause: `${name} can't be asked (${addressConflict})`, next };
+  }
+  if (candidatePods.length === 0) return describeUnselectedMember(member, context);
+  const cause = `${name} doesn't answer (its pod may be ${formatNames(candidatePods)})`;
+  return { cause, next: [buildBringBackAdvice(member, context)], hasGenericAdvice: true };
+}
+
+/** Describes a voter that has no pod. Only the user can know whether the pod will be recreated. */
+function describeUnselectedMember(member: MemberView, context: RuleContext): MissingVoter {
+  const name = getMemberName(member);
+  const [verb, settings, scaleUpHint] =
+    context.guard?.podsFrom === 'addresses'
+      ? ['names', 'addresses', '']
+      : ['selects', "selector and the pods' labels", ' (after a scale-down, scale up again)'];
+  const cause = `${name} has no pod that EtcdGuard ${formatGuardName(context)} ${verb}`;
+  const check = `check the EtcdGuard's ${settings}`;
+  if (isLeader(context.view, member.id)) return { cause: `the leader ${cause}`, next: [[check]] };
+  // Don't print `member remove ID`: running it while the pod is only being recreated would lose the
+  // member.
+  const removeAdvice = [
+    'only if it is gone for good, remove it from etcd. The steps',
+    formatExplainCommand(context),
+  ] as const;
+  return {
+    cause,
+    next: [[`wait for the pod of ${name}${scaleUpHint}, or ${check}`], removeAdvice],
+  };
+}
+
+/**
+ * Returns a warning if the leader has no pod, or an empty string. Most likely the pod exists but
+ * the guard does not select it.
+ */
+export function describeLeaderWithoutPod(context: RuleContext): string {
+  const leader = context.view?.members.find(({ id }) => isLeader(context.view, id));
+  if (leader === undefined || getCandidatePods(leader, context).length > 0) return '';
+  const { cause, next } = describeUnselectedMember(leader, context);
+  return `${cause}: ${next[0][0]}.`;
+}
+
+/** Returns the member's pods or, if it has none, the silent pods that could be running it. */
+function getCandidatePods(
+  { id, pods }: MemberView,
+  { situation, view }: RuleContext,
+): readonly string[] {
+  if (pods.length > 0) return pods;
+  const podNames = situation.pods.map(({ name }) => name);
+  return podNames.filter((name) => view?.candidateMemberIds(name).includes(id));
+}
+
+function describeUnhealthyMember(member: MemberView, context: RuleContext): MissingVoter {
+  const name = getMemberName(member);
+  if (member.health === 'Unknown')
+    return describeDownMember(member, context) ?? describeSilentMember(member, context);
+  if (member.health === 'Unhealthy') {
+    const next = [[`retry once ${name} is healthy again`]] as const;
+    return { cause: `${name} is not healthy (${member.why})`, next, hasGenericAdvice: true };
+  }
+  return {
+    cause: `${name} would lose its data with its pod (${member.dataLossReason})`,
+    next: [
+      [
+        `replace ${name} first. The steps`,
+        formatGuardCommand('explain ClaimTerminating', context.guard),
+      ],
+    ],
+  };
+}
+
+/** Describes a silent member whose pod status shows the cause. Returns null if it does not. */
+function describeDownMember(member: MemberView, context: RuleContext): MissingVoter | null {
+  const name = getMemberName(member);
+  const cause = `${name} is down (${member.why})`;
+  if (member.why === NODE_CORDONED && context.guard !== null) {
+    const uncordon = [
+      'uncordon that node; waiting does not help',
+      'kubectl uncordon NODE',
+    ] as const;
+    const suspend = 'override (etcd stops until the node is back): suspend the guard';
+    return { cause, next: [uncordon, [suspend, formatSuspendCommand(context.guard)]] };
+  }
+  const answer = context.situation.answers?.get(name);
+  if (answer?.kind !== 'silent' || answer.ended === undefined) return null;
+  const logs = `kubectl logs ${name} -c ${answer.ended.container} -n ${context.situation.target.namespace}`;
+  const fallbackAdvice = answer.ended.isLasting
+    ? buildReplaceAdvice(member, context)
+    : buildDeleteInsteadAdvice(name, context);
+  return { cause, next: [[`see why ${name} has ended`, logs], fallbackAdvice] };
+}
+
+function describeSilentMember(member: MemberView, context: RuleContext): MissingVoter {
+  const name = getMemberName(member);
+  const address = findPodAddress(context, name);
+  // A member that refuses connections may have stopped permanently.
+  const extraAdvice =
+    member.why === CONNECTION_REFUSED ? [buildDeleteInsteadAdvice(name, context)] : [];
+  return {
+    cause: `${name} doesn't answer (${address === null ? '' : `${address}: `}${member.why})`,
+    next: [buildBringBackAdvice(member, context), ...extraAdvice],
+    hasGenericAdvice: true,
+  };
+}
+
+function buildBringBackAdvice(member: MemberView, context: RuleContext): Advice {
+  return [`bring ${getMemberName(member)} back${formatRetrySuffix(context)}`];
+}
+
+function buildDeleteInsteadAdvice(pod: string, { situation: { target } }: RuleContext): Advice {
+  const command = `kubectl delete pod ${pod} -n ${target.namespace} --dry-run=server`;
+  return [`to see whether ${pod} may be deleted instead`, command];
+}
+
+function formatExplainCommand({ guard }: RuleContext): string {
+  return formatGuardCommand('explain QuorumAtRisk', guard);
+}
+
+/**
+ * Suggests removing the member and adding it back with the same name and URLs, so that no other
+ * configuration has to change.
+ */
+function buildReplaceAdvice({ id, name, peerUrls }: MemberView, context: RuleContext): Advice {
+  const text = "only if the log says that it can't rejoin, replace the member";
+  const otherVoters = (context.view?.members ?? []).filter(
+    (member) => !member.learner && member.id !== id,
+  );
+  // etcd rejects `member add` while another member is down. A member that is named as leader is
+  // still running.
+  const isPossible =
+    !isLeader(context.view, id) && otherVoters.every(({ health }) => health === 'Healthy');
+  const [healthyPod] = otherVoters.flatMap(({ pods }) => pods);
+  if (!isPossible || healthyPod === undefined || !isShellSafe({ name, peerUrls })) {
+    return [`${text}. The steps`, formatExplainCommand(context)];
+  }
+  const etcdctl = `kubectl -n ${context.situation.target.namespace} exec ${healthyPod} -- etcdctl`;
+  return [
+    `${text}, then start it with an empty data directory and --initial-cluster-state=existing`,
+    `${etcdctl} member remove ${id} && ${etcdctl} member add ${name} --peer-urls=${peerUrls.join(',')}`,
+  ];
+}

@@ -1,0 +1,148 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { z } from 'zod';
+import { truncateLine } from '../../text/sanitize.ts';
+import { parseJson } from '../../text/json.ts';
+import { ApiError, type Resource } from './api.ts';
+
+/** A request to the API server in RBAC terms. */
+export interface ApiAction {
+  readonly verb: 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'delete';
+  readonly resource: Resource;
+  readonly name?: string;
+  readonly subresource?: 'status' | 'eviction' | undefined;
+}
+
+export interface ApiReply {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  readonly text: string;
+}
+
+const statusSchema = z.object({
+  kind: z.literal('Status'),
+  code: z.number().optional().catch(undefined),
+  reason: z.string().optional().catch(undefined),
+  message: z.string().optional().catch(undefined),
+  details: z
+    .object({
+      name: z.string().optional(),
+      causes: z.array(z.object({ reason: z.string().optional() })).catch([]),
+    })
+    .optional()
+    .catch(undefined),
+});
+
+/** Parses a metav1.Status, the body of an error response. Returns an empty object if the value is not one. */
+export function parseApiStatus(value: unknown): Partial<z.infer<typeof statusSchema>> {
+  return statusSchema.safeParse(value).data ?? {};
+}
+
+/** Returns a text such as `get pods etcd-0 in namespace default`. */
+export function describeAction({ verb, resource, name, subresource }: ApiAction): string {
+  const what = `${resource.plural}${formatGroup(resource, '.')}`;
+  const which = name === undefined ? '' : ` ${name}`;
+  const part = subresource === undefined ? '' : ` (${subresource})`;
+  return `${verb} ${what}${which}${part}${formatNamespace(resource)}`;
+}
+
+function formatNamespace({ namespace }: Resource): string {
+  return namespace === null ? '' : ` in namespace ${namespace}`;
+}
+
+function formatGroup({ prefix }: Resource, before: string): string {
+  const [, root, group] = prefix.split('/');
+  return root === 'apis' && group !== undefined ? `${before}${group}` : '';
+}
+
+/** True for a 404 that is about this object, not about a missing kind or namespace. */
+export function isObjectNotFound(response: ApiReply, name: string): boolean {
+  if (response.status !== 404) return false;
+  return parseApiStatus(parseJson(response.text)).details?.name === name;
+}
+
+/** Builds the error for a response with a status of 300 or above. */
+export function buildResponseError(action: ApiAction, response: ApiReply): ApiError {
+  const { reason, message, details } = parseApiStatus(parseJson(response.text));
+  const detail = redactSecrets(message ?? response.text) || `HTTP ${response.status}`;
+  const description = describeAction(action);
+  switch (response.status) {
+    case 401: {
+      const why = `the API server does not accept our credentials (${description}: ${detail})`;
+      // An API server that temporarily can't verify tokens also answers 401.
+      return new ApiError('unauthorized', why);
+    }
+    case 403:
+      return new ApiError('forbidden', describeForbidden(action, detail));
+    case 404:
+      if (details?.name !== undefined)
+        return new ApiError('not-found', `can't ${description}: ${detail}`);
+      return new ApiError('not-found', describeNotServed(action, detail));
+    case 409: {
+      const code = reason === 'AlreadyExists' ? 'exists' : 'conflict';
+      return new ApiError(code, `can't ${description}: ${detail}`);
+    }
+    default: {
+      const why = `the API server refused to ${description} with HTTP ${response.status}: ${detail}`;
+      return new ApiError(classifyStatus(response.status), why);
+    }
+  }
+}
+
+/** Describes a 403. Names the missing permission if RBAC sent it; admission webhooks and quotas also answer 403. */
+function describeForbidden(action: ApiAction, detail: string): string {
+  if (!/ cannot \w+ /.test(detail)) return `may not ${describeAction(action)}: ${detail}`;
+  const { verb, resource, subresource } = action;
+  const part = subresource === undefined ? '' : `/${subresource}`;
+  const what = `"${verb}" on "${resource.plural}${part}"`;
+  const group = formatGroup(resource, ' of API group ');
+  const place = resource.namespace === null ? ' in all namespaces' : formatNamespace(resource);
+  return `missing permission ${what}${group}${place}: ${detail}`;
+}
+
+function describeNotServed(action: ApiAction, detail: string): string {
+  const { prefix, plural } = action.resource;
+  return `can't ${describeAction(action)}: the API server does not serve ${plural} at ${prefix}; is their CustomResourceDefinition installed? (${detail})`;
+}
+
+export function buildUnreachableError(action: ApiAction, server: string, error: unknown): ApiError {
+  const where = `the API server at ${server} (${describeAction(action)})`;
+  return new ApiError('unreachable', `can't reach ${where}: ${describeNetworkError(error)}`, error);
+}
+
+/** Returns the message and code of a network error. An AggregateError for several addresses has only a code. */
+function describeNetworkError(error: unknown): string {
+  if (!(error instanceof Error)) return 'unknown error';
+  const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
+  const message = redactSecrets(error.message);
+  if (message === '') return code || error.name;
+  return code === '' || message.includes(code) ? message : `${message} (${code})`;
+}
+
+export function buildTimeoutError(action: ApiAction, timeoutMs: number): ApiError {
+  const why = `no answer from the API server within ${timeoutMs} ms (${describeAction(action)})`;
+  return new ApiError('timeout', why);
+}
+
+export function buildMalformedError(action: ApiAction, what: string): ApiError {
+  const why = `the API server's answer to ${describeAction(action)} is ${what}`;
+  return new ApiError('refused', why);
+}
+
+const MAX_MESSAGE_LENGTH = 400;
+
+/** Bad Request, Method Not Allowed, Content Too Large, Unsupported Media Type, Unprocessable Content. */
+const INVALID_REQUEST: ReadonlySet<number> = new Set([400, 405, 413, 415, 422]);
+
+function classifyStatus(status: number): ApiError['code'] {
+  return INVALID_REQUEST.has(status) ? 'invalid' : 'refused';
+}
+
+/** Makes external text safe for a message: one line of limited length, without tokens or keys. */
+export function redactSecrets(text: string): string {
+  const redacted = text
+    .slice(0, 4 * MAX_MESSAGE_LENGTH)
+    .replaceAll(/\b(bearer|basic)\s+[\w.~+/=-]{8,}/gi, '$1 …')
+    .replaceAll(/\beyJ[\w-]+(\.[\w-]+)*/g, '…')
+    .replaceAll(/-----BEGIN [^-]*KEY-----.*?(-----END [^-]*-----|$)/gs, '…');
+  return truncateLine(redacted, MAX_MESSAGE_LENGTH);
+}

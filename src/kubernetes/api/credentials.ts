@@ -1,0 +1,222 @@
+import { Agent, type OutgoingHttpHeaders } from 'node:http';
+import { Agent as TlsAgent, type AgentOptions, type RequestOptions } from 'node:https';
+import { isIP } from 'node:net';
+import { KubeConfig } from '@kubernetes/client-node';
+import { checkIdentity } from '../../concurrency/server-identity.ts';
+import { readText, toUtf8 } from '../../text/decode.ts';
+import { redactSecrets } from './api-failure.ts';
+import { ApiError } from './api.ts';
+import { readClusterAccess, type ClusterAccess, type ResolvedConfig } from './kube-config.ts';
+
+/** The credentials for a request. The same object is reused until the credentials change. */
+export interface ApiCredentials {
+  /** Holds the open connections. */
+  readonly agent: Agent;
+  readonly headers: OutgoingHttpHeaders;
+  /** Basic authentication. */
+  readonly auth: RequestOptions['auth'];
+}
+
+interface LoadedConfig {
+  readonly resolved: ResolvedConfig;
+  /** Runs credential plugins and caches their results until they expire. */
+  readonly config: KubeConfig;
+}
+
+interface CachedCredentials extends ApiCredentials {
+  /** Fingerprints to detect changes: of all inputs, and of the inputs of the agent. */
+  readonly fingerprint: string;
+  readonly agentFingerprint: string;
+}
+
+/** How long certificate and token files are cached. */
+const FILE_CACHE_MS = 1_000;
+/** If a credential plugin takes longer than this, the next request runs it again. */
+const PLUGIN_TIMEOUT_MS = 30_000;
+/** The minimum interval between reloads after a 401. A reload runs the credential plugin again. */
+const RELOAD_INTERVAL_MS = 10_000;
+
+/**
+ * Provides credentials through client-node: certificates, tokens and credential plugins. client-node creates a TLS
+ * agent for each request; this class keeps one until the certificates or keys change.
+ */
+export class CredentialSource {
+  readonly #access: ClusterAccess;
+  #loaded: LoadedConfig;
+  #derived: CachedCredentials | null = null;
+  #derivedAt = -Infinity;
+  #deriving: { readonly promise: Promise<CachedCredentials>; readonly since: number } | null = null;
+  #reload = false;
+  #reloadedAt = -Infinity;
+
+  private constructor(access: ClusterAccess, loaded: LoadedConfig) {
+    this.#access = access;
+    this.#loaded = loaded;
+  }
+
+  /** Reads the configuration. Does not connect or run a plugin yet. */
+  static async open(access: ClusterAccess): Promise<CredentialSource> {
+    return new CredentialSource(access, await load(access));
+  }
+
+  get config(): ResolvedConfig {
+    return this.#loaded.resolved;
+  }
+
+  /**
+   * Returns the current credentials. May be slow, because it may run a credential plugin. Rejects with an
+   * ApiError.
+   */
+  async current(): Promise<ApiCredentials> {
+    const now = performance.now();
+    if (this.#derived !== null && now - this.#derivedAt < FILE_CACHE_MS) return this.#derived;
+    if (this.#deriving === null || now - this.#deriving.since > PLUGIN_TIMEOUT_MS) {
+      const promise = this.#derive();
+      const deriving = { promise, since: now };
+      this.#deriving = deriving;
+      const settled = (): void => {
+        if (this.#deriving === deriving) this.#deriving = null;
+      };
+      promise.then(settled, settled);
+    }
+    return this.#deriving.promise;
+  }
+
+  /** Refreshes the credentials after a 401. Returns null if they have not changed. */
+  async refresh(rejected: ApiCredentials): Promise<ApiCredentials | null> {
+    if (this.#derived === rejected) {
+      const now = performance.now();
+      this.#derivedAt = -Infinity;
+      if (now - this.#reloadedAt >= RELOAD_INTERVAL_MS) {
+        this.#reloadedAt = now;
+        this.#reload = true;
+      }
+    }
+    const next = await this.current();
+    return next === rejected ? null : next;
+  }
+
+  /** Closes the idle connections. If one connection was dead, the others may be too. */
+  dropIdle(): void {
+    if (this.#derived !== null) closeIdle(this.#derived.agent);
+  }
+
+  close(): void {
+    this.#derived?.agent.destroy();
+  }
+
+  async #derive(): Promise<CachedCredentials> {
+    const reload = this.#reload;
+    this.#reload = false;
+    try {
+      if (reload) this.#loaded = await load(this.#access);
+      const next = await derive(this.#loaded, this.#derived);
+      if (this.#derived !== null && this.#derived.agent !== next.agent) retire(this.#derived.agent);
+      this.#derived = next;
+      this.#derivedAt = performance.now();
+      return next;
+    } catch (error) {
+      // A file may be missing while it is being replaced, so keep the previous credentials.
+      if (this.#derived !== null && !reload) return this.#derived;
+      throw asApiError(error);
+    }
+  }
+}
+
+async function load(access: ClusterAccess): Promise<LoadedConfig> {
+  const resolved = await readClusterAccess(access);
+  const config = new KubeConfig();
+  try {
+    config.loadFromString(JSON.stringify(resolved.kubeconfig));
+  } catch (error) {
+    throw asApiError(error);
+  }
+  return { resolved, config };
+}
+
+async function derive(
+  { resolved, config }: LoadedConfig,
+  before: CachedCredentials | null,
+): Promise<CachedCredentials> {
+  const options: RequestOptions & { headers: OutgoingHttpHeaders } = { headers: {} };
+  await config.applyToHTTPSOptions(options);
+  const { headers, auth } = options;
+  if (resolved.tokenFile !== null) {
+    // client-node ignores a kubeconfig's tokenFile, does not trim tokens, and caches them for 60 s.
+    const token = await readText(resolved.tokenFile);
+    headers['Authorization'] = `Bearer ${token.trim()}`;
+  }
+  const tls = pickTlsOptions(options);
+  const agentFingerprint = JSON.stringify([tls, resolved.proxy]);
+  const fingerprint = JSON.stringify([agentFingerprint, headers, auth]);
+  if (before?.fingerprint === fingerprint) return before;
+  const agent =
+    before?.agentFingerprint === agentFingerprint ? before.agent : await createAgent(resolved, tls);
+  return { agent, headers, auth, fingerprint, agentFingerprint };
+}
+
+/** Picks the TLS options, and decodes the PEM files, which may be in any encoding. */
+function pickTlsOptions({ ca, cert, key, rejectUnauthorized, servername }: RequestOptions) {
+  return {
+    ca: decodePem(ca),
+    cert: decodePem(cert),
+    key: decodePem(key),
+    // An explicit undefined would override the default.
+    ...(rejectUnauthorized !== undefined && { rejectUnauthorized }),
+    servername,
+  };
+}
+
+function decodePem(pem: unknown): string | undefined {
+  if (Buffer.isBuffer(pem)) return toUtf8(pem).toString();
+  return typeof pem === 'string' ? pem : undefined;
+}
+
+function closeIdle(agent: Agent): void {
+  for (const sockets of Object.values(agent.freeSockets)) {
+    for (const socket of sockets ?? []) socket.destroy();
+  }
+}
+
+/** Closes an agent's connections as soon as their requests and watches have finished. */
+function retire(agent: Agent): void {
+  Object.assign(agent, { keepAlive: false });
+  closeIdle(agent);
+}
+
+function asApiError(error: unknown): ApiError {
+  if (error instanceof ApiError) return error;
+  const why = error instanceof Error ? redactSecrets(error.message) : 'unknown error';
+  return new ApiError('unreachable', `no credentials for the API server: ${why}`, error);
+}
+
+/** Below the 90 s after which the API server closes idle connections, and the 60 s of load balancers. */
+const IDLE_MS = 50_000;
+
+/** Creates the agent, which pools the connections that use these TLS options. */
+async function createAgent(
+  { server, proxy }: Pick<ResolvedConfig, 'server' | 'proxy'>,
+  { servername, ...tls }: AgentOptions,
+): Promise<Agent> {
+  const options: AgentOptions = {
+    ...tls,
+    // kubectl accepts an IP as tls-server-name. SNI can't carry an IP, so it is only verified.
+    ...(servername !== undefined && { servername: isIP(servername) === 0 ? servername : '' }),
+    checkServerIdentity: (host, certificate) => checkIdentity(servername ?? host, certificate),
+    keepAlive: true,
+    // This timeout only closes idle connections.
+    timeout: IDLE_MS,
+  };
+  if (proxy?.toLowerCase().startsWith('socks')) {
+    const { SocksProxyAgent } = await import('socks-proxy-agent');
+    // As in Go, the proxy resolves the server's name.
+    return new SocksProxyAgent(proxy.replace(/^socks5:/i, 'socks5h:'), options);
+  }
+  if (proxy !== null && !process.allowedNodeEnvironmentFlags.has('--use-env-proxy')) {
+    throw new Error(`Node ${process.version} can't go through a proxy, 22.21 and newer can`);
+  }
+  // NO_PROXY has already been applied.
+  const proxyEnv = proxy === null ? {} : { HTTP_PROXY: proxy, HTTPS_PROXY: proxy };
+  const agentOptions = { ...options, proxyEnv };
+  return server.startsWith('http:') ? new Agent(agentOptions) : new TlsAgent(agentOptions);
+}

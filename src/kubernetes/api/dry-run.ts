@@ -1,0 +1,146 @@
+import { z } from 'zod';
+import { parseDryRunNotice } from '../../webhook/admission/response.ts';
+import { REASONS, type Operation, type Reason } from '../../decision/situation.ts';
+import { toSingleLine, stripControlCharacters } from '../../text/sanitize.ts';
+import { parseJson } from '../../text/json.ts';
+import {
+  buildResponseError,
+  isObjectNotFound,
+  parseApiStatus,
+  type ApiReply,
+  type ApiAction,
+} from './api-failure.ts';
+import type { Call } from './transport.ts';
+import { podsIn } from './resources.ts';
+
+export interface DryRunRequest {
+  readonly namespace: string;
+  readonly name: string;
+  /** The uid precondition, which excludes a replacement pod of the same name. Null matches any pod of that name. */
+  readonly uid: string | null;
+  readonly operation: Operation;
+}
+
+/** The result of the whole admission chain, including the guard's webhook. */
+export type DryRunAnswer =
+  | {
+      readonly kind: 'allowed';
+      readonly warnings: readonly string[];
+      /** The guard's reason, or null if the guard was not called or no guard selects the pod. */
+      readonly reason: Reason | null;
+    }
+  | {
+      readonly kind: 'refused';
+      /** The guard's reason, or null if something else denied the request. */
+      readonly reason: Reason | null;
+      readonly message: string;
+      readonly warnings: readonly string[];
+    }
+  /** The request would be denied because a webhook did not answer. */
+  | { readonly kind: 'unanswered'; readonly message: string }
+  /** The pod no longer exists. */
+  | { readonly kind: 'gone' };
+
+type Send = (call: Call) => Promise<ApiReply>;
+
+/** Returns the request in RBAC terms. */
+export function getDryRunAction({ namespace, name, operation }: DryRunRequest): ApiAction {
+  const resource = podsIn(namespace);
+  return operation === 'delete'
+    ? { verb: 'delete', resource, name }
+    : { verb: 'create', resource, name, subresource: 'eviction' };
+}
+
+/** Sends the request as a dry run. Rejects with an ApiError if the caller lacks permission or gets no response. */
+export async function dryRun(request: DryRunRequest, send: Send): Promise<DryRunAnswer> {
+  const action = getDryRunAction(request);
+  const { namespace, name, uid, operation } = request;
+  // Set dryRun in both the query and the body, so that the pod survives if a proxy drops one of them.
+  const query = { dryRun: 'All' };
+  const options = { dryRun: ['All'], preconditions: { uid } };
+  const body =
+    operation === 'delete'
+      ? { apiVersion: 'v1', kind: 'DeleteOptions', ...options }
+      : {
+          apiVersion: await readEvictionVersion(action, send),
+          kind: 'Eviction',
+          metadata: { name, namespace },
+          deleteOptions: options,
+        };
+  return parseDryRunResponse(await send({ ...action, query, body }), request, action);
+}
+
+const resourcesSchema = z.object({
+  resources: z.array(
+    z.object({ name: z.string(), group: z.string().optional(), version: z.string().optional() }),
+  ),
+});
+
+/** Finds the version of evictions: policy/v1 from Kubernetes 1.22 on, policy/v1beta1 before. */
+async function readEvictionVersion(action: ApiAction, send: Send): Promise<string> {
+  const response = await send({ ...action, path: '/api/v1' });
+  const list = resourcesSchema.safeParse(parseJson(response.text)).data;
+  const eviction = list?.resources.find(({ name }) => name === 'pods/eviction');
+  return `${eviction?.group ?? 'policy'}/${eviction?.version ?? 'v1'}`;
+}
+
+const WEBHOOK_DENIAL = /^admission webhook ".*?" denied the request: /s;
+const WEBHOOK_FAILURE = /failed (calling|to call) webhook/;
+/** Matches the conflict that means another pod now has the name. */
+const UID_CONFLICT = /UID in (the )?precondition/i;
+/** Matches RBAC's message, to tell it from a 403 of admission. */
+const RBAC_DENIAL = / cannot \w+ resource /;
+
+function parseDryRunResponse(
+  response: ApiReply,
+  { name }: DryRunRequest,
+  action: ApiAction,
+): DryRunAnswer {
+  if (response.status < 300) {
+    const warnings = parseWarnings(response);
+    const reasons = warnings.map(parseDryRunNotice);
+    return {
+      kind: 'allowed',
+      warnings: warnings.filter((_warning, index) => reasons[index] === null),
+      reason: reasons.find((reason) => reason !== null) ?? null,
+    };
+  }
+  const { message = '', details } = parseApiStatus(parseJson(response.text));
+  const text = stripControlCharacters(message);
+  const isAnother = response.status === 409 && UID_CONFLICT.test(text);
+  if (isAnother || isObjectNotFound(response, name)) return { kind: 'gone' };
+  const causes = new Set(details?.causes.map(({ reason }) => reason));
+  const denial = parseDenial(response, text, causes);
+  if (denial === null) throw buildResponseError(action, response);
+  return denial;
+}
+
+/** Parses a denial. Returns null if the error did not come from admission. */
+function parseDenial(
+  response: ApiReply,
+  text: string,
+  causes: ReadonlySet<string | undefined>,
+): DryRunAnswer | null {
+  const message = text.replace(WEBHOOK_DENIAL, '');
+  const byWebhook = message !== text;
+  if (WEBHOOK_FAILURE.test(text) || (byWebhook && response.status >= 500)) {
+    return { kind: 'unanswered', message: toSingleLine(message) };
+  }
+  if (!byWebhook && !causes.has('DisruptionBudget') && !isPolicyDenial(response, text)) return null;
+  const reason = REASONS.find((candidate) => byWebhook && causes.has(candidate)) ?? null;
+  // Keep line breaks only in the guard's own messages.
+  const shown = reason === null ? toSingleLine(message) : message;
+  return { kind: 'refused', reason, message: shown, warnings: parseWarnings(response) };
+}
+
+/** True if built-in admission denied the request, such as a quota or a ValidatingAdmissionPolicy. */
+function isPolicyDenial({ status }: ApiReply, text: string): boolean {
+  return status === 422 || (status === 403 && !RBAC_DENIAL.test(text));
+}
+
+/** Parses the Warning headers, each of the form `299 - "text"`. Node joins repeated headers with commas. */
+function parseWarnings({ headers }: ApiReply): readonly string[] {
+  const { warning: header = '' } = headers;
+  const matches = header.matchAll(/\d{3} \S+ "((?:[^"\\]|\\.)*)"/g);
+  return [...matches].map(([, text = '']) => toSingleLine(text.replaceAll(/\\(.)/g, '$1')));
+}

@@ -1,0 +1,273 @@
+import { isIPv6 } from 'node:net';
+import { delimiter, dirname, join, resolve } from 'node:path';
+import { parse, YAMLParseError } from 'yaml';
+import { z } from 'zod';
+import { readText } from '../../text/decode.ts';
+import { appendLikelyCause } from '../../text/paste-artifacts.ts';
+import { getErrorCode } from '../../text/error.ts';
+import { ApiError } from './api.ts';
+import { isProxyUrl, findProxy } from './proxy.ts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** Where the address of the API server and the credentials for it come from. */
+export type ClusterAccess = {
+  /** Provides the proxy variables, which apply if the kubeconfig has no proxy-url. */
+  readonly environment?: Environment;
+} & (
+  | {
+      readonly kind: 'kubeconfig';
+      /** Merged as kubectl does: the first entry of each name wins. */
+      readonly files: readonly string[];
+      /** Overrides current-context. */
+      readonly context?: string;
+    }
+  | {
+      readonly kind: 'service-account';
+      readonly server: string;
+      /** Holds `token`, `ca.crt` and `namespace`, as the kubelet mounts them. */
+      readonly directory: string;
+    }
+);
+
+const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
+
+/**
+ * Returns the first that is set of: the given file, KUBECONFIG, the pod's service account, ~/.kube/config. Returns
+ * null if none is. Reads no file.
+ */
+export function findClusterAccess(
+  kubeconfig: string | null,
+  environment: Environment,
+): ClusterAccess | null {
+  if (kubeconfig !== null) return { kind: 'kubeconfig', files: [kubeconfig], environment };
+  const getVariable = (name: string): string => environment[name] ?? '';
+  const files = getVariable('KUBECONFIG')
+    .split(delimiter)
+    .filter((file) => file !== '');
+  if (files.length > 0) return { kind: 'kubeconfig', files: files, environment };
+  const host = getVariable('KUBERNETES_SERVICE_HOST');
+  const port = getVariable('KUBERNETES_SERVICE_PORT');
+  if (host !== '' && port !== '') {
+    const server = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
+    return { kind: 'service-account', server, directory: SERVICE_ACCOUNT, environment };
+  }
+  const home = getVariable('HOME');
+  if (home === '') return null;
+  return { kind: 'kubeconfig', files: [join(home, '.kube', 'config')], environment };
+}
+
+/** A configuration reduced to one cluster and one user, with absolute paths. */
+export interface ResolvedConfig {
+  readonly server: string;
+  /** The namespace of the context or the service account, or null if there is none. */
+  readonly namespace: string | null;
+  /** A kubeconfig of one cluster, one user and one context, without the token file and the proxy. */
+  readonly kubeconfig: Readonly<Record<string, unknown>>;
+  /** The path of a bearer token that may rotate, or null if there is none. */
+  readonly tokenFile: string | null;
+  /** The URL of the proxy, or null for a direct connection. */
+  readonly proxy: string | null;
+}
+
+/** Reads the configuration. Rejects with an ApiError that explains the problem without quoting file contents. */
+export async function readClusterAccess(access: ClusterAccess): Promise<ResolvedConfig> {
+  return access.kind === 'kubeconfig' ? readKubeconfig(access) : readServiceAccount(access);
+}
+
+/** Returns the schema of a kubeconfig. It resolves relative paths against the file's directory. */
+function buildFileSchema(directory: string) {
+  const text = z.string().nullish();
+  const path = text.transform((value) => (value ? resolve(directory, value) : null));
+  const cluster = z.looseObject({
+    server: z.string(),
+    'certificate-authority': path,
+    'proxy-url': text,
+  });
+  const exec = z.looseObject({
+    apiVersion: text,
+    // A command without a slash is looked up in PATH.
+    command: z.string().transform((item) => (item.includes('/') ? resolve(directory, item) : item)),
+    env: z.array(z.object({ name: z.string(), value: z.string() })).nullish(),
+  });
+  const user = z.looseObject({
+    'client-certificate': path,
+    'client-key': path,
+    tokenFile: path,
+    exec: exec
+      .transform((item) => ({
+        ...item,
+        env: [buildExecInfo(item.apiVersion), ...(item.env ?? [])],
+      }))
+      .nullish(),
+  });
+  const context = z.looseObject({ cluster: z.string(), user: text, namespace: text });
+  return z.object({
+    'current-context': text,
+    clusters: z.array(z.object({ name: z.string(), cluster })).nullish(),
+    users: z.array(z.object({ name: z.string(), user: user.nullish() })).nullish(),
+    contexts: z.array(z.object({ name: z.string(), context })).nullish(),
+  });
+}
+
+/** Builds the KUBERNETES_EXEC_INFO variable for a credential plugin, which client-node does not set. */
+function buildExecInfo(apiVersion: string | null | undefined) {
+  const info = {
+    apiVersion: apiVersion ?? 'client.authentication.k8s.io/v1',
+    kind: 'ExecCredential',
+    spec: { interactive: false },
+  };
+  return { name: 'KUBERNETES_EXEC_INFO', value: JSON.stringify(info) };
+}
+
+type Kubeconfig = z.infer<ReturnType<typeof buildFileSchema>>;
+type Contexts = NonNullable<Kubeconfig['contexts']>;
+type Cluster = NonNullable<Kubeconfig['clusters']>[number]['cluster'];
+
+async function readKubeconfig({
+  files,
+  context: wanted = '',
+  environment = {},
+}: Extract<ClusterAccess, { kind: 'kubeconfig' }>): Promise<ResolvedConfig> {
+  const where = files.join(delimiter);
+  const read = await Promise.all(files.map((file) => readFile(file, files.length > 1)));
+  const parsed = read.filter((item) => item !== null);
+  if (parsed.length === 0)
+    throw buildKubeconfigError(where, `none of these files is there; ${KUBECONFIG_HINT}`);
+  const { context } = selectContext(parsed, wanted, where);
+  const clusters = parsed.flatMap((item) => item.clusters ?? []);
+  const users = parsed.flatMap((item) => item.users ?? []);
+  const { cluster } = getEntry('cluster', context.cluster, clusters, where);
+  const user = context.user ? getEntry('user', context.user, users, where).user : null;
+  checkUrls(cluster, where);
+  return buildResolvedConfig({
+    cluster,
+    user: user ?? {},
+    namespace: context.namespace ?? null,
+    environment,
+  });
+}
+
+/** Returns the first entry with this name across all files. Throws an ApiError if there is none. */
+function getEntry<E extends { readonly name: string }>(
+  kind: string,
+  name: string,
+  entries: readonly E[],
+  where: string,
+): E {
+  const match = entries.find((entry) => entry.name === name);
+  if (match !== undefined) return match;
+  throw buildKubeconfigError(where, `it has no ${kind} '${name}', which its context names`);
+}
+
+function checkUrls({ server, 'proxy-url': proxy }: Cluster, where: string): void {
+  if (!URL.canParse(server)) throw buildKubeconfigError(where, 'its server is not a URL');
+  if (!proxy || isProxyUrl(proxy)) return;
+  const why = 'its proxy-url is no URL that begins with http://, https:// or socks5://';
+  throw buildKubeconfigError(where, why);
+}
+
+function selectContext(
+  parsed: readonly Kubeconfig[],
+  wanted: string,
+  where: string,
+): Contexts[number] {
+  const contexts = parsed.flatMap((item) => item.contexts ?? []);
+  const name = wanted || parsed.map((item) => item['current-context']).find(Boolean);
+  if (!name) {
+    throw buildKubeconfigError(
+      where,
+      `it has no current-context; ${describeContexts(contexts)}. kubectl config use-context NAME sets one, and status and check take --context NAME`,
+    );
+  }
+  const context = contexts.find((entry) => entry.name === name);
+  if (context !== undefined) return context;
+  const origin = wanted === '' ? ', which its current-context names' : '';
+  throw buildKubeconfigError(
+    where,
+    `it has no context '${name}'${origin}; ${describeContexts(contexts)}`,
+  );
+}
+
+const MAX_NAMES_SHOWN = 20;
+
+function describeContexts(contexts: Contexts): string {
+  const names = [...new Set(contexts.map(({ name }) => name))].toSorted();
+  if (names.length === 0) return 'it has no contexts at all';
+  const rest = names.length - MAX_NAMES_SHOWN;
+  const more = rest > 0 ? ` and ${rest} more` : '';
+  return `its contexts are ${names.slice(0, MAX_NAMES_SHOWN).join(', ')}${more}`;
+}
+
+async function readServiceAccount({
+  server,
+  directory,
+  environment = {},
+}: Extract<ClusterAccess, { kind: 'service-account' }>): Promise<ResolvedConfig> {
+  const namespace = await readText(join(directory, 'namespace')).catch(() => '');
+  return buildResolvedConfig({
+    cluster: { server, 'certificate-authority': join(directory, 'ca.crt') },
+    user: { tokenFile: join(directory, 'token') },
+    namespace: namespace.trim(),
+    environment,
+  });
+}
+
+function buildResolvedConfig(parts: {
+  readonly cluster: Cluster;
+  readonly user: { readonly tokenFile?: string | null };
+  readonly namespace: string | null;
+  readonly environment: Environment;
+}): ResolvedConfig {
+  const { tokenFile, ...user } = parts.user;
+  const { 'proxy-url': proxy, ...cluster } = parts.cluster;
+  const { server } = cluster;
+  // client-node refuses plain HTTP (`kubectl proxy`) unless there is no TLS to verify.
+  const plain = server.startsWith('http:') ? { 'insecure-skip-tls-verify': true } : {};
+  return {
+    server: server.replace(/\/+$/, ''),
+    namespace: parts.namespace || null,
+    tokenFile: tokenFile || null,
+    // The kubeconfig's proxy-url takes precedence over the environment.
+    proxy: proxy || findProxy(new URL(server), parts.environment),
+    kubeconfig: {
+      clusters: [{ name: 'cluster', cluster: { ...cluster, ...plain } }],
+      users: [{ name: 'user', user }],
+      contexts: [{ name: 'context', context: { cluster: 'cluster', user: 'user' } }],
+      'current-context': 'context',
+    },
+  };
+}
+
+const KUBECONFIG_HINT = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
+
+/** Reads one kubeconfig. Returns null if the file does not exist and `mayBeMissing` is set. */
+async function readFile(file: string, mayBeMissing: boolean): Promise<Kubeconfig | null> {
+  const text = await readText(file).catch((error: unknown) => {
+    const code = getErrorCode(error);
+    if (code !== 'ENOENT') throw buildKubeconfigError(file, `it can't be read (${code})`);
+    if (mayBeMissing) return null;
+    throw buildKubeconfigError(file, `there is no such file; ${KUBECONFIG_HINT}`);
+  });
+  if (text === null) return null;
+  const result = buildFileSchema(dirname(resolve(file))).safeParse(parseYaml(file, text));
+  if (result.success) return result.data;
+  const path = result.error.issues[0]?.path.join('.') ?? '';
+  const why = path === '' ? 'it is no kubeconfig' : `${path} is missing or malformed`;
+  throw buildKubeconfigError(file, appendLikelyCause(why, text));
+}
+
+function parseYaml(file: string, text: string): unknown {
+  try {
+    return parse(text, { prettyErrors: false, logLevel: 'error' });
+  } catch (error) {
+    // The parser's message may quote the line, which may contain a private key.
+    const offset = error instanceof YAMLParseError ? error.pos[0] : 0;
+    const why = `it is not YAML from line ${text.slice(0, offset).split('\n').length} on`;
+    throw buildKubeconfigError(file, appendLikelyCause(why, text, error));
+  }
+}
+
+function buildKubeconfigError(file: string, why: string): ApiError {
+  return new ApiError('unreachable', `can't use the kubeconfig ${file}: ${why}`);
+}

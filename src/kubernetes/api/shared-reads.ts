@@ -1,0 +1,27 @@
+import { ExpiringCache } from '../../concurrency/expiring-cache.ts';
+import type { KubernetesApi, KubernetesObject } from './api.ts';
+
+type GuardsApi = Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
+
+/**
+ * Wraps an API so that identical reads are cached for `forMs`. For callers that inspect many pods of one etcd
+ * cluster at once and base no verdict on the result.
+ */
+export function withSharedReads(api: GuardsApi, forMs: number): GuardsApi {
+  const gets = new ExpiringCache<Promise<KubernetesObject | null>>(forMs);
+  const lists = new ExpiringCache<Promise<readonly KubernetesObject[]>>(forMs);
+  // The caches hold objects of all kinds, so `parse` gives them their type back.
+  return {
+    async get(resource, name, timeoutMs) {
+      const key = JSON.stringify([resource, name]);
+      const object = await gets.get(key, () => api.get(resource, name, timeoutMs));
+      return object && resource.parse(object);
+    },
+    async list(resource, options, timeoutMs) {
+      const key = JSON.stringify([resource, options]);
+      const objects = await lists.get(key, () => api.list(resource, options, timeoutMs));
+      return objects.map(resource.parse);
+    },
+    replace: (...args) => api.replace(...args),
+  };
+}

@@ -1,0 +1,271 @@
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { setTimeout as delay } from 'node:timers/promises';
+import { onAbort, raceWithSignal } from '../../concurrency/abort.ts';
+import { Semaphore } from '../../concurrency/semaphore.ts';
+import { getErrorCode } from '../../text/error.ts';
+import {
+  buildTimeoutError,
+  buildUnreachableError,
+  type ApiReply,
+  type ApiAction,
+} from './api-failure.ts';
+import { ApiError } from './api.ts';
+import type { ApiCredentials, CredentialSource } from './credentials.ts';
+
+/** Query parameters. Undefined values are left out. */
+export type Query = Readonly<Record<string, string | undefined>>;
+
+/** One HTTP request. The action determines its method and path. */
+export interface Call extends ApiAction {
+  /** If set, this path is fetched with GET instead, and the action only appears in error messages. */
+  readonly path?: string;
+  readonly query?: Query;
+  readonly body?: unknown;
+  /** Defaults to JSON, or to a JSON merge patch for PATCH. */
+  readonly contentType?: string | undefined;
+  /** Defaults to plain JSON. */
+  readonly accept?: string | undefined;
+}
+
+const METHODS = {
+  get: 'GET',
+  list: 'GET',
+  watch: 'GET',
+  create: 'POST',
+  update: 'PUT',
+  patch: 'PATCH',
+  delete: 'DELETE',
+} as const satisfies Record<ApiAction['verb'], string>;
+
+/** The deadline of an API call, covering all its requests and retries. */
+export interface CallDeadline {
+  /** Aborts with an ApiError. */
+  readonly signal: AbortSignal;
+  /** On the clock of `performance.now()`. */
+  readonly atMs: number;
+}
+
+/** The error codes of an established connection that was closed. */
+const CONNECTION_CLOSED_CODES = new Set(['ECONNRESET', 'EPIPE']);
+const RETRY_MS = 100;
+const FAIL_FAST_WAIT_MS = 1_000;
+
+/**
+ * The limit on concurrent requests. In a burst, a TLS handshake for each request would cost more than waiting for
+ * a free connection.
+ */
+const MAX_CONCURRENT_REQUESTS = 32;
+
+/**
+ * Sends requests over pooled connections. Rejects only with ApiErrors; an HTTP error status is returned as a
+ * response.
+ */
+export class Transport {
+  readonly #credentials: CredentialSource;
+  /** The server's URL without credentials or a trailing slash. */
+  readonly #server: string;
+  readonly #closed = new AbortController();
+  readonly #semaphore = new Semaphore(MAX_CONCURRENT_REQUESTS);
+  #longestWaitMs = Infinity;
+
+  constructor(credentials: CredentialSource) {
+    const { origin, pathname } = new URL(credentials.config.server);
+    this.#credentials = credentials;
+    this.#server = `${origin}${pathname}`.replace(/\/+$/, '');
+  }
+
+  /** Stops retrying when Retry-After is a second or more, and returns that response instead. */
+  failFast(): void {
+    this.#longestWaitMs = FAIL_FAST_WAIT_MS;
+  }
+
+  /** Aborts on `close`, with an ApiError as its reason. */
+  get closing(): AbortSignal {
+    return this.#closed.signal;
+  }
+
+  /** Runs `work` with a deadline. Its signal aborts on timeout, on `close`, and when `stop` aborts. */
+  async withDeadline<T>(
+    action: ApiAction,
+    timeoutMs: number,
+    work: (deadline: CallDeadline) => Promise<T>,
+    stop: AbortSignal = this.closing,
+  ): Promise<T> {
+    const ms = Math.max(0, Math.round(timeoutMs));
+    const controller = new AbortController();
+    const removeListener = onAbort([this.closing, stop], (reason) => controller.abort(reason));
+    const timer = setTimeout(() => controller.abort(buildTimeoutError(action, ms)), ms);
+    // A nearby server could answer before a timer of 0 ms fires.
+    if (ms === 0) controller.abort(buildTimeoutError(action, ms));
+    try {
+      return await work({ signal: controller.signal, atMs: performance.now() + ms });
+    } finally {
+      clearTimeout(timer);
+      removeListener();
+    }
+  }
+
+  /**
+   * Sends a request and reads the whole response. Retries once if that is safe and may help: after Retry-After,
+   * after a transient failure of a GET, or with refreshed credentials.
+   */
+  async exchange(call: Call, deadline: CallDeadline): Promise<ApiReply> {
+    const first = await this.#attempt(call, deadline).catch((error: unknown) => {
+      if (!isStaleConnection(call, error)) throw error;
+      this.#credentials.dropIdle();
+      return null;
+    });
+    if (first !== null) {
+      const waitMs = getRetryDelayMs(call, first);
+      const maxWaitMs = Math.min(this.#longestWaitMs, deadline.atMs - performance.now());
+      if (waitMs === null || waitMs >= maxWaitMs) return first;
+      const { signal } = deadline;
+      await delay(waitMs, undefined, { signal }).catch(() => signal.throwIfAborted());
+    }
+    return this.#attempt(call, deadline);
+  }
+
+  /** Sends a request once and passes the response to `read`. Any failure becomes an ApiError. */
+  async open<T>(
+    call: Call,
+    signal: AbortSignal,
+    read: (response: IncomingMessage) => Promise<T>,
+  ): Promise<T> {
+    try {
+      return await read(await this.#open(call, signal));
+    } catch (error) {
+      signal.throwIfAborted();
+      throw this.toApiError(call, error);
+    }
+  }
+
+  /**
+   * Converts a network error to an ApiError. It names both the server and the proxy, since either may be
+   * unreachable.
+   */
+  toApiError(action: ApiAction, error: unknown): ApiError {
+    if (error instanceof ApiError) return error;
+    const { proxy } = this.#credentials.config;
+    const { protocol, host } = new URL(proxy ?? this.#server);
+    const through = proxy === null ? '' : ` through the proxy ${protocol}//${host}`;
+    return buildUnreachableError(action, `${this.#server}${through}`, error);
+  }
+
+  close(): void {
+    this.#closed.abort(new ApiError('unreachable', 'the connection to the API server was closed'));
+    this.#credentials.close();
+  }
+
+  async #open(call: Call, signal: AbortSignal): Promise<IncomingMessage> {
+    const credentials = await raceWithSignal(this.#credentials.current(), signal);
+    const response = await this.#send(call, credentials, signal);
+    if (response.statusCode !== 401) return response;
+    let refreshed: ApiCredentials | null = credentials;
+    try {
+      refreshed = await raceWithSignal(this.#credentials.refresh(credentials), signal);
+    } finally {
+      if (refreshed !== null) response.destroy();
+    }
+    return refreshed === null ? response : this.#send(call, refreshed, signal);
+  }
+
+  async #attempt(call: Call, deadline: CallDeadline): Promise<ApiReply> {
+    await this.#semaphore.acquire(deadline.signal);
+    try {
+      return await this.open(call, deadline.signal, readResponse);
+    } catch (error) {
+      if (deadline.signal.aborted) this.#credentials.dropIdle();
+      throw error;
+    } finally {
+      this.#semaphore.release();
+    }
+  }
+
+  #send(call: Call, credentials: ApiCredentials, signal: AbortSignal): Promise<IncomingMessage> {
+    const { agent, auth, headers } = credentials;
+    const { accept = 'application/json' } = call;
+    const method = getMethod(call);
+    const defaultContentType =
+      method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const body = call.body === undefined ? undefined : JSON.stringify(call.body);
+    const server = new URL(this.#server);
+    const createRequest = server.protocol === 'http:' ? httpRequest : httpsRequest;
+    const request = createRequest(server, {
+      agent,
+      auth,
+      method,
+      // Pass the path separately: a URL would normalise an object named `..` away.
+      path: `${server.pathname.replace(/\/$/, '')}${buildPath(call)}`,
+      headers: {
+        ...headers,
+        accept,
+        'user-agent': 'etcd-guard',
+        // Node sends no length for a DELETE, and the server would then parse the body as the next request.
+        ...(body !== undefined && {
+          'content-type': call.contentType ?? defaultContentType,
+          'content-length': Buffer.byteLength(body),
+        }),
+      },
+    });
+    return new Promise((resolve, reject) => {
+      // The request's own `signal` option has no effect while a proxy agent is still connecting.
+      const removeListener = onAbort([signal], (reason) => {
+        reject(reason);
+        request.destroy();
+      });
+      request.on('error', reject);
+      request.on('close', removeListener);
+      request.on('response', (response) => {
+        // Without a listener, an error before the response is read would crash the process.
+        response.on('error', () => undefined);
+        resolve(response);
+      });
+      request.end(body);
+    });
+  }
+}
+
+export function getMethod({ verb, path }: Call): string {
+  return path === undefined ? METHODS[verb] : 'GET';
+}
+
+/** Returns the path and query of a request, relative to the server's URL. */
+export function buildPath(call: Call): string {
+  const { path = buildResourcePath(call), query = {} } = call;
+  const parameters = Object.entries(query).filter(
+    (entry): entry is [string, string] => entry[1] !== undefined,
+  );
+  return parameters.length === 0 ? path : `${path}?${new URLSearchParams(parameters).toString()}`;
+}
+
+function buildResourcePath({ resource, name, subresource }: ApiAction): string {
+  const { prefix, plural, namespace } = resource;
+  const place = namespace === null ? [] : ['namespaces', encodeURIComponent(namespace)];
+  const which = name === undefined ? [] : [encodeURIComponent(name)];
+  return [prefix, ...place, plural, ...which, ...(subresource ? [subresource] : [])].join('/');
+}
+
+/** True if a GET failed because the server closed a pooled connection just as the request was sent. */
+function isStaleConnection(call: Call, error: unknown): boolean {
+  return (
+    getMethod(call) === 'GET' &&
+    error instanceof ApiError &&
+    CONNECTION_CLOSED_CODES.has(getErrorCode(error.cause))
+  );
+}
+
+export async function readResponse(response: IncomingMessage): Promise<ApiReply> {
+  let text = '';
+  for await (const chunk of response.setEncoding('utf8')) text += String(chunk);
+  return { status: response.statusCode ?? 0, headers: response.headers, text };
+}
+
+/** Returns the delay before a retry, or null if the request should not be retried. */
+function getRetryDelayMs(call: Call, { status, headers }: ApiReply): number | null {
+  const seconds = Number(headers['retry-after'] ?? Number.NaN);
+  // A 429 means that nothing was done, so any method is safe to retry.
+  if (status === 429) return seconds >= 0 ? seconds * 1_000 : null;
+  if (status < 500 || getMethod(call) !== 'GET') return null;
+  return seconds >= 0 ? seconds * 1_000 : RETRY_MS * (1 + Math.random());
+}

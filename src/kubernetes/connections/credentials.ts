@@ -1,0 +1,50 @@
+import { isUtf8 } from 'node:buffer';
+import { createSecureContext } from 'node:tls';
+import type { TlsSettings } from '../../etcd/port.ts';
+import { validateCaBundle } from '../../concurrency/server-identity.ts';
+import { getErrorMessage } from '../../text/error.ts';
+
+/**
+ * Returns the first of CA, certificate and key that OpenSSL rejects, with its message, or null if all are valid. The
+ * message contains nothing of the content.
+ */
+export function findTlsProblem({ ca, cert, key }: Pick<TlsSettings, PemName>) {
+  const checks: Readonly<Record<PemName, () => unknown>> = {
+    ca: () => ca !== null && validateCaBundle(ca.toString('latin1')),
+    cert: () => cert !== null && createSecureContext({ cert }),
+    key: () => cert !== null && key !== null && checkKey(cert, key),
+  };
+  for (const part of ['ca', 'cert', 'key'] as const) {
+    try {
+      checks[part]();
+    } catch (error) {
+      return { part, message: getErrorMessage(error) };
+    }
+  }
+  return null;
+}
+
+type PemName = 'ca' | 'cert' | 'key';
+
+/** Throws unless the key matches the certificate. A passphrase is detected here because OpenSSL's error for it varies. */
+function checkKey(cert: Buffer, key: Buffer): void {
+  if (/^(?:-----BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED)/m.test(key.toString('latin1'))) {
+    throw new Error('it has a passphrase: store it without one');
+  }
+  createSecureContext({ cert, key });
+}
+
+/**
+ * Returns a user name or password without the trailing newline that editors, `echo` and `kubectl create secret --from-
+ * file` leave.
+ */
+export function decodeLine(content: Buffer): string {
+  return content.toString('utf8').replace(/\r?\n$/, '');
+}
+
+/** Returns why the content is no valid user name or password, such as "is empty", or null if it is valid. */
+export function findLineProblem(content: Buffer): string | null {
+  // In another encoding it would be a different password, and etcd's error would not explain why.
+  if (!isUtf8(content)) return 'is not in UTF-8: save it so';
+  return decodeLine(content) === '' ? 'is empty' : null;
+}

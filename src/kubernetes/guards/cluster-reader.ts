@@ -1,0 +1,342 @@
+import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
+import { GuardSourceError } from '../../webhook/admission/guard-source.ts';
+import type { ClusterView } from '../../decision/cluster-view.ts';
+import type { Guard, Policy } from '../../decision/situation.ts';
+import type { ConnectionSettings, EtcdCluster } from '../../etcd/port.ts';
+import { matchesLabels, formatSelector } from './label-selector.ts';
+import { isJobPod } from '../members/pod-facts.ts';
+import { policy } from './schema.ts';
+import {
+  ApiError,
+  isTransient,
+  orApiError,
+  type KubernetesApi,
+  type KubernetesObject,
+  type ApiGetter,
+  type ApiReader,
+  API_TIMEOUT_MS,
+} from '../api/api.ts';
+import { hideHostNetworkIps } from './auto-made.ts';
+import { ClaimCache } from '../members/claims.ts';
+import { Connections } from '../connections/connections.ts';
+import { readDataLossReasons } from '../members/data-loss.ts';
+import {
+  getActiveEntries,
+  toReservations,
+  ResourceLedger,
+  type LedgerReading,
+  type LoadedGuard,
+  type ReservationTarget,
+} from './resource-ledger.ts';
+import { findPodRecord, parseVolumeRecords } from './volume-records.ts';
+import { getFormerVoters } from '../members/former-voters.ts';
+import { parseGuard, type EtcdGuard, parseGuardStatus } from './guard-resource.ts';
+import {
+  explainStoppedMembers,
+  isCordoned,
+  toLivePod,
+  getMemberPort,
+  getPodFacts,
+  withoutReusedIps,
+  type LivePod,
+} from '../members/live-pod.ts';
+import type { ReadNodeFiles } from '../connections/connection-sources.ts';
+import { withExplanations } from '../members/stopped-member.ts';
+import { podsIn, NODES } from '../api/resources.ts';
+import type { TimeBudget } from '../../webhook/admission/deadline.ts';
+import type { Node } from '../../objects/kinds.ts';
+
+export interface ClusterReaderContext {
+  readonly api: Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
+  readonly connect: (settings: ConnectionSettings) => EtcdCluster;
+  /** Reads the node's certificate files. Absent if this process has no access to them. */
+  readonly nodeFiles?: ReadNodeFiles | undefined;
+  /**
+   * True if etcd-guard may read all Secrets. Access to one then doesn't show that it is meant for
+   * etcd.
+   */
+  readonly readsAllSecrets?: boolean | undefined;
+  /** Wall-clock time in milliseconds since the epoch, so that replicas can compare timestamps. */
+  readonly nowMs: () => number;
+  /** Called with the view from every round. */
+  readonly onView: (guard: Guard, view: ClusterView) => void;
+}
+
+/** The timeout for reading a Node. It is short because no decision requires the Node. */
+const NODE_TIMEOUT_MS = 1_000;
+
+/** A guard, and the pods and connection settings that were read after it. */
+export interface ClusterReading extends LedgerReading {
+  readonly livePods: readonly LivePod[];
+  readonly mayLackPods: boolean;
+  readonly connection: Awaited<ReturnType<Connections['connectTo']>>;
+  /** For each pod whose data would be lost with it, the reason, by pod name. */
+  readonly dataLossReasons: ReadonlyMap<string, string>;
+  /** An API reader that reuses the claims already read with the pods. */
+  readonly reads: ApiGetter;
+}
+
+const NO_TARGET: ReservationTarget = { uid: '', name: '' };
+
+/** A guard and its cluster, read without a target pod. */
+export interface ResolvedGuard extends GuardCandidate {
+  /** The stored status. */
+  readonly recorded: EtcdGuard['status'];
+  /** The cluster. If it can't be asked, its `fault` says why. */
+  readonly cluster: GuardedCluster;
+  /** Null if the guard is invalid or its pods can't be read. */
+  readonly reading: ClusterReading | null;
+}
+
+/** Reads a guard's pods, claims and Secrets from the API server, and writes its ledger. */
+export class ClusterReader {
+  /** The reader for everything that a review depends on. */
+  readonly reads: ApiReader;
+  readonly #context: ClusterReaderContext;
+  readonly #connections: Connections;
+  readonly #ledger: ResourceLedger;
+
+  constructor(context: ClusterReaderContext) {
+    this.#context = context;
+    this.reads = context.api;
+    this.#connections = new Connections(
+      this.reads,
+      context.connect,
+      context.nodeFiles,
+      context.readsAllSecrets,
+    );
+    this.#ledger = new ResourceLedger(context.api, context.nowMs, API_TIMEOUT_MS);
+  }
+
+  /** Returns the wall-clock time used for ledger entries. */
+  nowMs(): number {
+    return this.#context.nowMs();
+  }
+
+  close(): void {
+    this.#connections.close();
+  }
+
+  /**
+   * Reads the pods and Secrets of a freshly read guard, without asking etcd. An invalid guard or a
+   * failed read is reported in the result.
+   */
+  async resolve(object: KubernetesObject, remainingMs: TimeBudget): Promise<ResolvedGuard> {
+    const readAtMs = this.#context.nowMs();
+    const { guard = null, problem = '' } = parseGuard(object);
+    const decoded = { object, guard, problem, recorded: guard?.status ?? parseGuardStatus(object) };
+    if (guard === null) return { ...decoded, cluster: buildUnreadCluster(decoded), reading: null };
+    const loadedGuard = { object, guard, readAtMs };
+    const reading = await this.read(loadedGuard, remainingMs);
+    return reading instanceof ApiError
+      ? { ...decoded, cluster: buildClusterWithoutPods(loadedGuard, reading), reading: null }
+      : { ...decoded, cluster: this.buildCluster(reading), reading };
+  }
+
+  /**
+   * Reads a guard's pods, their claims and its Secrets. Returns an ApiError if the pods can't be
+   * read. `target` is included even if the guard doesn't select it. Pods are listed if `names` is
+   * null.
+   */
+  async read(
+    loadedGuard: LoadedGuard,
+    remainingMs: TimeBudget,
+    target: LivePod | null = null,
+    names: ReadonlySet<string> | null = null,
+  ): Promise<ClusterReading | ApiError> {
+    const { namespace, spec } = loadedGuard.guard;
+    const claims = new ClaimCache(this.reads, namespace);
+    const [fetchedPods, connection] = await Promise.all([
+      orApiError(this.#readPods(loadedGuard.guard, names, remainingMs())),
+      this.#connections.connectTo(loadedGuard.guard, remainingMs()),
+      target !== null &&
+        claims.prefetchSiblings(target, getMemberPort(spec, target), names, remainingMs()),
+    ]);
+    if (fetchedPods instanceof ApiError) return fetchedPods;
+    const { selector } = spec;
+    const selected = fetchedPods.filter(
+      (pod) => !isJobPod(pod) && (names === null || matchesLabels(selector, pod.labels)),
+    );
+    const livePods = target === null ? selected : withTarget(selected, target);
+    const dataLossReasons = await readDataLossReasons(livePods, loadedGuard, claims, remainingMs);
+    // Include unselected pods: one that lost its labels may still have a reservation.
+    const pods = [...fetchedPods, ...livePods];
+    return {
+      ...loadedGuard,
+      pods,
+      livePods,
+      dataLossReasons,
+      reads: claims,
+      connection,
+      mayLackPods: names !== null,
+    };
+  }
+
+  /** Reads a Node. Returns null if it does not exist or the read fails or times out. */
+  async readNode(name: string, timeoutMs: number): Promise<Node | null> {
+    return this.reads.get(NODES, name, Math.min(NODE_TIMEOUT_MS, timeoutMs)).catch(() => null);
+  }
+
+  /** Builds the cluster that a review works with. Without a target, `reserve` rejects. */
+  buildCluster(reading: ClusterReading, target: ReservationTarget = NO_TARGET): GuardedCluster {
+    const { guard, livePods, connection, readAtMs } = reading;
+    const guardFacts = toDecisionGuard(guard);
+    const askablePods = withoutReusedIps(
+      hideHostNetworkIps(reading.object, livePods),
+      guardFacts.membersRunOnNodes,
+    );
+    const records = parseVolumeRecords(reading.object);
+    const pods = askablePods.map((pod) => {
+      const dataLossReason = reading.dataLossReasons.get(pod.name);
+      const recorded = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
+      return {
+        ...getPodFacts(pod, guard.spec),
+        ...(dataLossReason !== undefined && { dataLossReason }),
+        ...(recorded !== null && { recorded }),
+      };
+    });
+    return {
+      guard: guardFacts,
+      uid: guard.uid,
+      mayLackPods: reading.mayLackPods,
+      pods,
+      withCordons: async (timeoutMs) => {
+        const otherPods = livePods.filter(({ name }) => name !== target.name);
+        const cordoned = await this.#readCordonedPods(otherPods, timeoutMs);
+        return pods.map((pod) => ({ ...pod, cordoned: cordoned.has(pod.name) }));
+      },
+      ...getFormerVoters(guard, livePods, this.reads),
+      endpoints: pods.map(({ name, address }, index) => ({
+        pod: name,
+        address,
+        dnsNames: askablePods[index]?.dnsNames ?? [],
+      })),
+      ...(connection.fault === undefined
+        ? {
+            etcd: withExplanations(
+              connection.etcd,
+              explainStoppedMembers(livePods, guard.spec, readAtMs),
+            ),
+          }
+        : { etcd: NO_CONNECTION, failure: connection.fault, isTransient: connection.isTransient }),
+      reservations: toReservations(
+        getActiveEntries(guard.ledger, reading.pods, readAtMs),
+        target.uid,
+        readAtMs,
+      ),
+      reserve: (entry) =>
+        target === NO_TARGET ? rejectWrite() : this.#ledger.reserve(reading, target, entry),
+      confirmReservation: () => this.#ledger.confirm(reading, target.uid),
+      ...(!guard.hasSeenQuorum && { recordQuorum: () => this.#ledger.recordQuorum(reading) }),
+      endReservations: (_answers, view) => {
+        this.#context.onView(guardFacts, view);
+        // Only the state of its pod in the API server ends an entry, never etcd's answers.
+        return false;
+      },
+    };
+  }
+
+  /** Lists the pods that the guard selects or, given `names`, reads those regardless of labels. */
+  async #readPods(
+    { namespace, spec }: EtcdGuard,
+    names: ReadonlySet<string> | null,
+    timeoutMs: number,
+  ): Promise<readonly LivePod[]> {
+    const pods = podsIn(namespace);
+    const objects =
+      names === null
+        ? await this.reads.list(pods, { labelSelector: formatSelector(spec.selector) }, timeoutMs)
+        : await Promise.all([...names].map((name) => this.reads.get(pods, name, timeoutMs)));
+    return objects.flatMap((object) => (object === null ? [] : (toLivePod(object) ?? [])));
+  }
+
+  /** Returns the names of the pods on cordoned nodes. Each node is read once. */
+  async #readCordonedPods(
+    pods: readonly LivePod[],
+    timeoutMs: number,
+  ): Promise<ReadonlySet<string>> {
+    const byNode = Map.groupBy(pods, ({ nodeName }) => nodeName);
+    const podsByNode = await Promise.all(
+      [...byNode].map(async ([name, nodePods]) => {
+        const node = name === null ? null : await this.readNode(name, timeoutMs);
+        return node !== null && isCordoned(node) ? nodePods : [];
+      }),
+    );
+    return new Set(podsByNode.flat().map(({ name }) => name));
+  }
+}
+
+/** Adds the target if it is missing, because it was deleted or its labels changed. */
+function withTarget(pods: readonly LivePod[], target: LivePod): readonly LivePod[] {
+  const isListed = pods.some(({ name }) => name === target.name);
+  return isListed ? pods : [...pods, target];
+}
+
+const DEFAULT_POLICY: Policy = policy.parse({});
+
+/**
+ * A placeholder for when no connection can be made. `fault` is then set, so no decision uses it.
+ */
+const NO_CONNECTION: EtcdCluster = {
+  ask: () => Promise.resolve(new Map()),
+  prove: () => Promise.resolve(new Map()),
+  moveLeader: () => Promise.reject(new GuardSourceError('there is no connection')),
+  close: () => undefined,
+};
+
+/** An EtcdGuard object that may be invalid. */
+export interface GuardCandidate {
+  readonly object: KubernetesObject;
+  readonly guard: EtcdGuard | null;
+  /** Why the guard can't be used. Empty if it can. */
+  readonly problem: string;
+}
+
+/**
+ * Builds a cluster without pods or a connection, for a guard that is invalid or overlaps another.
+ */
+export function buildUnreadCluster({ object, guard, problem }: GuardCandidate): GuardedCluster {
+  const { namespace = '', name, uid } = object.metadata;
+  return {
+    uid,
+    guard: guard === null ? { namespace, name, policy: DEFAULT_POLICY } : toDecisionGuard(guard),
+    ...(problem !== '' && { failure: problem }),
+    pods: [],
+    endpoints: [],
+    etcd: NO_CONNECTION,
+    reservations: [],
+    reserve: rejectWrite,
+    confirmReservation: () => Promise.resolve('conflict'),
+    endReservations: () => false,
+  };
+}
+
+/** Builds the cluster of a guard whose pods could not be read. */
+export function buildClusterWithoutPods(
+  { object, guard }: LoadedGuard,
+  error: ApiError,
+): GuardedCluster {
+  const fault = `its pods can't be read: ${error.message}`;
+  return {
+    ...buildUnreadCluster({ object, guard, problem: fault }),
+    isTransient: isTransient(error),
+  };
+}
+
+/** Without the pod list, a write would drop every reservation. */
+function rejectWrite(): Promise<never> {
+  return Promise.reject(new GuardSourceError('its pods were not read'));
+}
+
+function toDecisionGuard({ namespace, name, spec, hasSeenQuorum }: EtcdGuard): Guard {
+  const { voters, runOn } = spec.members;
+  return {
+    namespace,
+    name,
+    policy: spec.policy,
+    ...(spec.suspend === true && { suspended: true }),
+    ...(!hasSeenQuorum && { neverSeen: true }),
+    ...(voters !== undefined && { voters }),
+    ...(runOn === 'Nodes' && { membersRunOnNodes: true }),
+  };
+}

@@ -1,0 +1,290 @@
+import { createTimeBudget, type TimeBudget } from '../../webhook/admission/deadline.ts';
+import {
+  GuardSourceError,
+  type GuardedTarget,
+  type GuardSource,
+  type ReadBy,
+} from '../../webhook/admission/guard-source.ts';
+import type { TargetPod } from '../../webhook/admission/request.ts';
+import type { DownCause, TargetFacts } from '../../decision/situation.ts';
+import { getFactsByName, getTargetFacts, isJobPod } from '../members/pod-facts.ts';
+import { ApiError, type KubernetesObject, type ApiGetter, API_TIMEOUT_MS } from '../api/api.ts';
+import {
+  buildUnreadCluster,
+  buildClusterWithoutPods,
+  type ClusterReader,
+  type GuardCandidate,
+} from './cluster-reader.ts';
+import { readClaimStates } from '../members/claims.ts';
+import { readCurrentDataPlace, type PodState } from '../members/data-loss.ts';
+import { isNamespaceTerminating } from './protection.ts';
+import { guardsIn } from './guard-resource.ts';
+import { mayYield } from './auto-made.ts';
+import { getKnownPodNames } from './pod-names.ts';
+import {
+  areContainersDown,
+  isOutOfService,
+  isReady,
+  isUnready,
+  toLivePod,
+  getMemberPort,
+  type LivePod,
+} from '../members/live-pod.ts';
+import { isShutDown } from '../members/shutdown.ts';
+import type { LoadedGuard } from './resource-ledger.ts';
+import { isSuspended, findSelectingGuards } from './selecting-guards.ts';
+import { podsIn } from '../api/resources.ts';
+
+/**
+ * The share of the timeout that reads may use. The rest lets the error name the read that timed
+ * out.
+ */
+const READ_TIMEOUT_SHARE = 0.9;
+
+/** The parameters of one `read` call. */
+interface ReadParams {
+  readonly subject: TargetPod;
+  /** The pod from the request or, for an eviction, from the API server. */
+  readonly pod: LivePod;
+  readonly remainingMs: TimeBudget;
+  readonly readBy: ReadBy;
+}
+
+/**
+ * A GuardSource backed by EtcdGuard objects. Every call reads the guard with its ledger first, then
+ * its pods, and keeps no state. Reading by name avoids consistent LISTs, which may wait 100 ms
+ * since Kubernetes 1.31 (docs/adr/0008).
+ */
+export class KubernetesSource implements GuardSource {
+  readonly #reader: ClusterReader;
+  readonly #readBy: ReadBy;
+
+  constructor(reader: ClusterReader, readBy: ReadBy = 'list') {
+    this.#reader = reader;
+    this.#readBy = readBy;
+  }
+
+  read(subject: TargetPod, timeoutMs: number, readBy = this.#readBy): Promise<GuardedTarget> {
+    return denyOnApiError(
+      this.#read(subject, createTimeBudget(timeoutMs * READ_TIMEOUT_SHARE, API_TIMEOUT_MS), readBy),
+    );
+  }
+
+  async #read(subject: TargetPod, remainingMs: TimeBudget, readBy: ReadBy): Promise<GuardedTarget> {
+    const cached = readBy === 'name';
+    const objects = await this.#listGuards(subject, cached, remainingMs);
+    const pod = await this.#readTargetPod(subject, remainingMs);
+    // The pod to evict does not exist. The API server reports that itself.
+    if (pod === null)
+      return { target: getFactsByName(subject.namespace, subject.name), clusters: [] };
+    if (isJobPod(pod)) return { target: getTargetFacts(pod, null), clusters: [] };
+    const selectingGuards = findSelectingGuards(objects, pod);
+    const params = { subject, pod, remainingMs, readBy };
+    if (!cached || isAlwaysAllowed(pod)) return this.#readGuarded(selectingGuards, params);
+    const result = await this.#readIfCurrent(selectingGuards, params);
+    return result === null || mayAllowWithoutEtcd(result)
+      ? this.#read(subject, remainingMs, 'list')
+      : result;
+  }
+
+  /**
+   * Lists the namespace's guards. On failure, returns none for a pod that is always allowed, so
+   * that the kubelet's final DELETE is not blocked.
+   */
+  async #listGuards({ namespace, pod }: TargetPod, cached: boolean, remainingMs: TimeBudget) {
+    try {
+      return await this.#reader.reads.list(
+        guardsIn(namespace),
+        cached ? { cached } : {},
+        remainingMs(),
+      );
+    } catch (error) {
+      if (error instanceof ApiError && pod !== null && isAlwaysAllowed(pod)) return [];
+      throw error;
+    }
+  }
+
+  /**
+   * Reads the pods named by a cached guard and, in parallel, the live guard. Returns null if the
+   * cache can't be relied on: the guard has changed, or the verdict depends on which other guards
+   * exist.
+   */
+  async #readIfCurrent(
+    [cached, second]: readonly GuardCandidate[],
+    params: ReadParams,
+  ): Promise<GuardedTarget | null> {
+    if (!cached?.guard || second !== undefined || isSuspended(cached)) return null;
+    if (mayYield(cached) || getKnownPodNames(cached.guard, params.pod.name) === null) return null;
+    const { namespace, name } = cached.guard;
+    const [liveGuard, result] = await Promise.all([
+      this.#reader.reads.get(guardsIn(namespace), name, params.remainingMs()),
+      this.#readGuarded([cached], params),
+    ]);
+    if (liveGuard === null || !hasSameSpec(liveGuard, cached.object)) return null;
+    if (liveGuard.metadata.resourceVersion === cached.object.metadata.resourceVersion)
+      return result;
+    // The live ledger is newer, and pods must be read after the ledger, so read them again.
+    return this.#readGuarded(findSelectingGuards([liveGuard], params.pod), params);
+  }
+
+  /**
+   * Reads the cluster if exactly one valid guard selects the pod. Otherwise only names the guards.
+   */
+  async #readGuarded(
+    selectingGuards: readonly GuardCandidate[],
+    params: ReadParams,
+  ): Promise<GuardedTarget> {
+    const { pod, remainingMs } = params;
+    const [first, second] = selectingGuards;
+    const unreadResult = {
+      target: getTargetFacts(pod, null),
+      clusters: selectingGuards.map(buildUnreadCluster),
+    };
+    // These deletions are always allowed, so further reads must not block them.
+    if (first === undefined || pod.terminating || selectingGuards.every(isSuspended))
+      return unreadResult;
+    const { object, guard } = first;
+    const { reads } = this.#reader;
+    const mayShutDown = selectingGuards.some(
+      (candidate) => candidate.guard?.spec.policy.shutdown === 'Allow',
+    );
+    const [isTerminating, shutDown, result] = await Promise.all([
+      isNamespaceTerminating(reads, pod.namespace, remainingMs()),
+      mayShutDown && isShutDown(pod, reads, remainingMs()),
+      second !== undefined || guard === null
+        ? unreadResult
+        : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, params),
+    ]);
+    // Guard nothing in a terminating namespace, or it would never finish terminating.
+    if (isTerminating)
+      return { target: { ...unreadResult.target, looksLikeEtcd: false }, clusters: [] };
+    return shutDown ? { ...result, target: { ...result.target, shutDown } } : result;
+  }
+
+  /**
+   * Returns the target pod. A DELETE request includes it. For an eviction it is read live, because
+   * a cache may hold an earlier pod of the same name.
+   */
+  async #readTargetPod(
+    { namespace, name, pod }: TargetPod,
+    remainingMs: TimeBudget,
+  ): Promise<LivePod | null> {
+    if (pod !== null) {
+      return { ...pod, podIps: [], dnsNames: [], namedPort: null, status: undefined };
+    }
+    const object = await this.#reader.reads.get(podsIn(namespace), name, remainingMs());
+    return object === null ? null : toLivePod(object);
+  }
+
+  async #readCluster(loadedGuard: LoadedGuard, params: ReadParams): Promise<GuardedTarget> {
+    const { subject, pod, remainingMs, readBy } = params;
+    const { name } = pod;
+    const names = readBy === 'name' ? getKnownPodNames(loadedGuard.guard, name) : null;
+    const { spec } = loadedGuard.guard;
+    const reading = await this.#reader.read(loadedGuard, remainingMs, pod, names);
+    if (reading instanceof ApiError) {
+      // Still read the claims: if the pod's data is deleted with it, no policy allows it
+      // unverified.
+      const state = { spec, port: getMemberPort(spec, pod), down: null };
+      const target = await readTargetFacts(pod, state, this.#reader.reads, remainingMs);
+      return { target, clusters: [buildClusterWithoutPods(loadedGuard, reading)] };
+    }
+    const currentPod = reading.livePods.find((candidate) => candidate.name === name) ?? pod;
+    // A DELETE removes the pod in the request or is reviewed again. An eviction removes the current
+    // pod of that name.
+    const target = subject.pod === null ? currentPod : pod;
+    const port = getMemberPort(spec, currentPod);
+    // If the pod was replaced, the new pod's status must not justify deleting the old one.
+    const down =
+      target.uid === currentPod.uid
+        ? await this.#readDownCause(currentPod, port, remainingMs)
+        : null;
+    return {
+      target: await readTargetFacts(target, { spec, port, down }, reading.reads, remainingMs),
+      clusters: [
+        this.#reader.buildCluster(reading, { uid: target.uid ?? currentPod.uid ?? '', name }),
+      ],
+    };
+  }
+
+  /**
+   * Returns why the member is certainly down, or null if it may just be unreachable. The node is
+   * read only if the pod is stopped or not ready.
+   */
+  async #readDownCause(
+    pod: LivePod,
+    port: number,
+    remainingMs: TimeBudget,
+  ): Promise<DownCause | null> {
+    const stopped = areContainersDown(pod, port);
+    const { nodeName } = pod;
+    if (nodeName === null || !(stopped || isUnready(pod))) return null;
+    const node = await this.#reader.readNode(nodeName, remainingMs());
+    if (node === null) return null;
+    if (isOutOfService(node)) return 'NodeOutOfService';
+    return stopped && isReady(node) ? 'ContainersEnded' : null;
+  }
+}
+
+/** Reads the pod's claims and returns the facts about the pod and its data. */
+async function readTargetFacts(
+  pod: LivePod,
+  state: PodState,
+  reads: ApiGetter,
+  remainingMs: TimeBudget,
+): Promise<TargetFacts> {
+  const claimStates = await readClaimStates(reads, pod, state.port, remainingMs);
+  const data = await readCurrentDataPlace(pod, { ...state, claimStates }, reads, remainingMs);
+  return { ...getTargetFacts(pod, state.port), down: state.down, data };
+}
+
+/**
+ * True if a policy might allow the deletion without asking etcd. A guard that is not in the cache
+ * yet could deny it.
+ */
+function mayAllowWithoutEtcd({ target, clusters }: GuardedTarget): boolean {
+  return target.shutDown === true || clusters.some(({ failure }) => failure !== undefined);
+}
+
+function hasSameSpec(
+  { metadata: current }: KubernetesObject,
+  { metadata: previous }: KubernetesObject,
+) {
+  const isSameObject = current.uid === previous.uid && current.deletionTimestamp === undefined;
+  return isSameObject && current.generation === previous.generation;
+}
+
+type AdviceByCode = Partial<Readonly<Record<ApiError['code'], string>>>;
+
+const DEFAULT_ADVICE: AdviceByCode = {
+  forbidden: 'give etcd-guard that permission and retry.',
+  'not-found':
+    'install the CustomResourceDefinition, or delete the webhook configuration if etcd-guard is to go.',
+};
+
+/**
+ * Awaits the read. Converts an ApiError into a GuardSourceError that tells the user what could not
+ * be read and what to do next.
+ */
+export async function denyOnApiError<T>(
+  request: Promise<T>,
+  subject = 'what is guarded',
+  adviceByCode: AdviceByCode = DEFAULT_ADVICE,
+): Promise<T> {
+  try {
+    return await request;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    const advice = adviceByCode[error.code] ?? 'retry once the API server answers.';
+    const message = `Refused, since etcd-guard can't find out ${subject}: ${error.message}. Next: ${advice}`;
+    throw new GuardSourceError(message, { cause: error });
+  }
+}
+
+/**
+ * True if deleting the pod is always allowed: it is terminating, a mirror pod or was never
+ * scheduled.
+ */
+function isAlwaysAllowed(pod: NonNullable<TargetPod['pod']>): boolean {
+  return pod.terminating || pod.mirror || pod.neverScheduled;
+}

@@ -1,0 +1,38 @@
+import type { PodSnapshot } from '../../pods/pod.ts';
+import { matchesLabels } from './label-selector.ts';
+import { isLabelledAsEtcd } from '../../pods/signs.ts';
+import { compareNames } from '../../text/compare-names.ts';
+import type { KubernetesObject } from '../api/api.ts';
+import { applyPrecedence } from './auto-made.ts';
+import type { GuardCandidate } from './cluster-reader.ts';
+import { parseGuard } from './guard-resource.ts';
+
+/**
+ * Returns the guards that select the pod, sorted by name. If none does and the pod has an etcd
+ * label, returns the guards with an invalid selector, which may be meant for it. `choose` decides
+ * between auto-made and user guards, because two guards on one pod would deny every deletion.
+ */
+export function findSelectingGuards(
+  objects: readonly KubernetesObject[],
+  { labels }: Pick<PodSnapshot, 'labels'>,
+  choose: (guards: readonly GuardCandidate[]) => readonly GuardCandidate[] = applyPrecedence,
+): readonly GuardCandidate[] {
+  const matching: GuardCandidate[] = [];
+  const withInvalidSelector: GuardCandidate[] = [];
+  for (const object of objects) {
+    if (object.metadata.deletionTimestamp !== undefined) continue;
+    const { guard = null, problem = '', selector } = parseGuard(object);
+    const candidate = { object, guard, problem };
+    if (selector === null) withInvalidSelector.push(candidate);
+    else if (matchesLabels(selector, labels)) matching.push(candidate);
+  }
+  const chosen = choose(matching);
+  const selected = chosen.length > 0 || !isLabelledAsEtcd(labels) ? chosen : withInvalidSelector;
+  // The API server's cache returns objects in any order, and messages must not depend on it.
+  return selected.toSorted((a, b) => compareNames(a.object.metadata.name, b.object.metadata.name));
+}
+
+/** True if the guard's etcd is being shut down (`spec.suspend`). */
+export function isSuspended({ guard }: GuardCandidate): boolean {
+  return guard?.spec.suspend === true;
+}

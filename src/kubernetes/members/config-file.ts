@@ -1,0 +1,75 @@
+import { parse } from 'yaml';
+import type { ConfigMap } from '../../objects/kinds.ts';
+import { getOwn, nonEmpty, toRecord } from '../../text/json.ts';
+import { appendLikelyCause } from '../../text/paste-artifacts.ts';
+import { listFileSources } from '../../pods/mounted-file.ts';
+import type { ContainerSnapshot, EtcdOptions, PodSnapshot } from '../../pods/pod.ts';
+import type { DataLocation } from '../../decision/situation.ts';
+import { getDataPlace, getEtcdContainers } from './data-place.ts';
+import { ApiError, orApiError } from '../api/api.ts';
+
+/**
+ * Parsing YAML blocks all reviews, for minutes if it has 1 MiB. etcd's sample config has 4 KiB with all its
+ * comments.
+ */
+export const MAX_CONFIG_FILE_LENGTH = 16_384;
+
+/** Reads a ConfigMap of the pod's namespace. */
+type ReadConfigMap = (name: string) => Promise<ConfigMap | null>;
+
+/** Returns where the pod keeps its data. If etcd has a config file, reads that file from its ConfigMap. */
+export async function readDataPlace(
+  pod: PodSnapshot,
+  memberPort: number,
+  readConfigMap: ReadConfigMap,
+): Promise<DataLocation> {
+  const configured = await applyConfigFile(pod, memberPort, readConfigMap);
+  if (configured instanceof Error) return { kind: 'unknown', why: configured.message };
+  return getDataPlace(configured, memberPort);
+}
+
+/** Returns the pod with the paths from etcd's config file, if it has one; an Error if that can't be read. */
+export async function applyConfigFile(
+  pod: PodSnapshot,
+  memberPort: number,
+  readConfigMap: ReadConfigMap,
+): Promise<PodSnapshot | Error> {
+  const container = getEtcdContainers(pod, memberPort).find(({ etcd }) => etcd.configFile !== null);
+  if (container === undefined) return pod;
+  const text = await readConfigFile(container, readConfigMap);
+  const paths = text instanceof Error ? text : parsePaths(text);
+  if (paths instanceof Error) {
+    const file = container.etcd.configFile ?? '';
+    return new Error(`its config file ${file} can't be read: ${paths.message}`);
+  }
+  const configured = { ...container, etcd: { ...container.etcd, ...paths } };
+  const containers = pod.containers.map((other) => (other === container ? configured : other));
+  return { ...pod, containers };
+}
+
+async function readConfigFile(
+  { etcd, mounts }: ContainerSnapshot,
+  readConfigMap: ReadConfigMap,
+): Promise<string | Error> {
+  const [source, ...others] = listFileSources(etcd.configFile ?? '', mounts);
+  // If several sources have the file, the kubelet uses the last, and each may name a different directory.
+  if (others.length > 0) return new Error('several objects on its volume may have it');
+  if (source?.kind !== 'ConfigMap') return new Error('it is on no ConfigMap');
+  const { name, key } = source;
+  const object = await orApiError(readConfigMap(name));
+  if (object instanceof ApiError) return object;
+  if (object === null) return new Error(`there is no ConfigMap ${name}`);
+  return getOwn(object.data, key) ?? new Error(`ConfigMap ${name} does not have it`);
+}
+
+/** Parses the paths in a config file. With a config file, etcd ignores flags and environment variables. */
+function parsePaths(text: string): Pick<EtcdOptions, 'dataDir' | 'walDir' | 'configFile'> | Error {
+  if (text.length > MAX_CONFIG_FILE_LENGTH) return new Error('it has more than 16 KiB');
+  try {
+    const options = toRecord(parse(text));
+    const path = (name: string): string | null => nonEmpty(options[name]);
+    return { dataDir: path('data-dir'), walDir: path('wal-dir'), configFile: null };
+  } catch (error) {
+    return new Error(appendLikelyCause('it is not YAML', text, error));
+  }
+}

@@ -1,0 +1,157 @@
+import { createTimeBudget } from '../webhook/admission/deadline.ts';
+import { createAdviceWebhook } from '../webhook/admission/advice.ts';
+import type { RecordEvent } from '../webhook/admission/events.ts';
+import { connectOrThrow, NO_CONFIG_HINT } from '../cli/guards/from-kubernetes.ts';
+import type { ServeConfig } from '../cli/options.ts';
+import type { CachedGuard } from '../status/watched-guards.ts';
+import { type KubernetesApi, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
+import { findClusterAccess } from '../kubernetes/api/kube-config.ts';
+import { withSharedReads } from '../kubernetes/api/shared-reads.ts';
+import { Events } from '../kubernetes/events/events.ts';
+import { ClusterReader, type ClusterReaderContext } from '../kubernetes/guards/cluster-reader.ts';
+import { createNodeFilesReader } from '../kubernetes/connections/connection-sources.ts';
+import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
+import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
+import { readWebhookScope } from '../kubernetes/guards/protection.ts';
+import { readProtectionGap } from '../kubernetes/guards/unprotected-pods.ts';
+import { buildGuardSnapshot } from '../status/cluster-snapshot.ts';
+import { observe, type StatusSource } from '../status/observation.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import type { CommandContext } from '../cli/context.ts';
+import { loadHooks } from '../cli/hooks.ts';
+import type { Backend } from './backend.ts';
+import type { Observers } from './observers.ts';
+import { createControllers } from './controllers.ts';
+import type { AddOn } from './add-on.ts';
+
+interface KubernetesBackendContext extends Observers, Pick<CommandContext, 'environment'> {
+  readonly config: ServeConfig;
+  readonly addOns: readonly AddOn[];
+}
+
+const EVENT_FLUSH_TIMEOUT_MS = 2_000;
+
+/**
+ * Opens the backend that reads EtcdGuards from Kubernetes. Throws a CommandError without a usable
+ * configuration.
+ */
+export async function openKubernetesBackend(
+  kubeconfig: string | null,
+  context: KubernetesBackendContext,
+): Promise<Backend> {
+  const { metrics, traces, environment, config } = context;
+  const { controlPlane } = config;
+  const webhookConfiguration = config.certificate.configuration;
+  const nodeFiles = controlPlane === null ? undefined : createNodeFilesReader(controlPlane);
+  const access = findClusterAccess(kubeconfig, environment);
+  const api = await connectOrThrow(access, NO_CONFIG_HINT);
+  const createReader = (reads: ClusterReaderContext['api']): ClusterReader =>
+    new ClusterReader({
+      api: reads,
+      connect: (settings) => traces.connect(settings, metrics),
+      nodeFiles,
+      readsAllSecrets: config.readsAllSecrets,
+      nowMs: () => Date.now(),
+      onView: (guard, view) => controllers.recordReview(guard, view),
+    });
+  const reader = createReader(api);
+  const source = new KubernetesSource(reader, 'name');
+  const events = createEventRecorder(api, context.log);
+  const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);
+  const mayWrite = (): boolean => controllers.mayWrite();
+  const isRecordedVolume = (namespace: string, uid: string): boolean =>
+    controllers.isRecordedVolume(namespace, uid);
+  const addOnContext = {
+    ...context,
+    api,
+    reader,
+    recordEvent,
+    webhookConfiguration,
+    mayWrite,
+    isRecordedVolume,
+  };
+  const running = (await loadHooks(context.addOns, 'serveCluster')).map((serve) =>
+    serve(addOnContext),
+  );
+  const podNamespace = access?.kind === 'service-account' ? api.namespace : null;
+  const namespace = environment['POD_NAMESPACE'] || podNamespace;
+  const controllers = createControllers({ ...addOnContext, running, namespace });
+  const status = createStatusSource(
+    api,
+    createReader,
+    controllers.listGuards,
+    webhookConfiguration,
+  );
+  const advice = createAdviceWebhook(running.flatMap(({ advise }) => advise ?? []));
+  return {
+    source,
+    extraHandlers: new Map(
+      [...running, advice].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
+    ),
+    recordEvent,
+    status,
+    certificates: {
+      api,
+      namespace: environment['POD_NAMESPACE'] || api.namespace || 'etcd-guard',
+      others: running.flatMap(({ registration }) => registration ?? []),
+    },
+    start: () => controllers.start(),
+    async close() {
+      await Promise.all(running.map(async (addOn) => addOn.close?.()));
+      await Promise.all([controllers.stop(), events.close(EVENT_FLUSH_TIMEOUT_MS)]);
+      reader.close();
+      status.close();
+      api.close();
+    },
+  };
+}
+
+/** Creates the Event recorder. Its failures never block a review. */
+function createEventRecorder(api: KubernetesApi, log: Logger): Events {
+  return new Events(api, {
+    onFailing: (error) =>
+      log.warn({ err: error }, 'could not write Events; no answer depends on them'),
+    onWrittenAgain: () => log.info('Events are written again'),
+    onDropped: ({ reason, message }, dropped) =>
+      log.debug({ reason, message, dropped }, 'an Event was not written'),
+  });
+}
+
+/** How long a read is shared. The pods of one guard are evaluated together and need the same objects. */
+const READ_CACHE_MS = 500;
+/** How long a read of the webhook configuration is shared. */
+const CONFIGURATION_CACHE_MS = 2_000;
+/** The total timeout for reading one guard and its pods. */
+const OBSERVATION_TIMEOUT_MS = 10_000;
+
+/** Creates the data source of the status page, with its own API reads and etcd connections. */
+function createStatusSource(
+  api: KubernetesApi,
+  createReader: (api: ClusterReaderContext['api']) => ClusterReader,
+  known: () => readonly CachedGuard[],
+  webhookConfiguration: string,
+): StatusSource & { close(): void } {
+  const reader = createReader(withSharedReads(api, READ_CACHE_MS));
+  const source = new KubernetesSource(reader);
+  // For objects that rarely change.
+  const configurationReads = withSharedReads(api, CONFIGURATION_CACHE_MS);
+  return {
+    // Lower than in file mode, since each observation costs about ten API reads.
+    observationsPerSecond: 10,
+    listGuards: known,
+    async observe({ namespace, name }) {
+      const object = await reader.reads.get(guardsIn(namespace), name, API_TIMEOUT_MS);
+      if (object === null || object.metadata.deletionTimestamp !== undefined) return null;
+      const resolved = await reader.resolve(
+        object,
+        createTimeBudget(OBSERVATION_TIMEOUT_MS, API_TIMEOUT_MS),
+      );
+      const scope = readWebhookScope(configurationReads, webhookConfiguration);
+      const pods = resolved.reading?.livePods ?? [];
+      const unprotected = await readProtectionGap(reader.reads, namespace, scope, pods);
+      const read = { ...resolved, namespaceGuards: known(), unprotected };
+      return observe(buildGuardSnapshot(read), { source });
+    },
+    close: () => reader.close(),
+  };
+}

@@ -1,0 +1,34 @@
+import { toSingleLine } from './sanitize.ts';
+import { capitalize } from './sentence.ts';
+
+/**
+ * A suggested step (no initial capital, no full stop), and optionally the command that performs it.
+ */
+export type Advice = readonly [words: string, command?: string];
+
+/** The parts of a denial message, in the order in which they are printed. */
+export interface DenialParts {
+  /** What was denied and why, one line each. Empty lines are omitted. */
+  readonly why: readonly string[];
+  /** Suggested steps: the best first, the override last. */
+  readonly next: readonly Advice[];
+  readonly numbers?: string;
+}
+
+/**
+ * Formats a denial message. Each command gets its own line so that it can be copied. Line breaks
+ * inside a part are removed.
+ */
+export function formatDenial({ why, next, numbers = '' }: DenialParts): string {
+  const steps = next.map(([text, command], index) => {
+    const line = toSingleLine(index === 0 ? `Next: ${text}` : capitalize(text));
+    return command === undefined ? `${line}.` : `${line}:\n  ${toSingleLine(command)}`;
+  });
+  const lines = [...why.map(toSingleLine), ...steps, numbers && `[${toSingleLine(numbers)}]`];
+  return lines.filter((line) => line !== '').join('\n');
+}
+
+/** Converts a denial message to a single line, with each command in backticks. */
+export function flattenDenial(denial: string): string {
+  return toSingleLine(denial.replaceAll(/\n {2}(.+)/g, ' `$1`.'));
+}

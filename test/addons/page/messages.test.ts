@@ -1,0 +1,45 @@
+import { assert, bigInt, property } from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { buildRows, type PodRow } from '../../../src/addons/page/rows.ts';
+import { buildHeadline, formatLag } from '../../../src/addons/page/messages.ts';
+import { guardLook } from './guard-look.ts';
+
+const ROW: PodRow = {
+  name: 'etcd-1',
+  isPod: true,
+  role: 'Follower',
+  health: 'Healthy',
+  lag: null,
+  why: '',
+  verdict: null,
+};
+
+test('all pods of a suspended guard may be deleted', () => {
+  const look = guardLook({ verdicts: [['allow', 'Suspended']] });
+  const { guard } = look;
+  const rows = buildRows(look);
+  expect(buildHeadline(look, rows)[1]).not.toContain('any of its pods');
+  const [, mayGo] = buildHeadline({ ...look, guard: { ...guard, suspended: true } }, rows);
+  expect(mayGo).toBe('It is being shut down (spec.suspend): any of its pods may be deleted.');
+});
+
+describe('how far a member is behind', () => {
+  test.each([
+    [9n, 'up to date'],
+    [10n, 'about 10 behind'],
+    [123n, 'about 120 behind'],
+    [995n, 'about 1,000 behind'],
+    [1_234_567n, 'about 1,200,000 behind'],
+  ])('%s is %s', (lag, words) => {
+    expect(formatLag({ ...ROW, lag })).toBe(words);
+  });
+
+  test('as Intl.NumberFormat would say it', () => {
+    const twoDigits = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
+    assert(
+      property(bigInt({ min: 10n, max: 2n ** 64n }), (lag) => {
+        expect(formatLag({ ...ROW, lag })).toBe(`about ${twoDigits.format(lag)} behind`);
+      }),
+    );
+  });
+});

@@ -1,0 +1,218 @@
+import { describe, expect, it } from 'vitest';
+import { buildClusterView } from '../../../src/decision/cluster-view.ts';
+import {
+  decideWithEtcd,
+  decideWithoutEtcd,
+  type ClusterObservation,
+  type Shrink,
+} from '../../../src/addons/statefulsets/decide-shrink.ts';
+import { clusterOf } from '../../decision/described-cluster.ts';
+import { parse } from '../../decision/dsl.ts';
+import { play } from '../../decision/play.ts';
+
+/** Of pods that were numbered from 0 on, those that are not among as many from another number on. */
+function takenOf(pods: readonly string[], first: number, replicas: number): readonly string[] {
+  return pods.filter((_, ordinal) => ordinal < first || ordinal >= first + replicas);
+}
+
+/** Scales the StatefulSet whose pods are the letters from a on, in a cluster that is described for one of them. */
+function scaled(text: string, to: number, more: Partial<Shrink> = {}, seen?: ClusterObservation) {
+  const cluster = clusterOf(parse(text));
+  const { situation } = cluster;
+  const { guards, pods, request } = situation;
+  const [guard, ...others] = guards;
+  if (guard === undefined) throw new Error('a StatefulSet without a guard is not judged');
+  const shrinking: Shrink = {
+    name: 'etcd',
+    operation: 'scale',
+    from: pods.length,
+    to,
+    user: request.user,
+    guards: [guard, ...others],
+    ...more,
+  };
+  const early = decideWithoutEtcd(shrinking);
+  if (early !== null) return early;
+  const view = buildClusterView({ ...situation, guard }, cluster.answers(cluster.leader));
+  const [, first = 0] = more.firstOrdinals ?? [];
+  const going = takenOf(
+    pods.map(({ name }) => name),
+    first,
+    to,
+  );
+  return decideWithEtcd(shrinking, seen ?? { removedPods: going, view, failure: null });
+}
+
+describe('fewer replicas', () => {
+  it.each([
+    ['voters=(a*,b,c)', 0, 'deny QuorumAtRisk'],
+    ['voters=(a*,b,c)', 1, 'deny QuorumAtRisk'],
+    ['voters=(a*,b,c)', 2, 'allow Spared'],
+    ['voters=(a*,b,c) silent=(b)', 2, 'deny QuorumAtRisk'],
+    // It catches up, and its review asks for proof.
+    ['voters=(a*,b,c) lag=(b:5000)', 2, 'allow Spared'],
+    ['voters=(a*,b,c) silent=(c)', 2, 'allow Spared'],
+    ['voters=(a*,b,c,d,e)', 3, 'allow Spared'],
+    // Its claim is being deleted: no review of the pods would count on it.
+    ['voters=(a*,b,c,d,e) losing=(b)', 3, 'deny QuorumAtRisk'],
+    ['voters=(a*,b,c,d,e) losing=(e)', 3, 'allow Spared'],
+    ['voters=(a*,b,c,d,e)', 2, 'deny QuorumAtRisk'],
+    ['voters=(a*,b) pods=(a,b,c) silent=(c)', 2, 'allow NotAMember'],
+    ['voters=(a*,b) pods=(a,b,c) silent=(c)', 1, 'deny QuorumAtRisk'],
+    ['voters=(a*,b,c) learners=(d)', 3, 'allow NotAMember'],
+    ['voters=(a*,b,c) expected=5', 2, 'deny QuorumAtRisk'],
+    ['voters=(a*,b,c) quorum=Warn', 0, 'allow QuorumAtRisk'],
+    ['voters=(a*,b,c) silent=(b,c)', 2, 'deny Unverifiable'],
+    ['voters=(a*,b,c) silent=(b,c) unknown=Allow', 2, 'allow Unverifiable'],
+    ['voters=(a*,b,c) silent=(b,c) unknown=AllowUntilSeen neverSeen', 2, 'allow Unverifiable'],
+    ['voters=(a*,b,c) silent=(b,c) unknown=AllowUntilSeen', 2, 'deny Unverifiable'],
+    ['voters=(a,b,c)', 2, 'deny Unverifiable'],
+    ['voters=(a*,b,c) suspended', 0, 'allow Suspended'],
+    ['voters=(a*,b,c) shutdown=Allow', 0, 'allow Suspended'],
+    ['voters=(a*,b,c) shutdown=Allow', 1, 'deny QuorumAtRisk'],
+    ['voters=(a*,b,c) shutdown=Allow guards=2', 0, 'deny AmbiguousGuard'],
+    ['voters=(a*,b,c) exempt=(jane)', 0, 'allow ExemptCaller'],
+    ['voters=(a*,b,c) guards=2', 2, 'deny AmbiguousGuard'],
+    ['voters=(a*,b,c) guards=2 suspended=1', 0, 'deny AmbiguousGuard'],
+    ['voters=(a*,b,c)', 3, 'allow NotRunningHere'],
+  ])('%s to %i: %s', (cluster, to, expected) => {
+    const { kind, reason } = scaled(`delete target=a ${cluster}`, to);
+    expect(`${kind} ${reason}`).toBe(expected);
+  });
+
+  it('is refused in one sentence that says what to do', () => {
+    expect(scaled('delete target=a voters=(a*,b,c)', 0).message).toBe(
+      [
+        'Scaling StatefulSet etcd from 3 to 0 would stop etcd cluster default/etcd.',
+        'Next: if you mean to stop etcd, suspend its guard, then retry:',
+        '  kubectl patch etcdguard etcd -n default --type=merge -p \'{"spec":{"suspend":true}}\'',
+        '[0 of 3 voters would stay healthy; it needs 2]',
+      ].join('\n'),
+    );
+    expect(scaled('delete target=a voters=(a*,b,c)', 1).message).toMatch(
+      /\nNext: for fewer members, remove them from etcd first:\n {2}etcdctl member remove ID\nIf you mean/,
+    );
+    expect(scaled('delete target=a voters=(a*,b,c) losing=(a)', 2).message).toContain(
+      '[1 of 3 voters would stay healthy besides a, whose data is about to go; it needs 2]',
+    );
+    const deleted = scaled('delete target=a voters=(a*,b,c)', 0, { operation: 'delete' });
+    expect(deleted.message).toMatch(
+      /^Deleting StatefulSet etcd with its pods would stop .*\nNext: to keep the pods, add --cascade=orphan\.\nIf you mean to stop/,
+    );
+  });
+
+  it('is told of other ordinals in their words', () => {
+    const moved = scaled('delete target=a voters=(a*,b,c)', 3, { firstOrdinals: [0, 3] });
+    expect(moved.message).toMatch(
+      /^Changing the ordinals of StatefulSet etcd from 0-2 to 3-5 would stop .*\nNext: take one pod at a time, and remove its member from etcd first:.+\[0 of 3 /s,
+    );
+  });
+
+  it('is refused whatever the policy where the claims go as well, as the pods would be', () => {
+    const cluster = 'voters=(a*) quorum=Warn';
+    expect(scaled(`delete target=a ${cluster}`, 0).kind).toBe('allow');
+    const { kind, message } = scaled(`delete target=a ${cluster}`, 0, { deletesClaims: true });
+    expect(kind).toBe('deny');
+    expect(message).toMatch(/\nThe claims of its pods would go with them \(persistentVolume/);
+    expect(play(parse(`delete target=a ${cluster} claimGoes`))).toMatch(/^deny /);
+    const unseen = 'voters=(a*,b,c) silent=(a,b,c) unknown=Allow';
+    expect(scaled(`delete target=a ${unseen}`, 0, { deletesClaims: true }).kind).toBe('deny');
+  });
+
+  it('warns of voters that etcd goes on counting', () => {
+    expect(scaled('delete target=a voters=(a*,b,c)', 2).warnings).toEqual([
+      'etcd cluster default/etcd still counts c (c0) among its voters, so it can spare fewer. Next: etcdctl member remove ID',
+    ]);
+  });
+
+  it('is refused while its etcd can’t be asked, though no pod of it is known', () => {
+    const { situation } = clusterOf(parse('delete target=a voters=(a*,b,c)'));
+    const [guard] = situation.guards;
+    if (guard === undefined) throw new Error('there is one');
+    const view = buildClusterView({ guard, pods: [], reservations: [] }, new Map());
+    const seen = { removedPods: [], view, failure: 'its pods can’t be read' };
+    expect(scaled('delete target=a voters=(a*,b,c)', 0, {}, seen)).toMatchObject({
+      kind: 'deny',
+      reason: 'Unverifiable',
+    });
+  });
+});
+
+const LETTERS = ['a', 'b', 'c', 'd', 'e'];
+const CONTROLLER = 'system:serviceaccount:kube-system:statefulset-controller';
+
+interface Voters {
+  readonly all: readonly string[];
+  readonly silent: readonly string[];
+  /** Those whose claims are being deleted. */
+  readonly losing: readonly string[];
+  readonly leader: string;
+}
+
+function described({ all, silent, losing, leader }: Voters): string {
+  const voters = all.map((one) => (one === leader ? `${one}*` : one)).join(',');
+  const quiet = silent.length === 0 ? '' : ` silent=(${silent.join(',')})`;
+  const lost = losing.length === 0 ? '' : ` losing=(${losing.join(',')})`;
+  return `voters=(${voters})${quiet}${lost}`;
+}
+
+/** Whether the controller gets through: from the last pod on, one by one, each reviewed. */
+function getsThrough(voters: Voters, taken: readonly string[]): boolean {
+  let { silent, leader } = voters;
+  for (const pod of taken.toReversed()) {
+    const now = described({ ...voters, silent, leader });
+    if (!play(parse(`delete user=${CONTROLLER} target=${pod} ${now}`)).startsWith('allow')) {
+      return false;
+    }
+    silent = [...new Set([...silent, pod])].toSorted();
+    const next = voters.all.find((one) => !silent.includes(one));
+    if (next === undefined) return true;
+    if (leader === pod) leader = next;
+  }
+  return true;
+}
+
+/** Every cluster of up to five voters with a quorum that answers. */
+function clusters(): readonly Voters[] {
+  return [1, 3, 4, 5].flatMap((size) => {
+    const all = LETTERS.slice(0, size);
+    const subsets = Array.from({ length: 2 ** size }, (_, bits) =>
+      all.filter((_one, index) => (bits >> index) % 2 === 1),
+    );
+    return subsets
+      .filter((silent) => size - silent.length > size / 2)
+      .flatMap((silent) =>
+        all
+          .filter((one) => !silent.includes(one))
+          .flatMap((leader) =>
+            (silent.length > 0 ? [[]] : [[], ['a'], ['b', 'c']]).map((losing) => ({
+              all,
+              silent,
+              losing,
+              leader,
+            })),
+          ),
+      );
+  });
+}
+
+/** As many pods at most as there are, from each of their ordinals on. */
+function ranges(pods: number): readonly { readonly first: number; readonly to: number }[] {
+  const counts = [...Array(pods).keys()];
+  return counts.flatMap((first) => counts.map((to) => ({ first, to })));
+}
+
+it('what is allowed the reviews of the pods let through to the end, and nothing else', () => {
+  const outcomes = new Set<string>();
+  for (const voters of clusters()) {
+    for (const { first, to } of ranges(voters.all.length)) {
+      const text = `${described(voters)} to ${to} from ${first} on`;
+      const firstOrdinals = [0, first] as const;
+      const { kind } = scaled(`delete target=a ${described(voters)}`, to, { firstOrdinals });
+      const taken = takenOf(voters.all, first, to);
+      expect(`${text}: ${kind}`).toBe(`${text}: ${getsThrough(voters, taken) ? 'allow' : 'deny'}`);
+      outcomes.add(kind);
+    }
+  }
+  expect(outcomes).toEqual(new Set(['allow', 'deny']));
+});

@@ -1,0 +1,64 @@
+import type { Clock } from '../../src/concurrency/clock.ts';
+
+interface Timer {
+  readonly atMs: number;
+  readonly run: () => void;
+}
+
+/** A clock that stands still until it is advanced; promises get their turn after every timer. */
+export class FakeClock implements Clock {
+  #nowMs = 1000;
+  readonly #timers = new Set<Timer>();
+
+  get timers(): number {
+    return this.#timers.size;
+  }
+
+  now(): number {
+    return this.#nowMs;
+  }
+
+  after(ms: number, run: () => void): () => void {
+    const timer = { atMs: this.#nowMs + ms, run };
+    this.#timers.add(timer);
+    return () => this.#timers.delete(timer);
+  }
+
+  afterIdle(ms: number, run: () => void): () => void {
+    return this.after(ms, run);
+  }
+
+  /** Those that were to fire after exactly so long, with nothing in between that had to wait. */
+  fireNow(ms: number): void {
+    for (const timer of this.#timers) {
+      if (timer.atMs !== this.#nowMs + ms) continue;
+      this.#timers.delete(timer);
+      timer.run();
+    }
+  }
+
+  async advance(ms: number): Promise<void> {
+    const untilMs = this.#nowMs + ms;
+    await settled();
+    for (let timer = this.#next(untilMs); timer !== undefined; timer = this.#next(untilMs)) {
+      this.#nowMs = timer.atMs;
+      this.#timers.delete(timer);
+      timer.run();
+      await settled();
+    }
+    this.#nowMs = untilMs;
+  }
+
+  #next(untilMs: number): Timer | undefined {
+    return [...this.#timers]
+      .filter(({ atMs }) => atMs <= untilMs)
+      .sort((one, other) => one.atMs - other.atMs)[0];
+  }
+}
+
+/** Lets every promise that can settle do so. */
+export async function settled(): Promise<void> {
+  await new Promise((resolve) => {
+    setImmediate(resolve);
+  });
+}

@@ -1,0 +1,184 @@
+import { createPrivateKey } from 'node:crypto';
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import type { ConnectionSettings } from '../../../src/etcd/port.ts';
+import { ApiError } from '../../../src/kubernetes/api/api.ts';
+import { Connections } from '../../../src/kubernetes/connections/connections.ts';
+import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
+import { FakeEtcd } from '../../fakes/etcd.ts';
+import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
+import { guardObject, secretObject } from '../../fakes/kubernetes-objects.ts';
+import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
+
+const MEMBERS = {
+  tls: {
+    ca: { configMap: { name: 'etcd-ca', key: 'bundle.crt' } },
+    cert: { secret: { name: 'etcd-client', key: 'cert.pem' } },
+    keySecret: { name: 'etcd-client', key: 'key.pem' },
+  },
+  auth: { password: { name: 'etcd-client', key: 'etcd-root-password' } },
+};
+
+let ca: string;
+let mine: Certificate;
+let other: Certificate;
+let api: FakeKubernetes;
+let connections: Connections;
+let made: ConnectionSettings[];
+
+beforeAll(async () => {
+  const authority = await CertificateAuthority.create();
+  ca = authority.cert;
+  [mine, other] = await Promise.all([
+    authority.issue({ commonName: 'etcd-guard' }),
+    authority.issue({ commonName: 'other' }),
+  ]);
+});
+
+beforeEach(() => {
+  made = [];
+  api = new FakeKubernetes(configMap({ data: { 'bundle.crt': ca } }), client({}));
+  connections = new Connections(api, (settings) => {
+    made.push(settings);
+    return new FakeEtcd(['etcd-0']);
+  });
+});
+afterEach(() => connections.close());
+
+function configMap(content: Readonly<Record<string, unknown>>) {
+  return { kind: 'ConfigMap', metadata: { name: 'etcd-ca', namespace: 'default' }, ...content };
+}
+
+function client(change: Readonly<Record<string, string>>) {
+  const data = { 'cert.pem': mine.cert, 'key.pem': mine.key, 'etcd-root-password': 'p w\n' };
+  return secretObject('etcd-client', { ...data, ...change });
+}
+
+async function faultOf(members: Readonly<Record<string, unknown>>): Promise<string | undefined> {
+  const object = new FakeKubernetes(guardObject({ spec: { members } })).at('EtcdGuard', 'etcd');
+  const { guard, problems } = parseGuard(object);
+  if (guard === undefined) throw new Error(JSON.stringify(problems));
+  return (await connections.connectTo(guard, 1_000)).fault;
+}
+
+describe('keys of several objects', () => {
+  test('are what is connected with, each object being read once', async () => {
+    expect(await faultOf(MEMBERS)).toBeUndefined();
+    expect(made).toEqual([
+      {
+        tls: {
+          ca: Buffer.from(ca),
+          cert: Buffer.from(mine.cert),
+          key: Buffer.from(mine.key),
+          serverName: null,
+        },
+        auth: { username: 'root', password: 'p w' },
+      },
+    ]);
+    expect(api.calls.map(({ plural, name }) => `${plural}/${name}`)).toEqual([
+      'configmaps/etcd-ca',
+      'secrets/etcd-client',
+    ]);
+  });
+
+  test('are used for the next request when one of the objects has changed', async () => {
+    await faultOf(MEMBERS);
+    await faultOf(MEMBERS);
+    const authority = await CertificateAuthority.create('another');
+    api.put(configMap({ binaryData: { 'bundle.crt': btoa(authority.cert) } }));
+    await faultOf(MEMBERS);
+    expect(made.map(({ tls }) => tls?.ca?.toString())).toEqual([ca, authority.cert]);
+  });
+
+  test('may name the user, or leave it to the guard', async () => {
+    const { password } = MEMBERS.auth;
+    api.put(client({ user: 'kate\n' }));
+    await faultOf({ auth: { password, username: { name: 'etcd-client', key: 'user' } } });
+    await faultOf({ auth: { password, user: 'ann' } });
+    expect(made.map(({ auth }) => auth?.username)).toEqual(['kate', 'ann']);
+  });
+
+  test.each([
+    [{}, { ca: null, cert: null, key: null, serverName: null }],
+    [{ serverName: 'etcd' }, { ca: null, cert: null, key: null, serverName: 'etcd' }],
+    [
+      { insecureSkipVerify: true },
+      { ca: null, cert: null, key: null, serverName: null, insecureSkipVerify: true },
+    ],
+  ])('may be none: TLS with %j', async (tls, settings) => {
+    expect(await faultOf({ tls })).toBeUndefined();
+    expect(made).toEqual([{ tls: settings, auth: null }]);
+    expect(api.calls).toEqual([]);
+  });
+});
+
+describe('a key that is of no use is named with its object:', () => {
+  const CLIENT = 'Secret default/etcd-client';
+
+  test.each([
+    [
+      'a missing ConfigMap',
+      () => api.remove('ConfigMap', 'etcd-ca'),
+      'ConfigMap default/etcd-ca (spec.members.tls.ca) does not exist; it is to have the key bundle.crt',
+    ],
+    [
+      'a missing Secret',
+      () => api.remove('Secret', 'etcd-client'),
+      `${CLIENT} (spec.members.tls.cert) does not exist; it is to have the keys cert.pem, key.pem and etcd-root-password`,
+    ],
+    [
+      'a key by another name',
+      () => api.put(configMap({ data: { 'ca.crt': ca } })),
+      'ConfigMap default/etcd-ca (spec.members.tls.ca) lacks bundle.crt (it has ca.crt)',
+    ],
+    [
+      'an empty object',
+      () => api.put(configMap({})),
+      'ConfigMap default/etcd-ca (spec.members.tls.ca) lacks bundle.crt (it is empty)',
+    ],
+    [
+      'a client certificate that is none',
+      () => api.put(client({ 'cert.pem': 'SECRET' })),
+      `${CLIENT} (spec.members.tls.cert) has an unusable cert.pem: it holds none in PEM (-----BEGIN …)`,
+    ],
+    [
+      'a private key that is none',
+      () => api.put(client({ 'key.pem': 'SECRET' })),
+      `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it holds none in PEM (-----BEGIN …)`,
+    ],
+    [
+      'the key of another certificate',
+      () => api.put(client({ 'key.pem': other.key })),
+      `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it is not the key of the client certificate: put a pair there`,
+    ],
+    [
+      'an empty password',
+      () => api.put(client({ 'etcd-root-password': '\n' })),
+      `${CLIENT} (spec.members.auth.password) has a etcd-root-password that is empty`,
+    ],
+    [
+      'a ConfigMap that may not be read',
+      () => {
+        api.fault = ({ plural }) =>
+          plural === 'configmaps' ? new ApiError('forbidden', 'no') : null;
+      },
+      'ConfigMap default/etcd-ca (spec.members.tls.ca) can\'t be read: no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)',
+    ],
+  ])('%s', async (_what, change, fault) => {
+    change();
+    expect(await faultOf(MEMBERS)).toBe(fault);
+    expect(made).toEqual([]);
+  });
+
+  test.each(['pkcs8', 'sec1'] as const)('a private key with a passphrase (%s)', async (type) => {
+    const encrypted = createPrivateKey(mine.key).export({
+      type,
+      format: 'pem',
+      cipher: 'aes-256-cbc',
+      passphrase: 'x',
+    });
+    api.put(client({ 'key.pem': encrypted.toString() }));
+    expect(await faultOf(MEMBERS)).toBe(
+      `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it has a passphrase: store it without one`,
+    );
+  });
+});

@@ -1,0 +1,108 @@
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import {
+  truncateToBytes,
+  buildEvent,
+  generateEventName,
+} from '../../../src/kubernetes/events/event-object.ts';
+import type { EventSeries } from '../../../src/kubernetes/events/event-object.ts';
+
+const SERIES: EventSeries = {
+  name: 'etcd-0.1',
+  on: { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'uid-of-etcd-0' },
+  newEvent: {
+    about: [],
+    type: 'Warning',
+    reason: 'LeaderProtected',
+    action: 'Refused',
+    message: 'Delete of etcd-0 by alice refused: …',
+  },
+  firstMs: Date.parse('2026-03-04T05:06:07.089Z'),
+  lastMs: Date.parse('2026-03-04T05:07:08.999Z'),
+  count: 7,
+};
+
+describe('an Event', () => {
+  it('has a refusal in one line', () => {
+    const newEvent = { ...SERIES.newEvent, message: 'No.\nNext:\n  wait' };
+    expect(buildEvent({ ...SERIES, newEvent }, 'host_1')).toMatchObject({
+      message: 'No. Next: `wait`.',
+    });
+  });
+
+  it('of a pod', () => {
+    expect(buildEvent(SERIES, 'host_1')).toStrictEqual({
+      apiVersion: 'v1',
+      kind: 'Event',
+      metadata: { name: 'etcd-0.1', namespace: 'default' },
+      involvedObject: {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        namespace: 'default',
+        name: 'etcd-0',
+        uid: 'uid-of-etcd-0',
+      },
+      type: 'Warning',
+      reason: 'LeaderProtected',
+      action: 'Refused',
+      message: 'Delete of etcd-0 by alice refused: …',
+      firstTimestamp: '2026-03-04T05:06:07Z',
+      lastTimestamp: '2026-03-04T05:07:08Z',
+      count: 7,
+      source: { component: 'etcd-guard' },
+      reportingComponent: 'etcd-guard',
+      reportingInstance: 'host_1',
+    });
+  });
+
+  it('of a guard, and of a pod whose uid nobody knows', () => {
+    const guard = { ...SERIES.on, kind: 'EtcdGuard' as const, name: 'etcd', uid: 'u' };
+    expect(buildEvent({ ...SERIES, on: guard }, 'h')).toMatchObject({
+      involvedObject: { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', uid: 'u' },
+    });
+    const pod = JSON.stringify(buildEvent({ ...SERIES, on: { ...SERIES.on, uid: null } }, 'h'));
+    expect(pod).not.toContain('"uid"');
+  });
+
+  it('has a name that no other has', () => {
+    const names = Array.from({ length: 100 }, () => generateEventName(SERIES.on));
+    expect(new Set(names).size).toBe(100);
+    expect(names[0]).toMatch(/^etcd-0\.[0-9a-f]{16}$/);
+  });
+
+  it('has a name that the API server takes, however long the object’s is', () => {
+    const name = `${'a'.repeat(198)}-.${'b'.repeat(53)}`;
+    expect(generateEventName({ ...SERIES.on, name })).toMatch(/^a{198}\.[0-9a-f]{16}$/);
+  });
+});
+
+describe('a message', () => {
+  it('is cut to bytes, not inside a character', () => {
+    expect(truncateToBytes('short', 5)).toBe('short');
+    expect(truncateToBytes('äöüäöü', 9)).toBe('äöü…');
+    expect(truncateToBytes('äöüäöü', 10)).toBe('äöü…');
+    expect(truncateToBytes('😀😀', 7)).toBe('😀…');
+    expect(truncateToBytes('😀😀', 8)).toBe('😀😀');
+    expect(truncateToBytes('\ud83d', 8)).toBe('\ufffd');
+  });
+
+  it('keeps to its limit whatever it is', () => {
+    fc.assert(
+      fc.property(
+        fc.string({ unit: 'binary', maxLength: 30 }),
+        fc.integer({ min: 3, max: 50 }),
+        (text, most) => {
+          const cut = truncateToBytes(text, most);
+          expect(Buffer.byteLength(cut)).toBeLessThanOrEqual(most);
+          expect(cut.isWellFormed()).toBe(true);
+          const whole = text.toWellFormed();
+          const kept = cut === whole ? whole : cut.slice(0, -1);
+          expect(whole.startsWith(kept)).toBe(true);
+          // No more than one character, of four bytes at most, is lost to being cut.
+          const least = cut === whole ? 0 : most - 3;
+          expect(Buffer.byteLength(cut)).toBeGreaterThanOrEqual(least);
+        },
+      ),
+    );
+  });
+});

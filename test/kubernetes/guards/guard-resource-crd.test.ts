@@ -1,0 +1,116 @@
+import { evaluate } from '@marcbachmann/cel-js';
+import { describe, expect, test } from 'vitest';
+import { z } from 'zod';
+import { guardSpec } from '../../../src/kubernetes/guards/guard-resource-schema.ts';
+import { getField } from '../../../src/text/json.ts';
+import { fieldsOfCrd, manifest, undescribed } from '../../harness/crd-fields.ts';
+import { INVALID_SPECS, VALID_MEMBERS } from './guard-resource-specs.ts';
+
+const crd = manifest('10-crd.yaml');
+const crdFields = fieldsOfCrd(crd);
+const rules = z.array(z.object({ rule: z.string(), message: z.string() }));
+
+/** What the CRD's rules for this field say against it; nothing if the spec has no such field. */
+function brokenRules(spec: object, field: string): readonly string[] {
+  const self = field
+    .split('.')
+    .slice(1)
+    .reduce<unknown>((value, name) => getField(value, name), spec);
+  if (self === undefined) return [];
+  return rulesOf(field)
+    .filter(({ rule }) => evaluate(rule, { self }) !== true)
+    .map(({ message }) => message);
+}
+
+function rulesOf(field: string): z.infer<typeof rules> {
+  return rules.parse(crdFields.get(field)?.['x-kubernetes-validations']);
+}
+
+function accepts(field: string, self: string): boolean {
+  return rulesOf(field).every(({ rule }) => evaluate(rule, { self }) === true);
+}
+
+describe('the CRD', () => {
+  test('describes every field', () => {
+    expect(undescribed(crdFields)).toEqual([]);
+  });
+
+  test.each([
+    ['Evictions', true],
+    ['Controllers', true],
+    ['kate', true],
+    ['system:controller', true],
+    ['group:controllers', true],
+    ['Eviction', false],
+    ['evictions', false],
+    ['Controller', false],
+    ['CONTROLLERS', false],
+    ['group: ', false],
+  ])('by its rules takes the caller %s: %s', (self, taken) => {
+    expect(accepts('spec.policy.handOff[]', self)).toBe(taken);
+  });
+
+  test.each([
+    ['system:serviceaccount:etcd:operator', true],
+    ['group:controllers', true],
+    ['Evictions', false],
+    ['controllers', false],
+    ['group: ', false],
+  ])('by its rules exempts the caller %s: %s', (self, taken) => {
+    expect(accepts('spec.policy.exempt[]', self)).toBe(taken);
+  });
+
+  test.each(INVALID_SPECS.filter(({ field }) => /members\.(tls|auth)(\.(ca|cert))?$/.test(field)))(
+    'refuses, in our words, $name',
+    ({ spec, field, problem }) => {
+      const message = brokenRules(spec, field);
+      expect(message).toHaveLength(1);
+      expect(problem).toBe(`${field}: ${message[0]}`);
+    },
+  );
+
+  test.each(VALID_MEMBERS)('takes members reached by $name', ({ members }) => {
+    const fields = ['tls', 'tls.ca', 'tls.cert', 'auth'].map((field) => `spec.members.${field}`);
+    const broken = fields.flatMap((field) => brokenRules({ members }, field));
+    expect(broken).toEqual([]);
+    expect(
+      guardSpec.safeParse({ selector: { matchLabels: { app: 'etcd' } }, members }).success,
+    ).toBe(true);
+  });
+
+  test('bounds what CEL rules look at, whose cost is reckoned by the bounds', () => {
+    const ruled = [...crdFields].filter(([, one]) => 'x-kubernetes-validations' in one);
+    const unbounded = ruled.filter(([path, one]) => {
+      const list = crdFields.get(path.replace(/\[\]$/, ''));
+      const isBounded = one['properties'] !== undefined && !path.endsWith('[]');
+      return !isBounded && one['maxProperties'] === undefined && list?.['maxItems'] === undefined;
+    });
+    expect(ruled.map(([path]) => path)).toEqual([
+      'spec.selector.matchExpressions[]',
+      'spec.members.tls',
+      'spec.members.tls.ca',
+      'spec.members.tls.cert',
+      'spec.members.auth',
+      'spec.members.addresses',
+      'spec.policy.handOff[]',
+      'spec.policy.exempt[]',
+    ]);
+    expect(unbounded).toEqual([]);
+  });
+});
+
+test('the patch for old servers takes out all CEL rules and nothing else', () => {
+  const patch = z
+    .array(z.strictObject({ op: z.literal('remove'), path: z.string() }))
+    .parse(manifest('../overlays/webhook/legacy/crd-without-cel.yaml'));
+  const paths: string[] = [];
+  const visit = (value: unknown, path: string): void => {
+    if (typeof value !== 'object' || value === null) return;
+    for (const [key, inner] of Object.entries(value)) {
+      if (key === 'x-kubernetes-validations') paths.push(`${path}/${key}`);
+      visit(inner, `${path}/${key}`);
+    }
+  };
+  visit(crd, '');
+  expect(patch.map(({ path }) => path)).toEqual(paths);
+});

@@ -1,0 +1,868 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
+import {
+  GuardSourceError,
+  type GuardedTarget,
+} from '../../../src/webhook/admission/guard-source.ts';
+import { reviewPodRequest, type ReviewResult } from '../../../src/webhook/admission/review.ts';
+import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
+import type { TargetFacts } from '../../../src/decision/situation.ts';
+import { ApiError } from '../../../src/kubernetes/api/api.ts';
+import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
+import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
+import { FakeEtcd } from '../../fakes/etcd.ts';
+import { FakeKubernetes, type FakeApiCall } from '../../fakes/fake-kubernetes.ts';
+import {
+  claimObject,
+  guardObject,
+  nodeObject,
+  podObject,
+  secretObject,
+  statefulSetObject,
+  type PodOptions,
+} from '../../fakes/kubernetes-objects.ts';
+import { deletion, eviction, type RequestOptions } from '../../fakes/requests.ts';
+
+const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
+const NOW_MS = Date.parse('2026-03-04T05:06:07.000Z');
+
+let etcd: FakeEtcd;
+let api: FakeKubernetes;
+let reader: ClusterReader;
+let source: KubernetesSource;
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: NOW_MS });
+  etcd = new FakeEtcd(PODS);
+  api = new FakeKubernetes(guardObject(), ...PODS.map((pod) => podObject(pod)));
+  source = newSource();
+});
+afterEach(() => {
+  reader.close();
+  vi.useRealTimers();
+});
+
+function newSource(connect = () => etcd): KubernetesSource {
+  reader = new ClusterReader({ api, connect, nowMs: () => Date.now(), onView: () => undefined });
+  return new KubernetesSource(reader);
+}
+
+/** The DELETE of a pod as the API server shows it. */
+function deleting(
+  name: string,
+  pod: PodOptions = {},
+  request: RequestOptions = {},
+): GuardedRequest {
+  const snapshot = parsePodSnapshot(podObject(name, pod));
+  if (snapshot === null) throw new Error('a pod needs a name');
+  return { ...deletion(name, request), pod: snapshot };
+}
+
+const monotonicMs = (): number => performance.now();
+
+async function judge(request: GuardedRequest): Promise<ReviewResult> {
+  const context = { guards: source, nowMs: () => Date.now() };
+  const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
+  const judged = Promise.resolve(reviewPodRequest(request, context, deadline));
+  const waiting = new Set([judged]);
+  const end = (): void => waiting.clear();
+  judged.then(end, end);
+  while (waiting.size > 0) await vi.advanceTimersByTimeAsync(20);
+  return judged;
+}
+
+async function verdictOn(request: GuardedRequest): Promise<string> {
+  const { verdict } = await judge(request);
+  return `${verdict.kind} ${verdict.reason}`;
+}
+
+async function refusalOf(request: GuardedRequest): Promise<string> {
+  const { verdict } = await judge(request);
+  return `${verdict.kind} ${verdict.reason}: ${verdict.message}`;
+}
+
+async function read(request: GuardedRequest): Promise<GuardedTarget> {
+  return source.read(request, 9_000);
+}
+
+function only<T>(items: readonly T[]): T {
+  const [first, ...more] = items;
+  if (first === undefined || more.length > 0) throw new Error(`${items.length} items`);
+  return first;
+}
+
+function entries(): Readonly<Record<string, unknown>> {
+  return (
+    JSON.parse(JSON.stringify(api.at('EtcdGuard', 'etcd')['status'] ?? {})).disruptedPods ?? {}
+  );
+}
+
+const forbidden = new ApiError('forbidden', 'missing permission "get" on them');
+const failing = (plural: string, verb: FakeApiCall['verb'], error: ApiError | 'hangs') => {
+  api.fault = (call) => (call.plural === plural && call.verb === verb ? error : null);
+};
+
+describe('the order of reading', () => {
+  test('a deletion: the guard, its pods, then etcd', async () => {
+    api.put(guardObject({ status: { voters: 3 } }));
+    const order: string[] = [];
+    api.hold = ({ verb, plural }, at) => void (at === 'start' && order.push(`${verb} ${plural}`));
+    etcd.hold = (call, at) => void (at === 'start' && order.push(call));
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(order).toEqual([
+      'list etcdguards',
+      'get namespaces',
+      'list pods',
+      'ask',
+      'prove',
+      'replace etcdguards',
+    ]);
+  });
+
+  test('an eviction: the pod is looked up live, after the guard', async () => {
+    await read(eviction('etcd-1'));
+    expect(api.calls.slice(0, 4)).toEqual([
+      { verb: 'list', plural: 'etcdguards', name: '' },
+      { verb: 'get', plural: 'pods', name: 'etcd-1' },
+      { verb: 'get', plural: 'namespaces', name: 'default' },
+      { verb: 'list', plural: 'pods', name: 'app=etcd' },
+    ]);
+  });
+
+  test('no part begins before the one it has to be newer than has ended', async () => {
+    const open = new Set<string>();
+    const overlaps: string[] = [];
+    api.hold = ({ plural }, at) => {
+      if (at === 'end') open.delete(plural);
+      else {
+        if (plural !== 'etcdguards' && open.has('etcdguards')) overlaps.push(plural);
+        open.add(plural);
+      }
+    };
+    etcd.hold = () => void (open.size > 0 && overlaps.push('etcd'));
+    await verdictOn(eviction('etcd-1'));
+    expect(overlaps).toEqual([]);
+  });
+});
+
+describe('who is guarded', () => {
+  test('pods that the selector matches, expressions too', async () => {
+    const matchExpressions = [
+      { key: 'app', operator: 'In', values: ['etcd', 'other'] },
+      { key: 'canary', operator: 'DoesNotExist' },
+    ];
+    api.put(guardObject({ spec: { selector: { matchExpressions } } }));
+    expect((await read(deleting('etcd-1'))).clusters[0]?.pods.map(({ name }) => name)).toEqual(
+      PODS,
+    );
+    const canary = { labels: { app: 'etcd', canary: 'yes' } };
+    expect(await verdictOn(deleting('etcd-1', canary))).toBe('allow NotGuarded');
+  });
+
+  test('a pod that none selects, with a warning if it looks like etcd', async () => {
+    const labels = { 'app.kubernetes.io/name': 'etcd' };
+    const { verdict } = await judge(deleting('etcd-7', { labels }));
+    expect([verdict.reason, verdict.warnings.length]).toEqual(['NotGuarded', 1]);
+  });
+
+  test('none by a guard that is being deleted, valid or not', async () => {
+    for (const spec of [{}, { selector: { matchLabels: { app: 'etcd' }, typo: 1 } }]) {
+      const guard = guardObject({ spec });
+      const metadata = { ...guard.metadata, deletionTimestamp: '2026-03-04T05:06:07Z' };
+      api.put({ ...guard, metadata });
+      expect(await verdictOn(deleting('etcd-0'))).toBe('allow NotGuarded');
+    }
+  });
+
+  test('a pod of two guards: refused, naming both', async () => {
+    api.put(guardObject({ name: 'twin' }));
+    const text = await refusalOf(deleting('etcd-1'));
+    expect(text).toMatch(/^deny AmbiguousGuard: .*default\/etcd, default\/twin/);
+    expect(etcd.calls).toEqual([]);
+  });
+
+  test('a pod of an invalid guard: refused, naming the field', async () => {
+    api.put(guardObject({ spec: { members: { port: 99_999 } } }));
+    expect(await refusalOf(deleting('etcd-1'))).toMatch(
+      /^deny Unverifiable: .*EtcdGuard default\/etcd is not valid: spec\.members\.port: must be at most 65535/,
+    );
+    const other = { labels: { app: 'web' } };
+    expect(await verdictOn(deleting('web-1', other))).toBe('allow NotGuarded');
+  });
+
+  test('if not even the selector can be read: whatever looks like etcd and is no other guard’s', async () => {
+    api.put(guardObject({ spec: { selector: 'etcd' } }));
+    expect(await refusalOf(deleting('etcd-1'))).toMatch(/^deny Unverifiable: .*spec\.selector/);
+    const other = { labels: { app: 'web' } };
+    expect(await verdictOn(deleting('web-1', other))).toBe('allow NotGuarded');
+    api.put(guardObject({ name: 'valid' }));
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+  });
+});
+
+function namespace(deletionTimestamp?: string) {
+  const times = deletionTimestamp === undefined ? {} : { deletionTimestamp };
+  return { kind: 'Namespace', metadata: { name: 'default', ...times } };
+}
+
+describe('a namespace that is being deleted', () => {
+  test('has no guards: its pods may have to go before they do', async () => {
+    api.put(namespace());
+    expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
+    api.put(namespace('2026-01-01T00:00:00Z'));
+    for (const request of [deleting('etcd-0'), eviction('etcd-0')]) {
+      const { verdict } = await judge(request);
+      expect(verdict).toMatchObject({ kind: 'allow', reason: 'NotGuarded', warnings: [] });
+    }
+    expect(entries()).toEqual({});
+  });
+
+  test('is not one that can’t be read', async () => {
+    api.put(namespace('2026-01-01T00:00:00Z'));
+    for (const fault of [forbidden, 'hangs'] as const) {
+      failing('namespaces', 'get', fault);
+      expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
+    }
+  });
+});
+
+describe('an eviction', () => {
+  test('of a pod that is not there is not guarded', async () => {
+    expect(await verdictOn(eviction('etcd-9'))).toBe('allow NotGuarded');
+  });
+
+  test('judges the pod that is there now', async () => {
+    api.put(podObject('etcd-1', { uid: 'second' }));
+    const stale = { preconditionUid: 'uid-of-etcd-1' };
+    expect(await verdictOn(eviction('etcd-1', stale))).toBe('allow PreconditionStale');
+    expect(await verdictOn(eviction('etcd-1', { preconditionUid: 'second' }))).toBe('allow Spared');
+    expect(Object.keys(entries())).toEqual(['second']);
+  });
+
+  test('of a pod that is replaced while it is looked up judges the later one', async () => {
+    api.hold = ({ verb, plural }, at) => {
+      if (verb === 'get' && plural === 'pods' && at === 'end') {
+        api.put(podObject('etcd-1', { uid: 'second' }));
+      }
+    };
+    expect((await read(eviction('etcd-1'))).target.uid).toBe('second');
+  });
+});
+
+describe('a hand-off', () => {
+  const CONTROLLER = 'system:serviceaccount:kube-system:statefulset-controller';
+  const alice = { name: 'alice', groups: ['dba'] };
+
+  beforeEach(() => {
+    api.put(nodeObject('node-of-etcd-1', { cordoned: true }));
+    api.put(nodeObject('node-of-etcd-2'));
+  });
+
+  test.each([
+    ['an eviction', {}, eviction('etcd-0')],
+    ['a controller', {}, deleting('etcd-0', {}, { user: { ...alice, name: CONTROLLER } })],
+    ['a user by name', { handOff: ['alice'] }, deleting('etcd-0', {}, { user: alice })],
+    ['a user by group', { handOff: ['group:dba'] }, deleting('etcd-0', {}, { user: alice })],
+    ['anybody', { leader: 'HandOff', handOff: [] }, deleting('etcd-0')],
+  ])('for %s goes to a node that is not cordoned', async (_, policy, request) => {
+    api.put(guardObject({ spec: { policy } }));
+    expect(await verdictOn(request)).toBe('allow Spared');
+    expect(etcd.moves).toEqual(['etcd-2']);
+  });
+
+  test('in a dry run names whom it would go to', async () => {
+    const { verdict } = await judge(eviction('etcd-0', { dryRun: true }));
+    expect(verdict.warnings).toContain(
+      'Leadership of etcd cluster default/etcd would be moved from etcd-0 to etcd-2 first.',
+    );
+  });
+
+  test('that only a proof allows knows of cordoned nodes as well', async () => {
+    etcd.member('etcd-1').lagEntries = 5_000;
+    etcd.member('etcd-2').lagEntries = 5_000;
+    expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
+    expect(etcd.moves).toEqual(['etcd-2']);
+  });
+
+  test.each(['hangs', forbidden] as const)(
+    'goes on where Nodes can’t be read: %s',
+    async (fault) => {
+      failing('nodes', 'get', fault);
+      expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
+      expect(etcd.moves).toEqual(['etcd-1']);
+    },
+  );
+
+  test('that Nodes leave no time for is refused, and nothing moves', async () => {
+    failing('nodes', 'get', 'hangs');
+    etcd.hold = (call, at) =>
+      call === 'ask' && at === 'end'
+        ? new Promise((resolve) => setTimeout(resolve, 9_000))
+        : undefined;
+    expect(await verdictOn(eviction('etcd-0'))).toMatch(/^deny /);
+    expect(etcd.moves).toEqual([]);
+    expect(entries()).toEqual({});
+  });
+
+  test('on one node, that is read once', async () => {
+    for (const pod of PODS) api.put(podObject(pod, { spec: { nodeName: 'node-of-etcd-2' } }));
+    expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
+    expect(api.calls.filter(({ plural }) => plural === 'nodes')).toHaveLength(1);
+  });
+
+  test('by hand goes by the Nodes too, whatever the policy is', async () => {
+    api.put(guardObject({ spec: { policy: { handOff: [] } } }));
+    const { withCordons } = only((await read(eviction('etcd-0'))).clusters);
+    const pods = await withCordons?.(1_000);
+    expect(pods?.map(({ cordoned }) => cordoned)).toEqual([false, true, false]);
+  });
+});
+
+describe('a deletion', () => {
+  test('judges the pod that it shows, though a newer one has its name', async () => {
+    api.put(
+      podObject('etcd-1', { uid: 'second', annotations: { 'etcd-guard.io/break-glass': 'x' } }),
+    );
+    const found = await read(deleting('etcd-1'));
+    expect(found.target).toMatchObject({ uid: 'uid-of-etcd-1', breakGlass: null });
+  });
+
+  test('knows its own entry by uid, not by name', async () => {
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    const { reservations } = only((await read(deleting('etcd-1', { uid: 'older' }))).clusters);
+    expect(reservations.map(({ pod, own }) => [pod, own])).toEqual([['etcd-1', false]]);
+    const again = only((await read(deleting('etcd-1'))).clusters);
+    expect(again.reservations.map(({ own }) => own)).toEqual([true]);
+  });
+
+  test('of a pod that left the list already still has it among the pods', async () => {
+    api.remove('Pod', 'etcd-1');
+    const { pods } = only((await read(deleting('etcd-1'))).clusters);
+    expect(pods.find(({ name }) => name === 'etcd-1')).toMatchObject({ address: null });
+  });
+
+  test('of a terminating pod passes whatever else fails', async () => {
+    const terminating = { terminating: true };
+    for (const plural of ['etcdguards', 'pods', 'secrets']) {
+      failing(plural, 'list', forbidden);
+      expect(await verdictOn(deleting('etcd-0', terminating))).toMatch(/^allow /);
+    }
+    api.fault = () => null;
+    api.calls.length = 0;
+    expect(await verdictOn(deleting('etcd-0', terminating))).toBe('allow AlreadyGoing');
+    expect(api.calls).toHaveLength(1);
+  });
+
+  test('of a pod with broken glass passes though its pods and Secrets can’t be read', async () => {
+    const annotations = { 'etcd-guard.io/break-glass': 'the disk is gone' };
+    failing('pods', 'list', forbidden);
+    expect(await verdictOn(deleting('etcd-0', { annotations }))).toBe('allow BreakGlass');
+    api.fault = () => null;
+    api.put(guardObject({ spec: { members: { auth: { secretName: 'none' } } } }));
+    expect(await verdictOn(deleting('etcd-0', { annotations }))).toBe('allow BreakGlass');
+    expect(Object.keys(entries())).toEqual(['uid-of-etcd-0']);
+  });
+});
+
+async function target(pod: PodOptions = {}): Promise<TargetFacts> {
+  return (await read(deleting('etcd-2', pod))).target;
+}
+
+describe('KnownDown', () => {
+  const waiting = { containerStatuses: [{ name: 'etcd', state: { waiting: { reason: 'x' } } }] };
+
+  beforeEach(() => {
+    api.put(nodeObject('node-of-etcd-2'));
+    api.put(podObject('etcd-2', { status: waiting }));
+    etcd.stop('etcd-2');
+    etcd.stop('etcd-1');
+  });
+
+  test('on a Ready node, by the status that the API server has now', async () => {
+    etcd.start('etcd-1');
+    expect(await verdictOn(deleting('etcd-2'))).toBe('allow KnownDown');
+    api.put(podObject('etcd-2'));
+    expect((await target({ status: waiting })).down).toBeNull();
+  });
+
+  test('not on a node that is not Ready, missing, slow or not ours to see', async () => {
+    api.put(nodeObject('node-of-etcd-2', { ready: false }));
+    expect((await target()).down).toBeNull();
+    api.remove('Node', 'node-of-etcd-2');
+    expect((await target()).down).toBeNull();
+    api.put(nodeObject('node-of-etcd-2'));
+    failing('nodes', 'get', forbidden);
+    expect((await target()).down).toBeNull();
+    failing('nodes', 'get', 'hangs');
+    const reading = target();
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect((await reading).down).toBeNull();
+  });
+
+  test('on a node that is out of service, whose pods still seem to run', async () => {
+    const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data-etcd-2' } }];
+    const volumeMounts = [{ name: 'data', mountPath: '/var/lib/etcd' }];
+    const lost: PodOptions = {
+      spec: { volumes, containers: [{ name: 'etcd', image: 'etcd:v3.5.17', volumeMounts }] },
+      status: { conditions: [{ type: 'Ready', status: 'False' }] },
+    };
+    api.put(podObject('etcd-2', lost));
+    api.put(claimObject('data-etcd-2'));
+    api.put(nodeObject('node-of-etcd-2', { ready: false }));
+    expect(await verdictOn(deleting('etcd-2', lost))).toBe('deny QuorumLost');
+    api.put(nodeObject('node-of-etcd-2', { ready: false, outOfService: true }));
+    expect(await verdictOn(deleting('etcd-2', lost))).toBe('allow KnownDown');
+    // It is back, and the taint is still there.
+    etcd.start('etcd-1');
+    etcd.start('etcd-2');
+    etcd.lead('etcd-2');
+    expect(await verdictOn(deleting('etcd-2', lost))).toBe('deny LeaderProtected');
+  });
+
+  test('not by the status of another pod of that name', async () => {
+    expect((await target({ uid: 'older' })).down).toBeNull();
+  });
+});
+
+const WAITING = { containerStatuses: [{ name: 'etcd', state: { waiting: { reason: 'x' } } }] };
+const CONFIG = 'name: etcd-2\ndata-dir: /var/etcd/data/new.etcd\n';
+
+const ETCD_CONFIG = { configMap: { name: 'etcd-config' } };
+
+/** Mounts of VOLUMES as `VOLUME:PATH`, and of one file `VOLUME:PATH:SUBPATH`. */
+async function place(configFile: string, ...mounts: readonly string[]) {
+  const volumes = [
+    { name: 'claim', persistentVolumeClaim: { claimName: 'c' } },
+    { name: 'scratch', emptyDir: {} },
+    { name: 'whole', configMap: { name: 'etcd-config' } },
+    {
+      name: 'item',
+      configMap: { name: 'etcd-config', items: [{ key: 'conf', path: 'a/e.yaml' }] },
+    },
+    { name: 'one', projected: { sources: [ETCD_CONFIG] } },
+    { name: 'two', projected: { sources: [ETCD_CONFIG, { configMap: { name: 'later' } }] } },
+  ];
+  const volumeMounts = mounts.map((mount) => {
+    const [name, mountPath, subPath] = mount.split(':');
+    return { name, mountPath, subPath };
+  });
+  const ports = [{ containerPort: 2379 }];
+  const args = [`--config-file=${configFile}`, '--data-dir=/elsewhere'];
+  const spec = { volumes, containers: [{ name: 'etcd', ports, args, volumeMounts }] };
+  api.put(podObject('etcd-2', { spec, status: WAITING }));
+  return (await target({ spec, status: WAITING })).data;
+}
+
+function configure(data: Readonly<Record<string, string>>): void {
+  const metadata = { name: 'etcd-config', namespace: 'default' };
+  api.put({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data });
+}
+
+/** Why it can't be told, where the file is on that ConfigMap. */
+async function untold(file = '/etc/etcd/e.yaml'): Promise<unknown> {
+  const data = await place(file, 'whole:/etc/etcd', 'claim:/var/etcd/data');
+  return data.kind === 'unknown' ? data.why : data;
+}
+
+function unread(reason: string, file = '/etc/etcd/e.yaml'): string {
+  return `its config file ${file} can't be read: ${reason}`;
+}
+
+describe('where a dead member keeps its data, by its config file', () => {
+  beforeEach(() => {
+    api.put(nodeObject('node-of-etcd-2'));
+    api.put(claimObject('c'));
+    configure({ 'e.yaml': CONFIG, conf: CONFIG });
+  });
+
+  test.each([
+    ['/etc/etcd/e.yaml', 'whole:/etc/etcd/'],
+    ['/etc/etcd/a/e.yaml', 'item:/etc/etcd'],
+    ['/etc/etcd.yaml', 'whole:/etc/etcd.yaml:e.yaml'],
+    ['/etc/etcd/e.yaml', 'one:/etc/etcd'],
+  ])('that is at %s, from %s', async (file, mount) => {
+    expect(await place(file, mount, 'claim:/var/etcd/data', 'scratch:/elsewhere')).toEqual({
+      kind: 'stays',
+    });
+    expect(await place(file, mount, 'scratch:/var/etcd/data', 'claim:/elsewhere')).toEqual({
+      kind: 'goes',
+      where: 'on an emptyDir',
+    });
+  });
+
+  test('is named where that can not be read', async () => {
+    expect(await untold('/host/e.yaml')).toBe(unread('it is on no ConfigMap', '/host/e.yaml'));
+    configure({ 'e.yaml': 'data-dir: [' });
+    expect(await untold()).toBe(unread('it is not YAML'));
+    configure({});
+    expect(await untold()).toBe(unread('ConfigMap etcd-config does not have it'));
+    api.remove('ConfigMap', 'etcd-config');
+    expect(await untold()).toBe(unread('there is no ConfigMap etcd-config'));
+    failing('configmaps', 'get', forbidden);
+    expect(await untold()).toBe(unread('missing permission "get" on them'));
+  });
+
+  test('is not told by one of several objects that may have it, since the last of them counts', async () => {
+    expect(await place('/etc/etcd/e.yaml', 'two:/etc/etcd', 'claim:/var/etcd/data')).toEqual({
+      kind: 'unknown',
+      why: unread('several objects on its volume may have it'),
+    });
+  });
+
+  test('is not looked for while it runs', async () => {
+    api.put(podObject('etcd-2'));
+    await target();
+    expect(api.calls.filter(({ plural }) => plural === 'configmaps')).toEqual([]);
+  });
+
+  test('is looked for where an only voter may go by policy, which is told what it loses', async () => {
+    etcd = new FakeEtcd(['etcd-0']);
+    const volumes = [{ name: 'config', configMap: { name: 'etcd-config' } }];
+    const args = ['--config-file=/etc/etcd/e.yaml'];
+    const volumeMounts = [{ name: 'config', mountPath: '/etc/etcd' }];
+    const spec = { volumes, containers: [{ name: 'etcd', args, volumeMounts }] };
+    api = new FakeKubernetes(guardObject(), podObject('etcd-0', { spec }));
+    configure({ 'e.yaml': CONFIG });
+    source = newSource();
+    expect(await refusalOf(eviction('etcd-0'))).toMatch(/^deny LeaderProtected: /);
+    api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
+    expect((await judge(eviction('etcd-0'))).verdict).toMatchObject({
+      kind: 'allow',
+      warnings: [
+        'etcd-0 is the only voter of etcd cluster default/etcd: etcd stops, and its data is lost with the pod, as it is in its container, on no volume (policy quorum: Warn).',
+      ],
+    });
+  });
+});
+
+function putFormerFive(
+  replicas: number | null,
+  spec: Readonly<Record<string, unknown>> = {},
+): void {
+  api.put(guardObject({ spec, status: { voters: 3, expectedVoters: 5 } }));
+  for (const pod of PODS) api.put(podObject(pod, { owner: 'etcd' }));
+  if (replicas !== null) api.put(statefulSetObject('etcd', replicas));
+}
+
+describe('an etcd that has had five voters, and has three', () => {
+  test('keeps them while its StatefulSet has five replicas', async () => {
+    putFormerFive(5);
+    expect(await refusalOf(deleting('etcd-1'))).toContain(
+      'would keep 2 healthy voters and needs 3 for 5 expected voters.',
+    );
+    etcd.stop('etcd-2');
+    expect(await verdictOn(deleting('etcd-2'))).toBe('allow NothingToLose');
+  });
+
+  test('spares one after it was scaled down, or where its StatefulSet can’t be read', async () => {
+    putFormerFive(3);
+    expect(await verdictOn(deleting('etcd-1', {}, { dryRun: true }))).toBe('allow Spared');
+    putFormerFive(5);
+    failing('statefulsets', 'get', forbidden);
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+  });
+
+  test('is held to the number that the guard names, whatever there was', async () => {
+    putFormerFive(5, { members: { voters: 3 } });
+    expect(await verdictOn(deleting('etcd-1', {}, { dryRun: true }))).toBe('allow Spared');
+    api.put(guardObject({ spec: { members: { voters: 5 } } }));
+    expect(await verdictOn(deleting('etcd-1'))).toBe('deny QuorumAtRisk');
+    expect(api.calls.filter(({ plural }) => plural === 'statefulsets')).toEqual([]);
+  });
+
+  test('that is only growing to five spares one of three', async () => {
+    putFormerFive(5);
+    api.put(guardObject({ status: { voters: 3 } }));
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+  });
+});
+
+describe('the pod of a Job that has the labels of its etcd', () => {
+  const backup = { owner: 'backup', ownerKind: 'Job', ip: '10.0.0.7' };
+
+  test('may go, also by eviction, though etcd can’t be judged', async () => {
+    api.put(podObject('backup-x', backup));
+    for (const pod of PODS) etcd.stop(pod);
+    expect(await verdictOn(deleting('backup-x', backup))).toBe('allow NotGuarded');
+    expect(await verdictOn(eviction('backup-x'))).toBe('allow NotGuarded');
+    expect((await judge(deleting('backup-x', backup))).verdict.warnings).toEqual([]);
+  });
+
+  test('is not asked for its member', async () => {
+    api.put(podObject('backup-x', backup));
+    const { clusters } = await read(deleting('etcd-1'));
+    expect(only(clusters).endpoints.map(({ pod }) => pod)).toEqual(PODS);
+  });
+});
+
+describe('an exempt caller', () => {
+  const operator = 'system:serviceaccount:etcd:operator';
+  const user = { name: operator, groups: [] };
+
+  test('takes any pod without etcd being asked, and others count on that', async () => {
+    api.put(guardObject({ spec: { policy: { exempt: [operator] } } }));
+    const asked: string[] = [];
+    etcd.hold = (call) => void asked.push(call);
+    expect(await verdictOn(deleting('etcd-1', {}, { user }))).toBe('allow ExemptCaller');
+    expect(asked).toEqual([]);
+    expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
+    expect(await verdictOn(eviction('etcd-2', { user }))).toBe('allow ExemptCaller');
+    expect(entries()).toMatchObject({
+      'uid-of-etcd-1': { reason: 'ExemptCaller', by: operator },
+      'uid-of-etcd-2': { reason: 'ExemptCaller', by: operator },
+    });
+  });
+
+  test('is nobody by default', async () => {
+    expect(await verdictOn(deleting('etcd-0', {}, { user }))).toBe('deny LeaderProtected');
+  });
+});
+
+function suspend(value: boolean): void {
+  const spec = { selector: { matchLabels: { app: 'etcd' } }, suspend: value };
+  api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, spec }));
+}
+
+describe('a suspended guard', () => {
+  test('lets all of its pods go without a reservation, until it is one no more', async () => {
+    suspend(true);
+    const asked: string[] = [];
+    etcd.hold = (call) => void asked.push(call);
+    expect(await verdictOn(deleting('etcd-0'))).toBe('allow Suspended');
+    expect(await verdictOn(eviction('etcd-1'))).toBe('allow Suspended');
+    expect(asked).toEqual([]);
+    expect(entries()).toEqual({});
+    suspend(false);
+    expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
+  });
+
+  test('does so though its pods and its Secret can’t be read', async () => {
+    suspend(true);
+    failing('pods', 'list', forbidden);
+    expect(await verdictOn(deleting('etcd-0'))).toBe('allow Suspended');
+  });
+
+  test('does not speak for another one that selects the pod too', async () => {
+    suspend(true);
+    api.put(guardObject({ name: 'twin' }));
+    expect(await verdictOn(deleting('etcd-0'))).toBe('deny AmbiguousGuard');
+  });
+
+  test('that is suspended during a hand-off lets the leader go at once', async () => {
+    etcd.hold = (call, at) => void (call === 'moveLeader' && at === 'start' && suspend(true));
+    expect(await verdictOn(eviction('etcd-0'))).toBe('allow Suspended');
+    expect(await verdictOn(deleting('etcd-2'))).toBe('allow Suspended');
+  });
+});
+
+test('a guard that was made by itself asks no pod on the host network', async () => {
+  api.put(podObject('etcd-2', { spec: { hostNetwork: true } }));
+  const address = 'clusters.0.endpoints.2.address';
+  expect(await read(eviction('etcd-2'))).toHaveProperty(address, '10.0.0.2:2379');
+  const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
+  api.change('EtcdGuard', 'etcd', (guard) => ({
+    ...guard,
+    metadata: { ...guard.metadata, labels },
+  }));
+  expect(await read(eviction('etcd-2'))).toHaveProperty(address, null);
+});
+
+describe('with shutdown: Allow, the leader of a StatefulSet', () => {
+  const owned = { owner: 'etcd' };
+  const deletionTimestamp = '2026-03-04T05:06:07Z';
+  beforeEach(() => void api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } })));
+
+  test.each([
+    ['that runs', 3, {}, 'deny LeaderProtected'],
+    ['that is scaled to 0', 0, {}, 'allow Suspended'],
+    ['that is being deleted', 3, { deletionTimestamp }, 'allow Suspended'],
+    [
+      'that leaves its pods',
+      3,
+      { deletionTimestamp, finalizers: ['orphan'] },
+      'deny LeaderProtected',
+    ],
+    ['that is gone', 3, { name: 'other' }, 'allow Suspended'],
+    ['that was made anew', 3, { uid: 'another' }, 'allow Suspended'],
+  ])('%s', async (_, replicas, metadata, verdict) => {
+    const set = statefulSetObject('etcd', replicas);
+    api.put({ ...set, metadata: { ...set.metadata, ...metadata } });
+    expect(await verdictOn(deleting('etcd-0', owned))).toBe(verdict);
+  });
+
+  test('that can’t be read stays', async () => {
+    failing('statefulsets', 'get', forbidden);
+    expect(await verdictOn(deleting('etcd-0', owned))).toBe('deny LeaderProtected');
+  });
+
+  test('of another API group stays, as does one of none', async () => {
+    const owner = { apiVersion: 'apps.kruise.io/v1beta1', kind: 'StatefulSet', controller: true };
+    const pod = podObject('etcd-0');
+    const metadata = { ...pod.metadata, ownerReferences: [{ ...owner, name: 'etcd' }] };
+    api.put({ ...pod, metadata });
+    expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
+    expect((await read(eviction('etcd-0'))).target.shutDown).toBeUndefined();
+  });
+});
+
+describe('when the API server fails', () => {
+  test.each([
+    [deletion('etcd-1'), 'etcdguards', 'list'],
+    [eviction('etcd-1'), 'etcdguards', 'list'],
+    [eviction('etcd-1'), 'pods', 'get'],
+  ] as const)('what is guarded is not known: refused %#', async (request, plural, verb) => {
+    failing(plural, verb, forbidden);
+    const error = await read(request).catch((caught: unknown) => caught);
+    expect(error).toBeInstanceOf(GuardSourceError);
+    expect(error).toMatchObject({
+      message:
+        'Refused, since etcd-guard can\'t find out what is guarded: missing permission "get" on them. Next: give etcd-guard that permission and retry.',
+    });
+  });
+
+  test('without the CustomResourceDefinition everything is refused', async () => {
+    failing('etcdguards', 'list', new ApiError('not-found', 'it is not served'));
+    await expect(read(deleting('etcd-1'))).rejects.toThrow(
+      'it is not served. Next: install the CustomResourceDefinition, or delete the webhook configuration if etcd-guard is to go.',
+    );
+  });
+
+  test('all of it ends before the time of the request does, with a sentence', async () => {
+    failing('etcdguards', 'list', 'hangs');
+    const reading = source.read(deletion('etcd-1'), 1_000).catch((caught: unknown) => caught);
+    await vi.advanceTimersByTimeAsync(950);
+    expect(await reading).toBeInstanceOf(GuardSourceError);
+  });
+
+  test('pods that can’t be read: Unverifiable, and no entry is thought to have ended', async () => {
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    const before = entries();
+    const selector = { matchLabels: { app: 'etcd' } };
+    const spec = { selector, policy: { unknown: 'Allow' } };
+    api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, spec }));
+    failing('pods', 'list', new ApiError('timeout', 'it did not answer'));
+    expect(await verdictOn(deleting('etcd-2'))).toBe('allow Unverifiable');
+    expect(entries()).toEqual(before);
+    const { message } = (await judge(deleting('etcd-2'))).verdict;
+    expect(message).toContain("its pods can't be read: it did not answer");
+    api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, spec: { selector } }));
+    expect(await refusalOf(deleting('etcd-2'))).toContain(
+      "its pods can't be read: it did not answer.\nNext: retry.\nOverride",
+    );
+    failing('pods', 'list', forbidden);
+    expect(await refusalOf(deleting('etcd-2'))).toContain('Next: fix that, then retry.\nOverride');
+  });
+
+  test('a Secret that can’t be read: Unverifiable, so that a drain goes on trying', async () => {
+    api.put(guardObject({ spec: { members: { tls: { secretName: 'tls' } } } }));
+    failing('secrets', 'get', forbidden);
+    expect(await refusalOf(eviction('etcd-1'))).toMatch(
+      /^deny Unverifiable: .*Secret default\/tls \(spec\.members\.tls\) can't be read: no permission "get" on it \(deploy/,
+    );
+  });
+
+  test('a Secret that is missing', async () => {
+    api.put(guardObject({ spec: { members: { auth: { secretName: 'auth' } } } }));
+    expect(await refusalOf(deleting('etcd-1'))).toContain(
+      'Secret default/auth (spec.members.auth) does not exist',
+    );
+    api.put(secretObject('auth', { username: 'root', password: 'secret\n' }));
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+  });
+
+  test('the ledger can’t be written: Unverifiable', async () => {
+    failing('etcdguards', 'replace', forbidden);
+    expect(await refusalOf(deleting('etcd-1'))).toMatch(/^deny Unverifiable: .*no reservation/);
+  });
+});
+
+describe('the ledger', () => {
+  test('a dry run writes nothing', async () => {
+    for (const request of [
+      deleting('etcd-1', {}, { dryRun: true }),
+      eviction('etcd-0', { dryRun: true }),
+    ]) {
+      expect(await verdictOn(request)).toBe('allow Spared');
+    }
+    expect(entries()).toEqual({});
+    expect(etcd.moves).toEqual([]);
+  });
+
+  test('another pod is refused while one is let go, until that is terminating or gone', async () => {
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
+    api.put(podObject('etcd-1', { terminating: true }));
+    expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
+    api.put(podObject('etcd-1', { uid: 'second' }));
+    expect(await verdictOn(deleting('etcd-2'))).toBe('allow Spared');
+    expect(Object.keys(entries())).toEqual(['uid-of-etcd-2']);
+  });
+
+  test('or for 120 s', async () => {
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    vi.setSystemTime(NOW_MS + 119_000);
+    expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
+    vi.setSystemTime(NOW_MS + 121_000);
+    expect(await verdictOn(deleting('etcd-2'))).toBe('allow Spared');
+  });
+
+  test('an entry that ends while the pods are read still counts: its pod may go at that moment', async () => {
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    vi.setSystemTime(NOW_MS + 119_990);
+    api.hold = ({ plural }, at) => {
+      // The pod has been read as it was, and is on its way by the time the reading ends.
+      if (plural === 'pods' && at === 'end') vi.setSystemTime(NOW_MS + 121_000);
+    };
+    expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
+  });
+
+  test('the same pod goes again under its entry, which is not written anew, by any replica', async () => {
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    const before = entries();
+    reader.close();
+    source = newSource();
+    vi.setSystemTime(NOW_MS + 50_000);
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(entries()).toEqual(before);
+    vi.setSystemTime(NOW_MS + 75_000);
+    expect(await refusalOf(deleting('etcd-1'))).toMatch(/QuorumAtRisk: .*allowed 75 s ago/);
+  });
+
+  test('an entry that ends between the decision and its answer is not relied on', async () => {
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    api.hold = ({ verb, plural }, at) => {
+      if (verb !== 'get' || plural !== 'etcdguards' || at !== 'start') return;
+      api.hold = () => undefined;
+      api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, status: {} }));
+    };
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(Object.keys(entries())).toEqual(['uid-of-etcd-1']);
+  });
+
+  test('a guard that goes meanwhile guards nothing when it is read again', async () => {
+    api.hold = ({ verb }, at) => {
+      if (verb === 'replace' && at === 'start') api.remove('EtcdGuard', 'etcd');
+    };
+    expect(await verdictOn(deleting('etcd-1'))).toBe('allow NotGuarded');
+  });
+
+  test('of two that decide at once the second is decided again', async () => {
+    const both = await Promise.all([verdictOn(deleting('etcd-1')), verdictOn(deleting('etcd-2'))]);
+    expect(both.sort()).toEqual(['allow Spared', 'deny QuorumAtRisk']);
+  });
+
+  test('a hand-off that fails takes its entry back', async () => {
+    etcd.whenMoved = 'fails';
+    expect(await verdictOn(eviction('etcd-0'))).toBe('deny LeaderProtected');
+    expect(entries()).toEqual({});
+  });
+});
+
+test('thousands of guards: nothing is connected to before it is needed', async () => {
+  const connect = vi.fn<() => FakeEtcd>(() => etcd);
+  reader.close();
+  const lazy = newSource(connect);
+  await lazy.read(deletion('web-1', { metadata: { labels: { app: 'web' } } }), 1_000);
+  expect(connect).not.toHaveBeenCalled();
+});

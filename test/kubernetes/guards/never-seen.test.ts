@@ -1,0 +1,173 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
+import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
+import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
+import { FakeEtcd } from '../../fakes/etcd.ts';
+import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
+import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
+import { deletion, type RequestOptions } from '../../fakes/requests.ts';
+import type { KubernetesObject, Resource, WriteOptions } from '../../../src/kubernetes/api/api.ts';
+
+const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
+const POLICY = { unknown: 'AllowUntilSeen' };
+
+let etcd: FakeEtcd;
+let api: FakeKubernetes;
+let readers: ClusterReader[];
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: Date.parse('2026-03-04T05:06:07.000Z') });
+  readers = [];
+  etcd = new FakeEtcd(PODS);
+  useApi(new FakeKubernetes());
+});
+afterEach(() => {
+  for (const reader of readers) reader.close();
+  vi.useRealTimers();
+});
+
+function useApi(next: FakeKubernetes): void {
+  api = next;
+  api.put(guardObject({ spec: { policy: POLICY } }));
+  for (const pod of PODS) api.put(podObject(pod));
+}
+
+const monotonicMs = (): number => performance.now();
+
+/** By a replica that has just started, and so remembers nothing. */
+async function verdictOn(name: string, request: RequestOptions = {}) {
+  const reader = new ClusterReader({
+    api,
+    connect: () => etcd,
+    nowMs: () => Date.now(),
+    onView: () => undefined,
+  });
+  readers.push(reader);
+  const pod = parsePodSnapshot(api.at('Pod', name));
+  const guards = new KubernetesSource(reader);
+  const context = { guards, nowMs: () => Date.now() };
+  const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
+  const judged = reviewPodRequest({ ...deletion(name, request), pod }, context, deadline);
+  const waiting = new Set([judged]);
+  const end = (): void => waiting.clear();
+  judged.then(end, end);
+  while (waiting.size > 0) await vi.advanceTimersByTimeAsync(20);
+  return (await judged).verdict;
+}
+
+async function outcomeOf(name: string, request: RequestOptions = {}): Promise<string> {
+  const { kind, reason } = await verdictOn(name, request);
+  return `${kind} ${reason}`;
+}
+
+function silenceAll(): void {
+  for (const pod of PODS) etcd.stop(pod);
+}
+
+function status(): Readonly<Record<string, unknown>> {
+  return { ...Object(api.at('EtcdGuard', 'etcd')['status']) };
+}
+
+describe('a guard that has never seen a quorum', () => {
+  test('lets go what it can’t judge, says so, and enters it', async () => {
+    silenceAll();
+    const verdict = await verdictOn('etcd-0');
+    expect(verdict).toMatchObject({ kind: 'allow', reason: 'Unverifiable' });
+    expect(verdict.warnings.join()).toMatch(/^EtcdGuard default\/etcd is not in force yet: /);
+    expect(verdict.warnings.every((text) => text.length <= 256)).toBe(true);
+    expect(Object(status()['disruptedPods'])).toMatchObject({
+      [api.at('Pod', 'etcd-0').metadata.uid]: { reason: 'Unverifiable' },
+    });
+    expect(await outcomeOf('etcd-1')).toBe('allow Unverifiable');
+  });
+
+  test('does so where a Secret is missing', async () => {
+    const members = { tls: { secretName: 'etcd-tls' } };
+    api.put(guardObject({ spec: { members, policy: POLICY } }));
+    expect(await outcomeOf('etcd-0')).toBe('allow Unverifiable');
+    api.put(guardObject({ spec: { members, policy: POLICY }, status: { voters: 3 } }));
+    expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
+  });
+
+  test('refuses while it is only for a moment that etcd can’t be asked', async () => {
+    etcd.hold = () => new Promise(() => undefined);
+    expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
+    const members = { tls: { secretName: 'etcd-tls' } };
+    api.put(guardObject({ spec: { members, policy: POLICY } }));
+    api.fault = ({ plural }) => (plural === 'secrets' ? 'hangs' : null);
+    expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
+  });
+
+  test('refuses a leader that etcd has just named, though nothing can be read after that', async () => {
+    api.put(guardObject({ spec: { policy: { unknown: 'Allow' } } }));
+    api.hold = ({ verb }, at) => {
+      if (verb === 'replace' && at === 'end') api.fault = () => 'hangs';
+    };
+    expect(await outcomeOf('etcd-0')).toBe('deny LeaderProtected');
+  });
+
+  test.each([
+    ['a leader that is refused', 'etcd-0', 'deny LeaderProtected'],
+    ['a follower that goes', 'etcd-2', 'allow Spared'],
+  ])('is in force from its first review on, after %s', async (_, pod, first) => {
+    expect(await outcomeOf(pod)).toBe(first);
+    expect(status()).toMatchObject({ quorumSeenTime: '2026-03-04T05:06:07.000Z' });
+    silenceAll();
+    expect(await outcomeOf('etcd-1')).toBe('deny Unverifiable');
+  });
+
+  test('is not deceived by a quorum that another replica sees meanwhile', async () => {
+    silenceAll();
+    etcd.hold = (_, at) => {
+      if (at === 'end')
+        api.put({ ...api.at('EtcdGuard', 'etcd'), status: { quorumSeenTime: 'now' } });
+    };
+    expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
+  });
+
+  test('writes nothing in a dry run', async () => {
+    expect(await outcomeOf('etcd-0', { dryRun: true })).toBe('deny LeaderProtected');
+    silenceAll();
+    expect(await outcomeOf('etcd-0', { dryRun: true })).toBe('allow Unverifiable');
+    expect(api.calls.filter(({ verb }) => verb === 'replace')).toEqual([]);
+  });
+
+  test('judges by what etcd says where that can’t be written', async () => {
+    useApi(
+      new (class extends FakeKubernetes {
+        override replace<T extends KubernetesObject>(
+          resource: Resource<T>,
+          object: T,
+          options: WriteOptions,
+        ) {
+          const { quorumSeenTime: _, ...known } = { ...Object(object['status']) };
+          return super.replace(resource, { ...object, status: known }, options);
+        }
+      })(),
+    );
+    expect(await outcomeOf('etcd-0')).toBe('deny LeaderProtected');
+    expect(await outcomeOf('etcd-2')).toBe('allow Spared');
+  });
+});
+
+describe('a pod without any sign of etcd', () => {
+  const labels = { app: 'web' };
+  const pod = podObject('web-0', { labels, spec: { containers: [{ name: 'web', ports: [] }] } });
+  const selector = { matchLabels: labels };
+
+  test('is nobody’s member while its guard has never seen one', async () => {
+    api.put(guardObject({ spec: { selector, inject: { readinessGate: true } } }));
+    api.put(pod);
+    expect(await outcomeOf('web-0')).toBe('allow NotAMember');
+  });
+
+  test('may be one where it has', async () => {
+    api.put(
+      guardObject({ spec: { selector }, status: { quorumSeenTime: '2026-03-04T05:06:07Z' } }),
+    );
+    api.put(pod);
+    expect(await outcomeOf('web-0')).toBe('deny Unverifiable');
+  });
+});

@@ -1,0 +1,153 @@
+import { describe, expect, it } from 'vitest';
+import {
+  discoverWebhookScope,
+  LOOKS_LIKE_ETCD,
+  filtersForEtcdPods,
+  parseWebhookScope,
+  findNamespaceGap,
+} from '../../../src/kubernetes/guards/protection.ts';
+import { ApiError, type KubernetesObject } from '../../../src/kubernetes/api/api.ts';
+import { webhookObject } from '../../fakes/kubernetes-objects.ts';
+
+const SO = 'so the API server does not ask the guard about its pods';
+
+function configuration(content: object): KubernetesObject {
+  return { metadata: { name: 'etcd-guard', uid: 'u', resourceVersion: '1' }, ...content };
+}
+
+function failing(code: ApiError['code']) {
+  return () => Promise.reject(new ApiError(code, code));
+}
+
+function whyNot(namespaceSelector: unknown, labels: Record<string, string>): string | null {
+  const { webhooks } = webhookObject(namespaceSelector);
+  const scope = parseWebhookScope(configuration({ webhooks }), 'etcd-guard');
+  return findNamespaceGap(scope, { name: 'shop', labels })?.message ?? null;
+}
+
+const { webhooks: shipped } = webhookObject();
+const asShipped = shipped[0]?.namespaceSelector;
+
+describe('a namespace', () => {
+  it.each([
+    [{ 'etcd-guard.io/protect': 'enabled' }, null],
+    [
+      { team: 'db' },
+      `namespace shop is not labelled etcd-guard.io/protect=enabled, ${SO}: kubectl label namespace shop etcd-guard.io/protect=enabled`,
+    ],
+    [
+      { 'etcd-guard.io/protect': 'Enabled' },
+      `namespace shop is not labelled etcd-guard.io/protect=enabled, ${SO}: kubectl label namespace shop --overwrite etcd-guard.io/protect=enabled`,
+    ],
+    [
+      { 'etcd-guard.io/protect': 'enabled', 'kubernetes.io/metadata.name': 'etcd-guard' },
+      `namespace shop is left out by the webhook's namespaceSelector, ${SO}`,
+    ],
+  ])('with the labels %j, the webhook being as it is shipped: %s', (labels, message) => {
+    expect(whyNot(asShipped, labels)).toBe(message);
+  });
+
+  it.each([
+    [undefined, {}, null],
+    [{}, {}, null],
+    [{ matchLabels: { a: 'b' } }, { a: 'b' }, null],
+    [
+      { matchLabels: { a: 'b' }, matchExpressions: [{ key: 'c', operator: 'Exists' }] },
+      {},
+      `namespace shop is not labelled a=b, c=enabled, ${SO}: kubectl label namespace shop a=b c=enabled`,
+    ],
+    [
+      { matchExpressions: [{ key: 'c', operator: 'DoesNotExist' }] },
+      { c: 'd' },
+      `namespace shop is left out because of its label c, ${SO}: kubectl label namespace shop c-`,
+    ],
+  ])('by the selector %j with the labels %j: %s', (selector, labels, message) => {
+    expect(whyNot(selector ?? {}, labels)).toBe(message);
+  });
+
+  it('is nobody’s business where no webhook asks about pods', () => {
+    const update = { apiGroups: [''], operations: ['UPDATE'], resources: ['pods'] };
+    const others = configuration({ webhooks: [{ name: 'x.etcd-guard.io', rules: [update] }] });
+    for (const object of [null, others]) {
+      const found = findNamespaceGap(parseWebhookScope(object, 'mine'), {
+        name: 'shop',
+        labels: {},
+      });
+      expect(found?.reason).toBe('WebhookNotRegistered');
+      expect(found?.message).toContain(
+        'there is no ValidatingWebhookConfiguration mine for deletions of pods',
+      );
+    }
+  });
+
+  it('goes by the label as shipped where the configuration makes no sense', () => {
+    const odd = configuration({ webhooks: [{ name: 'x', namespaceSelector: { matchLabel: 1 } }] });
+    const found = findNamespaceGap(parseWebhookScope(odd, 'mine'), { name: 'shop', labels: {} });
+    expect(found?.message).toContain('is not labelled etcd-guard.io/protect=enabled');
+    for (const value of ['enabled', 'auto']) {
+      const labels = { 'etcd-guard.io/protect': value };
+      expect(findNamespaceGap(parseWebhookScope(odd, 'mine'), { name: 'shop', labels })).toBeNull();
+    }
+  });
+
+  it('has its pods looked at for signs of etcd if the webhook for it has that condition', () => {
+    const { webhooks } = webhookObject({ matchLabels: { a: 'b' } });
+    const matchConditions = [{ name: LOOKS_LIKE_ETCD, expression: 'true' }];
+    const both = [...shipped.map((one) => ({ ...one, matchConditions })), ...webhooks];
+    const scope = parseWebhookScope(configuration({ webhooks: both }), 'etcd-guard');
+    const looks = (labels: Record<string, string>) =>
+      filtersForEtcdPods(scope, { name: 'shop', labels });
+    expect(looks({ 'etcd-guard.io/protect': 'enabled' })).toBe(true);
+    expect(looks({ a: 'b' })).toBe(false);
+    expect(looks({ 'etcd-guard.io/protect': 'enabled', a: 'b' })).toBe(false);
+  });
+
+  it('is asked about by a webhook of ours in a configuration of any name', async () => {
+    const metadata = { name: 'mine', uid: 'u', resourceVersion: '1' };
+    const contents = [{}, { webhooks: [{ name: 'pods.example.org' }] }, webhookObject()];
+    const all = contents.map((content) => ({ ...configuration(content), metadata }));
+    const { webhooks } = await discoverWebhookScope({
+      list: async ({ parse }) => all.map(parse),
+      get: failing('timeout'),
+    });
+    expect(webhooks.map(({ namespaceSelector }) => namespaceSelector)).toEqual([asShipped]);
+  });
+
+  it.each([
+    ['is gone', async () => null, 'WebhookNotRegistered'],
+    [
+      'selects others',
+      async () => configuration({ webhooks: webhookObject({ matchLabels: { a: 'b' } }).webhooks }),
+      'NamespaceNotLabelled',
+    ],
+    ['may not be read either', failing('forbidden'), undefined],
+    ['does not come', failing('timeout'), undefined],
+  ])(
+    'goes by the standard configuration where none may be listed, and that %s',
+    async (_, read, reason) => {
+      const scope = await discoverWebhookScope({
+        list: failing('forbidden'),
+        get: ({ parse }) => read().then((object) => object && parse(object)),
+      });
+      const labels = { 'etcd-guard.io/protect': 'enabled' };
+      expect(findNamespaceGap(scope, { name: 'shop', labels })?.reason).toBe(reason);
+    },
+  );
+
+  // ExclusiveLocks are asked about deletions of pods too, and guard none.
+  it.each([
+    [{ service: { path: '/validate' } }, true],
+    [{ service: { path: '/lock' } }, false],
+    [{ url: 'https://10.0.0.1:8443/validate' }, true],
+    [{ url: 'https://10.0.0.1:8443/lock' }, false],
+    [{ url: 'https://gateway.example/etcd-guard/lock/' }, false],
+    // A proxy that renames paths: the configuration's name tells.
+    [{ url: 'https://gateway.example/hooks/4711' }, true],
+    [{ url: 'not a URL' }, true],
+  ])('is asked about by a webhook at %j: %s', (clientConfig, asked) => {
+    const webhooks = shipped.map((webhook) => ({ ...webhook, clientConfig }));
+    const scope = parseWebhookScope(configuration({ webhooks }), 'etcd-guard');
+    const selectors = scope.webhooks.map(({ namespaceSelector }) => namespaceSelector);
+    expect(selectors).toStrictEqual(asked ? [asShipped] : []);
+  });
+});

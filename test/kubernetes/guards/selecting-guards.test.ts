@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { findSelectingGuards } from '../../../src/kubernetes/guards/selecting-guards.ts';
+
+function guard(name: string, labels: Readonly<Record<string, string>> = {}) {
+  return {
+    metadata: { name, namespace: 'default', uid: name, resourceVersion: '1', labels },
+    spec: { selector: { matchLabels: { app: 'etcd' } } },
+  };
+}
+
+test('several guards of one pod come in the order of their names, however they are known', () => {
+  const objects = ['etcd', 'another', 'etcd-10', 'etcd-9'].map((name) => guard(name));
+  const found = findSelectingGuards(objects, { labels: { app: 'etcd' } });
+  expect(found.map(({ object }) => object.metadata.name)).toEqual([
+    'another',
+    'etcd',
+    'etcd-9',
+    'etcd-10',
+  ]);
+});
+
+test('a guard that people made counts instead of one that was made by itself', () => {
+  const byItself = guard('etcd', { 'etcd-guard.io/made-by': 'auto-protect' });
+  expect(namesOf(byItself)).toEqual(['etcd']);
+  expect(namesOf(byItself, guard('mine'))).toEqual(['mine']);
+  expect(namesOf(byItself, guard('mine'), guard('yours'))).toEqual(['mine', 'yours']);
+});
+
+test('a user guard replaces an auto-made guard that works only once it has seen a quorum, or is suspended', () => {
+  const status = { quorumSeenTime: '2026-03-04T05:06:07Z' };
+  const working = { ...guard('etcd', { 'etcd-guard.io/made-by': 'auto-protect' }), status };
+  const mine = guard('mine');
+  expect(namesOf(working, mine)).toEqual(['etcd']);
+  expect(namesOf(working, mine, guard('yours'))).toEqual(['etcd']);
+  expect(
+    namesOf(working, { ...mine, status, spec: { ...mine.spec, members: { port: 0 } } }),
+  ).toEqual(['etcd']);
+  expect(namesOf(working, { ...mine, status })).toEqual(['mine']);
+  expect(namesOf(working, { ...mine, spec: { ...mine.spec, suspend: true } })).toEqual(['mine']);
+});
+
+function namesOf(...objects: Parameters<typeof findSelectingGuards>[0]): readonly string[] {
+  return findSelectingGuards(objects, { labels: { app: 'etcd' } }).map(
+    ({ object }) => object.metadata.name,
+  );
+}

@@ -1,0 +1,141 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { ApiError } from '../../../src/kubernetes/api/api.ts';
+import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
+import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
+import {
+  parseVolumeRecords,
+  updateVolumeRecords,
+  type VolumeRecords,
+} from '../../../src/kubernetes/guards/volume-records.ts';
+import { FakeEtcd } from '../../fakes/etcd.ts';
+import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
+import {
+  claimingSpec,
+  claimObject,
+  guardObject,
+  nodeObject,
+  podObject,
+} from '../../fakes/kubernetes-objects.ts';
+import { deletion } from '../../fakes/requests.ts';
+import { judge, outcome } from '../../webhook/admission/reviewing.ts';
+
+const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
+const timeLeft = (): number => 1_000;
+
+let etcd: FakeEtcd;
+let api: FakeKubernetes;
+let reader: ClusterReader;
+
+// etcd-2 has no claim.
+beforeEach(() => {
+  etcd = new FakeEtcd(PODS);
+  api = new FakeKubernetes(
+    guardObject(),
+    podObject('etcd-2'),
+    ...['etcd-0', 'etcd-1'].flatMap((pod) => [
+      podObject(pod, { spec: claimingSpec(pod) }),
+      claimObject(`data-${pod}`),
+    ]),
+  );
+  reader = new ClusterReader({
+    api,
+    connect: () => etcd,
+    nowMs: () => Date.now(),
+    onView: () => undefined,
+  });
+});
+afterEach(() => reader.close());
+
+async function renew(records: VolumeRecords = {}): Promise<VolumeRecords> {
+  const { cluster, reading } = await reader.resolve(api.at('EtcdGuard', 'etcd'), timeLeft);
+  if (reading === null) throw new Error('the pods were not read');
+  const answers = await cluster.etcd.ask(cluster.endpoints, timeLeft());
+  return updateVolumeRecords(records, reading, answers, timeLeft);
+}
+
+describe('the records of volumes', () => {
+  it('are kept by the uid of the claim, else of the pod', async () => {
+    const state = { clusterId: 'c1', raftIndex: '1000000' };
+    expect(await renew()).toEqual({
+      'uid-of-data-etcd-0': { pod: 'etcd-0', claim: 'data-etcd-0', member: 'a1', ...state },
+      'uid-of-data-etcd-1': { pod: 'etcd-1', claim: 'data-etcd-1', member: 'a2', ...state },
+      'uid-of-etcd-2': { pod: 'etcd-2', member: 'a3', ...state },
+    });
+  });
+
+  it('are overwritten by the next answer, even a lower one', async () => {
+    const current = await renew();
+    const outdated = Object.entries(current).map(
+      ([uid, record]) => [uid, { ...record, raftIndex: '9999999' }] as const,
+    );
+    expect(await renew(Object.fromEntries(outdated))).toEqual(current);
+  });
+
+  it('outlast a silent member, an absent pod and claims that cannot be read', async () => {
+    const records = await renew();
+    etcd.stop('etcd-2');
+    api.remove('Pod', 'etcd-1');
+    expect(await renew(records)).toEqual(records);
+    api.fault = ({ plural }) =>
+      plural === 'persistentvolumeclaims' ? new ApiError('refused', 'answered 503') : null;
+    expect(await renew(records)).toEqual(records);
+  });
+
+  it('end with their volumes', async () => {
+    const records = await renew();
+    etcd.stop('etcd-1');
+    api.remove('PersistentVolumeClaim', 'data-etcd-1');
+    const claim = claimObject('data-etcd-1');
+    api.put({ ...claim, metadata: { ...claim.metadata, uid: 'new-claim' } });
+    api.remove('Pod', 'etcd-2');
+    expect(Object.keys(await renew(records))).toEqual(['uid-of-data-etcd-0']);
+  });
+
+  it('are read one by one, and are empty in the status of an earlier version', async () => {
+    const records = await renew();
+    const volumes = { ...records, broken: { pod: 'etcd-3', raftIndex: 'many' } };
+    expect(parseVolumeRecords(guardObject({ status: { volumes } }))).toEqual(records);
+    expect(parseVolumeRecords(guardObject({ status: { voters: 3 } }))).toEqual({});
+  });
+});
+
+describe('a pod that is down', () => {
+  function putDownPod(container: object, volumes: readonly object[] = []): void {
+    const containerStatuses = [{ name: 'etcd', state: { waiting: {} } }];
+    const containers = [{ name: 'etcd', args: ['--data-dir=/data'], ...container }];
+    api.put(podObject('etcd-2', { spec: { containers, volumes }, status: { containerStatuses } }));
+    api.put(nodeObject('node-of-etcd-2'));
+    etcd.stop('etcd-2');
+  }
+
+  async function review(restart = false): Promise<string> {
+    const request = {
+      ...deletion('etcd-2'),
+      pod: null,
+      ...(restart && { restart: true as const }),
+    };
+    return outcome(await judge(new KubernetesSource(reader), request));
+  }
+
+  const ON_EMPTY_DIR = [
+    { volumeMounts: [{ name: 'data', mountPath: '/data' }] },
+    [{ name: 'data', emptyDir: {} }],
+  ] as const;
+
+  it('keeps its emptyDir while the others are behind its record', async () => {
+    putDownPod(...ON_EMPTY_DIR);
+    const record = { pod: 'etcd-2', member: 'a3', clusterId: 'c1', raftIndex: '1000001' };
+    api.put(guardObject({ status: { volumes: { 'uid-of-etcd-2': record } } }));
+    expect(await review()).toBe('deny Unverifiable');
+    api.put(guardObject({ status: { volumes: { 'uid-of-its-predecessor': record } } }));
+    expect(await review()).toBe('allow KnownDown');
+  });
+
+  it('is restarted without a quorum only if its data is on a volume', async () => {
+    etcd.stop('etcd-1');
+    putDownPod({});
+    expect(await review(true)).toBe('deny QuorumLost');
+    putDownPod(...ON_EMPTY_DIR);
+    expect(await review(true)).toBe('allow KnownDown');
+  });
+});

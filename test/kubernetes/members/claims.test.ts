@@ -1,0 +1,192 @@
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
+import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
+import { ApiError } from '../../../src/kubernetes/api/api.ts';
+import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
+import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
+import { FakeEtcd } from '../../fakes/etcd.ts';
+import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
+import {
+  claimingSpec,
+  claimObject,
+  guardObject,
+  nodeObject,
+  podObject,
+  statefulSetObject,
+} from '../../fakes/kubernetes-objects.ts';
+import { deletion } from '../../fakes/requests.ts';
+
+const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
+const WAITING = { containerStatuses: [{ name: 'etcd', state: { waiting: { reason: 'x' } } }] };
+
+/** etcd-0 leads. */
+let etcd: FakeEtcd;
+let api: FakeKubernetes;
+let reader: ClusterReader;
+
+beforeEach(() => {
+  etcd = new FakeEtcd(PODS);
+  api = new FakeKubernetes(
+    guardObject(),
+    statefulSetObject('etcd', 3),
+    ...PODS.map((pod) => podObject(pod, { spec: claimingSpec(pod), owner: 'etcd' })),
+    ...PODS.map((pod) => claimObject(`data-${pod}`)),
+    ...PODS.map((pod) => nodeObject(`node-of-${pod}`)),
+  );
+  reader = new ClusterReader({
+    api,
+    connect: () => etcd,
+    nowMs: () => Date.now(),
+    onView: () => undefined,
+  });
+});
+afterEach(() => reader.close());
+
+/** Its container waits to be started again, and its member is silent. */
+function crash(pod: string): void {
+  api.put(podObject(pod, { spec: claimingSpec(pod), owner: 'etcd', status: WAITING }));
+  etcd.stop(pod);
+}
+
+function end(pod: string): void {
+  const status = { phase: 'Failed', containerStatuses: [] };
+  api.put(podObject(pod, { spec: claimingSpec(pod), owner: 'etcd', status }));
+  etcd.stop(pod);
+}
+
+const monotonicMs = (): number => performance.now();
+
+async function judge(pod: string) {
+  const guards = new KubernetesSource(reader);
+  const request = { ...deletion(pod), pod: parsePodSnapshot(api.at('Pod', pod)) };
+  const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
+  return (await reviewPodRequest(request, { guards, nowMs: () => Date.now() }, deadline)).verdict;
+}
+
+async function verdictOn(pod: string): Promise<string> {
+  const { kind, reason } = await judge(pod);
+  return `${kind} ${reason}`;
+}
+
+const POD = { kind: 'Pod', name: 'etcd-2', uid: 'uid-of-etcd-2' };
+const SET = { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-set-etcd' };
+
+describe.each([
+  ['is being deleted', () => api.put(claimObject('data-etcd-2', { terminating: true }))],
+  ['has lost its volume', () => api.put(claimObject('data-etcd-2', { phase: 'Lost' }))],
+  ['is gone', () => api.remove('PersistentVolumeClaim', 'data-etcd-2')],
+  [
+    'belongs to its pod (whenScaled: Delete)',
+    () => api.put(claimObject('data-etcd-2', { owner: POD })),
+  ],
+  [
+    'belongs to a StatefulSet that is gone (whenDeleted: Delete)',
+    () => {
+      api.put(claimObject('data-etcd-2', { owner: SET }));
+      api.remove('StatefulSet', 'etcd');
+    },
+  ],
+  [
+    'can’t be read',
+    () => {
+      api.fault = ({ verb, plural, name }) => {
+        const fails = verb === 'list' || name === 'data-etcd-2';
+        const isOfClaims = plural === 'persistentvolumeclaims';
+        return isOfClaims && fails ? new ApiError('timeout', 'no answer') : null;
+      };
+    },
+  ],
+])('the claim of its data %s', (_, lose) => {
+  test('a member that is down goes only while a quorum of the others has its data', async () => {
+    crash('etcd-2');
+    crash('etcd-1');
+    lose();
+    expect(await verdictOn('etcd-2')).toBe('deny QuorumLost');
+    etcd.start('etcd-1');
+    expect(await verdictOn('etcd-2')).toBe('allow NothingToLose');
+  });
+
+  test('so does a pod that has ended', async () => {
+    for (const pod of PODS) end(pod);
+    lose();
+    expect(await verdictOn('etcd-1')).toBe('allow NotRunningHere');
+    expect(await verdictOn('etcd-2')).toBe('deny Unverifiable');
+  });
+
+  test('quorum: Warn lets no member go that the quorum needs', async () => {
+    api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
+    lose();
+    etcd.stop('etcd-1');
+    expect(await verdictOn('etcd-2')).toBe('deny QuorumAtRisk');
+  });
+
+  test('unknown: Allow does not let it go where the pods can’t be read', async () => {
+    api.put(guardObject({ spec: { policy: { unknown: 'Allow' } } }));
+    lose();
+    const { fault } = api;
+    api.fault = (call) => (call.plural === 'pods' ? new ApiError('timeout', 'busy') : fault(call));
+    expect(await verdictOn('etcd-2')).toBe('deny Unverifiable');
+    expect(await verdictOn('etcd-1')).toBe('allow Unverifiable');
+  });
+});
+
+test('a healthy follower whose claim is being deleted may go, and its deleter is told that it comes back empty', async () => {
+  api.put(claimObject('data-etcd-2', { terminating: true }));
+  const { kind, reason, warnings } = await judge('etcd-2');
+  expect([kind, reason]).toEqual(['allow', 'Spared']);
+  expect(warnings).toContain(
+    'etcd-2 keeps its data on claim data-etcd-2, which is being deleted: it goes with the pod.',
+  );
+});
+
+test('nobody relies on a member whose claim is being deleted: it has to be replaced first', async () => {
+  api.put(claimObject('data-etcd-1', { terminating: true }));
+  const { kind, message } = await judge('etcd-2');
+  expect(kind).toBe('deny');
+  expect(message).toContain(
+    'etcd-1 would lose its data with its pod (on claim data-etcd-1, which is being deleted).',
+  );
+  expect(await verdictOn('etcd-1')).toBe('allow Spared');
+});
+
+test('a claim of a StatefulSet that stays outlives the pod', async () => {
+  crash('etcd-2');
+  crash('etcd-1');
+  api.put(claimObject('data-etcd-2', { owner: SET }));
+  expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
+});
+
+test('so do claims whose owner is of another API group, and only called StatefulSet', async () => {
+  const owner = { ...SET, apiVersion: 'apps.kruise.io/v1beta1' };
+  api.remove('StatefulSet', 'etcd');
+  for (const pod of PODS) api.put(claimObject(`data-${pod}`, { owner }));
+  expect(await verdictOn('etcd-2')).toBe('allow Spared');
+});
+
+test('a claim that only a backup is on makes no difference', async () => {
+  const spec = claimingSpec('etcd-2');
+  const volumes = [
+    ...spec.volumes,
+    { name: 'backup', persistentVolumeClaim: { claimName: 'backup' } },
+  ];
+  const [etcdContainer] = spec.containers;
+  const volumeMounts = [
+    ...(etcdContainer?.volumeMounts ?? []),
+    { name: 'backup', mountPath: '/backup' },
+  ];
+  const containers = [{ ...etcdContainer, volumeMounts }];
+  crash('etcd-1');
+  crash('etcd-2');
+  api.put(podObject('etcd-2', { spec: { ...spec, volumes, containers }, status: WAITING }));
+  api.put(claimObject('backup', { terminating: true }));
+  expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
+});
+
+test('without the right to read claims, volumes outlive their pods as before', async () => {
+  crash('etcd-2');
+  crash('etcd-1');
+  api.fault = ({ plural }) =>
+    plural === 'persistentvolumeclaims' ? new ApiError('forbidden', 'no such right') : null;
+  expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
+});

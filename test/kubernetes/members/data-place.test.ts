@@ -1,0 +1,305 @@
+import { describe, expect, it } from 'vitest';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
+import { getDataPlace } from '../../../src/kubernetes/members/data-place.ts';
+
+type Json = Readonly<Record<string, unknown>>;
+
+const VOLUMES = [
+  { name: 'claim', persistentVolumeClaim: { claimName: 'data-etcd-0' } },
+  { name: 'host', hostPath: { path: '/data' } },
+  { name: 'scratch', emptyDir: {} },
+  { name: 'generic', ephemeral: { volumeClaimTemplate: {} } },
+  { name: 'inline', csi: { driver: 'example.com' } },
+  { name: 'tls', secret: { secretName: 'tls' } },
+  { name: 'new', teleport: {} },
+];
+
+/** As `VOLUME:PATH`. */
+function mounting(...mounts: readonly string[]): Json {
+  const volumeMounts = mounts.map((mount) => {
+    const [name, mountPath] = mount.split(':');
+    return { name, mountPath };
+  });
+  return { volumeMounts };
+}
+
+function place(containers: readonly Json[], more: Json = {}) {
+  const metadata = { name: 'etcd-0', namespace: 'shop', uid: 'u' };
+  const named = containers.map((container, at) => ({ name: `c${at}`, ...container }));
+  const spec = { nodeName: 'a', volumes: VOLUMES, containers: named, ...more };
+  const pod = parsePodSnapshot({ metadata, spec });
+  if (pod === null) throw new Error('no pod');
+  return getDataPlace(pod, 2379);
+}
+
+const STAYS = { kind: 'stays' };
+const ON_EMPTY_DIR = { kind: 'goes', where: 'on an emptyDir' };
+const ON_NOTHING = { kind: 'goes', where: 'in its container, on no volume', inContainer: true };
+const PORT = { ports: [{ containerPort: 2379 }] };
+
+describe('the data of a pod', () => {
+  it.each<[string, Json, unknown]>([
+    [
+      'an emptyDir below /var/run',
+      { args: ['--data-dir=/var/run/etcd/default.etcd'], ...mounting('scratch:/var/run/etcd') },
+      ON_EMPTY_DIR,
+    ],
+    ['no volume', { args: ['--data-dir=/var/lib/etcd'], ...mounting('tls:/tls') }, ON_NOTHING],
+    [
+      'a claim, beside an emptyDir for files of configuration',
+      {
+        env: [{ name: 'ETCD_DATA_DIR', value: '/bitnami/etcd/data' }],
+        ...mounting('scratch:/opt/conf/', 'scratch:/tmp', 'claim:/bitnami/etcd'),
+      },
+      STAYS,
+    ],
+    [
+      'a claim above, and an emptyDir elsewhere',
+      {
+        args: ['--data-dir', '/var/lib/data'],
+        ...mounting('claim:/var/lib', 'scratch:/etc/etcd/clusterstate'),
+      },
+      STAYS,
+    ],
+    [
+      'a hostPath',
+      { args: ['--data-dir=/var/lib/etcd'], ...mounting('host:/var/lib/etcd') },
+      STAYS,
+    ],
+    [
+      'an ephemeral volume',
+      { args: ['--data-dir=/data'], ...mounting('generic:/data') },
+      { kind: 'goes', where: 'on an ephemeral volume' },
+    ],
+    [
+      'an inline CSI volume',
+      { args: ['--data-dir=/data'], ...mounting('inline:/data') },
+      { kind: 'goes', where: 'on an ephemeral volume' },
+    ],
+    [
+      'the deepest of several mounts',
+      { args: ['--data-dir=/a/b/c'], ...mounting('claim:/a', 'scratch:/a/b') },
+      ON_EMPTY_DIR,
+    ],
+    [
+      'not a mount whose name begins alike',
+      { args: ['--data-dir=/data-1'], ...mounting('claim:/data') },
+      ON_NOTHING,
+    ],
+    [
+      'a mount of the directory that etcd makes in it',
+      { args: ['--data-dir=/data'], ...mounting('claim:/data/member') },
+      STAYS,
+    ],
+    ['a volume of the root', { args: ['--data-dir=/data'], ...mounting('claim:/') }, STAYS],
+    [
+      'a WAL that goes',
+      { args: ['--data-dir=/data', '--wal-dir=/wal'], ...mounting('claim:/data', 'scratch:/wal') },
+      ON_EMPTY_DIR,
+    ],
+    [
+      'a WAL on a volume of its own',
+      { args: ['--data-dir=/data', '--wal-dir=/wal'], ...mounting('claim:/data', 'host:/wal') },
+      STAYS,
+    ],
+    [
+      'a type of volume that is not known',
+      { args: ['--data-dir=/data'], ...mounting('new:/data') },
+      { kind: 'unknown', why: 'it is on a volume of type teleport' },
+    ],
+  ])('is found on %s', (_what, container, expected) => {
+    expect(place([container])).toEqual(expected);
+  });
+
+  it.each<[string, Json]>([
+    ['one dash', { command: ['etcd', '-data-dir=/data'] }],
+    ['a word of its own', { command: ['etcd'], args: ['--data-dir', '/data'] }],
+    ['the last of two', { args: ['--data-dir=/other', '--data-dir=/data'] }],
+    [
+      'a flag before the environment',
+      { args: ['--data-dir=/data'], env: [{ name: 'ETCD_DATA_DIR', value: '/x' }] },
+    ],
+    [
+      'the script of a shell',
+      {
+        command: [
+          'sh',
+          '-c',
+          'exec etcd --name $HOSTNAME \\\n  --data-dir="/data" \\\n  --snapshot-count 5',
+        ],
+      },
+    ],
+    [
+      'a variable in such a script',
+      { args: ['-c', 'etcd --data-dir=${DIR}/etcd'], env: [{ name: 'DIR', value: '/data' }] },
+    ],
+    ['an export of such a script', { args: ['-c', 'export ETCD_DATA_DIR=/data; exec etcd'] }],
+    [
+      'a variable of the kubelet',
+      {
+        args: ['--data-dir=$(DIR)/$(NAME)'],
+        env: [
+          { name: 'ROOT', value: '/data' },
+          { name: 'DIR', value: '$(ROOT)' },
+          { name: 'NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
+        ],
+      },
+    ],
+    ['the working directory', { workingDir: '/data' }],
+    ['a path relative to it', { workingDir: '/data', args: ['--data-dir=etcd'] }],
+    [
+      'a value of a Secret below a volume',
+      { args: ['--data-dir=/data/$(ID)'], env: [{ name: 'ID', valueFrom: { secretKeyRef: {} } }] },
+    ],
+  ])('is looked for where %s names it', (_what, container) => {
+    expect(place([{ ...container, ...mounting('claim:/data', 'scratch:/x') }])).toEqual(STAYS);
+    expect(place([{ ...container, ...mounting('scratch:/data', 'claim:/x') }])).toEqual(
+      ON_EMPTY_DIR,
+    );
+  });
+
+  it('is taken to be where it says, not what an escaped variable would give', () => {
+    const env = [{ name: 'DIR', value: '/data' }];
+    const container = {
+      args: ['--data-dir=/x/$$(DIR)'],
+      env,
+      ...mounting('claim:/x', 'scratch:/data'),
+    };
+    expect(place([container])).toEqual(STAYS);
+  });
+
+  it.each<[string, Json, string]>([
+    [
+      'a value that the pod does not show',
+      { args: ['--data-dir=$(DIR)'], envFrom: [{ configMapRef: { name: 'x' } }] },
+      'its data directory depends on what its pod does not show',
+    ],
+    [
+      'what a command prints',
+      { args: ['-c', 'etcd --data-dir=/$(hostname)/x'] },
+      'its data directory depends on what its pod does not show',
+    ],
+    [
+      'a config file',
+      { args: ['--config-file=/etc/etcd.yaml', '--data-dir=/data'] },
+      'its config file /etc/etcd.yaml is not read',
+    ],
+    [
+      'a config file by its variable',
+      { env: [{ name: 'ETCD_CONFIG_FILE', value: '/etc/etcd.yaml' }] },
+      'its config file /etc/etcd.yaml is not read',
+    ],
+    ['nothing at all', {}, 'it names no data directory, and its image may have any'],
+  ])('can not be told from %s', (_what, container, why) => {
+    expect(place([{ ...container, ...mounting('claim:/data') }])).toEqual({ kind: 'unknown', why });
+  });
+});
+
+describe('data for which no directory is named', () => {
+  const ON_CLAIM = mounting('claim:/var/lib/etcd', 'scratch:/tmp');
+  const UNKNOWN = {
+    kind: 'unknown',
+    why: 'it names no data directory, and its image may have any',
+  };
+
+  it.each([
+    'quay.io/coreos/etcd:v3.5.7',
+    'gcr.io/etcd-development/etcd:v3.4.24',
+    'registry.example:5000/etcd:v3.6.1-arm64',
+    'registry.example/mirrored-coreos-etcd:v3.5.17',
+    'quay.io/coreos/etcd:v3.5.17@sha256:0123',
+    'etcd:v3.10.0',
+  ])('is below /var/lib/etcd in %s', (image) => {
+    expect(place([{ image, ...ON_CLAIM }])).toEqual(STAYS);
+    expect(place([{ image, ...mounting('scratch:/var/lib/etcd', 'claim:/x') }])).toEqual(
+      ON_EMPTY_DIR,
+    );
+    expect(place([{ image, args: ['--data-dir=x'], ...ON_CLAIM }])).toEqual(STAYS);
+  });
+
+  it.each([
+    'quay.io/coreos/etcd:v3.5.6',
+    'gcr.io/etcd-development/etcd:v3.4.23',
+    'etcd:v3.3.27',
+    'registry.k8s.io/etcd:3.5.15-0',
+    'registry.example/google_containers/etcd:3.6.4-0',
+  ])('is below the root in %s, on no volume, whatever is mounted elsewhere', (image) => {
+    expect(place([{ image, ...ON_CLAIM }])).toEqual(ON_NOTHING);
+    expect(place([{ image, workingDir: '/var/lib/etcd', ...ON_CLAIM }])).toEqual(STAYS);
+    expect(place([{ image, ...mounting('claim:/default.etcd') }])).toEqual(STAYS);
+  });
+
+  it.each(['docker.io/bitnamilegacy/etcd:latest', 'registry.example/etcd:3.5.21-debian-12-r1'])(
+    'is where the entrypoint of Bitnami puts it in %s',
+    (image) => {
+      expect(place([{ image, ...mounting('claim:/bitnami/etcd') }])).toEqual(STAYS);
+      expect(place([{ image, ...ON_CLAIM }])).toEqual(ON_NOTHING);
+      expect(place([{ image, command: ['etcd'], ...mounting('claim:/bitnami/etcd') }])).toEqual(
+        UNKNOWN,
+      );
+    },
+  );
+
+  it('a sidecar from the same builder has no say', () => {
+    const etcd = { image: 'etcd:v3.5.17', ...ON_CLAIM };
+    const shell = { image: 'registry.example/os-shell:12-debian-12-r3' };
+    expect(place([{ ...etcd, args: ['--data-dir=/var/lib/etcd'] }, shell])).toEqual(STAYS);
+  });
+
+  it('of words that are none nothing breaks', () => {
+    const nested: unknown = JSON.parse('['.repeat(100_000) + ']'.repeat(100_000));
+    expect(place([{ image: 'etcd:v3.5.17', args: nested, ...ON_CLAIM }])).toEqual(STAYS);
+  });
+
+  it.each<[string, Json]>([
+    ['none', {}],
+    ['a digest alone', { image: 'quay.io/coreos/etcd@sha256:0123' }],
+    ['a tag without a version', { image: 'quay.io/coreos/etcd:latest' }],
+    ['a build of others', { image: 'registry.example/hardened-etcd:v3.5.17' }],
+    ['a variant', { image: 'registry.example/etcd:v3.5.17-fips' }],
+    [
+      'one whose directory a script leaves',
+      { image: 'etcd:v3.5.6', command: ['sh', '-c', 'cd /var/lib/etcd && exec etcd'] },
+    ],
+  ])('can not be told from the image: %s', (_what, container) => {
+    expect(place([{ ...container, ...ON_CLAIM }])).toEqual(UNKNOWN);
+  });
+
+  it('is where a sidecar is told to find it, on a volume that both see', () => {
+    const etcd = { ...PORT, args: ['start-etcd'], ...mounting('claim:/var/etcd/data', 'tls:/tls') };
+    const backup = { args: ['server', '--data-dir=/d/new.etcd'], ...mounting('claim:/d') };
+    const unrelated = { args: ['--data-dir=/d'], ...mounting('host:/d') };
+    expect(place([etcd, backup])).toEqual(STAYS);
+    expect(place([etcd, unrelated])).toMatchObject({ kind: 'unknown' });
+  });
+
+  it('goes where no volume could have it', () => {
+    expect(place([mounting('tls:/tls', 'scratch:/tmp')])).toEqual(ON_NOTHING);
+    expect(place([{}])).toEqual(ON_NOTHING);
+  });
+});
+
+describe('of several containers', () => {
+  const etcd = { args: ['--data-dir=/data'], ...mounting('claim:/data') };
+  const other = { args: ['--data-dir=/data'], ...mounting('scratch:/data') };
+
+  it('the one with the port of the member counts', () => {
+    expect(place([{ ...etcd, ...PORT }, other])).toEqual(STAYS);
+    expect(place([etcd, { ...other, ...PORT }])).toEqual(ON_EMPTY_DIR);
+  });
+
+  it('where none has it, the one that is told of data', () => {
+    expect(place([etcd, mounting('scratch:/logs')])).toEqual(STAYS);
+  });
+
+  it('where several are, all: what goes counts', () => {
+    expect(place([etcd, other])).toEqual(ON_EMPTY_DIR);
+  });
+
+  it('a native sidecar is one of them, and what only prepares the pod is not', () => {
+    const initContainers = [{ name: 'i', restartPolicy: 'Always', ...PORT, ...etcd }];
+    expect(place([mounting('scratch:/tmp')], { initContainers })).toEqual(STAYS);
+    const preparing = [{ name: 'i', ...PORT, ...other }];
+    expect(place([etcd], { initContainers: preparing })).toEqual(STAYS);
+  });
+});

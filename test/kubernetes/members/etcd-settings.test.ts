@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest';
+import { getEtcdSettings } from '../../../src/kubernetes/members/etcd-settings.ts';
+import { UNKNOWN_VALUE } from '../../../src/pods/etcd-options.ts';
+
+it('variables that double each other end as unknown', () => {
+  const doubling = Array.from({ length: 20 }, (_, at) => ({
+    name: `V${at + 1}`,
+    value: `$(V${at})$(V${at})`,
+  }));
+  const env = [{ name: 'V0', value: 'x' }, ...doubling];
+  const { text } = getEtcdSettings(
+    { name: 'etcd', env, args: ['--data-dir=$(V20)', '--name=a'] },
+    {},
+    new Map(),
+  );
+  expect([text('data-dir') === UNKNOWN_VALUE, text('name')]).toEqual([true, 'a']);
+});
+
+it('a config file that is too long to be one is not read', () => {
+  const container = {
+    args: ['--config-file=/config/file'],
+    volumeMounts: [{ name: 'config', mountPath: '/config' }],
+  };
+  const pod = { spec: { volumes: [{ name: 'config', configMap: { name: 'kv' } }] } };
+  const hiddenWith = (comments: number) => {
+    const file = `${'#\n'.repeat(comments)}listen-client-urls: http://0.0.0.0:2379`;
+    return getEtcdSettings({ name: 'etcd', ...container }, pod, new Map([['kv', { file }]]))
+      .unreadableConfigFile;
+  };
+  expect([hiddenWith(4_000), hiddenWith(9_000)]).toEqual([null, '/config/file']);
+});

@@ -1,0 +1,68 @@
+import { describe, expect, it } from 'vitest';
+import { parsePodSnapshot } from '../../../src/pods/pod.ts';
+import { getFactsByName, getTargetFacts } from '../../../src/kubernetes/members/pod-facts.ts';
+
+type Json = Readonly<Record<string, unknown>>;
+
+function facts(pod: { metadata?: Json; spec?: Json; status?: Json }, memberPort = 2379) {
+  const metadata = { name: 'etcd-0', namespace: 'default', ...pod.metadata };
+  const decoded = parsePodSnapshot({ ...pod, metadata });
+  if (decoded === null) throw new Error('a pod needs a name and a namespace');
+  return getTargetFacts(decoded, memberPort);
+}
+
+describe('what a pod tells', () => {
+  it('is no more than its name tells if it says nothing', () => {
+    expect(facts({})).toEqual(getFactsByName('default', 'etcd-0'));
+  });
+
+  it.each([
+    [{ metadata: { uid: 'u' } }, { uid: 'u' }],
+    [{ metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' } }, { terminating: true }],
+    [{ metadata: { annotations: { 'kubernetes.io/config.mirror': 'x' } } }, { mirror: true }],
+    [{ spec: {} }, { unscheduled: true }],
+    [{ spec: { nodeName: 'a' } }, { unscheduled: false }],
+    [{ status: { phase: 'Succeeded' } }, { finished: true }],
+    [{ status: { phase: 'Failed' } }, { finished: true }],
+    [{ status: { phase: 'Running' } }, { finished: false }],
+    [{ status: { phase: 'Unknown' } }, { finished: false }],
+    [{ metadata: { labels: { app: 'etcd' } } }, { looksLikeEtcd: true }],
+    [{ metadata: { labels: { 'app.kubernetes.io/name': 'etcd' } } }, { looksLikeEtcd: true }],
+    [{ metadata: { labels: { app: 'web' } } }, { looksLikeEtcd: false }],
+    [
+      {
+        metadata: {
+          labels: { app: 'etcd' },
+          ownerReferences: [{ kind: 'Job', name: 'backup', controller: true }],
+        },
+      },
+      { looksLikeEtcd: false },
+    ],
+    [
+      { metadata: { annotations: { 'etcd-guard.io/break-glass': 'because' } } },
+      { breakGlass: { reason: 'because', until: null } },
+    ],
+    [
+      {
+        metadata: {
+          annotations: {
+            'etcd-guard.io/break-glass': '',
+            'etcd-guard.io/break-glass-until': 'tomorrow',
+          },
+        },
+      },
+      { breakGlass: { reason: '', until: 'tomorrow' } },
+    ],
+    [
+      { metadata: { annotations: { 'etcd-guard.io/break-glass-until': '2099-01-01T00:00:00Z' } } },
+      { breakGlass: { reason: null, until: '2099-01-01T00:00:00Z' } },
+    ],
+  ])('%j: %j', (pod, expected) => {
+    expect(facts(pod)).toMatchObject(expected);
+  });
+
+  it('never is that its container is down: nobody says whether its node is Ready', () => {
+    const status = { containerStatuses: [{ name: 'etcd', state: { waiting: {} } }] };
+    expect(facts({ status }).down).toBeNull();
+  });
+});

@@ -1,0 +1,124 @@
+import { expect, test } from 'vitest';
+import { NODE_CORDONED } from '../../../src/decision/situation.ts';
+import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
+import { explainStoppedMembers, toLivePod } from '../../../src/kubernetes/members/live-pod.ts';
+import { withExplanations } from '../../../src/kubernetes/members/stopped-member.ts';
+import { FakeEtcd } from '../../fakes/etcd.ts';
+import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
+import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
+import { parsePod } from '../../../src/objects/pod.ts';
+
+const NOW_MS = Date.parse('2026-03-04T05:10:00Z');
+
+function unready(lastTransitionTime: string) {
+  return [{ type: 'Ready', status: 'False', lastTransitionTime }];
+}
+
+/** What is known of a pod with this status. */
+function explained(
+  status: Readonly<Record<string, unknown>>,
+  spec: Readonly<Record<string, unknown>> = {},
+) {
+  const api = new FakeKubernetes(podObject('etcd-1', { status, spec }), guardObject());
+  const pod = toLivePod(parsePod(api.at('Pod', 'etcd-1')));
+  const { guard } = parseGuard(api.at('EtcdGuard', 'etcd'));
+  if (pod === null || guard === undefined) throw new Error('both are there');
+  return explainStoppedMembers([pod], guard.spec, NOW_MS).get('etcd-1');
+}
+
+const crashed = { terminated: { exitCode: 1, reason: 'Error' } };
+const waiting = { waiting: { reason: 'CrashLoopBackOff' } };
+
+test.each([
+  [
+    'that crashes again and again',
+    { state: waiting, lastState: crashed, restartCount: 7 },
+    'its container has ended with exit code 1, after 7 restarts',
+    { container: 'etcd', isLasting: true },
+  ],
+  [
+    'that has just ended',
+    { state: crashed, restartCount: 0 },
+    'its container has ended with exit code 1',
+    { container: 'etcd', isLasting: false },
+  ],
+  [
+    'that was killed once',
+    {
+      state: waiting,
+      lastState: { terminated: { exitCode: 137, reason: 'OOMKilled' } },
+      restartCount: 1,
+    },
+    'its container has ended with exit code 137, OOMKilled, after 1 restart',
+    { container: 'etcd', isLasting: false },
+  ],
+  [
+    'whose image can’t be had',
+    { state: { waiting: { reason: 'ImagePullBackOff' } } },
+    'its container has not started: ImagePullBackOff',
+    undefined,
+  ],
+  [
+    'with a reason that is none',
+    { state: { waiting: { reason: '$(reboot)' } } },
+    'its container has not started',
+    undefined,
+  ],
+])('a container %s', (_, container, cause, ended) => {
+  const containerStatuses = [{ name: 'etcd', ...container }];
+  const found = explained({ containerStatuses, conditions: unready('2026-03-04T05:09:00Z') });
+  expect(found).toEqual({ cause, ...(ended && { ended }) });
+});
+
+test('for minutes is for longer than a start takes', () => {
+  const containerStatuses = [{ name: 'etcd', state: crashed }];
+  const conditions = unready('2026-03-04T05:07:00Z');
+  expect(explained({ containerStatuses, conditions })?.ended?.isLasting).toBe(true);
+});
+
+test('a pod that no node takes', () => {
+  const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }];
+  expect(explained({ containerStatuses: [], conditions })).toEqual({
+    cause: 'its pod has no node: Unschedulable',
+  });
+});
+
+test.each([
+  '0/1 nodes are available: 1 node(s) were unschedulable. preemption: not helpful',
+  '0/3 nodes are available: 1 node(s) were unschedulable, 2 node(s) had volume node affinity conflict.',
+])('a pod whose node is cordoned: %s', (message) => {
+  const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message }];
+  expect(explained({ containerStatuses: [], conditions })?.cause).toBe(NODE_CORDONED);
+});
+
+test('of one whose etcd runs nothing is said, whatever becomes of a container beside it', () => {
+  expect(explained({})).toBeUndefined();
+  const beside = { name: 'backup', state: crashed };
+  const etcd = { name: 'etcd', state: { running: {} } };
+  expect(explained({ containerStatuses: [beside, etcd] })).toBeUndefined();
+});
+
+test('a native sidecar is told of like any other', () => {
+  const initContainers = [
+    { name: 'etcd', restartPolicy: 'Always', ports: [{ containerPort: 2379 }] },
+  ];
+  const initContainerStatuses = [{ name: 'etcd', state: crashed }];
+  const containerStatuses = [{ name: 'app', state: { running: {} } }];
+  const found = explained(
+    { containerStatuses, initContainerStatuses },
+    { containers: [{ name: 'app' }], initContainers },
+  );
+  expect(found).toMatchObject({ cause: 'its container has ended with exit code 1' });
+});
+
+test('is the cause of a silence, and of nothing else', async () => {
+  const etcd = new FakeEtcd(['etcd-0', 'etcd-1', 'etcd-2']);
+  const cause = 'its container has ended with exit code 1';
+  const explanations = new Map(['etcd-1', 'etcd-2'].map((pod) => [pod, { cause }]));
+  etcd.stop('etcd-1');
+  const endpoints = ['etcd-0', 'etcd-1', 'etcd-2'].map((pod) => ({ pod, address: `${pod}:2379` }));
+  const answers = await withExplanations(etcd, explanations).ask(endpoints, 1_000);
+  expect(answers.get('etcd-1')).toEqual({ kind: 'silent', isStopped: true, cause });
+  expect(answers.get('etcd-2')).toMatchObject({ kind: 'status' });
+  expect(withExplanations(etcd, new Map())).toBe(etcd);
+});

@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import { formatDenial, flattenDenial } from '../../src/text/denial.ts';
+
+const TEXT = formatDenial({
+  why: ['a leads.', ''],
+  next: [['evict it', 'evict a -'], ['or wait']],
+  numbers: 'term 2',
+});
+
+test('says why, what to do, and then the numbers', () => {
+  expect(TEXT).toBe('a leads.\nNext: evict it:\n  evict a -\nOr wait.\n[term 2]');
+});
+
+test('in one line it still shows where a command ends', () => {
+  expect(flattenDenial(TEXT)).toBe('a leads. Next: evict it: `evict a -`. Or wait. [term 2]');
+});
+
+test.each(['\n', '\r', '\u0085', '\u2028'])('no part can forge a line with %j', (end) => {
+  const forged = `x${end}  y`;
+  expect(formatDenial({ why: [forged], next: [[forged, forged]], numbers: forged })).toBe(
+    'x y\nNext: x y:\n  x y\n[x y]',
+  );
+});

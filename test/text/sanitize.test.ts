@@ -1,0 +1,77 @@
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { formatDocument } from '../../src/cli/format-document.ts';
+import {
+  escapeHtml,
+  toSingleLine,
+  stripControlCharacters,
+  truncateLine,
+} from '../../src/text/sanitize.ts';
+
+const CONTROL = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]/v;
+
+describe('a text from outside', () => {
+  it.each([
+    ['a\u001B[2Jb', 'a [2Jb'],
+    ['a\u009B2Jb\u0007', 'a 2Jb'],
+    ['one\r\ntwo\u2028three\u2029four\u0085five', 'one two three four five'],
+    ['admin\u202Enimda\u2066', 'admin nimda'],
+    [' a  b\t\tc ', 'a b c'],
+    ['\uFEFFa\u200Bb', 'a b'],
+    ['half \uD83D', 'half \uFFFD'],
+    // Words of Persian, and one emoji of three.
+    ['می\u200Cخواهم 👩\u200D💻', 'می\u200Cخواهم 👩\u200D💻'],
+    ['<b>&amp;"\'', '<b>&amp;"\''],
+  ])('%j is the line %j', (text, line) => {
+    expect(toSingleLine(text)).toBe(line);
+  });
+
+  it('keeps the lines of our own, and their blanks', () => {
+    expect(stripControlCharacters('  a\n\tb\r\u001B[Kc  d\n')).toBe('  a\n\tb [Kc  d\n');
+  });
+
+  it('is cut between characters, and says so', () => {
+    expect(truncateLine('abcd', 4)).toBe('abcd');
+    expect(truncateLine('abcde', 4)).toBe('abc…');
+    expect(truncateLine('ab😀de', 4)).toBe('ab…');
+    expect(truncateLine(`${' '.repeat(100)}a`, 4)).toBe('…');
+    fc.assert(
+      fc.property(fc.string({ unit: 'binary' }), fc.integer({ min: 1, max: 20 }), (text, most) => {
+        const line = truncateLine(text, most);
+        expect(line.length).toBeLessThanOrEqual(most);
+        expect(line.isWellFormed() && !CONTROL.test(line)).toBe(true);
+      }),
+    );
+  });
+
+  it('is neither a tag nor the end of an attribute', () => {
+    expect(escapeHtml('<a href="x">\'`&\u0000')).toBe(
+      '&#60;a href=&#34;x&#34;&#62;&#39;&#96;&#38; ',
+    );
+  });
+});
+
+describe('a document for programs', () => {
+  it.each([
+    ['json', (text: string): unknown => JSON.parse(text)],
+    ['yaml', (text: string): unknown => parse(text)],
+  ] as const)('as %s holds what was put in, and nothing that a terminal obeys', (format, read) => {
+    const value = fc.dictionary(
+      fc.string({ unit: 'binary' }).filter((key) => key !== '__proto__'),
+      fc.string({ unit: 'binary' }),
+    );
+    const known = {
+      'a\u202E': 'x\u0085\u009B2J\u001B\n\u{E0041}\u2028: y',
+      plain: 'multi\nline\n',
+    };
+    fc.assert(
+      fc.property(value, (content) => {
+        const text = formatDocument(content, format);
+        expect(text.replaceAll(/[\n\t]/g, '')).not.toMatch(CONTROL);
+        expect(read(text)).toEqual(content);
+      }),
+      { examples: [[known]] },
+    );
+  });
+});
