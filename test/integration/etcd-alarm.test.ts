@@ -1,10 +1,16 @@
-import { expect, it } from 'vitest';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, inject, it } from 'vitest';
 
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { kustomization, only, ownObjects } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
 import { endpointsOf, Observations, statusOf } from '../etcd/asking.ts';
-import { startEtcdCluster } from '../harness/etcd-cluster.ts';
+import { raiseAlarm } from '../harness/etcd-alarms.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
+import { deleteReview, guardFile, guardFor, startGuard } from '../harness/guard-process.ts';
+import { requireBinary } from '../harness/require-binary.ts';
 import { until } from '../harness/until.ts';
 
 const { readinessProbe } = workload(
@@ -39,3 +45,93 @@ it('every member tells of a NOSPACE alarm, and stays in its Service', async () =
     await cluster.stop();
   }
 });
+
+const UNNAMED = 'etcd has a CORRUPT alarm that names no member';
+const HOST_PATH = { hostPath: { path: '/var/lib/etcd' } };
+
+it('keeps data and leadership in place after etcd has found damage in its db files', async () => {
+  const { all: help } = await execa(requireBinary('etcd'), ['--help'], {
+    reject: false,
+    all: true,
+  });
+  // From 3.6 on the periodic check names a member. The check of compactions names none if no majority of hashes agrees.
+  const checksCompactions = help.includes('--feature-gates');
+  const cluster = await startEtcdCluster({
+    args: checksCompactions
+      ? ['--feature-gates=CompactHashCheck=true', '--compact-hash-check-time=3s']
+      : ['--experimental-corrupt-check-time=3s'],
+  });
+  try {
+    await cluster.put('key', 'intact-value');
+    await cluster.waitHealthy();
+    const followers = await cluster.followers();
+    await Promise.all(followers.map(({ name }) => cluster.stopMember(name)));
+    for (const [index, { dataDir }] of followers.entries()) {
+      const file = join(dataDir, 'member/snap/db');
+      const bytes = await readFile(file, 'latin1');
+      expect(bytes.includes('intact-value')).toBe(true);
+      await writeFile(file, bytes.replaceAll('intact-value', `broken-val-${index}`), 'latin1');
+    }
+    await Promise.all(followers.map(({ name }) => cluster.restartMember(name)));
+    if (checksCompactions) await cluster.etcdctl('compact', '2');
+    await expectProtectionUnderUnnamedAlarm(cluster);
+  } finally {
+    await cluster.stop();
+  }
+});
+
+it('keeps data and leadership in place under a CORRUPT alarm that is raised for member 0', async () => {
+  const cluster = await startEtcdCluster();
+  try {
+    await raiseAlarm(cluster, 'CORRUPT', '0');
+    expect((await cluster.etcdctl('put', 'key', 'value')).stderr).toContain('corrupt cluster');
+    await expectProtectionUnderUnnamedAlarm(cluster);
+  } finally {
+    await cluster.stop();
+  }
+});
+
+async function expectProtectionUnderUnnamedAlarm(cluster: EtcdCluster): Promise<void> {
+  const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
+  const guard = await startGuard({
+    program: inject('program'),
+    guards: guardFile(guardFor(cluster, { policy: { leader: 'HandOff' } })),
+  });
+  try {
+    const hasAlarm = async () =>
+      (await cluster.etcdctl('alarm', 'list')).stdout.includes('CORRUPT');
+    await until('an alarm', hasAlarm, { timeoutMs: 60_000 });
+    const statuses = await until('the alarm in each Status', async () => {
+      const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
+      const parsed = cluster.members.map(({ name }) => statusOf(answers, name));
+      return parsed.every(({ corruptUnnamed }) => corruptUnnamed === true) && parsed;
+    });
+    expect(statuses.flatMap(({ corrupt }) => corrupt)).toEqual([]);
+
+    const leader = await cluster.leader();
+    expect(await guard.review(buildDeleteReview(leader.name, HOST_PATH))).toMatchObject({
+      allowed: false,
+      status: { message: expect.stringContaining(`leadership is not handed off: ${UNNAMED}`) },
+    });
+    expect((await cluster.leader()).id).toBe(leader.id);
+
+    const { name = '' } = (await cluster.followers())[0] ?? {};
+    expect(await guard.review(buildDeleteReview(name, { emptyDir: {} }))).toMatchObject({
+      allowed: false,
+      status: { message: expect.stringContaining(UNNAMED) },
+    });
+    const restart = await guard.review(buildDeleteReview(name, HOST_PATH));
+    expect(restart.status?.message).toBeUndefined();
+    expect(restart.allowed).toBe(true);
+  } finally {
+    etcd.close();
+    await guard.stop();
+  }
+}
+
+/** Builds the review of the deletion of a pod that keeps its data on this volume. */
+function buildDeleteReview(pod: string, volume: object): unknown {
+  const volumeMounts = [{ name: 'data', mountPath: '/data' }];
+  const containers = [{ name: 'etcd', args: ['--data-dir=/data'], volumeMounts }];
+  return deleteReview(pod, { spec: { containers, volumes: [{ name: 'data', ...volume }] } });
+}
