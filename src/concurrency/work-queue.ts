@@ -62,7 +62,7 @@ export class WorkQueue {
     );
   }
 
-  /** Removes the key. A run in progress is allowed to finish. */
+  /** Removes the key. A run in progress finishes, and may overlap a new run if the key is added again. */
   forget(key: string): void {
     clearTimeout(this.#entries.get(key)?.timer);
     this.#entries.delete(key);

@@ -16,7 +16,7 @@ export type Requester = Pick<MemberConnection, 'request'>;
 
 // A login costs etcd 0.1 s of CPU time and a write, which needs a quorum.
 const LOGIN_TIMEOUT_MS = 5000;
-// First with the cached token, then with a newer one, then with one that this member issued itself.
+// A request is sent first with the cached token, then with a newer one, then with one that this member issued itself.
 const MAX_ATTEMPTS = 3;
 // Learners accept the tokens that voters issue, but reject logins.
 const LEARNER_ERROR = 'rpc not supported for learner';
@@ -32,7 +32,7 @@ export class Authentication {
   readonly #logins = new Map<Requester, Promise<Outcome<Interceptor>>>();
   /** The connection of each request in flight. A learner borrows a token from one of them. */
   readonly #activeConnections: Requester[] = [];
-  /** The token that each member issued last. While a JWT key is rolled out, members reject each other's. */
+  /** The token that each member issued last. While a JWT key is rolled out, members reject each other's tokens. */
   readonly #issuedBy = new WeakMap<Requester, Interceptor>();
   /** The members whose last request with a token timed out. */
   readonly #timedOut = new WeakSet<Requester>();
@@ -122,14 +122,15 @@ export class Authentication {
     return `${user} lacks the root role, which this etcd wants for ${method} (${reason})`;
   }
 
-  /** Returns the token for the next attempt: another one that is at hand, or else a new one. */
+  /** Returns the token for the next attempt: a different cached token if there is one, or else a new one. */
   async #renew(
     connection: Requester,
     rejected: Interceptor | null,
     credentials: Credentials,
     attempt: number,
   ): Promise<Outcome<Interceptor>> {
-    // Replaces a token that timed out. Not awaited: without a quorum a login hangs, while that token may be good.
+    // After a timeout, replace the token in the background: a login hangs without a quorum, and the old token may
+    // still be valid.
     if (this.#timedOut.has(connection)) void this.#logIn(connection, credentials);
     if (this.#issuedBy.get(connection) === rejected) this.#issuedBy.delete(connection);
     // The last attempt needs the member's own token: it may be the only one with a new JWT key.
@@ -191,7 +192,10 @@ function getDisplayName({ username, shownAs = username }: Credentials): string {
   return shownAs;
 }
 
-/** Builds the failure of a login. It is always `refused`, never silence: the member has just answered a request. */
+/**
+ * Builds the failure of a login. It is always `refused`, never a timeout or `unreachable`, because the member has
+ * just answered a request.
+ */
 function toLoginFailure(username: string, failure: Failure): Failure {
   return {
     kind: 'refused',
@@ -217,7 +221,7 @@ function needsLogin(failure: Failure, token: Interceptor | null): boolean {
   }
 }
 
-/** Adds a token to requests. grpc-js' own call credentials need TLS, which etcd does not. */
+/** Adds a token to requests. grpc-js' own call credentials require TLS, but etcd accepts tokens without it. */
 function createTokenInterceptor(token: string): Interceptor {
   return (options, nextCall) =>
     new InterceptingCall(nextCall(options), {

@@ -57,7 +57,10 @@ const PROTOCOL: readonly (readonly [RegExp, string])[] = [
   [/^Protocol error/, 'it does not speak gRPC'],
 ];
 
-/** Classifies an error from etcd3. Unknown errors count as answers, because silence can lead to an allow. */
+/**
+ * Classifies an error from etcd3. Unknown errors count as `refused`, because treating the member as silent could
+ * allow a deletion.
+ */
 export function classifyError(error: unknown): Failure {
   const { code, details } = parseGrpcError(error);
   const etcdMessage = /^etcdserver: (?<message>.*)$/s.exec(details)?.groups?.['message'];

@@ -73,9 +73,9 @@ function getQuorumSeenTime(
 }
 
 /**
- * Fills in voters, quorum and members from the stored status while there is no agreed member list.
- * The healthy count is 0 if the members were asked, and unknown otherwise. These values are for
- * display and metrics only; no decision reads them.
+ * Fills in voters, quorum and members from the stored status while there is no agreed member list. The healthy count
+ * is 0 if the members were asked, and unknown otherwise. Keeping them also preserves the former voter count for
+ * `getFormerVoters`.
  */
 function withLastKnown(status: ClusterStatus, resolved: GuardWithContext): ClusterStatus {
   const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = resolved.recorded;

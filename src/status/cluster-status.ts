@@ -196,7 +196,7 @@ export function withTransitionTimes(
     );
     return { ...condition, lastTransitionTime };
   });
-  return { ...status, conditions: conditions };
+  return { ...status, conditions };
 }
 
 /**

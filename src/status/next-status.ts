@@ -21,7 +21,10 @@ interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
   /** The guard and pods that show which reservations have ended. If null, all are kept. */
   readonly reading: Pick<LedgerReading, 'guard' | 'pods' | 'readAtMs'> | null;
   readonly status: ClusterStatus;
-  /** Written along with the status. They never cause a write, since the raft index changes all the time. */
+  /**
+   * The volume records to store. A change in them never causes a write by itself, since the raft index changes all
+   * the time.
+   */
   readonly volumes: VolumeRecords;
   /** If true, a change in condition messages alone does not cause a write. */
   readonly ignoreMessages: boolean;

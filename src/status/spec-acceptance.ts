@@ -54,7 +54,7 @@ function checkOverlap({
   const overlappingGuards = namespaceGuards
     .filter((other) => other.namespace === namespace && other.name !== ownName)
     .filter(({ autoMade }) => isAutoGuard || !autoMade)
-    // As in `prevailing`: an auto-made guard that works does not yield to a user guard that doesn't yet.
+    // As in `applyPrecedence`, an established auto-made guard yields only to established user guards.
     .filter(
       (other) => !isAutoGuard || other.autoMade || other.established || !isEstablished({ object }),
     )

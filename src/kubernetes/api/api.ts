@@ -52,10 +52,10 @@ export interface WriteParameters {
 }
 
 /**
- * The port to the API server: live reads (unless a list is `cached`), writes that are conditional on a
+ * The client interface of the API server: live reads (unless a list is `cached`), writes that are conditional on a
  * resourceVersion, and watches. Every request keeps to its timeout and rejects with an ApiError. Reviews only read
- * and write reservations; `create`, `patch`, `delete` and `watch` serve background work such as Events, the Lease
- * and status.
+ * and write reservations; `create`, `patch`, `delete` and `watch` serve background work such as Events, the Lease and
+ * status.
  */
 export interface KubernetesApi {
   /** Reads one object. Returns null if it does not exist. */
@@ -122,7 +122,7 @@ export interface WatchEvents<T extends KubernetesObject = KubernetesObject> {
   readonly onFailed: (error: ApiError) => void;
 }
 
-/** Definite answers: the same request gets them again until somebody changes something. */
+/** The codes of permanent failures: a retry fails in the same way until the object or the permissions change. */
 const PERMANENT_CODES: ReadonlySet<ApiError['code']> = new Set([
   'conflict',
   'exists',
@@ -132,8 +132,9 @@ const PERMANENT_CODES: ReadonlySet<ApiError['code']> = new Set([
 ]);
 
 /**
- * True if the failure may go away by itself, which holds for all that are not known to be permanent. A transient
- * failure says nothing about the object or about our permissions, and a write may have been carried out in spite of it.
+ * True if the failure may go away by itself. Any failure that is not known to be permanent counts. A transient
+ * failure says nothing about the object or about our permissions, and a write may have been carried out in spite of
+ * it.
  */
 export function isTransient({ code }: ApiError): boolean {
   return !PERMANENT_CODES.has(code);

@@ -45,7 +45,7 @@ export function findClusterAccess(
   const files = getVariable('KUBECONFIG')
     .split(delimiter)
     .filter((file) => file !== '');
-  if (files.length > 0) return { kind: 'kubeconfig', files: files, environment };
+  if (files.length > 0) return { kind: 'kubeconfig', files, environment };
   const host = getVariable('KUBERNETES_SERVICE_HOST');
   const port = getVariable('KUBERNETES_SERVICE_PORT');
   if (host !== '' && port !== '') {

@@ -16,7 +16,7 @@ import type { AnyObject, OwnerReference } from '../../objects/metadata.ts';
 import { parsePod } from '../../objects/pod.ts';
 import type { Resource, Stored } from './api.ts';
 
-/* The resources that are built into Kubernetes. A namespace of null means all, in lists and watches only. */
+/* The resources that are built into Kubernetes. A null namespace means all namespaces, in lists and watches only. */
 
 const CORE = '/api/v1';
 const APPS = '/apis/apps/v1';
@@ -54,7 +54,7 @@ export const rolesIn = defineResource(RBAC, 'roles', parseRole);
 export const roleBindingsIn = defineResource(RBAC, 'rolebindings', parseRoleBinding);
 export const eventsIn = (namespace: string | null) => untypedResource(CORE, 'events', namespace);
 
-/** Returns a resource of whose objects only the metadata is checked, such as a custom resource. */
+/** Returns a resource whose objects are not parsed beyond their metadata, such as a custom resource. */
 export function untypedResource(
   prefix: string,
   plural: string,
@@ -65,7 +65,10 @@ export function untypedResource(
 
 const keepObject: Resource['parse'] = (object) => object;
 
-/** True for a StatefulSet of `apps/v1`. OpenKruise has a kind of the same name, whose objects would all look deleted. */
+/**
+ * True for a StatefulSet of `apps/v1`. OpenKruise has a kind of the same name; looked up in `apps/v1`, its objects
+ * would seem to be deleted.
+ */
 export function isStatefulSet({ apiVersion, kind }: OwnerReference): boolean {
   return kind === 'StatefulSet' && apiVersion === 'apps/v1';
 }

@@ -54,8 +54,8 @@ interface WatchConfig<T extends KubernetesObject> {
 }
 
 /**
- * Lists and watches until stopped. client-node's informer is not used: it ends at the first error, never lists
- * again, drops a watch after 30 s of quiet, opens a TLS connection for each and turns timestamps into Dates.
+ * Lists and watches until stopped. client-node's informer is not used: it ends at the first error, never lists again,
+ * drops a watch after 30 s of quiet, opens a TLS connection for each watch and turns timestamps into Dates.
  */
 export class Watch<T extends KubernetesObject> {
   readonly #transport: Transport;

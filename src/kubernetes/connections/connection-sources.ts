@@ -17,7 +17,7 @@ export interface Source {
 /** The contents of the objects that a guard references. */
 export interface Sources {
   /**
-   * Returns the content, or null if the key is missing or empty. Throws an `Unusable` if the object is missing or
+   * Returns the content, or null if the key is missing or empty. Throws a `SettingsError` if the object is missing or
    * unreadable.
    */
   find(source: Source): Buffer | null;
@@ -131,7 +131,7 @@ function describeExistingKeys(object: Contents): string {
   return ` (it has ${keys.slice(0, MAX_LISTED_KEYS).join(', ')}${more})`;
 }
 
-/** The paths of the node's etcd certificates. They come from the guard's flags, never from an EtcdGuard. */
+/** The paths of the node's etcd certificates. They come from command-line flags, never from an EtcdGuard. */
 interface NodeFiles {
   readonly caFile: string;
   readonly certFile: string;
@@ -153,7 +153,7 @@ export function createNodeFilesReader({ caFile, certFile, keyFile }: NodeFiles):
   };
 }
 
-/** The reader for commands, and for a guard without the node's files. Always rejects. */
+/** The reader for CLI commands, and for a server that has no access to the node's files. Always rejects. */
 export function rejectNodeFiles(): Promise<never> {
   const message =
     'only a guard that runs on the control plane has them (the component control-plane); commands ask it with --via=webhook';
@@ -167,7 +167,10 @@ const LIKELY_CAUSES: Readonly<Record<string, string>> = {
   EACCES: "it is not root's, or SELinux keeps the guard from it (its pod needs the type spc_t)",
 };
 
-/** The errors that last until the mount or the file changes; others, such as EMFILE and EIO, are transient. */
+/**
+ * The error codes that are permanent until the mount or the file changes. Others, such as EMFILE and EIO, are
+ * transient.
+ */
 const BAD_PATH: ReadonlySet<string> = new Set([
   'ENOENT',
   'EACCES',

@@ -27,7 +27,10 @@ interface PooledConnection {
 
 const FROM_NODE_NOT_ALLOWED = `spec.members.tls.fromNode is for EtcdGuards of the namespace ${CONTROL_PLANE_NAMESPACE} alone`;
 
-/** Otherwise anyone who can write an EtcdGuard could have any Secret of its namespace sent to any address. */
+/**
+ * Without this restriction, anyone who can write an EtcdGuard could have any Secret of its namespace sent to any
+ * address.
+ */
 const PASSWORD_NOT_ALLOWED =
   'no password is sent to spec.members.addresses while etcd-guard may read all Secrets (autoProtect.secrets): leave out the addresses, or use a client certificate';
 
@@ -55,7 +58,7 @@ export class Connections {
     this.#connect = connect;
   }
 
-  /** Returns the guard's client. A missing, invalid or unreadable object is returned as `fault` and not thrown. */
+  /** Returns the guard's client. A missing, invalid or unreadable object is reported in the result, not thrown. */
   async connectTo(guard: EtcdGuard, timeoutMs: number): Promise<EtcdConnection> {
     const { namespace, spec } = guard;
     if (spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE) {
@@ -164,7 +167,7 @@ function toNodeFileSource(key: string): Source {
   return { kind: 'NodeFiles', name: 'node', key, title };
 }
 
-/** Builds the connection settings. Throws an `SettingsError` that names the object and key with the problem. */
+/** Builds the connection settings. Throws a `SettingsError` that names the object and key with the problem. */
 function buildSettings(
   members: MembersSpec,
   references: SourceReferences,
@@ -184,7 +187,8 @@ function buildSettings(
     auth: password && {
       username: username === null ? (auth?.user ?? DEFAULT_USER) : requireLine(username),
       password: requireLine(password),
-      // Otherwise anyone who can write an EtcdGuard could read any Secret of its namespace from the status.
+      // Hide the user name, or anyone who can write an EtcdGuard could read any Secret of its namespace from the
+      // status.
       ...(readsAllSecrets &&
         username && { shownAs: `(${username.key} of Secret ${username.name})` }),
     },
@@ -207,7 +211,7 @@ function buildTlsSettings(tls: Tls, references: SourceReferences, sources: Sourc
   return { ca, cert, key, serverName, ...(insecureSkipVerify && { insecureSkipVerify }) };
 }
 
-/** Throws an `SettingsError` if OpenSSL rejects the certificates or the key. Too slow to call for every request. */
+/** Throws a `SettingsError` if OpenSSL rejects the certificates or the key. Too slow to call for every request. */
 function checkTls(tls: TlsSettings, references: SourceReferences): void {
   const problem = findTlsProblem(tls);
   if (problem === null) return;

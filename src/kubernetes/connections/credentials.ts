@@ -34,10 +34,7 @@ function checkKey(cert: Buffer, key: Buffer): void {
   createSecureContext({ cert, key });
 }
 
-/**
- * Returns a user name or password without the trailing newline that editors, `echo` and `kubectl create secret --from-
- * file` leave.
- */
+/** Decodes a user name or password, and strips the trailing newline that editors and `echo` leave in a file. */
 export function decodeLine(content: Buffer): string {
   return content.toString('utf8').replace(/\r?\n$/, '');
 }

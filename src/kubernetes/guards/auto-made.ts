@@ -43,7 +43,7 @@ export function mayYield({
   return isAutoMade(object.metadata) || guard?.hasSeenQuorum !== true;
 }
 
-/** True if the guard has seen a quorum, or a user has suspended it: neither happens by a mistake in its spec. */
+/** True if the guard has seen a quorum or a user has suspended it. Either shows that it is not merely misconfigured. */
 export function isEstablished({ object }: HasGuardObject): boolean {
   const { guard } = parseGuard(object);
   return guard !== undefined && (guard.hasSeenQuorum || guard.spec.suspend === true);

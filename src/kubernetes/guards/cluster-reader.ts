@@ -82,7 +82,7 @@ const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 export interface ResolvedGuard extends GuardCandidate {
   /** The stored status. */
   readonly recorded: EtcdGuard['status'];
-  /** The cluster. If it can't be asked, its `fault` says why. */
+  /** The cluster. If it can't be asked, its `failure` says why. */
   readonly cluster: GuardedCluster;
   /** Null if the guard is invalid or its pods can't be read. */
   readonly reading: ClusterReading | null;
@@ -230,7 +230,7 @@ export class ClusterReader {
       ...(!guard.hasSeenQuorum && { recordQuorum: () => this.#ledger.recordQuorum(reading) }),
       endReservations: (_answers, view) => {
         this.#context.onView(guardFacts, view);
-        // Only the state of its pod in the API server ends an entry, never etcd's answers.
+        // A ledger entry ends when it expires or its pod is deleted, never because of etcd's answers.
         return false;
       },
     };
@@ -274,9 +274,7 @@ function withTarget(pods: readonly LivePod[], target: LivePod): readonly LivePod
 
 const DEFAULT_POLICY: Policy = policy.parse({});
 
-/**
- * A placeholder for when no connection can be made. `fault` is then set, so no decision uses it.
- */
+/** A placeholder for when no connection can be made. The cluster's `failure` is then set, so no decision uses it. */
 const NO_CONNECTION: EtcdCluster = {
   ask: () => Promise.resolve(new Map()),
   prove: () => Promise.resolve(new Map()),
@@ -323,7 +321,7 @@ export function buildClusterWithoutPods(
   };
 }
 
-/** Without the pod list, a write would drop every reservation. */
+/** Rejects a ledger write. Without the pod list, a write would drop every reservation. */
 function rejectWrite(): Promise<never> {
   return Promise.reject(new GuardSourceError('its pods were not read'));
 }

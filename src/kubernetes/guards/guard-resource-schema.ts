@@ -185,7 +185,7 @@ const memberStatus = z.object({
   lag: count.optional(),
 });
 
-/** The informational fields of `status`, for users and their tools. */
+/** The fields of `status` that describe the cluster: all except `disruptedPods` and `volumes`. */
 export const statusSchema = z.object({
   observedGeneration: count.optional(),
   // The reason of the most severe condition that is not True. Absent if all are True.

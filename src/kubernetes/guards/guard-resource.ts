@@ -17,10 +17,10 @@ export function guardsIn(namespace: string | null): Resource {
 /** `spec` with defaults applied. The port has none: if absent, it is detected from each pod. */
 export type GuardSpec = z.output<typeof guardSpec>;
 
-/** `status`. The Lease holder writes it, except that reviews add to `disruptedPods`. */
+/** `status`. The Lease holder writes it, except that reviews also write `disruptedPods` and `quorumSeenTime`. */
 export type GuardStatus = z.output<typeof statusSchema> & { disruptedPods?: Ledger };
 
-/** `status.disruptedPods`, by pod uid. */
+/** `status.disruptedPods`, by the uid of the pod or claim to be deleted. */
 export type Ledger = Readonly<Record<string, LedgerEntry>>;
 
 /** `time` is RFC 3339 with fractions of a second; `reason` may be one that only another version knows. */
@@ -168,7 +168,7 @@ export function isKnownStatusField(field: string): boolean {
   );
 }
 
-/** Parses `status` without `disruptedPods`. Invalid fields are dropped, and later overwritten. */
+/** Parses `status` without `disruptedPods` and `volumes`. Invalid fields are dropped, and later overwritten. */
 export function parseGuardStatus(content: unknown): EtcdGuard['status'] {
   return parseValidFields(statusSchema, toRecord(content)['status']);
 }

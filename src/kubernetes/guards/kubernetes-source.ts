@@ -183,15 +183,14 @@ export class KubernetesSource implements GuardSource {
     const { spec } = loadedGuard.guard;
     const reading = await this.#reader.read(loadedGuard, remainingMs, pod, names);
     if (reading instanceof ApiError) {
-      // Still read the claims: if the pod's data is deleted with it, no policy allows it
-      // unverified.
+      // Still read the claims: no policy allows an unverified deletion that also deletes the pod's data.
       const state = { spec, port: getMemberPort(spec, pod), down: null };
       const target = await readTargetFacts(pod, state, this.#reader.reads, remainingMs);
       return { target, clusters: [buildClusterWithoutPods(loadedGuard, reading)] };
     }
     const currentPod = reading.livePods.find((candidate) => candidate.name === name) ?? pod;
-    // A DELETE removes the pod in the request or is reviewed again. An eviction removes the current
-    // pod of that name.
+    // A DELETE applies to the pod in the request; if that pod has changed, the API server sends a new review. An
+    // eviction removes the current pod of that name.
     const target = subject.pod === null ? currentPod : pod;
     const port = getMemberPort(spec, currentPod);
     // If the pod was replaced, the new pod's status must not justify deleting the old one.
@@ -239,8 +238,8 @@ async function readTargetFacts(
 }
 
 /**
- * True if a policy might allow the deletion without asking etcd. A guard that is not in the cache
- * yet could deny it.
+ * True if a policy might allow the deletion without asking etcd. The guards must then be listed live, because one
+ * that is not in the cache yet could deny it.
  */
 function mayAllowWithoutEtcd({ target, clusters }: GuardedTarget): boolean {
   return target.shutDown === true || clusters.some(({ failure }) => failure !== undefined);

@@ -90,9 +90,8 @@ export class ResourceLedger {
       const result = await this.#compareAndSwap(object, { ...active, [target.uid]: entry });
       return result === 'conflict' ? result : { release };
     } catch (error) {
-      // The write may have succeeded. Release a hand-off entry, or it would hold its successor for
-      // a hand-off that never happens. Leave any other entry to expire, because another review may
-      // already rely on it.
+      // The write may have succeeded. Release a hand-off entry, or it would block the successor's deletion for a
+      // hand-off that never happens. Leave any other entry to expire, because another review may already rely on it.
       if (handOffTo !== null && mayHaveSucceeded(error)) void release();
       throw error;
     }

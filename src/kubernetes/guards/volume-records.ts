@@ -8,7 +8,10 @@ import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 import type { EtcdGuard } from './guard-resource.ts';
 import { volumes } from './guard-resource-schema.ts';
 
-/** An entry of `status.volumes`: what the pod that uses a volume last answered. */
+/**
+ * An entry of `status.volumes`: the member id, cluster id and raft index last reported by the member that uses the
+ * volume.
+ */
 export type VolumeRecord = Readonly<z.output<typeof volumes.valueType>>;
 
 /** `status.volumes`, by the uid of the claim or the pod. */
@@ -16,7 +19,10 @@ export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
 
 const withVolumes = z.object({ status: z.object({ volumes: z.record(z.string(), z.unknown()) }) });
 
-/** Reads `status.volumes` of an EtcdGuard, valid or not. Malformed entries are skipped; earlier versions wrote none. */
+/**
+ * Parses `status.volumes`, even of an invalid EtcdGuard. Skips malformed entries. Earlier versions did not write the
+ * field.
+ */
 export function parseVolumeRecords(guard: unknown): VolumeRecords {
   const entries = Object.entries(withVolumes.safeParse(guard).data?.status.volumes ?? {});
   return Object.fromEntries(

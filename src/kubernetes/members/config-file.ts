@@ -9,8 +9,8 @@ import { getDataPlace, getEtcdContainers } from './data-place.ts';
 import { ApiError, orApiError } from '../api/api.ts';
 
 /**
- * Parsing YAML blocks all reviews, for minutes if it has 1 MiB. etcd's sample config has 4 KiB with all its
- * comments.
+ * The largest config file that is parsed. Parsing blocks the event loop, and 1 MiB of YAML can take minutes. etcd's
+ * sample config is 4 KiB, including comments.
  */
 export const MAX_CONFIG_FILE_LENGTH = 16_384;
 
@@ -28,7 +28,10 @@ export async function readDataPlace(
   return getDataPlace(configured, memberPort);
 }
 
-/** Returns the pod with the paths from etcd's config file, if it has one; an Error if that can't be read. */
+/**
+ * Returns the pod with the paths from etcd's config file applied, if it has one. Returns an Error if the file can't
+ * be read.
+ */
 export async function applyConfigFile(
   pod: PodSnapshot,
   memberPort: number,

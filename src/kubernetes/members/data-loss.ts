@@ -44,12 +44,13 @@ export async function readCurrentDataPlace(
     const configured = await applyConfigFile(pod, port, readConfigMap);
     return getDataPlaceByClaims(configured instanceof Error ? pod : configured, port, claimStates);
   }
-  // For a running pod the config file matters only to the warning about an only voter, so it is rarely read.
+  // For a running pod the config file matters only to the warning for a single-voter cluster, so skip the read
+  // otherwise.
   if (down === null && policy.quorum !== 'Warn') return getDataPlace(pod, port);
   return readDataPlace(pod, port, readConfigMap);
 }
 
-/** Returns what happens to the data of a pod with a claim that does not outlive it, or may not. */
+/** Returns the data location of a pod that has a claim which is not known to outlive it. */
 function getDataPlaceByClaims(
   pod: PodSnapshot,
   port: number,

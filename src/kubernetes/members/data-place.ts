@@ -61,7 +61,10 @@ export function listDataMounts(pod: PodSnapshot, memberPort: number): readonly M
   });
 }
 
-/** Returns null if the place is unknown or on no volume: `envFrom` or a start script may name another directory. */
+/**
+ * Returns the mounts that hold the container's data. Returns null if the location is unknown or seems to be on no
+ * volume, because `envFrom` or a start script may name another directory.
+ */
 function findDataMounts(
   container: ContainerSnapshot,
   containers: readonly ContainerSnapshot[],
@@ -81,7 +84,7 @@ function isPersistent({ volume }: Mount): boolean {
   return volume.outlivesPod !== false;
 }
 
-/** Returns the directories of etcd's snapshots and of its WAL; null if only the image knows them. */
+/** Returns the directories of etcd's snapshots and of its WAL, or null if they depend on unknown image defaults. */
 function getDataPaths({ etcd }: ContainerSnapshot): readonly string[] | null {
   const directory = toAbsolutePath(etcd.dataDir, etcd.workingDir);
   if (directory === null) return null;
@@ -102,7 +105,10 @@ function getContainerDataPlace(
   return getWorstPlace(paths.map((path) => getPathDataPlace(path, mounts)));
 }
 
-/** Makes a path absolute. Returns null if it is missing or relative, and only the image knows the working directory. */
+/**
+ * Makes a path absolute. A missing path defaults to `default.etcd`. Returns null if the working directory is needed
+ * and unknown.
+ */
 function toAbsolutePath(path: string | null, workingDir: string | null): string | null {
   if (path !== null && (path.startsWith('/') || path.startsWith(UNKNOWN_VALUE)))
     return posix.normalize(path);

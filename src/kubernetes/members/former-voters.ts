@@ -8,7 +8,10 @@ import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 /** The timeout for reading a StatefulSet. If it expires, only the member list counts. */
 const STATEFUL_SET_TIMEOUT_MS = 1_000;
 
-/** Returns the voter count that the guard's status recorded. Returns nothing if the spec sets `members.voters`. */
+/**
+ * Returns the voter count that the guard's status recorded. Returns an empty object if there is none, or if the spec
+ * sets `members.voters`.
+ */
 export function getFormerVoters(
   { namespace, spec, status }: EtcdGuard,
   pods: readonly LivePod[],

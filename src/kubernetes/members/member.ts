@@ -17,8 +17,8 @@ export interface Member {
   /** The pod's owner, such as `StatefulSet/etcd`, or null if it has none. */
   readonly owner: string | null;
   /**
-   * True if it has settings that only members have. False if it was guessed from its command, image, ports and
-   * labels.
+   * True if the container has settings that only members have. False if membership was guessed from its command,
+   * image, ports and labels.
    */
   readonly certain: boolean;
 }

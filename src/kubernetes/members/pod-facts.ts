@@ -41,7 +41,7 @@ export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): Tar
     breakGlass: getBreakGlass(pod.annotations),
     data: getDataPlace(pod, memberPort),
     looksLikeEtcd: isLabelledAsEtcd(labels) && !isJobPod(pod),
-    // A pod without a spec proves nothing.
+    // Without a spec, it is unknown whether the pod runs etcd.
     ...(pod.containers.length > 0 && !looksLikeMember(pod) && { noSignOfEtcd: true as const }),
   };
 }
