@@ -107,7 +107,7 @@ const webhookConfiguration = {
   ],
 } as const satisfies Shape<V1ValidatingWebhookConfiguration> &
   Shape<V1MutatingWebhookConfiguration>;
-/** A validating or a mutating one. */
+/** A ValidatingWebhookConfiguration or a MutatingWebhookConfiguration. */
 export type WebhookConfiguration = Checked<
   V1ValidatingWebhookConfiguration,
   typeof webhookConfiguration

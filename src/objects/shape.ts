@@ -1,6 +1,6 @@
 import { asRecord, EMPTY_OBJECT, type Json } from '../text/json.ts';
 
-/** A type of client-node as it is in JSON: read-only, with timestamps as strings. For objects that we build. */
+/** The JSON form of a client-node type: read-only, with timestamps as strings. Used for objects that we build. */
 export type Wire<T> = T extends Date
   ? string
   : T extends readonly (infer Item)[]
@@ -13,8 +13,8 @@ export type Wire<T> = T extends Date
 type WireName<Key> = Key extends `_${infer Name}` ? Name : Key;
 
 /**
- * Lists some fields of a client-node type, each with its JSON type. A field that T does not have, or has with
- * another type, does not compile. `string!` is a string that T requires, `strings` a map such as labels.
+ * Lists some fields of a client-node type, each with its JSON type. Listing a field that T lacks, or giving the wrong
+ * type, is a compile error. `string!` is a required string, and `strings` is a string map such as labels.
  */
 export type Shape<T> = WireShape<Wire<T>>;
 
@@ -105,7 +105,7 @@ function checkStrings(value: unknown): Json | undefined {
   return Object.fromEntries(Object.entries(map).filter(([, text]) => typeof text === 'string'));
 }
 
-/** A malformed item keeps its place, because JSON patches and command lines go by position. */
+/** Builds the check for a list. A malformed item is replaced, not removed: JSON patches and arguments use indexes. */
 function buildListCheck(itemShape: AnyShape): Check {
   const check = buildCheck(itemShape);
   const emptyItem = check('') ?? check(EMPTY_OBJECT) ?? check(0);

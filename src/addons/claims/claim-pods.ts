@@ -68,7 +68,7 @@ export async function keepsDataOn(
 
 /**
  * True if the pod is already certain to lose its data with a claim. A possible loss is enough to stop counting the
- * member (`PodFacts.losing`), but is no reason to delete its data.
+ * member (`PodFacts.dataLossReason`), but is no reason to delete its data.
  */
 export async function losesDataAnyway({
   pod,
@@ -77,7 +77,7 @@ export async function losesDataAnyway({
   remainingMs,
 }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
-  // A claim that its pod owns is not lost yet: the pod's deletion may be denied, or the scale-down undone.
+  // A claim owned by its pod is not lost yet: the pod's deletion may be denied, or the scale-down undone.
   const states = [...(await readClaimStates(reads, pod, port, remainingMs))];
   const claimStates = new Map(states.filter(([, state]) => state?.isOwnedByPod !== true));
   const data = await readCurrentDataPlace(

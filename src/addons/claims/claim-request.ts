@@ -5,7 +5,7 @@ import { parseClaim, parseDeleteOptions, type PersistentVolumeClaim } from '../.
 import { nonEmpty, toRecord, toText, toStringMap, type Json } from '../../text/json.ts';
 import type { ClaimFacts } from './table.ts';
 
-/** The DELETE of a PersistentVolumeClaim. */
+/** A request to delete a PersistentVolumeClaim. */
 export interface ClaimRequest extends Omit<
   ClaimFacts,
   'pods' | 'dataAlreadyLost' | 'noSignOfEtcd'

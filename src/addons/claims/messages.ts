@@ -15,8 +15,8 @@ import { formatDenial, type Advice, type DenialParts } from '../../text/denial.t
 import type { ClaimDecision, ClaimReason, ClaimEvaluation } from './table.ts';
 
 /**
- * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allow for a
- * claim that holds data warns about what is lost.
+ * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allowed
+ * deletion of a claim that holds data gets a warning about the loss.
  */
 export function formatVerdict({ kind, reason, evaluation }: ClaimDecision) {
   const isNotInForce = kind === 'allow' && reason === 'Unverifiable';
@@ -123,7 +123,7 @@ function describeLastCopy(evaluation: ClaimEvaluation): DenialParts | null {
   };
 }
 
-/** Explains why a member that gives the guard no status counts as in use; empty for any other member. */
+/** Explains why a member that reports no status still counts as in use. Returns an empty string for other members. */
 function describeUnreachable({ members: [member], view }: ClaimEvaluation): string {
   if (member?.lag !== null || isLeader(view, member.id)) return '';
   return `etcd-guard can't talk to it (${member.why}), but its pod is Ready, so it may be serving clients.`;

@@ -27,7 +27,7 @@ import {
 } from './claim-pods.ts';
 import type { ClaimFacts } from './table.ts';
 
-/** What was read about a claim: first the ledger, then pods and claims. */
+/** The state that was read for a claim. The ledger is read before the pods and claims. */
 export interface ClaimReading {
   /** One for each EtcdGuard of the claim. Pods and ledger are read only if there is exactly one. */
   readonly clusters: readonly GuardedCluster[];
@@ -52,7 +52,10 @@ interface ReadContext {
   readonly remainingMs: TimeBudget;
 }
 
-/** Finds the guards of a claim by the pods that use it or are about to, else by its record. Rejects with an ApiError. */
+/**
+ * Finds the guards of a claim through the pods that use it or are about to. If there are no such pods, uses the claim's
+ * entry in `status.volumes`. Rejects with an ApiError.
+ */
 export async function readClaim(
   request: ClaimRequest,
   reader: ClusterReader,
@@ -96,7 +99,7 @@ async function readUsedClaim(
   const { cluster, reading } = await resolveGuard(guard, pod.name, context);
   if (reading === null) return { clusters: [cluster], facts };
   const { spec } = reading.guard;
-  // A pod that does not exist yet is silent, and is matched to its member by name.
+  // A pod that does not exist yet can't answer, so it is matched to its member by name.
   const absentPods = pods.filter(({ name }) => !cluster.pods.some((other) => other.name === name));
   const absentFacts = absentPods.map((absentPod) => ({
     ...getPodFacts(absentPod, spec),
@@ -123,7 +126,7 @@ async function readUsedClaim(
   };
 }
 
-/** Returns each guard of the pod under which it keeps etcd data on the claim. */
+/** Returns the guards that select the pod and according to whose spec the pod keeps etcd data on the claim. */
 async function findDataUses(
   pod: LivePod,
   { request, reader, guardObjects, remainingMs }: ReadContext,

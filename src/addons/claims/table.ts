@@ -35,9 +35,9 @@ export interface ClaimFacts {
   readonly noSignOfEtcd: boolean;
   /** The claim's entry in `status.volumes`; absent if it has none. */
   readonly recorded?: DataRecord;
-  /** Set if no pod uses it or is about to. It is known by its record alone, and `pods` names its last pod. */
+  /** Set if no pod uses the claim or is about to. Then `pods` holds the last pod that `status.volumes` recorded. */
   readonly unused?: true;
-  /** Set if it is unused and its etcd is scaled to 0 or deleted. */
+  /** Set if the claim is unused and its etcd is scaled to 0 or deleted. */
   readonly shutDown?: true;
 }
 
@@ -56,7 +56,7 @@ export interface ClaimEvaluation {
   readonly members: readonly MemberView[];
   /** Healthy voters that would keep their data. */
   readonly remainingHealthyVoters: readonly MemberView[];
-  /** Why the proof of the remaining voters failed. Empty if it succeeded or was not needed. */
+  /** Why the remaining voters could not prove that they have all data. Empty if they did, or did not have to. */
   readonly proofFailure: string;
   /** Why the claim may hold the last good copy although a quorum answers; null if nothing suggests that. */
   readonly lastCopyRisk: LastCopyRisk | null;
@@ -256,7 +256,7 @@ function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId 
   return member?.lag === null ? [member.id] : [];
 }
 
-/** A Ready pod serves its clients, even if the guard can't talk to it. */
+/** True if a pod that uses the claim is Ready. Such a pod serves clients even if the guard can't reach it. */
 function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boolean {
   return (
     claim.unused !== true &&
@@ -274,7 +274,7 @@ function isNeverSeen({ situation, view }: ClaimEvaluation): boolean | QueryStep 
   // After a transient failure, the next attempt may well see a quorum.
   if (obstacle !== null && obstacle.kind !== 'Misconfigured') return false;
   if (view === null) return obstacle === null ? ASK : true;
-  // Survivors without a leader are evidence of an etcd, and may hold its last copy.
+  // Members that answer without a leader show that an etcd exists, and may hold the last copy of its data.
   return !hasQuorum(view) && view.leader.kind !== 'leaderless';
 }
 
@@ -336,12 +336,12 @@ function describeProofFailure(evaluation: ClaimEvaluation): string {
   const { obstacle, proof } = evaluation.situation;
   if (obstacle !== null) return obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
   if (proof === null) return '';
-  // Learners too: one that is named leader after the reads has been promoted since it was listed.
+  // Learners are checked too: a learner may have been promoted and elected since the member list was read.
   const proofs = evaluation.members.map(({ id }) => evaluateProof(toPodCase(evaluation, id)));
   return proofs.find(({ holds }) => !holds)?.why ?? '';
 }
 
-/** Converts the claim to a case of the decision table for pods, so that its proof can be reused for one member. */
+/** Builds the input of the decision table for pods for one member, so that claims can reuse that table's proof. */
 function toPodCase(evaluation: ClaimEvaluation, memberId: MemberId | null): RuleContext {
   const { situation, view, remainingHealthyVoters, members } = evaluation;
   const { namespace, name } = situation.claim;

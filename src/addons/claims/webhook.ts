@@ -28,7 +28,7 @@ import { decideClaim, type ClaimSituation } from './table.ts';
 import { formatVerdict } from './messages.ts';
 import { getErrorMessage } from '../../text/error.ts';
 
-/** Matches names like `data-etcd-0`, which a StatefulSet gives to the claims of its pods. */
+/** Matches the names that a StatefulSet of etcd typically gives to its claims, such as `data-etcd-0`. */
 const ETCD_CLAIM_NAME = /\betcd\b.*-\d+$/;
 
 /** Creates the webhook that reviews deletions of PersistentVolumeClaims against the EtcdGuards. */

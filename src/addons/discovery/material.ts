@@ -12,7 +12,7 @@ export type Data = Readonly<Record<string, string>>;
 
 /** The data of a namespace's Secrets and ConfigMaps, by name. */
 export interface NamespaceData {
-  /** Null if listing Secrets is forbidden. */
+  /** Null if the Secrets were not read, for example because listing them is forbidden. */
   readonly secrets: ReadonlyMap<string, Data> | null;
   readonly configMaps: ReadonlyMap<string, Data>;
 }

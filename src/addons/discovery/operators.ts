@@ -9,9 +9,8 @@ export interface OperatorOwner {
 }
 
 /**
- * Returns the custom resource whose operator replaces this pod, or null if Kubernetes does.
- * `statefulSet` is the pod's owner, if known. With the `OnDelete` strategy, the StatefulSet's own
- * controller deletes the pods.
+ * Returns the custom resource whose operator replaces this pod, or null if Kubernetes does. `statefulSet` is the pod's
+ * owner, if known. With the `OnDelete` strategy, the pods are deleted by the operator that owns the StatefulSet.
  */
 export function findOperatorOwner(pod: Pod, statefulSet: StatefulSet | null): OperatorOwner | null {
   const object = statefulSet?.spec?.updateStrategy?.type === 'OnDelete' ? statefulSet : pod;

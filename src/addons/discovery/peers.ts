@@ -2,7 +2,7 @@ import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { nonEmpty } from '../../text/json.ts';
 import { startsEtcd, type Member } from '../../kubernetes/members/member.ts';
 
-/** A smaller cluster can't lose any member, so every drain of its nodes would be denied forever. */
+/** The smallest cluster that can lose a member. For a smaller one, every drain would be denied forever. */
 export const MIN_FAULT_TOLERANT_SIZE = 3;
 
 /** Returns the known host names and IPs at which peers reach this member, in lower case. */

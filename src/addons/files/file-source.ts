@@ -17,7 +17,7 @@ import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
 import { getFactsByName, getTargetFacts, isJobPod } from '../../kubernetes/members/pod-facts.ts';
 
-/** If this process was busy for this long during a round, a timeout may be its own doing. */
+/** If this process was busy for this long during a round, a member's timeout may be caused by the guard. */
 const BUSY_THRESHOLD_MS = 1_000;
 
 export interface FileSourceContext {

@@ -14,7 +14,7 @@ export interface LoggedDecision extends Omit<DecisionRecord, 'guard'> {
 
 export const MAX_DECISIONS = 50;
 
-/** Clients of the webhook choose these, so their length is bounded. */
+/** Names and messages are truncated, because they contain input from clients of the webhook. */
 const MAX_NAME_LENGTH = 253;
 const MAX_MESSAGE_LENGTH = 2_000;
 

@@ -159,7 +159,7 @@ function canAllowUnverified(
   { view, isTransient }: ClusterObservation,
 ): boolean {
   if (policy.unknown === 'Allow') return !deletesClaims;
-  // Neither survivors without a leader nor a failure of the guard's own show that there is no data.
+  // Data may exist if members answer without a leader, or if the guard itself failed to query them.
   if (deletesClaims && (isTransient === true || view.leader.kind === 'leaderless')) return false;
   return policy.unknown === 'AllowUntilSeen' && neverSeen === true;
 }

@@ -85,7 +85,9 @@ export function serveCluster(
   return { path: PATHS.statefulSets, handle };
 }
 
-/** True if there is no sign of etcd and the guard has never seen a quorum. It may exist only to inject files. */
+/**
+ * True if there is no sign of etcd and the guard has never seen a quorum. Such a guard may exist only to inject files.
+ */
 function runsNoEtcd({ facts, clusters: [{ guard }] }: GuardedStatefulSet): boolean {
   return facts.noSignOfEtcd && guard.neverSeen === true;
 }
@@ -181,7 +183,7 @@ function findLastCopyRisk(
   return newerData ?? (view.corruptUnnamed && removesVoter ? UNNAMED_CORRUPTION : undefined);
 }
 
-/** Adds a warning to an allow if removed pods lose their data because their claims are being deleted. */
+/** Adds a warning if the request is allowed and removes pods whose claims are being deleted. */
 function addDataLossWarning(
   verdict: ShrinkVerdict,
   request: ShrinkRequest,

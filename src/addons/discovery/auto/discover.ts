@@ -79,7 +79,7 @@ function hasPeersAmong(
     .some(({ object, pods }) => [object, ...pods].some(({ metadata }) => peers.has(metadata.name)));
 }
 
-/** True if the connection needs a Secret that can't be read. If etcd has answered, a user has granted its Secrets. */
+/** True if the connection needs a Secret that can't be read. If etcd has answered, the guard already has access. */
 async function lacksSecrets(
   { connection, testResult, obstacle }: DiscoveredConnection,
   membersWithoutSecrets: readonly Member[],

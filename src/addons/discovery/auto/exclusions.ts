@@ -6,7 +6,9 @@ import type { NamespaceState } from './namespace-state.ts';
 /** These namespaces are never protected, so that Kubernetes and etcd-guard can always repair themselves. */
 const SYSTEM_NAMESPACES = new Set(['kube-system', 'etcd-guard']);
 
-/** Why an etcd must have no auto-made guard, as the Event of a deleted guard says it. */
+/**
+ * The reasons why an etcd must have no auto-made guard, each with the text for the Event about the guard's deletion.
+ */
 export const EXCLUSIONS = {
   OptedOut: `its namespace, StatefulSet or pod template has the label ${PROTECT_LABEL}=disabled`,
   SystemNamespace: 'its namespace is never protected',
@@ -24,14 +26,14 @@ export function findExclusion(
   return pod.spec?.hostNetwork === true ? 'HostNetwork' : null;
 }
 
-/** True only for the value `disabled`: whoever writes `true` or `yes` does not want less protection. */
+/** True only if the label is `disabled`. An unknown value such as `true` or `yes` must not turn protection off. */
 export function isOptedOut({ metadata }: AnyObject): boolean {
   return metadata?.labels?.[PROTECT_LABEL] === 'disabled';
 }
 
 /**
  * Returns `LabelRemoved` if the namespace's label was removed, or has a value that no webhook selects. Auto-protect
- * does not restore the label, since that would be a fight with whichever tool changed it.
+ * does not restore the label, since the tool that changed it would change it again.
  */
 export function findLabelProblem({
   namespace,

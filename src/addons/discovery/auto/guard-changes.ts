@@ -20,7 +20,7 @@ interface ValidGuard {
   readonly guard: EtcdGuard;
 }
 
-/** Returns the fields of a guard as its etcd needs them now. A selector or connection that works is left out. */
+/** Returns the desired values of a guard's fields. Omits the selector and the connection if they still work. */
 export async function discoverChanges(
   etcd: StatefulEtcd,
   stored: ValidGuard,
@@ -55,7 +55,7 @@ async function findNewConnection(
   ].filter((result) => 'fields' in result);
   const confirmed = candidates.find(({ voters }) => voters !== null);
   if (confirmed !== undefined) return confirmed.fields;
-  // Silence says nothing against a connection that has worked, and etcd may refuse the one that its pods suggest.
+  // Keep settings that have worked: etcd may only be down, and may reject the untested ones derived from its pods.
   const mayGuess =
     isOutdated(object, etcd.object) &&
     (!guard.hasSeenQuorum || (await namesMissingObject(guard, sources)));
@@ -78,7 +78,7 @@ async function namesMissingObject(
 }
 
 /**
- * True if a trial would use the connection on which the guard already gets no answer. Such trials are skipped: in an
+ * True if a test would use the connection on which the guard already gets no answer. Such tests are skipped: in an
  * outage of many etcds, new connections to all of them would slow down reviews.
  */
 function isKnownSilent(

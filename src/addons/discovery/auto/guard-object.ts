@@ -36,7 +36,10 @@ const literalGuard = z.object({
     .catch({ members: {}, policy: {} }),
 });
 
-/** Builds the EtcdGuard for a StatefulSet. Labels are not copied, since Argo CD and applysets prune objects with theirs. */
+/**
+ * Builds the EtcdGuard for a StatefulSet. Its labels are not copied, because Argo CD and applysets would prune a guard
+ * that carries their tracking labels.
+ */
 export function buildGuard(statefulSet: Stored<StatefulSet>, discovered: DiscoveredFields): Json {
   const { name, namespace } = statefulSet.metadata;
   const { policy, ...spec } = buildSpec(discovered);

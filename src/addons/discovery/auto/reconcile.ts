@@ -179,7 +179,7 @@ class Reconciliation {
     );
     if (update === null) return result;
     const error = await orApiError(this.#writer.patch(guard.name, update));
-    // The guard is still there and as good as before, so the state of the etcd has not changed.
+    // A failed patch leaves the guard unchanged, so the state of the etcd is the same.
     if (error instanceof ApiError) return { ...result, error };
     if (update.spec.policy.quorum === 'Warn') {
       this.#context.recordEvent(buildQuorumNotEnforcedEvent(toReference(etcd)));
@@ -211,7 +211,7 @@ function getGuardState(etcd: StatefulEtcd, guard: EtcdGuard, takeover: Takeover)
   return { reason: 'AutoProtected', hasNoLeader };
 }
 
-/** Returns the state of an etcd whose guard could not be created. Throws if another writer was first. */
+/** Returns the state of an etcd whose guard could not be created. Throws on a conflict with another writer. */
 function toCreateFailure(error: ApiError): ReconcileResult {
   if (error.code === 'conflict' || error.code === 'exists') throw error;
   return isTransient(error)

@@ -35,7 +35,7 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
       .filter(({ reason }) => isUnprotected(reason))
       .map(({ about, pods, reason }) => [about.namespace, pods, reason] as const),
   );
-  // Trials carry the auto-made label, which keeps them from connecting to pods on the host network.
+  // Connection tests carry the auto-made label, which keeps them from connecting to pods on the host network.
   const trial = createConnectionTest(reader, TRIAL_TIMEOUT_MS, AUTO_MADE_LABELS);
   return {
     onStartedLeading() {

@@ -29,7 +29,7 @@ const TEST_TIMEOUT_MS = 7_000;
 /** The namespace of a control plane's static pods. */
 const STATIC_POD_NAMESPACE = 'kube-system';
 
-/** `etcd-guard init` */
+/** The command `etcd-guard init`. */
 export const init = defineCommand(
   openKubernetes,
   (config: ConfigOf<'init'>, { api, reader }, streams) => {
