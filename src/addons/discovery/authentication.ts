@@ -4,7 +4,12 @@ import { getMounts } from '../../pods/volumes.ts';
 import { nonEmpty } from '../../text/json.ts';
 import type { NamespaceData } from './material.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
-import { toKeyReference, missing, buildFragment, type SpecFragment } from './part.ts';
+import {
+  toKeyReference,
+  buildIncompleteFragment,
+  buildFragment,
+  type SpecFragment,
+} from './part.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 
 /** etcd's superuser, and the guard's default user. */
@@ -24,7 +29,7 @@ export function deriveAuth({ object }: Member, material: NamespaceData): SpecFra
   const password = variables.find(({ name }) => PASSWORD.test(name));
   if (password === undefined) return buildFragment();
   if (password.secret === null) {
-    return missing(
+    return buildIncompleteFragment(
       `it asks for a password, which stands in the pods themselves (${password.name}): put it into a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
     );
   }

@@ -22,7 +22,7 @@ export function buildFragment<Spec>(
 }
 
 /** Builds a fragment for settings that could not be derived, with the reason. */
-export function missing<Spec>(reason: string): SpecFragment<Spec> {
+export function buildIncompleteFragment<Spec>(reason: string): SpecFragment<Spec> {
   return { spec: {}, notes: [], missing: reason };
 }
 

@@ -46,7 +46,7 @@ export async function discoverConnection(
   // The members rejected the derived settings. Try plain HTTP, then the mounted certificates.
   for (const tls of [null, deriveTlsFromMounts(member, material)]) {
     const retry = await attempt(deriveConnection(member, material, tls));
-    if (retry.testResult.kind === 'reached' || retry.testResult.kind === 'apart') return retry;
+    if (retry.testResult.kind === 'reached' || retry.testResult.kind === 'separate') return retry;
   }
   return first;
 }
@@ -74,7 +74,7 @@ const NOT_ONE_CLUSTER =
  */
 function findObstacle(members: readonly Member[], testResult: ConnectionTestResult): string | null {
   if (testResult.kind === 'reached' && testResult.voters > 1) return null;
-  if (testResult.kind === 'apart') return `${testResult.words}: ${NOT_ONE_CLUSTER}`;
+  if (testResult.kind === 'separate') return `${testResult.words}: ${NOT_ONE_CLUSTER}`;
   if (members.length > 1 && members.every(startsStandalone)) {
     return `each of its pods runs an etcd of its own, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`;
   }

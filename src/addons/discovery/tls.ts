@@ -24,7 +24,7 @@ import {
 import {
   mergeFragments,
   toKeyReference,
-  missing,
+  buildIncompleteFragment,
   buildFragment,
   type MembersSpec,
   type SpecFragment,
@@ -70,7 +70,7 @@ export function deriveTlsFromMounts(
       mounted.some((candidate) => candidate.kind === kind && candidate.name === name),
     )
     .find((source) => parseStoredCertificates(source, material).some((candidate) => candidate.ca));
-  if (ca === undefined) return missing('its pods are given no CA');
+  if (ca === undefined) return buildIncompleteFragment('its pods are given no CA');
   const { best } = findClientCertificate(material, {
     authorities: parseStoredCertificates(ca, material),
   });
@@ -102,7 +102,7 @@ function deriveTlsFromEtcdctl(etcdctl: ConfiguredContainer, material: NamespaceD
 
 function reportUnstoredFile(file: string | null): TlsPart {
   const source = file === null ? "the system's CAs" : toSingleLine(file);
-  return missing(
+  return buildIncompleteFragment(
     `etcdctl in its pods reaches it by ${source}, and no Secret or ConfigMap has that: put it into one, and write the EtcdGuard by hand (docs/etcdguard.md)`,
   );
 }
@@ -122,7 +122,7 @@ function deriveClientCert(member: Member, material: NamespaceData): TlsPart {
   if (best !== undefined) return useKeyPair(best);
   const details = unfit.length === 0 ? '' : ` (${unfit.join(', ')})`;
   const nameClause = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
-  return missing(
+  return buildIncompleteFragment(
     `it asks for a client certificate${nameClause}, and no Secret of the namespace has one${details}: sign one with its CA, store it by kubectl create secret tls, and run init again`,
   );
 }
@@ -136,7 +136,7 @@ function useServerCertAsClient(
   const cert = findFileSource('cert-file', member, material);
   const key = findFileSource('key-file', member, material);
   if (cert === null || key?.kind !== 'Secret') {
-    return missing(
+    return buildIncompleteFragment(
       'it asks for a client certificate, and its own is in no Secret: write its EtcdGuard by hand (docs/etcdguard.md)',
     );
   }
@@ -166,7 +166,7 @@ function deriveServerTrust(member: Member, material: NamespaceData): TlsPart {
   const [certificate] = parseStoredCertificates(serverCert, material);
   const ca = findCaSource(member, serverCert, material);
   if (ca === undefined) {
-    return missing(
+    return buildIncompleteFragment(
       "it can't be told who signed its certificate: put the certificate of that CA into a Secret of the namespace, and run init again",
     );
   }

@@ -11,12 +11,12 @@ import type { MembersSpec } from './part.ts';
 export type ConnectionTestResult =
   | { readonly kind: 'reached'; readonly voters: number; readonly words: string }
   /**
-   * `apart`: the pods belong to different clusters. `refused`: the members permanently reject these
-   * settings. `unheard`: the test was inconclusive.
+   * `separate`: the pods belong to different clusters. `refused`: the members permanently reject these
+   * settings. `inconclusive`: too few members answered to tell.
    */
-  | { readonly kind: 'apart' | 'refused' | 'unheard'; readonly words: string };
+  | { readonly kind: 'separate' | 'refused' | 'inconclusive'; readonly words: string };
 
-export const NOT_TESTED: ConnectionTestResult = { kind: 'unheard', words: '' };
+export const NOT_TESTED: ConnectionTestResult = { kind: 'inconclusive', words: '' };
 
 /** Tests the connection to a cluster as an EtcdGuard with these `spec.members` would make it. */
 export type ConnectionTest = (
@@ -47,7 +47,7 @@ export function createConnectionTest(
     const guard = { metadata, spec: { selector, members } };
     const { cluster } = await reader.resolve(guard, () => READ_TIMEOUT_MS);
     if (cluster.failure !== undefined) {
-      return { kind: 'unheard', words: `it can't be tried from here: ${cluster.failure}` };
+      return { kind: 'inconclusive', words: `it can't be tried from here: ${cluster.failure}` };
     }
     const { view, answers } = await askMembers(cluster, askMs).finally(() => cluster.etcd.close());
     return classifyAnswers(view, answers, cluster.endpoints);
@@ -60,7 +60,7 @@ export function classifyAnswers(
   endpoints: readonly MemberEndpoint[],
 ): ConnectionTestResult {
   if (view.list === 'several' || areSeparateClusters(answers, endpoints)) {
-    return { kind: 'apart', words: 'its pods answer as several etcds' };
+    return { kind: 'separate', words: 'its pods answer as several etcds' };
   }
   if (view.list === 'agreed') {
     const words = `tried from here: ${view.healthyVoters}/${view.voters} healthy`;
@@ -71,7 +71,7 @@ export function classifyAnswers(
     return { kind: 'refused', words: `${pod} does not tell: ${answer.cause}` };
   }
   const words = `${describeNoAnswers(answers)}; kubectl get etcdguards tells whether the guard reaches them`;
-  return { kind: 'unheard', words };
+  return { kind: 'inconclusive', words };
 }
 
 /**

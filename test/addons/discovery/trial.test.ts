@@ -19,7 +19,7 @@ it.each([
   ],
   ['14 UNAVAILABLE: No connection established. Last error: self-signed certificate', 'refused'],
   ['2 UNKNOWN: etcdserver: authentication failed, invalid user ID or password', 'refused'],
-  ['14 UNAVAILABLE: etcdserver: no leader', 'unheard'],
+  ['14 UNAVAILABLE: etcdserver: no leader', 'inconclusive'],
 ])('a member that answers "%s" is %s', (message, kind) => {
   const answers = new Map([['etcd-0', refusedWith(message)]]);
   const view = { list: 'none', voters: 0, healthyVoters: 0 } as const;

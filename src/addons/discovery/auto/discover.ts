@@ -85,7 +85,7 @@ async function lacksSecrets(
   membersWithoutSecrets: readonly Member[],
   { secrets }: DiscoverySources,
 ): Promise<boolean> {
-  if (testResult.kind === 'reached' || testResult.kind === 'apart') return false;
+  if (testResult.kind === 'reached' || testResult.kind === 'separate') return false;
   const needsSecret = listReferencedObjects(connection.spec).secrets.length > 0;
   return (
     (needsSecret || (obstacle !== null && membersWithoutSecrets.some(needsSecrets))) &&

@@ -52,7 +52,7 @@ beforeEach(() => {
   vi.useFakeTimers();
   api = new FakeKubernetes(namespaceObject('default', {}));
   events = [];
-  trial = async () => ({ kind: 'unheard', words: '' });
+  trial = async () => ({ kind: 'inconclusive', words: '' });
   start();
 });
 afterEach(() => {
@@ -212,7 +212,7 @@ describe('a new etcd', () => {
       'a script',
       'exec etcd --config-file=/canary.conf',
       ['/config/file', ...SELF_SIGNED],
-      'unheard',
+      'inconclusive',
     ],
   ] as const)('has nothing of %s in a Secret told', async (_, file, args, kind) => {
     start({ readsAllSecrets: true });
@@ -642,7 +642,7 @@ describe('the connection of a guard', () => {
     let isUp = true;
     start({
       async trial(_, { tls }) {
-        if (!isUp) return { kind: 'unheard', words: '' };
+        if (!isUp) return { kind: 'inconclusive', words: '' };
         return tls === undefined
           ? { kind: 'reached', voters: 3, words: '' }
           : { kind: 'refused', words: 'TLS' };

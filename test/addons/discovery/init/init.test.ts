@@ -26,12 +26,12 @@ function reached(voters: number): ConnectionTestResult {
   return { kind: 'reached', voters, words: 'tried' };
 }
 
-const UNHEARD: ConnectionTestResult = { kind: 'unheard', words: 'tried' };
+const INCONCLUSIVE: ConnectionTestResult = { kind: 'inconclusive', words: 'tried' };
 
 async function run(
   kubernetes: FakeKubernetes,
   options: Options = {},
-  trial: ConnectionTestResult | ((members: MembersSpec) => ConnectionTestResult) = UNHEARD,
+  trial: ConnectionTestResult | ((members: MembersSpec) => ConnectionTestResult) = INCONCLUSIVE,
 ) {
   const { streams, out, err } = said();
   const api = Object.assign(kubernetes, { namespace: null });
@@ -195,15 +195,15 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
     const LOCAL = ALONE.replace('http://[::]', 'unix:///run/etcd.sock,http://127.0.0.1');
 
     it.each<[string, string, ConnectionTestResult, string]>([
-      ['each pod may be an etcd', ALONE, UNHEARD, 'each of its pods runs an etcd of its own'],
+      ['each pod may be an etcd', ALONE, INCONCLUSIVE, 'each of its pods runs an etcd of its own'],
       ['each pod is an etcd', ALONE, reached(1), 'each of its pods runs an etcd of its own'],
       [
         'its pods say that they are several',
         PLAIN_FLAGS,
-        { kind: 'apart', words: 'its pods answer as several etcds' },
+        { kind: 'separate', words: 'its pods answer as several etcds' },
         'its pods answer as several etcds: none of them can stand in for another',
       ],
-      ['its config file is hidden', HIDDEN, UNHEARD, '/node/etcd.conf has its settings, and'],
+      ['its config file is hidden', HIDDEN, INCONCLUSIVE, '/node/etcd.conf has its settings, and'],
       ['nobody reaches it', LOCAL, reached(3), 'it listens on loopback or a Unix socket alone'],
       [
         'it refuses the guard',
