@@ -28,7 +28,7 @@ export interface CachedGuard extends GuardName {
   readonly overallHealth: OverallHealth;
 }
 
-/** The informer cache of all guards. It tells which guards exist; decisions never read it. */
+/** The informer cache of all guards. It may lag, so reviews read guards and ledgers from the API server. */
 export type WatchedGuards = Informer<CachedGuard>;
 
 export function watchGuards(
