@@ -53,7 +53,7 @@ function buildAllowWarnings(
     ...buildClusterWarnings(context),
     describeLeaderWithoutPod(context),
   ];
-  // An only voter is not included: its rule's warning already mentions the data loss.
+  // Skip the data-loss warning for a cluster's only voter: its rule's own warning covers that.
   const isMember = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
   if (data.kind === 'goes' && isMember) {
     warnings.push(`${getTargetName(context)} keeps its data ${data.where}: it goes with the pod.`);

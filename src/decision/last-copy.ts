@@ -17,8 +17,9 @@ export interface LastCopyRisk {
 }
 
 /**
- * Returns a risk if the voters that answer have another cluster id or a lower raft index than the volume had.
- * Members that came back empty form a quorum under the old ids, so a quorum alone does not show that it has the data.
+ * Returns a risk if the voters that answer have another cluster id or a lower raft index than the
+ * volume had. Members that restarted with empty data directories can form a quorum under their old
+ * ids, so a quorum alone does not prove that the data still exists.
  */
 export function findNewerData(
   volume: Volume,
@@ -44,8 +45,9 @@ export function findNewerData(
 }
 
 /**
- * A live answer replaces the record. A member that follows the confirmed leader is not compared at all: its index may
- * be ahead of the others' only because it answered a moment later.
+ * Returns the latest known state of the volume's data: its pod's answer if there is one, otherwise
+ * the record. Returns undefined if the member follows the confirmed leader, because its index may
+ * be ahead of the others' only by having answered a moment later.
  */
 function getLatestRecord(
   { pods, recorded }: Volume,

@@ -19,7 +19,8 @@ export function evaluateProof(context: RuleContext): Proof {
   const { view, remainingHealthyVoters } = context;
   if (view === null || view.leader.kind !== 'confirmed') return { holds: false, why: 'no leader' };
   const leader = view.members.find(({ id }) => isLeader(view, id));
-  // This check ignores the target's own reservation.
+  // `disruptionReason` ignores the target's own reservation, so a reserved target passes this
+  // check.
   if (leader?.disruptionReason !== null) {
     return { holds: false, why: 'the leader is itself about to go' };
   }

@@ -104,7 +104,10 @@ export function isOnlyVoter(context: RuleContext): boolean {
   return isConfirmedLeader(context) && context.view?.voters === 1;
 }
 
-/** Returns why the data that would be lost with the pod may be the last good copy; null if it is not. */
+/**
+ * Returns why the target's data may be the last good copy. Returns null if there is no such risk,
+ * the data outlives the pod, or no leader is confirmed.
+ */
 export function findLastCopyRisk({ situation, view, member }: RuleContext): LastCopyRisk | null {
   const { target, pods, answers } = situation;
   if (target.data.kind === 'stays' || view?.leader.kind !== 'confirmed' || answers === null) {

@@ -123,7 +123,7 @@ export interface PodFacts {
   readonly pending?: true;
   /**
    * Set if the pod's data is on a persistent volume but will still be lost when the pod is next
-   * deleted. The text says where the data is. Also absent if this was not checked.
+   * deleted. The text says where the data is. Absent if the data is safe or this was not checked.
    */
   readonly dataLossReason?: string;
   /** Set if the pod's Ready condition is True. */
@@ -132,7 +132,10 @@ export interface PodFacts {
   readonly recorded?: DataRecord;
 }
 
-/** The member whose data a volume holds and its raft index, from the last answer of its pod. */
+/**
+ * Which member's data a volume holds and the raft index it had reached, as last reported by its
+ * pod.
+ */
 export interface DataRecord {
   readonly member: MemberId;
   readonly clusterId: string;

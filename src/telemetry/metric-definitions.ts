@@ -230,8 +230,8 @@ export function formatHelp({ what, absent }: MetricDescription): string {
 }
 
 /**
- * Lists the label sets of all series of a metric. Labels without a fixed list of values take theirs from the
- * second argument.
+ * Lists the label sets of all series of a metric. Labels without a fixed list of values take their
+ * value from `fixedValues`.
  */
 export function listSeries(
   { labels }: MetricDescription,

@@ -186,7 +186,8 @@ export const STATES: Explanations = { ...FAILURE_STATES, ...OTHER_STATES };
 
 const POD_READY = 'the pod is Ready once its containers are';
 /**
- * The outcome when the member itself reports a failure. It also takes a Ready pod out of service.
+ * The outcome when the member itself reports a failure. Unlike an unknown state, such a failure
+ * also makes a Ready pod unready.
  */
 const POD_NOT_READY = 'the pod is not Ready';
 const UNKNOWN = 'a new pod is not Ready yet, a Ready pod stays Ready';

@@ -70,7 +70,7 @@ export function parseKubernetesConfig(args: Arguments): KubernetesConfig {
   };
 }
 
-/** Matches a valid pod name. */
+/** Matches a valid name of a Kubernetes object. */
 export const OBJECT_NAME = /^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$/;
 
 /** Parses `--namespace`. Returns null if it is not given. */

@@ -122,7 +122,10 @@ function describeMemberWithoutPod(member: MemberView, context: RuleContext): Mis
   return { cause, next: [buildBringBackAdvice(member, context)], hasGenericAdvice: true };
 }
 
-/** Describes a voter that has no pod. Only the user can know whether the pod will be recreated. */
+/**
+ * Describes a voter that matches none of the guard's pods. Only the user can know whether its pod
+ * will be recreated.
+ */
 function describeUnselectedMember(member: MemberView, context: RuleContext): MissingVoter {
   const name = getMemberName(member);
   const [verb, settings, scaleUpHint] =

@@ -17,7 +17,10 @@ export interface Rule {
 export type RuleResult = AllowOutcome | Pick<Deny, 'kind' | 'reason'>;
 export type AllowOutcome = Pick<Allow, 'kind' | 'reason' | 'reserve' | 'successor'>;
 
-/** The message builders for one reason. An allow is one sentence; a denial is built with `refusal`. */
+/**
+ * The message builders for one reason. An allow is one sentence; a denial is built with
+ * `formatPodDenial`.
+ */
 export interface RuleMessages {
   readonly message: (context: RuleContext) => string;
   /** Replaces `message` when only the policy allows a request that would otherwise be denied. */

@@ -92,9 +92,10 @@ export const unproven: Rule = {
 };
 
 /**
- * Applies `policy.unknown`. Two cases are denied under every policy: an unconfirmed hand-off,
+ * Applies `policy.unknown`. Two cases are denied even under `Allow`: an unconfirmed hand-off,
  * because the target was the leader, and a pod whose claim would be deleted too, because it may
- * hold the last copy. Neither applies to a guard that has never seen a quorum.
+ * hold the last copy. The second case does not apply under `AllowUntilSeen` to a guard that has
+ * never seen a quorum.
  */
 export function applyUnknownPolicy(context: RuleContext): RuleResult {
   const { guard, situation } = context;

@@ -46,8 +46,8 @@ export class CaBundles {
     const readings = await Promise.allSettled(this.#configurations.map((item) => item.read()));
     const failed = readings.find((reading) => reading.status === 'rejected');
     if (failed !== undefined) throw failed.reason;
-    // Ignore configurations that we may not write, so that they don't block the others, unless there are no
-    // others.
+    // Ignore configurations that we may not write, so that they don't block rotation. If none is
+    // writable, consider all of them.
     const writableConfigurations = this.#configurations.filter(
       ({ isWriteRejected }) => !isWriteRejected,
     );

@@ -80,7 +80,7 @@ async function planInitialContent(state: RotationState): Promise<SecretChange> {
       !hasExpired(candidate, nowMs) &&
       !includesCertificate(lastComplete?.authorities ?? [], candidate),
   );
-  // The expiry of their last certificate is unknown, but it is at most SERVING_MS away.
+  // The expiry of their last certificate is unknown, but it is at most SERVING_LIFETIME_MS away.
   const until = new Date(nowMs + SERVING_LIFETIME_MS);
   return { next: others.length === 0 ? next : appendAuthorities(next, others, until), logChange };
 }

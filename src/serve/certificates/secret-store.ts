@@ -31,7 +31,7 @@ const MANAGED_LABEL = `${LABEL}=${MANAGER_NAME}`;
 const RETIRE_AFTER = 'etcd-guard.io/retire-after';
 
 /**
- * Parses the Secret. Invalid parts are skipped and described in the array passed in. Missing parts are not a
+ * Parses the Secret. Invalid parts are skipped and described in `problems`. Missing parts are not a
  * problem, since the rotator creates them.
  */
 function parseSecretContent(secret: Stored<Secret> | null, problems: string[]): SecretContent {

@@ -12,7 +12,10 @@ export const SERVING_LIFETIME_MS = 90 * DAY_MS;
 /** Certificates are backdated by this much, for clients whose clock is behind. */
 const SKEW_MS = 3_600_000;
 
-/** Returns why the certificate must be renewed, or null. It goes by the remaining time, not by the age. */
+/**
+ * Returns why the certificate must be renewed, or null. Renewal depends on the remaining time, not
+ * on the certificate's age.
+ */
 export function findRenewalReason(
   { validFromDate: from, validToDate: to }: Validity,
   lifetimeMs: number,

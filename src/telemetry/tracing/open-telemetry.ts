@@ -36,7 +36,7 @@ interface OpenTelemetryOptions {
 }
 
 const CLOSE_TIMEOUT_MS = 2_000;
-/** Only OpenTelemetry's errors are logged. */
+/** Discards OpenTelemetry's diagnostics below error level. */
 const ignore = (): void => undefined;
 
 /**
@@ -94,7 +94,7 @@ export class Tracing {
     span.end();
   }
 
-  /** Exports the pending spans, waiting at most CLOSE_MS. */
+  /** Exports the pending spans, waiting at most CLOSE_TIMEOUT_MS. */
   async close(): Promise<void> {
     const timeout = delay(CLOSE_TIMEOUT_MS, undefined, { ref: false });
     await Promise.race([this.#provider.shutdown().catch(() => undefined), timeout]);

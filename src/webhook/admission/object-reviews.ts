@@ -7,7 +7,10 @@ import { type ObjectReference, type GuardedCluster, toGuardReference } from './g
 import { type RecordEvent, type NewEvent, formatUserName } from './events.ts';
 import { type ReviewId, type ReviewResponse, allowed, denied } from './response.ts';
 
-/** A request for a claim or a StatefulSet, with what logs, metrics and Events need to describe it. */
+/**
+ * A request that affects a claim or a StatefulSet, with what logs, metrics and Events need to
+ * describe it.
+ */
 export interface ObjectRequest extends Pick<
   GuardedRequest,
   'uid' | 'namespace' | 'name' | 'user' | 'dryRun'

@@ -20,7 +20,10 @@ export interface Conclusion<Result> {
   readonly persist?: (cluster: GuardedCluster) => Promise<'persisted' | 'conflict' | Obstacle>;
 }
 
-/** A step that only one kind of review has, such as a hand-off. It returns the situation to decide next. */
+/**
+ * A step that only one kind of review has, such as a hand-off. `run` returns the next situation to
+ * evaluate, or `reread`.
+ */
 export interface CustomStep<S> {
   readonly kind: 'custom';
   readonly run: (cluster: GuardedCluster) => Promise<S | 'reread'>;
@@ -34,12 +37,16 @@ export interface ReviewKind<R extends Reading, S extends Evidence, Result> {
   /** Reads the guards with their ledgers, then their pods. Rejects with a GuardSourceError. */
   read(): Promise<R>;
   buildSituation(reading: R, evidence: Evidence): S;
-  /** May complete the situation before each decision. */
+  /**
+   * Called before each decision. Returns the situation with any missing facts added, or `reread`.
+   */
   prepare?(situation: S, reading: R): Promise<S | 'reread'>;
   decide(situation: S, reading: R): QueryStep | ProofStep | CustomStep<S> | Conclusion<Result>;
   /** Called after each round, even one that was cut short. */
   onAnswers?(situation: S): void;
-  /** True if the answers show that too little was read. */
+  /**
+   * True if etcd's answers show that the read from Kubernetes was incomplete and must be repeated.
+   */
   needsReread?(situation: S, cluster: GuardedCluster, view: ClusterView): boolean;
 }
 
@@ -68,7 +75,10 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
     this.#rounds = rounds;
   }
 
-  /** Rejects if the first read fails. If a later one fails, the last reading is decided with that obstacle. */
+  /**
+   * Runs the review. Rejects if the first read fails. If a later read fails, the decision uses the
+   * last successful read, with the failure as its obstacle.
+   */
   async run(): Promise<Result> {
     let reading = await this.#kind.read();
     let obstacle: Obstacle | null = null;
@@ -86,7 +96,10 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
     }
   }
 
-  /** Decides on one reading, and takes the steps that the decision asks for until there is a verdict. */
+  /**
+   * Evaluates the result of one read, and performs the requested steps until there is a verdict or
+   * a new read is needed.
+   */
   async #attempt(reading: R, obstacle: Obstacle | null): Promise<Conclusion<Result> | 'reread'> {
     const [cluster] = reading.clusters;
     let next: S | 'reread' = this.#kind.buildSituation(reading, toEvidence(reading, obstacle));
@@ -118,7 +131,10 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
     return proof === null ? outOfTime : { ...situation, proof };
   }
 
-  /** Asks all members. Returns null if the deadline cut the round short: that proves no member silent. */
+  /**
+   * Queries all members. Returns null if the deadline cut the round short, because a missing answer
+   * then does not prove that a member is down.
+   */
   async #ask(cluster: GuardedCluster, situation: S): Promise<S | 'reread' | null> {
     const { asksAll } = this.#rounds;
     const answers = await this.#rounds.ask(cluster);
@@ -132,7 +148,8 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
     const view = getClusterView(situationWithAnswers);
     if (view === null || this.#rounds.isCutShort) return null;
     if (await this.#recordFirstQuorum(cluster, view)) return 'reread';
-    // A timeout from before the ledger was read says nothing about its entries.
+    // Only a round that queried every member may end reservations. A timeout remembered from an
+    // earlier round may predate them.
     if (asksAll && cluster.endReservations(answers, view)) return 'reread';
     return this.#kind.needsReread?.(situationWithAnswers, cluster, view) === true
       ? 'reread'
@@ -149,8 +166,9 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
   }
 
   /**
-   * Records the first quorum ever seen of an etcd before deciding on it, so that no later review treats this etcd as
-   * never reached. A failed write is ignored. Returns true if the guard has changed and must be read again.
+   * Records that the guard has seen a quorum for the first time. This happens before the decision,
+   * so that no later review treats the cluster as never reached. A failed write is ignored. Returns
+   * true if the guard has changed and must be read again.
    */
   async #recordFirstQuorum({ recordQuorum }: GuardedCluster, view: ClusterView): Promise<boolean> {
     if (recordQuorum === undefined || this.#kind.dryRun || !hasQuorum(view)) return false;
@@ -176,7 +194,10 @@ function toEvidence({ clusters }: Reading, obstacle: Obstacle | null): Evidence 
   };
 }
 
-/** Turns the failure of a later read into an obstacle, since a verdict may not depend on that read. */
+/**
+ * Converts the failure of a repeated read into an obstacle, so that a verdict that does not need
+ * that read is still possible. Rethrows unexpected errors.
+ */
 function toObstacle(error: unknown): Obstacle {
   if (error instanceof OutOfTimeError) return OUT_OF_TIME;
   if (!(error instanceof GuardSourceError)) throw error;

@@ -73,7 +73,7 @@ class PodReview implements PodReviewKind {
   readonly #rounds: ReviewRounds;
   readonly #transfer: LeadershipTransfer;
   readonly #lastKnownState = new LastKnownState();
-  /** Set once reading by name has turned out not to be enough. */
+  /** Set to `list` once reading the pods by name has proved insufficient. */
   #readBy?: ReadBy;
 
   constructor(request: GuardedRequest, context: PodReviewContext, deadline: Deadline) {
@@ -125,7 +125,7 @@ class PodReview implements PodReviewKind {
   }
 
   async prepare(situation: Situation, { clusters: [cluster] }: GuardedTarget) {
-    // The model of the reservation protocol covers hand-offs only with pods that were listed.
+    // A hand-off needs the full pod list: the reservation protocol is verified only for that case.
     if (cluster?.mayLackPods && needsSuccessor(situation)) {
       this.#readBy = 'list';
       return 'reread' as const;
@@ -201,7 +201,10 @@ class PodReview implements PodReviewKind {
   }
 }
 
-/** A restarted container finds the pod's volumes unchanged, but loses the files that were on no volume. */
+/**
+ * Returns what happens to the data if only the containers restart. Volumes are kept, but files
+ * outside any volume are lost.
+ */
 function getDataPlaceOnRestart(data: DataLocation): DataLocation {
   if (data.kind === 'stays' || data.byClaim === true) return { kind: 'stays' };
   return data.kind === 'unknown' || data.inContainer === true ? data : { kind: 'stays' };

@@ -12,9 +12,9 @@ interface ClientSocket {
 }
 
 /**
- * Tracks connections from TCP accept through the TLS handshake to their first request. Node treats a
- * connection that never sent anything as busy, so closeIdleConnections() misses it. Over the limit, the oldest
- * unused connection is closed, or the newest if all others are in use.
+ * Tracks connections from TCP accept through the TLS handshake to their first request. Node treats
+ * a connection that never sent anything as busy, so closeIdleConnections() misses it. Above
+ * `maxConnections`, the oldest unused connection is closed, or the newest if all others are in use.
  */
 export function trackConnections(server: Server | PlainServer, maxConnections = Infinity) {
   const connections = new Map<string, ClientSocket>();

@@ -122,8 +122,9 @@ function renderIndexPage(version: string, unready: string | null): string {
 }
 
 /**
- * Returns a function to call with the socket of each request. Unread responses stay in memory while their
- * connection is open, so above MOST_UNREAD_BYTES it closes the connections with the most unread data.
+ * Returns a function to call with the socket of each request. Unread responses stay in memory while
+ * their connection is open, so above MAX_UNREAD_BYTES it closes the connections with the most
+ * unread data.
  */
 function createUnreadLimiter(): (socket: Socket) => void {
   const sockets = new Set<Socket>();
