@@ -141,7 +141,7 @@ describe('the layout of src', () => {
     const wrong = imports().filter(
       ({ file, target }) =>
         file.startsWith('serve/certificates/') &&
-        !/^(serve\/certificates\/.*|(text|objects)\/.*|cluster\/api\/(api|resources)|webhook\/server\/certificate)\.ts$/.test(
+        !/^(serve\/certificates\/.*|(text|objects)\/.*|kubernetes\/api\/(api|resources)|webhook\/server\/certificate)\.ts$/.test(
           target,
         ),
     );

@@ -1,7 +1,7 @@
 import type { Advice } from '../text/denial.ts';
 import { isLeader, type ClusterView } from './cluster-view.ts';
 import type { Answer, DataRecord, Guard } from './situation.ts';
-import { formatSuspendCommand } from './messages/format.ts';
+import { formatSuspendCommand } from './messages/guard-command.ts';
 
 /** A volume that is about to be deleted. */
 export interface Volume {

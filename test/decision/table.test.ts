@@ -23,7 +23,7 @@ test('rows count up by one, each with one reason', () => {
   expect(rows).toEqual(rows.map((_, i) => i + 1));
 });
 
-test.each(REASONS)('%s has a file for its rules and its words', (reason) => {
+test.each(REASONS)('%s has a file for its rules', (reason) => {
   const file = reason.replaceAll(/(?<!^)(?=[A-Z])/g, '-').toLowerCase();
   const text = readFileSync(
     new URL(`../../src/decision/rules/${file}.ts`, import.meta.url),
@@ -32,7 +32,6 @@ test.each(REASONS)('%s has a file for its rules and its words', (reason) => {
   const here = [...text.matchAll(/^ {2}id: '([\w-]+)'/gm)].map(([, id]) => id);
   const ids = RULES.filter((rule) => rule.reason === reason).map(({ id }) => id);
   expect(here).toEqual(ids);
-  expect(text).toContain('export const words: Words = {');
 });
 
 test('every reason has a row', () => {

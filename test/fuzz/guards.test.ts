@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
 import { parseGuard, type EtcdGuard } from '../../src/kubernetes/guards/guard-resource.ts';
 import { junk, mutate, type Json } from './mutate.ts';
 import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
@@ -46,8 +45,7 @@ const OBJECT: Json = {
 };
 
 function checkObject(object: Json): string {
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- whatever an API server could hand on
-  const decoded = parseGuard(object as unknown as KubernetesObject);
+  const decoded = parseGuard(object);
   if (decoded.guard === undefined) {
     must(decoded.problems.length > 0, 'neither a guard nor problems');
     for (const { path, message } of decoded.problems) checkProblem(path, message);

@@ -16,6 +16,7 @@ const SAYS: readonly (readonly [RegExp, string])[] = [
   [/\.startScheduler\(/, 'kube-scheduler'],
   [/\bcurrentKubectl\(/, 'current kubectl'],
   [/\bhelmBinary\(/, 'helm'],
+  [/\bloginEtcd\(/, 'login etcd'],
   [/\bnewerEtcd\(/, 'newer etcd'],
   [/\botherNode\(/, 'other Nodes'],
   [/\bearlier(Program|File)\(/, 'history'],

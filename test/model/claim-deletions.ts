@@ -190,8 +190,7 @@ function judge(state: State, request: Request, { slot, protocol }: Place): Step<
   const { target, takes, fresh, doubts } = request;
   const label = `the ${takes} of ${target} is judged`;
   const member = state.members[target] ?? WELL;
-  const isUnused = takes === 'claim' && member.pod === 'away';
-  if (isUnused && !protocol.judgesUnusedClaims) {
+  if (isUnused(request, member) && !protocol.judgesUnusedClaims) {
     return {
       label,
       next: withRequest(state, slot, { ...request, stage: 'allowed', unjudged: true }),
@@ -209,6 +208,10 @@ function judge(state: State, request: Request, { slot, protocol }: Place): Step<
   const allowed = withRequest(state, slot, { ...request, stage: 'allowed', doubts: 0 });
   if (takes === 'claim' && !protocol.reservesClaims) return { label, next: allowed };
   return { label, next: written(allowed, target, { ...member, entry: takes }) };
+}
+
+function isUnused({ takes }: Request, { pod }: Member): boolean {
+  return takes === 'claim' && pod === 'away';
 }
 
 function isInUse({ takes }: Request, { answers, pod }: Member, protocol: Protocol): boolean {

@@ -13,11 +13,16 @@ export interface OperatorOwner {
  * owner, if known. With the `OnDelete` strategy, the pods are deleted by the operator that owns the StatefulSet.
  */
 export function findOperatorOwner(pod: Pod, statefulSet: StatefulSet | null): OperatorOwner | null {
-  const object = statefulSet?.spec?.updateStrategy?.type === 'OnDelete' ? statefulSet : pod;
+  const object = statefulSet !== null && isUpdatedOnDelete(statefulSet) ? statefulSet : pod;
   const owner = object.metadata?.ownerReferences?.find(({ controller }) => controller === true);
-  const [, group = ''] = /^(.*)\//.exec(owner?.apiVersion ?? '') ?? [];
-  if (owner === undefined || BUILT_IN_GROUPS.test(group)) return null;
+  if (owner === undefined) return null;
+  const [, group = ''] = /^(.*)\//.exec(owner.apiVersion) ?? [];
+  if (BUILT_IN_GROUPS.test(group)) return null;
   return { owner: `${owner.kind} ${owner.name}`, group };
+}
+
+function isUpdatedOnDelete({ spec }: StatefulSet): boolean {
+  return spec?.updateStrategy?.type === 'OnDelete';
 }
 
 /** Matches the API groups of Kubernetes' built-in workloads. */

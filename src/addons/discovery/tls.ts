@@ -206,14 +206,17 @@ function findCaSource(member: Member, serverCert: KeySource | null, material: Na
  * undefined.
  */
 function findServerName(certificate: X509Certificate, { pod, object }: Member): string | undefined {
-  const { hostname, subdomain } = object.spec ?? {};
-  const name = `${nonEmpty(hostname) ?? pod.name}.${nonEmpty(subdomain) ?? ''}`;
+  const { hostname, subdomain = '' } = object.spec ?? {};
+  const name = `${nonEmpty(hostname) ?? pod.name}.${subdomain}`;
   const service = `${name}.${pod.namespace}.svc`;
   const known = [name, `${name}.${pod.namespace}`, service, `${service}.cluster.local`];
   const ip = nonEmpty(object.status?.podIP);
   if (known.some((dnsName) => certificate.checkHost(dnsName) !== undefined)) return undefined;
   if (ip !== null && certificate.checkIP(ip) !== undefined) return undefined;
-  const names = certificate.subjectAltName?.match(/(?<=DNS:)[-.*\w]+/g);
-  const other = names?.find((dnsName) => dnsName !== 'localhost');
-  return other?.replace(/^\*/, '{pod}').replace(pod.name, '{pod}');
+  return findDnsName(certificate)?.replace(/^\*/, '{pod}').replace(pod.name, '{pod}');
+}
+
+/** Returns the certificate's first DNS name other than localhost. */
+function findDnsName({ subjectAltName }: X509Certificate): string | undefined {
+  return subjectAltName?.match(/(?<=DNS:)[-.*\w]+/g)?.find((dnsName) => dnsName !== 'localhost');
 }

@@ -7,13 +7,13 @@ import {
   type ClusterView,
   type MemberView,
 } from '../../decision/cluster-view.ts';
+import { formatSuspendCommand } from '../../decision/messages/guard-command.ts';
 import type { LastCopyRisk } from '../../decision/last-copy.ts';
 import type { Caller, Guard, Reason } from '../../decision/situation.ts';
 import type { Verdict } from '../../decision/verdict.ts';
 import {
   formatNames,
   SINGLE_GUARD_ADVICE,
-  formatSuspendCommand,
   describeMissingMemberList,
 } from '../../decision/messages/format.ts';
 import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
@@ -105,7 +105,16 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
       next: lastCopyRisk.next(shrink.guards[0]),
     });
   }
-  const removedVoters = getVotersInPods(removedPods, view);
+  return decideByVoters(shrink, getVotersInPods(removedPods, view), view);
+}
+
+/** Decides by the number of healthy voters that would remain. */
+function decideByVoters(
+  shrink: Shrink,
+  removedVoters: readonly MemberView[],
+  view: ClusterView,
+): ShrinkVerdict {
+  const cluster = `etcd cluster ${toGuardKey(shrink.guards[0])}`;
   if (removedVoters.length === 0) {
     return allow('NotAMember', `${describeShrink(shrink)} takes no voter of ${cluster}.`);
   }

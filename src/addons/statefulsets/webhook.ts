@@ -164,10 +164,15 @@ function decideShrink(
   return decideWithEtcd(shrink, {
     removedPods: removedPods.map(({ name }) => name),
     view,
-    failure: obstacle && (obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause),
-    isTransient: obstacle !== null && obstacle.kind !== 'Misconfigured',
+    ...describeObstacle(obstacle),
     lastCopyRisk: deletesClaims ? findLastCopyRisk(removedPods, view, answers) : undefined,
   });
+}
+
+function describeObstacle(obstacle: Evidence['obstacle']) {
+  if (obstacle === null) return { failure: null };
+  const failure = obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
+  return { failure, isTransient: obstacle.kind !== 'Misconfigured' };
 }
 
 function findLastCopyRisk(

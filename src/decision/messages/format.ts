@@ -1,6 +1,6 @@
 import type { RuleContext } from '../rule-context.ts';
 import type { MemberListState, MemberView } from '../cluster-view.ts';
-import type { Guard, PodFacts, Reservation } from '../situation.ts';
+import type { PodFacts, Reservation } from '../situation.ts';
 
 /** The number of names that a message lists before it says "and N more". */
 export const MAX_NAMES_SHOWN = 5;
@@ -59,14 +59,6 @@ export function formatClusterName(context: RuleContext): string {
 /** Returns, for example, `default/etcd`. Messages use this name for both the guard and its cluster. */
 export function formatGuardName({ guard, situation: { target } }: RuleContext): string {
   return `${guard?.namespace ?? target.namespace}/${guard?.name ?? '?'}`;
-}
-
-/** Returns the command that suspends a guard, so that its cluster can be shut down. */
-export function formatSuspendCommand({
-  namespace,
-  name,
-}: Pick<Guard, 'namespace' | 'name'>): string {
-  return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
 }
 
 /** Joins the first few names with commas and appends how many more there are. */

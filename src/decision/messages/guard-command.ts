@@ -12,3 +12,11 @@ export function formatGuardCommand(
   const inPod = guard?.podsFrom !== 'addresses';
   return `${inPod ? 'kubectl exec -n etcd-guard deploy/etcd-guard -- ' : ''}etcd-guard ${args}`;
 }
+
+/** Returns the command that suspends a guard, so that its cluster can be shut down. */
+export function formatSuspendCommand({
+  namespace,
+  name,
+}: Pick<Guard, 'namespace' | 'name'>): string {
+  return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
+}

@@ -2,7 +2,7 @@ import type { Advice } from '../../text/denial.ts';
 import { countRequiredVoters, type RuleContext } from '../rule-context.ts';
 import { isLeader, getMemberName, type MemberView } from '../cluster-view.ts';
 import { CONNECTION_REFUSED, NODE_CORDONED } from '../situation.ts';
-import { formatGuardCommand } from './guard-command.ts';
+import { formatGuardCommand, formatSuspendCommand } from './guard-command.ts';
 import {
   findPodAddress,
   formatReservationAge,
@@ -12,7 +12,6 @@ import {
   MAX_NAMES_SHOWN,
   formatReservationExpiry,
   describeSharedAddress,
-  formatSuspendCommand,
   formatRetrySuffix,
 } from './format.ts';
 

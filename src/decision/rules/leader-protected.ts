@@ -97,6 +97,10 @@ function canAttemptHandOff(context: RuleContext): boolean {
     return false;
   }
   if (handOff.kind !== 'none' || obstacle !== null || hasStaleReservation(context)) return false;
+  return canTransferLeadership(context);
+}
+
+function canTransferLeadership(context: RuleContext): boolean {
   // The successor may be the damaged member.
   if (context.view?.corruptUnnamed === true) return false;
   return (
@@ -194,6 +198,14 @@ function describeConfirmedLeader(context: RuleContext): PodDenial {
       next: [['retry in a few seconds: if it is down, they elect another']],
     };
   }
+  return describeAnsweringLeader(context, leaderClause, handOffFailure);
+}
+
+function describeAnsweringLeader(
+  context: RuleContext,
+  leaderClause: string,
+  handOffFailure: string,
+): PodDenial {
   if (context.view?.corruptUnnamed === true && context.guard !== null) {
     const { cause, next } = UNNAMED_CORRUPTION;
     return {

@@ -126,8 +126,9 @@ function describeLastCopy(context: RuleContext): PodDenial | null {
   const risk = findLastCopyRisk(context);
   if (risk === null || context.guard === null) return null;
   const summary = `${getTargetName(context)} may hold the last good copy of ${formatClusterName(context)}: ${risk.cause}.`;
+  const verb = context.situation.target.data.kind === 'goes' ? 'would' : 'may';
   return {
-    why: [summary, describeDataAtRisk(context) || 'That data would go with the pod.'],
+    why: [summary, describeDataAtRisk(context) || `That data ${verb} go with the pod.`],
     next: risk.next(context.guard),
   };
 }

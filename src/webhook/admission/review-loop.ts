@@ -108,7 +108,7 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
       if (situation === 'reread') break;
       const step = this.#kind.decide(situation, reading);
       if (step.kind === 'conclude') {
-        const outcome = (cluster && (await step.persist?.(cluster))) ?? 'persisted';
+        const outcome = await persistConclusion(step, cluster);
         if (outcome === 'persisted') return step;
         next = outcome === 'conflict' ? 'reread' : { ...situation, obstacle: outcome };
       } else {
@@ -180,6 +180,13 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
     this.#hasRecordedQuorum = outcome === 'recorded';
     return outcome !== null;
   }
+}
+
+async function persistConclusion(
+  { persist }: Conclusion<unknown>,
+  cluster: GuardedCluster | undefined,
+) {
+  return persist === undefined || cluster === undefined ? 'persisted' : persist(cluster);
 }
 
 function toEvidence({ clusters }: Reading, obstacle: Obstacle | null): Evidence {

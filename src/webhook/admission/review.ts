@@ -94,8 +94,11 @@ class PodReview implements PodReviewKind {
   async run(): Promise<ReviewResult> {
     let isAllowed = false;
     try {
-      const kind: PodReviewKind = this;
-      const result = await new ReviewLoop(kind, this.#deadline, this.#rounds).run();
+      const result = await new ReviewLoop<GuardedTarget, Situation, ReviewResult>(
+        this,
+        this.#deadline,
+        this.#rounds,
+      ).run();
       isAllowed = result.verdict.kind === 'allow';
       return result;
     } finally {

@@ -2,17 +2,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { decideClaim, ROWS, type ClaimSituation } from '../../../src/addons/claims/table.ts';
 import { formatVerdict } from '../../../src/addons/claims/messages.ts';
-import { clusterOf } from '../../decision/described-cluster.ts';
-import { parse } from '../../decision/dsl.ts';
+import { clusterOf, type Cluster } from '../../decision/described-cluster.ts';
+import { parse, type Description } from '../../decision/dsl.ts';
 
 const CASES = new URL('cases.txt', import.meta.url);
 const PAGE = new URL('../../../docs/claims.md', import.meta.url);
 const TABLE = /(^\| # \| reason \| .*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
 
-/** What becomes of the claim of a described pod, by the words of test/decision/dsl.ts; `going` is the claim's. */
-function outcomeOf(description: string): string {
-  const parsed = parse(description);
-  const cluster = clusterOf(parsed);
+function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
   const { target, ...rest } = cluster.situation;
   const { namespace, name, breakGlass, terminating } = target;
   const claim = { namespace, name: `data-${name}`, breakGlass, terminating, pods: [name] };
@@ -24,12 +21,19 @@ function outcomeOf(description: string): string {
     ...(isUnused && { unused: true as const }),
     ...(target.shutDown && { shutDown: true as const }),
   };
-  const asked = {
+  return {
     ...rest,
     pods: rest.pods.filter((pod) => !isUnused || pod.name !== name),
     claim: { ...claim, ...byRecord, empty: false, dataAlreadyLost: false, noSignOfEtcd },
   };
-  let { answers, proof }: Pick<ClaimSituation, 'answers' | 'proof'> = rest;
+}
+
+/** What becomes of the claim of a described pod, by the words of test/decision/dsl.ts; `going` is the claim's. */
+function outcomeOf(description: string): string {
+  const parsed = parse(description);
+  const cluster = clusterOf(parsed);
+  const asked = buildSituation(cluster, parsed);
+  let { answers, proof }: Pick<ClaimSituation, 'answers' | 'proof'> = asked;
   const steps: string[] = [];
   for (;;) {
     const decision = decideClaim({ ...asked, answers, proof });

@@ -50,7 +50,10 @@ function withoutEtcd(s: ClaimSituation): Core | null {
 function judge(s: ClaimSituation, w: World): Core {
   const seesQuorum = w.list !== null && w.leader !== null;
   const early = seesQuorum || w.leaderless ? null : unseen(s, w.guard);
-  if (early !== null) return early;
+  return early ?? judgeCluster(s, w, seesQuorum);
+}
+
+function judgeCluster(s: ClaimSituation, w: World, seesQuorum: boolean): Core {
   const users = s.claim.unused ? [] : s.claim.pods;
   if (seesQuorum && isAheadOfOthers(w, users, s.claim.recorded)) return mayNot('Unverifiable');
   const isForeign = w.heard.some(
@@ -112,7 +115,7 @@ function judgeVoters(
     const mayDo = isOpen && after.members.length + after.laggards.length >= quorum;
     return mayDo ? { kind: 'prove', pods } : mayNot('QuorumAtRisk');
   }
-  if (isServing(s) || losers.some((id) => id === w.leader || isSound(w, id)))
+  if (losers.some((id) => isServing(s) || id === w.leader || isSound(w, id)))
     return mayNot('DataInUse');
   if (isOpen) return { kind: 'prove', pods };
   const stands = s.obstacle === null && own.every((id) => proofStands(w, id, after));

@@ -437,14 +437,14 @@ it('the first quorum is recorded by the review of a claim, too', async () => {
   expect(await isFor('data-etcd-2')).toBe('Unverifiable');
 });
 
-describe('a claim with a record', () => {
-  /** The fake members are at raft index 1,000,000. */
-  function record(raftIndex: number): void {
-    const entry = { pod: 'etcd-2', claim: 'data-etcd-2', member: 'a3', clusterId: 'c1' };
-    const volumes = { 'uid-of-data-etcd-2': { ...entry, raftIndex: String(raftIndex) } };
-    api.put(guardObject({ status: { voters: 3, volumes } }));
-  }
+/** The fake members are at raft index 1,000,000. */
+function record(raftIndex: number): void {
+  const entry = { pod: 'etcd-2', claim: 'data-etcd-2', member: 'a3', clusterId: 'c1' };
+  const volumes = { 'uid-of-data-etcd-2': { ...entry, raftIndex: String(raftIndex) } };
+  api.put(guardObject({ status: { voters: 3, volumes } }));
+}
 
+describe('a claim with a record', () => {
   beforeEach(() => etcd.stop('etcd-2'));
 
   it('stays while the others are behind it, and the denial names suspend', async () => {

@@ -5,7 +5,7 @@ import { GATE_STATES } from '../../../src/cli/explain/states.ts';
 it('explain knows every reason that the condition of the readiness gate can have, and no other', async () => {
   const code = new URL('../../../src/addons/injection/cluster/readiness-gates.ts', import.meta.url);
   const found = (await readFile(code, 'utf8')).matchAll(
-    /(?:is(?:True|False|Unknown)\(|\? |: )'(?!True|False)([A-Z]\w+)'/g,
+    /(?:build(?:True|False|Unknown)Condition\(\s*|\? |: )'(?!True|False)([A-Z]\w+)'/g,
   );
   expect(new Set(Array.from(found, ([, word]) => word))).toEqual(new Set(Object.keys(GATE_STATES)));
 });

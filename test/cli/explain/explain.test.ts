@@ -31,7 +31,7 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
     'status/cluster-status',
     'status/in-force',
     'status/cluster-snapshot',
-    'status/losing',
+    'status/data-kept',
     'status/weaknesses',
     'status/spec-acceptance',
     'kubernetes/guards/protection',
@@ -43,7 +43,7 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
   const found = texts
     .join('\n')
     .matchAll(
-      /(?:reason: (?:whole \? )?|is(?:True|False|Unknown)\(\s*|reason \?\? |reason = |[/)]i?, )'(?<reason>[A-Z]\w+)'/g,
+      /(?:reason: (?:whole \? )?|build(?:True|False|Unknown)Condition\(\s*|reason \?\? |reason = |[/)]i?, )'(?<reason>[A-Z]\w+)'/g,
     );
   const reasons = new Set(Array.from(found, ({ groups }) => groups?.['reason']));
   expect(reasons).toEqual(new Set(Object.keys(STATES)));

@@ -99,24 +99,24 @@ describe('the records of volumes', () => {
   });
 });
 
+function putDownPod(container: object, volumes: readonly object[] = []): void {
+  const containerStatuses = [{ name: 'etcd', state: { waiting: {} } }];
+  const containers = [{ name: 'etcd', args: ['--data-dir=/data'], ...container }];
+  api.put(podObject('etcd-2', { spec: { containers, volumes }, status: { containerStatuses } }));
+  api.put(nodeObject('node-of-etcd-2'));
+  etcd.stop('etcd-2');
+}
+
+async function review(restart = false): Promise<string> {
+  const request = {
+    ...deletion('etcd-2'),
+    pod: null,
+    ...(restart && { restart: true as const }),
+  };
+  return outcome(await judge(new KubernetesSource(reader), request));
+}
+
 describe('a pod that is down', () => {
-  function putDownPod(container: object, volumes: readonly object[] = []): void {
-    const containerStatuses = [{ name: 'etcd', state: { waiting: {} } }];
-    const containers = [{ name: 'etcd', args: ['--data-dir=/data'], ...container }];
-    api.put(podObject('etcd-2', { spec: { containers, volumes }, status: { containerStatuses } }));
-    api.put(nodeObject('node-of-etcd-2'));
-    etcd.stop('etcd-2');
-  }
-
-  async function review(restart = false): Promise<string> {
-    const request = {
-      ...deletion('etcd-2'),
-      pod: null,
-      ...(restart && { restart: true as const }),
-    };
-    return outcome(await judge(new KubernetesSource(reader), request));
-  }
-
   const ON_EMPTY_DIR = [
     { volumeMounts: [{ name: 'data', mountPath: '/data' }] },
     [{ name: 'data', emptyDir: {} }],

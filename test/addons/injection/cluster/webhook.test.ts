@@ -135,10 +135,10 @@ describe('a pod that asks', () => {
       override list<T extends KubernetesObject>(
         resource: Resource<T>,
         options: ListOptions<T>,
-        withinMs: number,
+        timeoutMs: number,
       ) {
-        asked.push({ namespace: resource.namespace, withinMs });
-        return super.list(resource, options, withinMs);
+        asked.push({ namespace: resource.namespace, timeoutMs });
+        return super.list(resource, options, timeoutMs);
       }
     }
     const { reply } = await answered(review({ namespace: 'other' }), new Api(GUARD));
