@@ -86,7 +86,8 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
   const { removedPods, view, failure, lastCopyRisk } = observation;
   const cluster = `etcd cluster ${toGuardKey(shrink.guards[0])}`;
   // Claims hold data even while their pods don't run.
-  const mayDeleteData = shrink.deletesClaims === true && shrink.guards[0].neverSeen !== true;
+  const hasSeenEtcd = shrink.guards[0].neverSeen !== true || view.leader.kind === 'leaderless';
+  const mayDeleteData = shrink.deletesClaims === true && hasSeenEtcd;
   if (failure === null && removedPods.length === 0 && !mayDeleteData) {
     return allow('NotRunningHere', `${describeShrink(shrink)} takes no pod.`);
   }

@@ -292,8 +292,9 @@ describe('a scale-down that deletes claims', () => {
 
   it('is denied if a guard that has never seen a quorum finds a survivor without a leader', async () => {
     api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
-    etcd.stop('etcd-0');
-    etcd.stop('etcd-1');
+    for (const pod of ['etcd-1', 'etcd-2']) etcd.stop(pod);
+    expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
+    for (const pod of ['etcd-1', 'etcd-2']) api.put(podObject(pod, { ip: null }));
     expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
   });
 
