@@ -13,11 +13,11 @@ export function between(text: string, name: string, content: string): string {
 
 /** A row for each metric of the guard's own. */
 export function metricsTable(): string {
-  const rows = ALL_METRICS.map(({ name, type, labels, what, absent, from }) => [
+  const rows = ALL_METRICS.map(({ name, type, labels, summary, absent, from }) => [
     `\`${name}\``,
     type,
     Object.keys(labels).join(', '),
-    what,
+    summary,
     absent ?? 'Never absent.',
     from ?? 'every replica',
   ]);

@@ -29,18 +29,18 @@ export function reportCommandError(error: unknown, { err }: Pick<Streams, 'err'>
  * Builds a command for `main.ts` that opens its resources, runs, and closes them. The command
  * resolves with its exit code.
  */
-export function defineCommand<Config, Opened extends { close(): void }>(
-  open: (config: Config, context: CommandContext) => Promise<Opened>,
-  run: (config: Config, opened: Opened, streams: Streams) => Promise<number>,
+export function defineCommand<Config, Resources extends { close(): void }>(
+  open: (config: Config, context: CommandContext) => Promise<Resources>,
+  run: (config: Config, resources: Resources, streams: Streams) => Promise<number>,
 ) {
   return async (config: Config, context: CommandContext): Promise<number> => {
     const { streams } = context;
     try {
-      const opened = await open(config, context);
+      const resources = await open(config, context);
       try {
-        return await run(config, opened, streams);
+        return await run(config, resources, streams);
       } finally {
-        opened.close();
+        resources.close();
       }
     } catch (error) {
       const failure = isKubernetesError(error)
@@ -52,11 +52,11 @@ export function defineCommand<Config, Opened extends { close(): void }>(
   };
 }
 
-const CHECK_RIGHTS =
+const PERMISSIONS_HINT =
   'docs/command-line.md lists the rights that you need; --context selects another user.';
 const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
-  forbidden: CHECK_RIGHTS,
-  unauthorized: CHECK_RIGHTS,
+  forbidden: PERMISSIONS_HINT,
+  unauthorized: PERMISSIONS_HINT,
   'not-found': 'Is this the right cluster? --context selects another one.',
   unreachable: 'Is it up, and is it the right cluster? --context selects another one.',
   timeout: 'Try again once it answers.',
@@ -66,7 +66,7 @@ const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
  * Matches the error under `kubectl exec` in the guard's pod, where there is no context to select.
  */
 const SERVICE_ACCOUNT_FORBIDDEN = /is forbidden: User "system:serviceaccount:/;
-const OWN_RIGHTS_HINT =
+const OWN_PERMISSIONS_HINT =
   'Run it with your own rights (the plugin: kubectl etcd-guard); docs/command-line.md lists those that you need.';
 
 /** Returns the message to print for an error, with a hint if there is one. */
@@ -74,7 +74,7 @@ export function describeError(error: unknown): string {
   const cause = error instanceof GuardSourceError ? error.cause : error;
   if (cause instanceof ApiError) {
     const hint = SERVICE_ACCOUNT_FORBIDDEN.test(cause.message)
-      ? OWN_RIGHTS_HINT
+      ? OWN_PERMISSIONS_HINT
       : HINTS[cause.code];
     return hint === undefined ? cause.message : `${cause.message}. ${hint}`;
   }

@@ -171,11 +171,11 @@ function listKey(list: readonly ListedMember[]): string {
 /** Returns every member list that a quorum of its own voters reports with the same cluster id. */
 function findAgreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] {
   const reports = statuses.flatMap(({ id, clusterId, list }) =>
-    list === null ? [] : [{ giver: id, clusterId, key: listKey(list), members: list }],
+    list === null ? [] : [{ reporter: id, clusterId, key: listKey(list), members: list }],
   );
   const reportsByList = Map.groupBy(reports, ({ clusterId, key }) => `${clusterId} ${key}`);
   return [...reportsByList.values()].flatMap((lists) => {
-    const reporters = new Set(lists.map(({ giver: reporter }) => reporter));
+    const reporters = new Set(lists.map(({ reporter }) => reporter));
     return lists.slice(0, 1).filter(({ members }) => {
       const voters = members.filter(({ learner }) => !learner);
       return voters.filter(({ id }) => reporters.has(id)).length >= getQuorumSize(voters.length);

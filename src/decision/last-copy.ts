@@ -13,7 +13,7 @@ export interface Volume {
 /** Why a volume may hold the last good copy of some data, although a quorum of voters answers. */
 export interface LastCopyRisk {
   readonly cause: string;
-  readonly next: (guard: Guard) => readonly Advice[];
+  readonly buildAdvice: (guard: Guard) => readonly Advice[];
 }
 
 /**
@@ -31,7 +31,7 @@ export function findNewerData(
   if (record === undefined) return null;
   if (record.clusterId !== view.clusterId) {
     const cause = `its data is of cluster id ${record.clusterId}, and the members that answer have ${view.clusterId}`;
-    return { cause, next: buildNewerDataAdvice };
+    return { cause, buildAdvice: buildNewerDataAdvice };
   }
   const indexes = [...answers].flatMap(([pod, answer]) => {
     if (answer.kind !== 'status' || answer.clusterId !== view.clusterId) return [];
@@ -41,7 +41,7 @@ export function findNewerData(
   const highestIndex = indexes.reduce((a, b) => (a > b ? a : b), 0n);
   if (highestIndex >= record.raftIndex) return null;
   const cause = `its data had reached raft index ${record.raftIndex}, and the other voters only ${highestIndex}`;
-  return { cause, next: buildNewerDataAdvice };
+  return { cause, buildAdvice: buildNewerDataAdvice };
 }
 
 /**
@@ -74,7 +74,7 @@ function buildNewerDataAdvice(guard: Guard): readonly Advice[] {
 /** The risk to every voter's data while a CORRUPT alarm names no member. */
 export const UNNAMED_CORRUPTION: LastCopyRisk = {
   cause: 'etcd has a CORRUPT alarm that names no member, so the others may be the damaged ones',
-  next: () => [
+  buildAdvice: () => [
     ['find the member whose hash differs', 'etcdctl endpoint hashkv --cluster'],
     ['remove it from etcd, after which its data may go', 'etcdctl member remove ID'],
     ['once it is replaced, clear the alarm', 'etcdctl alarm disarm'],

@@ -47,10 +47,10 @@ const ROWS: readonly (readonly Rule[])[] = [
   [quorumAtRisk.onlyVoterWarned],
   [leaderProtected.leader, leaderProtected.handOffTarget, leaderProtected.namesItselfLeader],
   [quorumLost.rule],
-  [quorumAtRisk.lagUnproven, quorumAtRisk.tooFewLeft, quorumAtRisk.reservationUnused],
+  [quorumAtRisk.lagUnproven, quorumAtRisk.tooFewVoters, quorumAtRisk.reservationUnused],
   [unverifiable.obstacle, unverifiable.unproven],
   [nothingToLose.rule],
-  [quorumAtRisk.tooFewLeftWarned],
+  [quorumAtRisk.tooFewVotersWarned],
   [spared.rule],
 ];
 

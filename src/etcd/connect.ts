@@ -29,7 +29,7 @@ export interface ConnectOptions {
 const IDLE_TIMEOUT_MS = 5 * 60_000;
 // All clusters share the pool and the semaphore, which limit this process's memory and CPU use. A connection takes
 // about 100 KB, and hundreds of concurrent rounds would all time out.
-const POOL: IdlePool = { idle: new Set(), most: 256 };
+const POOL: IdlePool = { idle: new Set(), maxIdle: 256 };
 const ROUND_SEMAPHORE = new Semaphore(32);
 // The leader enforces the request's deadline too, and may report the timeout before we notice it.
 const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
@@ -50,7 +50,7 @@ export function connectEtcd(
     return running;
   };
   const context = { tls, clock, observer, lookup: lookUpOnce };
-  const pool: IdlePool = keepAllConnections ? { idle: new Set(), most: Infinity } : POOL;
+  const pool: IdlePool = keepAllConnections ? { idle: new Set(), maxIdle: Infinity } : POOL;
   const connections = new MemberConnections(context, pool);
   const authentication = new Authentication(auth, clock);
 
@@ -64,7 +64,7 @@ export function connectEtcd(
     const window = createRequestWindow(clock, clock.now() + timeoutMs);
     const { promise: timeUp, resolve } = Promise.withResolvers<void>();
     const cancel = clock.after(timeoutMs, resolve);
-    const shared = { authentication, window, withinMs: timeoutMs, timeUp };
+    const shared = { authentication, window, timeoutMs, timeUp };
     const answers = endpoints.map(async ({ address, ...endpoint }): Promise<[string, A]> => {
       const answer =
         address === null

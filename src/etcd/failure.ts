@@ -32,7 +32,7 @@ export const TIMED_OUT: Failure = {
 const GRPC_ERROR = /^(?<code>\d+) [A-Z_]+: (?<details>.*)$/s;
 
 // grpc-js gives most causes as text only.
-const UNREACHABLE: readonly (readonly [RegExp, string])[] = [
+const UNREACHABLE_CAUSES: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED/, CONNECTION_REFUSED],
   [/ECONNRESET|EPIPE|ECONNABORTED/, 'connection reset'],
   [/ETIMEDOUT/, 'connection timed out'],
@@ -47,7 +47,7 @@ const UNREACHABLE: readonly (readonly [RegExp, string])[] = [
 const NOT_TRIED =
   /^(?:Channel closed before call started|The channel has been closed|No connection established\. Last error: null)/;
 
-const PROTOCOL: readonly (readonly [RegExp, string])[] = [
+const PROTOCOL_CAUSES: readonly (readonly [RegExp, string])[] = [
   [/wrong version number|packet length too long/, 'TLS: it answers without TLS'],
   [
     /disconnected before secure TLS/,
@@ -100,11 +100,11 @@ function classifyTransportError(code: string, cause: string): Failure {
   // grpc-js reports a broken connection as 1 CANCELLED, 13 INTERNAL or 14 UNAVAILABLE.
   const connection = ['1', '13', '14'].includes(code) ? 'lost' : 'fine';
   if (connection === 'lost') {
-    const unreachable = UNREACHABLE.find(([pattern]) => pattern.test(cause));
+    const unreachable = UNREACHABLE_CAUSES.find(([pattern]) => pattern.test(cause));
     if (unreachable !== undefined)
       return { kind: 'unreachable', message: unreachable[1], connection };
   }
-  const protocol = PROTOCOL.find(([pattern]) => pattern.test(cause));
+  const protocol = PROTOCOL_CAUSES.find(([pattern]) => pattern.test(cause));
   if (protocol !== undefined) return { kind: 'refused', message: protocol[1], connection };
   const alert = /SSL routines:.*?\balert (?<alert>[a-z ]+)/.exec(cause)?.groups?.['alert'];
   if (alert !== undefined) {

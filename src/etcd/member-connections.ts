@@ -13,7 +13,7 @@ interface PoolEntry {
 /** The idle connections of all clusters, least recently used first, and their maximum number. */
 export interface IdlePool {
   readonly idle: Set<PoolEntry>;
-  readonly most: number;
+  readonly maxIdle: number;
 }
 
 /** The connections of one cluster, by address. Each is opened on first use and closed after an idle timeout. */
@@ -74,11 +74,11 @@ export class MemberConnections {
 
   #release(entry: PoolEntry): void {
     const { clock } = this.#context;
-    const { idle, most } = this.#pool;
+    const { idle, maxIdle } = this.#pool;
     const idleMs = entry.untilMs - clock.now();
     if (this.#closed || idleMs <= 0) return entry.close();
     entry.cancelTimer = clock.afterIdle(idleMs, entry.close);
     const [oldest] = idle.add(entry);
-    if (idle.size > most) oldest?.close();
+    if (idle.size > maxIdle) oldest?.close();
   }
 }

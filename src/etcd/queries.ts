@@ -39,7 +39,7 @@ export interface RoundContext {
   readonly authentication: Authentication;
   readonly window: RequestWindow;
   /** The timeout for each member. `timeUp` resolves when it has expired. */
-  readonly withinMs: number;
+  readonly timeoutMs: number;
   readonly timeUp: Promise<void>;
 }
 
@@ -65,7 +65,7 @@ interface Responses {
 /** Sends Status and MemberList concurrently, and parses each response as soon as it arrives. */
 export const askStatus: MemberQuery<Answer> = async (connection, context) => {
   if (connection === null) return { kind: 'silent', cause: NO_ADDRESS };
-  const { authentication, window, withinMs } = context;
+  const { authentication, window, timeoutMs } = context;
   const responses: Responses = {};
   const send = <T>(request: MemberRequest<T>) =>
     authentication.request(
@@ -85,15 +85,15 @@ export const askStatus: MemberQuery<Answer> = async (connection, context) => {
   ]);
   // The requests time out now as well, but the next round must not reuse the hung connection.
   if ((await timesOut(requests, context)) && responses.status === undefined) connection.discard();
-  return buildAnswer(responses, connection, withinMs);
+  return buildAnswer(responses, connection, timeoutMs);
 };
 
 /** Builds the member's answer from the responses that arrived within the timeout. */
-function buildAnswer(responses: Responses, connection: Connection, withinMs: number): Answer {
+function buildAnswer(responses: Responses, connection: Connection, timeoutMs: number): Answer {
   const { status, list } = responses;
   if (status?.ok) return { ...status.value, list: list?.ok ? list.value : null };
   if (status?.failure.kind === 'refused') return { kind: 'refused', cause: status.failure.message };
-  const silent = buildSilentAnswer(connection, status?.failure, withinMs);
+  const silent = buildSilentAnswer(connection, status?.failure, timeoutMs);
   const otherResponse = describeOtherResponse(responses);
   return otherResponse === null
     ? silent
@@ -116,10 +116,10 @@ function describeOtherResponse({ rejection, list }: Responses): string | null {
 function buildSilentAnswer(
   { resolving }: Connection,
   failure: Failure | undefined,
-  withinMs: number,
+  timeoutMs: number,
 ): SilentAnswer {
   if (failure?.kind === 'unreachable') return { kind: 'silent', cause: failure.message };
-  const message = describeTimeout(withinMs);
+  const message = describeTimeout(timeoutMs);
   const cause = resolving ? `name did not resolve: ${message}` : message;
   return { kind: 'silent', cause, timedOut: true };
 }
@@ -127,7 +127,7 @@ function buildSilentAnswer(
 /** Has the member serve a linearizable read itself, then asks for its Status. */
 export const askProof: MemberQuery<ProofAnswer> = async (connection, context) => {
   if (connection === null) return { served: false, after: null, cause: NO_ADDRESS };
-  const { authentication, window, withinMs } = context;
+  const { authentication, window, timeoutMs } = context;
   const responses: { read?: Outcome<IRangeResponse>; status?: Outcome<IStatusResponse> } = {};
   const prove = async (): Promise<void> => {
     // Sent without a token, so none can be rejected. etcd checks permissions only after it has confirmed the read
@@ -142,11 +142,11 @@ export const askProof: MemberQuery<ProofAnswer> = async (connection, context) =>
     return {
       served: false,
       after: null,
-      cause: `linearizable read: ${describeFailure(read, withinMs)}`,
+      cause: `linearizable read: ${describeFailure(read, timeoutMs)}`,
     };
   }
   if (status?.ok !== true) {
-    return { served: true, after: null, cause: `Status: ${describeFailure(status, withinMs)}` };
+    return { served: true, after: null, cause: `Status: ${describeFailure(status, timeoutMs)}` };
   }
   const after = parseIdentity(status.value);
   return { served: true, after, cause: after === null ? MISSING_MEMBER_ID.message : null };
@@ -165,7 +165,8 @@ function wasServed(read: Outcome<IRangeResponse>): boolean {
   return read.ok || (read.failure.kind === 'refused' && AFTER_READ_INDEX.has(read.failure.message));
 }
 
-function describeFailure(outcome: Outcome<unknown> | undefined, withinMs: number): string {
-  if (outcome?.ok !== false || outcome.failure.kind === 'timeout') return describeTimeout(withinMs);
+function describeFailure(outcome: Outcome<unknown> | undefined, timeoutMs: number): string {
+  if (outcome?.ok !== false || outcome.failure.kind === 'timeout')
+    return describeTimeout(timeoutMs);
   return outcome.failure.message;
 }

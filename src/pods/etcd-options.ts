@@ -77,9 +77,9 @@ function findInScript(
 ): string | null {
   const script = words.filter((word) => word.includes(name) || word.includes(variable)).join('\n');
   if (!/\s/.test(script)) return null;
-  const before = `(?<![\\w-])(?:--?${name}(?:=|[\\s\\\\]+)|${variable}=)`;
+  const prefix = `(?<![\\w-])(?:--?${name}(?:=|[\\s\\\\]+)|${variable}=)`;
   const value = `(?:"(?<double>[^"]*)"|'(?<single>[^']*)'|(?<bare>[^\\s"'\\\\;|&]+))`;
-  const groups = [...script.matchAll(new RegExp(before + value, 'g'))].at(-1)?.groups;
+  const groups = [...script.matchAll(new RegExp(prefix + value, 'g'))].at(-1)?.groups;
   if (groups === undefined) return null;
   const { double, single, bare } = groups;
   return nonEmpty(single ?? environment.expandShell(double ?? bare ?? ''));

@@ -58,7 +58,7 @@ export interface RunningAddOn {
   readonly registration?: WebhookRegistration;
   readonly advise?: Adviser;
   /** Creates a listener that acts on the result each time a guard's status is reconciled. */
-  createFollower?(context: WriteContext): ReconcileHook;
+  createReconcileHook?(context: WriteContext): ReconcileHook;
   /** Called when this replica acquires the Lease; alternates with `onStoppedLeading`. */
   onStartedLeading?(): void;
   onStoppedLeading?(): void;
@@ -79,6 +79,6 @@ export interface PageContext {
 export interface RunningPage {
   readonly routes: Handler;
   /** Called for each answered review of a guarded pod. */
-  onDecided(decided: DecisionRecord): void;
+  onDecided(record: DecisionRecord): void;
   stop(): void;
 }

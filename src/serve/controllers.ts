@@ -58,7 +58,9 @@ export function createControllers(context: ControllersContext) {
     mayWrite,
     roleLabels,
     isInjectionInstalled: capabilities.includes('injection'),
-    hooks: running.flatMap((addOn) => addOn.createFollower?.({ api, mayWrite, onFailed }) ?? []),
+    hooks: running.flatMap(
+      (addOn) => addOn.createReconcileHook?.({ api, mayWrite, onFailed }) ?? [],
+    ),
     onObserved({ namespace, name }, { view, voters, ...row }) {
       if (!lease.held) return;
       gaugeRows.set(toGuardKey({ namespace, name }), { namespace, name, ...row });

@@ -128,7 +128,7 @@ const OBSERVATION_TIMEOUT_MS = 10_000;
 function createStatusSource(
   api: KubernetesApi,
   createReader: (api: ClusterReaderContext['api']) => ClusterReader,
-  known: () => readonly CachedGuard[],
+  listGuards: () => readonly CachedGuard[],
   webhookConfiguration: string,
 ): StatusSource & { close(): void } {
   const reader = createReader(withSharedReads(api, READ_CACHE_MS));
@@ -138,7 +138,7 @@ function createStatusSource(
   return {
     // Lower than in file mode, since each observation costs about ten API reads.
     observationsPerSecond: 10,
-    listGuards: known,
+    listGuards: listGuards,
     async observe({ namespace, name }) {
       const object = await reader.reads.get(guardsIn(namespace), name, API_TIMEOUT_MS);
       if (object === null || object.metadata.deletionTimestamp !== undefined) return null;
@@ -149,7 +149,7 @@ function createStatusSource(
       const scope = readWebhookScope(configurationReads, webhookConfiguration);
       const pods = resolved.reading?.livePods ?? [];
       const unprotected = await readProtectionGap(reader.reads, namespace, scope, pods);
-      const read = { ...resolved, namespaceGuards: known(), unprotected };
+      const read = { ...resolved, namespaceGuards: listGuards(), unprotected };
       return observe(buildGuardSnapshot(read), { source });
     },
     close: () => reader.close(),

@@ -23,7 +23,7 @@ import { manageCertificate } from './serving-certificate.ts';
 import type { AddOn } from './add-on.ts';
 
 /** The inputs of `serve` besides its command line. */
-interface ServeSurroundings extends CommandContext {
+interface ServeDependencies extends CommandContext {
   readonly version: string;
   readonly stdout: LogStream;
   readonly addOns: readonly AddOn[];
@@ -32,7 +32,7 @@ interface ServeSurroundings extends CommandContext {
 /** Runs `etcd-guard serve` until it is asked to stop, and returns the exit code. */
 export async function serve(
   config: ServeConfig,
-  { streams, version, stdout, environment, addOns }: ServeSurroundings,
+  { streams, version, stdout, environment, addOns }: ServeDependencies,
 ): Promise<number> {
   const metrics = new Metrics(version);
   const { log, close } = openLog(config, stdout, streams.terminal, metrics);
@@ -58,14 +58,14 @@ async function openBackend(config: ServeConfig, context: ServeContext): Promise<
   return openKubernetesBackend(guards.kubeconfig, { ...context, config });
 }
 
-type ServeContext = Observers & Omit<ServeSurroundings, 'stdout'>;
+type ServeContext = Observers & Omit<ServeDependencies, 'stdout'>;
 
 async function run(config: ServeConfig, backend: Backend, context: ServeContext): Promise<void> {
   const { streams, version, environment, metrics, log } = context;
   const access = await loadAccess(config, context);
   const [servePage] = config.statusPage ? await loadHooks(context.addOns, 'servePage') : [];
   const rejectionLog = new RejectionLog(log);
-  const onDecided = (decided: DecisionRecord): void => page?.onDecided(decided);
+  const onDecided = (record: DecisionRecord): void => page?.onDecided(record);
   const webhook = createWebhookServer(backend, onDecided, rejectionLog, { ...context, ...access });
   const certificate = await manageCertificate(config, backend.certificates ?? null, {
     ...context,
@@ -125,7 +125,7 @@ async function listenForService(
 
 function createWebhookServer(
   { source, recordEvent, extraHandlers }: Backend,
-  keepDecision: (decided: DecisionRecord) => void,
+  keepDecision: (record: DecisionRecord) => void,
   rejectionLog: RejectionLog,
   { metrics, log, traces, clients }: ServeContext & Pick<Access, 'clients'>,
 ): WebhookServer {

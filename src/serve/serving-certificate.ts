@@ -31,7 +31,7 @@ const monotonicMs = (): number => performance.now();
 
 const RETRY_DELAY_MS = 5_000;
 /** The minimum time between reconciles triggered by changes, which include our own writes. */
-const SPACING_MS = 500;
+const MIN_RECONCILE_INTERVAL_MS = 500;
 
 /**
  * Provides the webhook's certificate and keeps it up to date: from files if configured, otherwise from a
@@ -51,8 +51,8 @@ export function manageCertificate(
   if (storage === null) return serveSelfSigned(sink);
   const { api, ...defaults } = storage;
   const namespace = certificate.namespace ?? defaults.namespace;
-  const place = { ...defaults, ...certificate, namespace };
-  return serveFromSecret(api, place, sink);
+  const location = { ...defaults, ...certificate, namespace };
+  return serveFromSecret(api, location, sink);
 }
 
 async function serveFromFiles(
@@ -87,13 +87,13 @@ async function serveSelfSigned({ serve, log }: CertificateSink): Promise<Managed
 
 async function serveFromSecret(
   api: KubernetesApi,
-  place: CertificateLocation,
+  location: CertificateLocation,
   { serve, metrics, log }: CertificateSink,
 ): Promise<ManagedCertificate> {
   const { promise: served, resolve } = Promise.withResolvers<void>();
   const rotator = new CertificateRotator({
     api,
-    place,
+    location,
     log,
     serve(certificate) {
       serve(certificate);
@@ -109,11 +109,11 @@ async function serveFromSecret(
         log.error({ err: error }, 'could not look after the certificate');
         return RETRY_DELAY_MS;
       }),
-    { minIntervalMs: SPACING_MS },
+    { minIntervalMs: MIN_RECONCILE_INTERVAL_MS },
   );
   const onChanged = (): void => queue.markChanged('certificate');
   onChanged();
-  const watch = watchRegistrations(api, listRegistrations(place), { onChanged, monotonicMs });
+  const watch = watchRegistrations(api, listRegistrations(location), { onChanged, monotonicMs });
   return {
     served,
     stop() {

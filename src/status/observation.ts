@@ -66,7 +66,7 @@ export interface PodVerdict extends BriefVerdict {
 export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'buildStatus'> {
   readonly guard: Guard;
   /** Why the cluster could not be asked, or null if it was asked. */
-  readonly fault: string | null;
+  readonly failure: string | null;
   readonly status: ClusterStatus;
   /** Null if etcd was not asked. */
   readonly view: ClusterView | null;
@@ -91,7 +91,7 @@ export async function observe(
   return {
     ...rest,
     guard: cluster.guard,
-    fault: cluster.failure ?? null,
+    failure: cluster.failure ?? null,
     status: buildStatus(roundResult, new Date().toISOString()),
     view: roundResult?.view ?? null,
     answers: roundResult?.answers ?? new Map(),

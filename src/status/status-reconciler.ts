@@ -358,7 +358,8 @@ function toClusterMetrics(
     reservations: cluster.reservations.length,
     pods: cluster.pods.length,
     suspended: cluster.guard.suspended === true,
-    losing: cluster.pods.filter(({ dataLossReason }) => dataLossReason !== undefined).length,
+    podsLosingData: cluster.pods.filter(({ dataLossReason }) => dataLossReason !== undefined)
+      .length,
     inForce: !status.conditions.some(
       (condition) => condition.type === 'InForce' && condition.status === 'False',
     ),

@@ -5,7 +5,7 @@ export interface MetricDescription {
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
   /** What the metric measures and in which unit, in whole sentences. */
-  readonly what: string;
+  readonly summary: string;
   /** When the metric or one of its series is absent. Omitted if it is always present. */
   readonly absent?: string;
   /** For each label, its possible values, or a description of them. */
@@ -41,7 +41,8 @@ export const METRICS = {
   requests: {
     name: 'etcdguard_admission_requests_total',
     type: 'counter',
-    what: 'Reviews of pod deletions and evictions that were answered. One request may cause two reviews.',
+    summary:
+      'Reviews of pod deletions and evictions that were answered. One request may cause two reviews.',
     absent: 'Each series is absent until its first review, except for reason Unverifiable.',
     labels: {
       operation: [...OPERATIONS, ''],
@@ -54,46 +55,50 @@ export const METRICS = {
   denials: {
     name: 'etcdguard_denials_total',
     type: 'counter',
-    what: 'Reviews of deletions and evictions of guarded pods that were refused; dry runs are not counted.',
+    summary:
+      'Reviews of deletions and evictions of guarded pods that were refused; dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
     labels: { operation: OPERATIONS, reason: DENIAL_REASONS, ...GUARD_LABELS },
   },
   duration: {
     name: 'etcdguard_admission_duration_seconds',
     type: 'histogram',
-    what: 'Seconds from the arrival of a review to its answer, hand-offs included.',
+    summary: 'Seconds from the arrival of a review to its answer, hand-offs included.',
     labels: { operation: OPERATIONS, decision: DECISIONS },
   },
   inFlight: {
     name: 'etcdguard_admission_requests_in_flight',
     type: 'gauge',
-    what: 'Reviews that are not answered yet.',
+    summary: 'Reviews that are not answered yet.',
     labels: {},
   },
   etcdDuration: {
     name: 'etcdguard_etcd_request_duration_seconds',
     type: 'histogram',
-    what: 'Seconds that a request to an etcd member took, for all clusters together.',
+    summary: 'Seconds that a request to an etcd member took, for all clusters together.',
     labels: { method: METHODS, outcome: ['ok', 'error', 'timeout'] },
   },
   handOffs: {
     name: 'etcdguard_handoffs_total',
     type: 'counter',
-    what: 'Reviews for which leadership had to be moved first: moved, failed, or refused because etcd could not spare the member even as a follower. Dry runs are not counted.',
+    summary:
+      'Reviews for which leadership had to be moved first: moved, failed, or refused because etcd could not spare the member even as a follower. Dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
     labels: { ...GUARD_LABELS, outcome: ['moved', 'failed', 'refused'] },
   },
   breakGlass: {
     name: 'etcdguard_break_glass_total',
     type: 'counter',
-    what: 'Reviews that were allowed without a check because of a break-glass annotation; dry runs are not counted.',
+    summary:
+      'Reviews that were allowed without a check because of a break-glass annotation; dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
     labels: GUARD_LABELS,
   },
   reservations: {
     name: 'etcdguard_reservations',
     type: 'gauge',
-    what: 'Pods whose deletion was allowed, but that are still there; each counts as gone for the other members.',
+    summary:
+      'Pods whose deletion was allowed, but that are still there; each counts as gone for the other members.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     from: STATUS_REPLICA,
@@ -101,7 +106,7 @@ export const METRICS = {
   guardedPods: {
     name: 'etcdguard_guarded_pods',
     type: 'gauge',
-    what: 'Pods that the EtcdGuard selects.',
+    summary: 'Pods that the EtcdGuard selects.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     from: STATUS_REPLICA,
@@ -109,7 +114,8 @@ export const METRICS = {
   losing: {
     name: 'etcdguard_members_losing_data',
     type: 'gauge',
-    what: 'Pods that lose their data when they end, as the claim of their volume is being deleted, is lost or is gone.',
+    summary:
+      'Pods that lose their data when they end, as the claim of their volume is being deleted, is lost or is gone.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     from: STATUS_REPLICA,
@@ -117,7 +123,7 @@ export const METRICS = {
   suspended: {
     name: 'etcdguard_suspended',
     type: 'gauge',
-    what: '1 while spec.suspend of the EtcdGuard lets each of its pods go, else 0.',
+    summary: '1 while spec.suspend of the EtcdGuard lets each of its pods go, else 0.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     from: STATUS_REPLICA,
@@ -125,7 +131,8 @@ export const METRICS = {
   inForce: {
     name: 'etcdguard_in_force',
     type: 'gauge',
-    what: '0 while the EtcdGuard lets go what it can not judge, because it has never seen a quorum of its etcd (policy.unknown AllowUntilSeen), else 1.',
+    summary:
+      '0 while the EtcdGuard lets go what it can not judge, because it has never seen a quorum of its etcd (policy.unknown AllowUntilSeen), else 1.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     from: STATUS_REPLICA,
@@ -133,7 +140,8 @@ export const METRICS = {
   unguardedPods: {
     name: 'etcdguard_unguarded_pods',
     type: 'gauge',
-    what: 'Running pods with label app or app.kubernetes.io/name "etcd" in a protected namespace that no EtcdGuard selects, and pods that one selects but that show no sign of etcd. Series with a reason count by themselves: the pods of etcd, in any namespace, that auto-protect does not protect.',
+    summary:
+      'Running pods with label app or app.kubernetes.io/name "etcd" in a protected namespace that no EtcdGuard selects, and pods that one selects but that show no sign of etcd. Series with a reason count by themselves: the pods of etcd, in any namespace, that auto-protect does not protect.',
     absent: 'Absent where there are none, on other replicas, and with guards from files.',
     labels: {
       namespace: 'namespaces that have such pods',
@@ -144,7 +152,8 @@ export const METRICS = {
   voters: {
     name: 'etcdguard_cluster_voters',
     type: 'gauge',
-    what: 'Voting members in the member list, by health as last seen. Learners are not counted. While no quorum gives a member list, those of the last one are unknown.',
+    summary:
+      'Voting members in the member list, by health as last seen. Learners are not counted. While no quorum gives a member list, those of the last one are unknown.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: { ...GUARD_LABELS, health: ['healthy', 'unhealthy', 'unknown'] },
     from: STATUS_REPLICA,
@@ -152,7 +161,8 @@ export const METRICS = {
   learnerInSync: {
     name: 'etcdguard_cluster_learner_in_sync',
     type: 'gauge',
-    what: '1 if the learner had caught up with the leader when last asked, 0 if it was behind or did not answer. A learner has no vote until it is promoted.',
+    summary:
+      '1 if the learner had caught up with the leader when last asked, 0 if it was behind or did not answer. A learner has no vote until it is promoted.',
     absent: 'Absent without a learner, until the cluster was checked, and on other replicas.',
     labels: {
       ...GUARD_LABELS,
@@ -163,7 +173,7 @@ export const METRICS = {
   hasLeader: {
     name: 'etcdguard_cluster_has_leader',
     type: 'gauge',
-    what: '1 if a quorum of voters agreed on a leader when last asked, else 0.',
+    summary: '1 if a quorum of voters agreed on a leader when last asked, else 0.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     from: STATUS_REPLICA,
@@ -171,7 +181,7 @@ export const METRICS = {
   leaderChanges: {
     name: 'etcdguard_cluster_leader_changes_total',
     type: 'counter',
-    what: 'Changes of the leader. Several between two checks count as one.',
+    summary: 'Changes of the leader. Several between two checks count as one.',
     absent:
       'Absent until the cluster was checked. Stays on a replica that no longer keeps the status.',
     labels: GUARD_LABELS,
@@ -180,7 +190,7 @@ export const METRICS = {
   disruptionsAllowed: {
     name: 'etcdguard_cluster_disruptions_allowed',
     type: 'gauge',
-    what: 'Healthy voters beyond the quorum when last asked; 0 while no leader is confirmed.',
+    summary: 'Healthy voters beyond the quorum when last asked; 0 while no leader is confirmed.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     from: STATUS_REPLICA,
@@ -188,45 +198,47 @@ export const METRICS = {
   keepsStatus: {
     name: 'etcdguard_keeps_status',
     type: 'gauge',
-    what: '1 on the replica that checks the clusters and has the etcdguard_cluster metrics, else 0. With guards from files always 1.',
+    summary:
+      '1 on the replica that checks the clusters and has the etcdguard_cluster metrics, else 0. With guards from files always 1.',
     labels: {},
   },
   ready: {
     name: 'etcdguard_ready',
     type: 'gauge',
-    what: '1 if this replica takes reviews, as /readyz says, else 0.',
+    summary: '1 if this replica takes reviews, as /readyz says, else 0.',
     labels: {},
   },
   certificateExpiry: {
     name: 'etcdguard_certificate_expiry_timestamp_seconds',
     type: 'gauge',
-    what: 'When the serving certificate expires, in seconds since the epoch.',
+    summary: 'When the serving certificate expires, in seconds since the epoch.',
     absent: 'Absent until there is a certificate.',
     labels: {},
   },
   reloadFailures: {
     name: 'etcdguard_reload_failures_total',
     type: 'counter',
-    what: 'New versions of files, or of the Secret with the certificate, that could not be used. The old version stays in force.',
+    summary:
+      'New versions of files, or of the Secret with the certificate, that could not be used. The old version stays in force.',
     labels: { file: ['guards', 'certificate', 'access'] },
   },
   logLinesDropped: {
     name: 'etcdguard_log_lines_dropped_total',
     type: 'counter',
-    what: 'Lines of the log that were dropped because stdout was not read in time.',
+    summary: 'Lines of the log that were dropped because stdout was not read in time.',
     labels: {},
   },
   buildInfo: {
     name: 'etcdguard_build_info',
     type: 'gauge',
-    what: 'Always 1; the labels are the versions of etcd-guard and Node.',
+    summary: 'Always 1; the labels are the versions of etcd-guard and Node.',
     labels: { version: 'of etcd-guard', node: 'version of Node' },
   },
 } as const satisfies Readonly<Record<string, MetricDescription>>;
 
 /** Returns the text of `# HELP`. */
-export function formatHelp({ what, absent }: MetricDescription): string {
-  return absent === undefined ? what : `${what} ${absent}`;
+export function formatMetricHelp({ summary, absent }: MetricDescription): string {
+  return absent === undefined ? summary : `${summary} ${absent}`;
 }
 
 /**

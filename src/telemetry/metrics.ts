@@ -6,7 +6,7 @@ import { measureEventLoopLag } from './event-loop-lag.ts';
 import { buildExposition, type Exposition } from './exposition.ts';
 import {
   BUCKETS,
-  formatHelp,
+  formatMetricHelp,
   METRICS,
   OPERATIONS,
   listSeries,
@@ -33,7 +33,7 @@ const DAY_MS = 86_400_000;
 /** How long a deleted guard's counters are kept, so that every Prometheus scrapes their final values. */
 const KEPT_AFTER_REMOVAL_MS = 3_600_000;
 /** Default metrics that promtool rejects, because they are gauges that end in _total. */
-const MISNAMED = [
+const MISNAMED_DEFAULT_METRICS = [
   'nodejs_active_handles_total',
   'nodejs_active_requests_total',
   'nodejs_active_resources_total',
@@ -46,7 +46,7 @@ export interface GuardRow extends GuardRef {
   /** False while the guard allows unverifiable deletions because it has never seen a quorum of its etcd. */
   readonly inForce: boolean;
   /** The number of pods that will lose their data because their claim is terminating, lost or removed. */
-  readonly losing: number;
+  readonly podsLosingData: number;
 }
 
 /** The last observed state of an etcd cluster. */
@@ -62,7 +62,7 @@ interface ClusterGauges extends Pick<ClusterView, 'members'> {
   readonly lastAgreedVoters: number | null;
 }
 
-const UNSEEN = { leader: null, lastAgreedVoters: null };
+const NO_HISTORY = { leader: null, lastAgreedVoters: null };
 
 /** Records and exposes the metrics defined in METRICS. */
 export class Metrics implements EtcdRequestObserver {
@@ -83,7 +83,7 @@ export class Metrics implements EtcdRequestObserver {
     this.#metrics = this.add(METRICS);
     // We replace prom-client's event loop gauges, so make its own sampling as rare as possible.
     collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: DAY_MS });
-    for (const name of MISNAMED) this.#registry.removeSingleMetric(name);
+    for (const name of MISNAMED_DEFAULT_METRICS) this.#registry.removeSingleMetric(name);
     this.#beforeScrape.push(
       measureEventLoopLag(this.#registry),
       () => this.#forgetRemoved(),
@@ -100,7 +100,7 @@ export class Metrics implements EtcdRequestObserver {
   add(descriptions: MetricDescriptions): MetricsFor<MetricDescriptions> {
     const entries = Object.entries(descriptions).map(([key, description]) => {
       const { name, type, labels } = description;
-      const help = formatHelp(description);
+      const help = formatMetricHelp(description);
       const options = { name, help, labelNames: Object.keys(labels), registers: [this.#registry] };
       if (type === 'histogram') {
         return [key, new Histogram({ ...options, buckets: BUCKETS })] as const;
@@ -135,7 +135,7 @@ export class Metrics implements EtcdRequestObserver {
         guardedPods.set(labels, row.pods);
         suspended.set(labels, row.suspended ? 1 : 0);
         inForce.set(labels, row.inForce ? 1 : 0);
-        losing.set(labels, row.losing);
+        losing.set(labels, row.podsLosingData);
       }
     });
   }
@@ -169,8 +169,8 @@ export class Metrics implements EtcdRequestObserver {
     breakGlass.inc(labels, 0);
     for (const operation of OPERATIONS) {
       for (const decision of ['allow', 'deny']) {
-        const answer = { operation, decision, reason: 'Unverifiable', ...labels };
-        requests.inc({ ...answer, dry_run: 'false' }, 0);
+        const requestLabels = { operation, decision, reason: 'Unverifiable', ...labels };
+        requests.inc({ ...requestLabels, dry_run: 'false' }, 0);
       }
     }
   }
@@ -229,7 +229,7 @@ export class Metrics implements EtcdRequestObserver {
    */
   recordCluster(guard: GuardRef, view: ClusterView, lastKnown?: number | null): void {
     const labels = getGuardLabels(guard);
-    const before = this.#clusters.get(getGuardKey(guard)) ?? UNSEEN;
+    const before = this.#clusters.get(getGuardKey(guard)) ?? NO_HISTORY;
     const leader = view.leader.kind === 'confirmed' ? view.leader.id : null;
     this.#metrics.leaderChanges.inc(labels, countLeaderChange(before.leader, leader));
     const isAgreed = view.list === 'agreed';
@@ -248,7 +248,7 @@ export class Metrics implements EtcdRequestObserver {
   #updateClusterGauges(): void {
     const { voters, learnerInSync, hasLeader, disruptionsAllowed: allowed } = this.#metrics;
     for (const gauge of [voters, learnerInSync, hasLeader, allowed]) gauge.reset();
-    for (const { labels, members, formerVoters, ...seen } of this.#clusters.values()) {
+    for (const { labels, members, formerVoters, ...gauges } of this.#clusters.values()) {
       for (const health of METRICS.voters.labels.health) {
         voters.set({ ...labels, health }, health === 'unknown' ? formerVoters : 0);
       }
@@ -257,8 +257,8 @@ export class Metrics implements EtcdRequestObserver {
         if (learner) learnerInSync.set({ ...labels, member }, health === 'Healthy' ? 1 : 0);
         else voters.inc({ ...labels, health: health.toLowerCase() });
       }
-      hasLeader.set(labels, seen.hasLeader ? 1 : 0);
-      allowed.set(labels, seen.disruptionsAllowed);
+      hasLeader.set(labels, gauges.hasLeader ? 1 : 0);
+      allowed.set(labels, gauges.disruptionsAllowed);
     }
   }
 
@@ -279,10 +279,10 @@ export class Metrics implements EtcdRequestObserver {
     for (const series of listSeries(METRICS.duration)) duration.zero(series);
     for (const series of listSeries(METRICS.etcdDuration)) etcdDuration.zero(series);
     for (const series of listSeries(METRICS.reloadFailures)) reloadFailures.inc(series, 0);
-    const none = { ...NO_GUARD, dry_run: 'false' };
+    const noGuardLabels = { ...NO_GUARD, dry_run: 'false' };
     for (const operation of OPERATIONS) {
-      requests.inc({ ...none, operation, decision: 'allow', reason: REASONS[0] }, 0);
-      requests.inc({ ...none, operation, decision: 'error', reason: 'InternalError' }, 0);
+      requests.inc({ ...noGuardLabels, operation, decision: 'allow', reason: REASONS[0] }, 0);
+      requests.inc({ ...noGuardLabels, operation, decision: 'error', reason: 'InternalError' }, 0);
     }
     requests.inc(BAD_REQUEST, 0);
   }
@@ -308,7 +308,7 @@ export class Metrics implements EtcdRequestObserver {
 
 type MetricDescriptions = Readonly<Record<string, MetricDescription>>;
 
-interface Kinds<Label extends string> {
+interface MetricTypes<Label extends string> {
   readonly counter: Counter<Label>;
   readonly gauge: Gauge<Label>;
   readonly histogram: Histogram<Label>;
@@ -316,7 +316,7 @@ interface Kinds<Label extends string> {
 
 /** The prom-client metric for each description, typed with its label names. */
 export type MetricsFor<D extends MetricDescriptions> = {
-  readonly [Name in keyof D]: Kinds<keyof D[Name]['labels'] & string>[D[Name]['type']];
+  readonly [Name in keyof D]: MetricTypes<keyof D[Name]['labels'] & string>[D[Name]['type']];
 };
 
 const NO_GUARD = { namespace: '', guard: '' };
@@ -338,6 +338,6 @@ function getGuardKey({ namespace, name }: GuardRef): string {
 }
 
 /** Returns 1 if both leaders are known and differ, otherwise 0. */
-function countLeaderChange(before: string | null, now: string | null): 0 | 1 {
-  return before !== null && now !== null && now !== before ? 1 : 0;
+function countLeaderChange(before: string | null, current: string | null): 0 | 1 {
+  return before !== null && current !== null && current !== before ? 1 : 0;
 }

@@ -6,24 +6,24 @@ import { YAMLParseError } from 'yaml';
 const PASTE_ARTIFACTS: readonly {
   readonly pattern: RegExp;
   readonly name: string;
-  readonly do: string;
+  readonly advice: string;
 }[] = [
-  { pattern: /[\u00A0\u202F]/g, name: 'a no-break space', do: 'type a plain one' },
+  { pattern: /[\u00A0\u202F]/g, name: 'a no-break space', advice: 'type a plain one' },
   {
     pattern: /[\u1680\u2000-\u200A\u205F\u3000]/g,
     name: 'a space of another width',
-    do: 'type a plain one',
+    advice: 'type a plain one',
   },
   {
     pattern: /[\u00AD\u200B-\u200F\u2028-\u202E\u2060-\u206F\uFEFF]/g,
     name: 'an invisible character',
-    do: 'delete it',
+    advice: 'delete it',
   },
-  { pattern: /[\u201C-\u201F\u00AB\u00BB\u2033]/g, name: 'a typographic quote', do: 'type "' },
-  { pattern: /[\u2018-\u201B\u00B4\u2032]/g, name: 'a typographic quote', do: "type '" },
-  { pattern: /[\u2010-\u2015\u2212]/g, name: 'a typographic dash', do: 'type -' },
-  { pattern: /\uFF1A/g, name: 'a full-width colon', do: 'type : and a space' },
-  { pattern: /^[ \t]*`{3}/gm, name: 'the fence of a code block', do: 'delete this line' },
+  { pattern: /[\u201C-\u201F\u00AB\u00BB\u2033]/g, name: 'a typographic quote', advice: 'type "' },
+  { pattern: /[\u2018-\u201B\u00B4\u2032]/g, name: 'a typographic quote', advice: "type '" },
+  { pattern: /[\u2010-\u2015\u2212]/g, name: 'a typographic dash', advice: 'type -' },
+  { pattern: /\uFF1A/g, name: 'a full-width colon', advice: 'type : and a space' },
+  { pattern: /^[ \t]*`{3}/gm, name: 'the fence of a code block', advice: 'delete this line' },
 ];
 
 /** Matches comments and quoted strings, where any character is allowed. */
@@ -42,7 +42,7 @@ export interface TextProblem {
 export function findPasteArtifacts(text: string): readonly TextProblem[] {
   if (PASTE_ARTIFACTS.every(({ pattern }) => text.search(pattern) === -1)) return [];
   const maskedText = text.replaceAll(COMMENTS_AND_STRINGS, (match) => ' '.repeat(match.length));
-  return PASTE_ARTIFACTS.flatMap(({ pattern, name, do: help }) => {
+  return PASTE_ARTIFACTS.flatMap(({ pattern, name, advice: help }) => {
     const [first, ...others] = maskedText.matchAll(pattern);
     if (first === undefined) return [];
     const countSuffix = others.length === 0 ? '' : ` (the first of ${others.length + 1})`;

@@ -11,7 +11,7 @@ import { Observations } from './asking.ts';
 const ENDPOINT = { pod: 'etcd-0', address: '127.0.0.1:2379' };
 
 const lookup = () => Promise.resolve();
-const poolOf = (most: number): IdlePool => ({ idle: new Set(), most });
+const poolOf = (most: number): IdlePool => ({ idle: new Set(), maxIdle: most });
 
 function cluster(pool = poolOf(10), serverName: string | null = null) {
   const clock = new FakeClock();

@@ -31,7 +31,7 @@ async function served(message: string): Promise<boolean | undefined> {
   const authentication = new Authentication(null, systemClock);
   const window = createRequestWindow(systemClock, systemClock.now() + 1000);
   const { promise: timeUp } = Promise.withResolvers<void>();
-  const context = { authentication, window, withinMs: 1000, timeUp };
+  const context = { authentication, window, timeoutMs: 1000, timeUp };
   return (await askProof(member(message), context)).served;
 }
 

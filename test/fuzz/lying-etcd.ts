@@ -82,7 +82,12 @@ export class LyingEtcd implements EtcdCluster {
     withinMs: number,
   ) {
     const { promise: timeUp } = Promise.withResolvers<void>();
-    const context = { ...this.#context, window: this.#window(withinMs), withinMs, timeUp };
+    const context = {
+      ...this.#context,
+      window: this.#window(withinMs),
+      timeoutMs: withinMs,
+      timeUp,
+    };
     const answers = this.#asked(endpoints).map(
       async ({ pod, connection }) => [pod, await question(connection, context)] as const,
     );

@@ -34,7 +34,7 @@ afterAll(() => cluster.stop());
 function reader(auth: ConnectionSettings['auth']) {
   const authentication = new Authentication(auth, systemClock);
   const context = { tls: null, clock: systemClock, observer: new Observations(), lookup };
-  const connections = new MemberConnections(context, { idle: new Set(), most: 10 });
+  const connections = new MemberConnections(context, { idle: new Set(), maxIdle: 10 });
   return {
     async read(name: string): Promise<Outcome<unknown>> {
       const endpoint = { pod: name, address: cluster.member(name).address };

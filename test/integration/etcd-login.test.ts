@@ -37,7 +37,7 @@ async function ask(
   { tls, auth }: ConnectionSettings,
 ): Promise<Readonly<Record<string, Outcome<unknown>>>> {
   const context = { tls, clock: systemClock, observer: new Observations(), lookup };
-  const connections = new MemberConnections(context, { idle: new Set(), most: 10 });
+  const connections = new MemberConnections(context, { idle: new Set(), maxIdle: 10 });
   const authentication = new Authentication(auth, systemClock);
   const window = createRequestWindow(systemClock, systemClock.now() + 5000);
   try {

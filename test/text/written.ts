@@ -11,7 +11,14 @@ export const OBEYED = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]/v;
 export function eventOf(newEvent: NewEvent | undefined): unknown {
   if (newEvent === undefined) throw new Error('nothing is announced');
   const on = { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: null } as const;
-  const series = { name: 'etcd-0.1', on, newEvent, firstMs: 0, lastMs: 0, count: 1 };
+  const series = {
+    name: 'etcd-0.1',
+    involvedObject: on,
+    newEvent,
+    firstMs: 0,
+    lastMs: 0,
+    count: 1,
+  };
   return buildEvent(series, 'host');
 }
 

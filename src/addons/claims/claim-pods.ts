@@ -6,7 +6,7 @@ import {
   type Stored,
 } from '../../kubernetes/api/api.ts';
 import { getClaimNames, readClaimStates } from '../../kubernetes/members/claims.ts';
-import { readCurrentDataPlace } from '../../kubernetes/members/data-loss.ts';
+import { readCurrentDataLocation } from '../../kubernetes/members/data-loss.ts';
 import type { GuardSpec } from '../../kubernetes/guards/guard-resource.ts';
 import { toLivePod, getMemberPort, type LivePod } from '../../kubernetes/members/live-pod.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
@@ -57,7 +57,7 @@ export async function keepsDataOn(
   if (!getClaimNames(pod, port).includes(claim)) return false;
   // Assume that only this claim is deleted, and check whether the data would be lost with it.
   const claimStates = new Map([[claim, { outlivesPod: false, type: `claim ${claim}` }]]);
-  const data = await readCurrentDataPlace(
+  const data = await readCurrentDataLocation(
     pod,
     { spec, port, down: null, claimStates },
     reads,
@@ -80,7 +80,7 @@ export async function losesDataAnyway({
   // A claim owned by its pod is not lost yet: the pod's deletion may be denied, or the scale-down undone.
   const states = [...(await readClaimStates(reads, pod, port, remainingMs))];
   const claimStates = new Map(states.filter(([, state]) => state?.isOwnedByPod !== true));
-  const data = await readCurrentDataPlace(
+  const data = await readCurrentDataLocation(
     pod,
     { spec, port, down: null, claimStates },
     reads,
@@ -147,7 +147,7 @@ function buildPodFromTemplate(
   set: Stored<StatefulSet>,
   nameParts: ClaimNameParts & { readonly claim: string },
 ): LivePod | null {
-  if (!wantsClaim(set, nameParts)) return null;
+  if (!needsClaim(set, nameParts)) return null;
   const { template, ordinal, claim } = nameParts;
   const { namespace = '', name, uid } = set.metadata;
   const { metadata, spec } = set.spec?.template ?? {};
@@ -159,7 +159,7 @@ function buildPodFromTemplate(
 }
 
 /** True if the StatefulSet wants a pod of that ordinal and has a claim template of that name. */
-function wantsClaim(
+function needsClaim(
   { metadata, spec = {} }: Stored<StatefulSet>,
   { template, ordinal }: ClaimNameParts,
 ): boolean {

@@ -19,8 +19,8 @@ import type { ClaimDecision, ClaimReason, ClaimEvaluation } from './table.ts';
  * deletion of a claim that holds data gets a warning about the loss.
  */
 export function formatVerdict({ kind, reason, evaluation }: ClaimDecision) {
-  const isNotInForce = kind === 'allow' && reason === 'Unverifiable';
-  const content = isNotInForce
+  const isAllowedUnverified = kind === 'allow' && reason === 'Unverifiable';
+  const content = isAllowedUnverified
     ? describeUncheckedAllow(evaluation, NOT_IN_FORCE)
     : MESSAGES[reason](evaluation);
   const message = typeof content === 'string' ? toSingleLine(content) : formatDenial(content);
@@ -119,7 +119,7 @@ function describeLastCopy(evaluation: ClaimEvaluation): DenialParts | null {
     why: [
       `${describeClaimData(evaluation)}, and may be the last good copy: ${evaluation.lastCopyRisk.cause}.`,
     ],
-    next: [...evaluation.lastCopyRisk.next(guard), buildOverrideAdvice(evaluation)],
+    next: [...evaluation.lastCopyRisk.buildAdvice(guard), buildOverrideAdvice(evaluation)],
   };
 }
 

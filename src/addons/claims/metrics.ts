@@ -9,7 +9,8 @@ export const metricDescriptions = {
   claims: {
     name: 'etcdguard_claim_reviews_total',
     type: 'counter',
-    what: 'Reviews of PersistentVolumeClaims with data of a guarded etcd that were to be deleted; dry runs are not counted.',
+    summary:
+      'Reviews of PersistentVolumeClaims with data of a guarded etcd that were to be deleted; dry runs are not counted.',
     absent: 'Each series is absent until its first review.',
     labels: {
       decision: DECISIONS,

@@ -79,7 +79,7 @@ interface Row {
   readonly applies: (evaluation: ClaimEvaluation) => boolean | QueryStep | ProofStep;
 }
 
-const ASK: QueryStep = { kind: 'ask' };
+const QUERY_STEP: QueryStep = { kind: 'ask' };
 
 /**
  * The decision table for claims; the first matching row wins. `quorum: Warn` and `unknown: Allow` have no effect here,
@@ -193,7 +193,7 @@ export const ROWS: readonly Row[] = [
     applies: (evaluation) => {
       const { proof, obstacle } = evaluation.situation;
       return proof === null && obstacle === null
-        ? buildProveStep(evaluation)
+        ? buildClaimProofStep(evaluation)
         : evaluation.proofFailure !== '';
     },
   },
@@ -273,7 +273,7 @@ function isNeverSeen({ situation, view }: ClaimEvaluation): boolean | QueryStep 
   if (guards[0]?.neverSeen !== true) return false;
   // After a transient failure, the next attempt may well see a quorum.
   if (obstacle !== null && obstacle.kind !== 'Misconfigured') return false;
-  if (view === null) return obstacle === null ? ASK : true;
+  if (view === null) return obstacle === null ? QUERY_STEP : true;
   // Members that answer without a leader show that an etcd exists, and may hold the last copy of its data.
   return !hasQuorum(view) && view.leader.kind !== 'leaderless';
 }
@@ -284,7 +284,7 @@ function areAllSilent({ situation: { answers } }: ClaimEvaluation): boolean {
 
 function isUnverifiable({ situation, view }: ClaimEvaluation): boolean | QueryStep {
   const { answers, obstacle, claim } = situation;
-  if (view === null || answers === null) return obstacle === null ? ASK : true;
+  if (view === null || answers === null) return obstacle === null ? QUERY_STEP : true;
   if (view.leader.kind === 'leaderless') return false;
   const isForeign =
     claim.unused !== true &&
@@ -305,7 +305,9 @@ function hasTooFewVoters(evaluation: ClaimEvaluation): boolean | ProofStep {
   if (remainingHealthyVoters.length >= needed) return false;
   const { proof, obstacle } = situation;
   const mayBeEnough = remainingHealthyVoters.length + getLaggingVoters(evaluation).length >= needed;
-  return proof === null && obstacle === null && mayBeEnough ? buildProveStep(evaluation) : true;
+  return proof === null && obstacle === null && mayBeEnough
+    ? buildClaimProofStep(evaluation)
+    : true;
 }
 
 function getLaggingVoters({ view, members }: ClaimEvaluation): readonly MemberView[] {
@@ -328,8 +330,8 @@ function isInUse(member: MemberView, view: ClusterView | null): boolean {
   return isLeader(view, member.id) || health === 'Healthy' || isOnlyLagging || servesUntilDeleted;
 }
 
-function buildProveStep(evaluation: ClaimEvaluation): ProofStep {
-  return buildProofStep(toPodCase(evaluation, null));
+function buildClaimProofStep(evaluation: ClaimEvaluation): ProofStep {
+  return buildProofStep(buildRuleContext(evaluation, null));
 }
 
 function describeProofFailure(evaluation: ClaimEvaluation): string {
@@ -337,12 +339,14 @@ function describeProofFailure(evaluation: ClaimEvaluation): string {
   if (obstacle !== null) return obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
   if (proof === null) return '';
   // Learners are checked too: a learner may have been promoted and elected since the member list was read.
-  const proofs = evaluation.members.map(({ id }) => evaluateProof(toPodCase(evaluation, id)));
+  const proofs = evaluation.members.map(({ id }) =>
+    evaluateProof(buildRuleContext(evaluation, id)),
+  );
   return proofs.find(({ holds }) => !holds)?.why ?? '';
 }
 
 /** Builds the input of the decision table for pods for one member, so that claims can reuse that table's proof. */
-function toPodCase(evaluation: ClaimEvaluation, memberId: MemberId | null): RuleContext {
+function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null): RuleContext {
   const { situation, view, remainingHealthyVoters, members } = evaluation;
   const { namespace, name } = situation.claim;
   const pod = situation.claim.pods[0] ?? name;

@@ -22,9 +22,9 @@ const USER = /^(ETCD(?:CTL)?_(?:ROOT_)?)USER(NAME)?(_FILE)?$/;
  * Derives `spec.members.auth` from a password that the pod itself uses, such as for probes or
  * backups.
  */
-export function deriveAuth({ object }: Member, material: NamespaceData): SpecFragment {
+export function deriveAuth({ object }: Member, namespaceData: NamespaceData): SpecFragment {
   const variables = getLongRunningContainers(object.spec ?? {}).flatMap((container) =>
-    listVariables(container, object, material),
+    listVariables(container, object, namespaceData),
   );
   const password = variables.find(({ name }) => PASSWORD.test(name));
   if (password === undefined) return buildFragment();
@@ -33,10 +33,10 @@ export function deriveAuth({ object }: Member, material: NamespaceData): SpecFra
       `it asks for a password, which stands in the pods themselves (${password.name}): put it into a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
     );
   }
-  const { called, ...user } = deriveUser(
+  const { called: displayName, ...user } = deriveUser(
     variables.find((variable) => isUserForPassword(password, variable)),
   );
-  const note = `user ${called}, password from Secret ${password.secret.name}`;
+  const note = `user ${displayName}, password from Secret ${password.secret.name}`;
   return buildFragment({ auth: { password: toKeyReference(password.secret), ...user } }, note);
 }
 
@@ -54,8 +54,8 @@ function deriveUser({ secret = null, value = '' }: Partial<EnvVariable> = {}) {
   if (secret !== null)
     return { called: `from Secret ${secret.name}`, username: toKeyReference(secret) };
   // etcdctl also accepts `root:PASSWORD`.
-  const called = nonEmpty(value.split(':')[0]) ?? ROOT;
-  return { called, ...(called !== ROOT && { user: called }) };
+  const displayName = nonEmpty(value.split(':')[0]) ?? ROOT;
+  return { called: displayName, ...(displayName !== ROOT && { user: displayName }) };
 }
 
 interface EnvVariable {

@@ -11,9 +11,9 @@ type Certificates = readonly X509Certificate[];
  */
 export function parseStoredCertificates(
   source: KeySource | null,
-  material: NamespaceData,
+  namespaceData: NamespaceData,
 ): Certificates {
-  const text = source && getObjectData(source, material)?.[source.key];
+  const text = source && getObjectData(source, namespaceData)?.[source.key];
   const blocks = text?.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
   return blocks.flatMap((block) => tryParse(() => new X509Certificate(block)) ?? []);
 }
@@ -22,8 +22,12 @@ export function parseStoredCertificates(
  * Finds the certificate's unencrypted private key in the same Secret. Returns null if there is
  * none.
  */
-function findPrivateKey(source: KeySource, certificate: X509Certificate, material: NamespaceData) {
-  const data = source.kind === 'Secret' ? getObjectData(source, material) : undefined;
+function findPrivateKey(
+  source: KeySource,
+  certificate: X509Certificate,
+  namespaceData: NamespaceData,
+) {
+  const data = source.kind === 'Secret' ? getObjectData(source, namespaceData) : undefined;
   const [key] =
     Object.entries(data ?? {})
       .filter(([, text]) => text.includes('PRIVATE KEY-----'))
@@ -46,11 +50,11 @@ function tryParse<T>(parse: () => T): T | null {
  */
 export function canSign(
   source: KeySource,
-  material: NamespaceData,
-  authorities = parseStoredCertificates(source, material),
+  namespaceData: NamespaceData,
+  authorities = parseStoredCertificates(source, namespaceData),
 ): boolean {
   return authorities.some(
-    (authority) => authority.ca && findPrivateKey(source, authority, material) !== null,
+    (authority) => authority.ca && findPrivateKey(source, authority, namespaceData) !== null,
   );
 }
 
@@ -79,9 +83,9 @@ interface ClientCertRequirements {
   /** The CAs that the members trust. */
   readonly authorities: Certificates;
   /** The certificate must be valid for one of these hosts. If empty, any host is accepted. */
-  readonly names?: readonly string[];
+  readonly hostnames?: readonly string[];
   /** The member's own server and peer certificates, if they are readable. */
-  readonly own?: Certificates;
+  readonly memberCertificates?: Certificates;
 }
 
 /**
@@ -89,23 +93,23 @@ interface ClientCertRequirements {
  * returns why others are unusable, such as `the certificate in Secret old expired on 2026-01-31`.
  */
 export function findClientCertificate(
-  material: NamespaceData,
+  namespaceData: NamespaceData,
   requirements: ClientCertRequirements,
 ) {
   const usable: KeyPair[] = [];
-  const unfit: string[] = [];
-  for (const cert of listAllKeys(material)) {
-    const chain = parseStoredCertificates(cert, material);
+  const rejections: string[] = [];
+  for (const cert of listAllKeys(namespaceData)) {
+    const chain = parseStoredCertificates(cert, namespaceData);
     const [certificate] = chain;
     if (certificate === undefined || certificate.ca) continue;
-    const key = findPrivateKey(cert, certificate, material);
+    const key = findPrivateKey(cert, certificate, namespaceData);
     if (key === null || !isSignedBy(chain, requirements.authorities)) continue;
     const problem = findCertificateProblem(certificate, requirements);
     if (problem === null) usable.push({ cert, key, certificate });
-    else unfit.push(`the certificate in Secret ${cert.name} ${problem}`);
+    else rejections.push(`the certificate in Secret ${cert.name} ${problem}`);
   }
-  const score = (pair: KeyPair) => scorePrivilege(pair, material, requirements);
-  return { best: usable.toSorted((a, b) => score(a) - score(b))[0], unfit };
+  const score = (pair: KeyPair) => scorePrivilege(pair, namespaceData, requirements);
+  return { best: usable.toSorted((a, b) => score(a) - score(b))[0], unfit: rejections };
 }
 
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
@@ -114,13 +118,13 @@ const ANY_USAGE = '2.5.29.37.0';
 
 function findCertificateProblem(
   certificate: X509Certificate,
-  { names = [] }: ClientCertRequirements,
+  { hostnames = [] }: ClientCertRequirements,
 ): string | null {
   if (Date.parse(certificate.validTo) < Date.now())
     return `expired on ${formatExpiryDate(certificate)}`;
   const isForClients = allowsUsage(certificate, CLIENT_AUTH) || allowsUsage(certificate, ANY_USAGE);
   if (!isForClients) return 'is for servers only';
-  const isNamed = names.length === 0 || names.some((name) => isForHost(certificate, name));
+  const isNamed = hostnames.length === 0 || hostnames.some((name) => isForHost(certificate, name));
   return isNamed ? null : 'has another name';
 }
 
@@ -136,16 +140,18 @@ function isForHost(certificate: X509Certificate, host: string): boolean {
  */
 function scorePrivilege(
   { cert, certificate }: KeyPair,
-  material: NamespaceData,
+  namespaceData: NamespaceData,
   requirements: ClientCertRequirements,
 ): number {
   return [
     allowsUsage(certificate, SERVER_AUTH),
     /^(CN=root|O=system:masters)$/m.test(certificate.subject),
-    requirements.own?.some(({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256),
+    requirements.memberCertificates?.some(
+      ({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256,
+    ),
     // A peer certificate could be used to join as a member.
     /peer/.test(`${cert.name} ${cert.key}`),
-    canSign(cert, material, requirements.authorities),
+    canSign(cert, namespaceData, requirements.authorities),
   ].reduce((score, applies, index) => score + (applies === true ? 2 ** index : 0), 0);
 }
 

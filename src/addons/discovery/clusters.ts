@@ -30,7 +30,7 @@ export function findClusters(
     ({ pod }) => pod.phase === 'Failed' || pod.phase === 'Succeeded',
   );
   const groups = groupMembers(allMembers.filter((member) => !finished.includes(member)));
-  const byOwner = Map.groupBy(groups, ([first]) => deriveClusterName(first));
+  const groupsByName = Map.groupBy(groups, ([first]) => deriveClusterName(first));
   const clusters = groups.map((members) => {
     const [first] = members;
     const ownPods = new Set([...members, ...finished].map(({ object }) => object));
@@ -38,7 +38,7 @@ export function findClusters(
     const labels = members.map(({ pod }) => pod.labels);
     // If several clusters would get the same name, use the first pod's name instead.
     const name =
-      byOwner.get(deriveClusterName(first))?.length === 1
+      groupsByName.get(deriveClusterName(first))?.length === 1
         ? deriveClusterName(first)
         : first.pod.name;
     return {
@@ -72,9 +72,9 @@ function groupMembers(members: readonly Member[]): readonly DiscoveredCluster['m
 
 function belongTogether(member: Member, other: Member): boolean {
   if (hasNoWorkload(member) && hasNoWorkload(other) && haveSameLabels(member, other)) return true;
-  const haveOneOwner = member.owner !== null && member.owner === other.owner;
+  const haveSameOwner = member.owner !== null && member.owner === other.owner;
   return (
-    (haveOneOwner && !haveDisjointPeers(member, other)) ||
+    (haveSameOwner && !haveDisjointPeers(member, other)) ||
     listsAsPeer(member, other) ||
     listsAsPeer(other, member)
   );

@@ -8,13 +8,13 @@ import { toStringMap } from '../../text/json.ts';
 import type { OptionalReader } from './reads.ts';
 import type { Pod } from '../../objects/pod.ts';
 
-export type Data = Readonly<Record<string, string>>;
+export type ObjectData = Readonly<Record<string, string>>;
 
 /** The data of a namespace's Secrets and ConfigMaps, by name. */
 export interface NamespaceData {
   /** Null if the Secrets were not read, for example because listing them is forbidden. */
-  readonly secrets: ReadonlyMap<string, Data> | null;
-  readonly configMaps: ReadonlyMap<string, Data>;
+  readonly secrets: ReadonlyMap<string, ObjectData> | null;
+  readonly configMaps: ReadonlyMap<string, ObjectData>;
 }
 
 /**
@@ -29,7 +29,7 @@ export async function readConfigMaps(
   namespace: string,
   pods: readonly Pod[],
 ) {
-  const configMaps = new Map<string, Data>();
+  const configMaps = new Map<string, ObjectData>();
   const names = pods.flatMap((pod) => listConfigMapNames(pod).slice(0, MAX_CONFIG_MAPS));
   for (const name of new Set(names)) {
     const object = await reader.get(configMapsIn(namespace), name);
@@ -52,7 +52,7 @@ export async function readSecrets(
   );
 }
 
-function decodeSecretData(data: Data = {}): Data {
+function decodeSecretData(data: ObjectData = {}): ObjectData {
   const entries = Object.entries(data);
   return Object.fromEntries(entries.map(([key, text]) => [key, atob(text)]));
 }
@@ -76,11 +76,11 @@ export type ConfiguredContainer = Pick<Member, 'container' | 'object'> & {
  */
 export function findFileSource(
   option: string,
-  user: ConfiguredContainer,
+  configuredContainer: ConfiguredContainer,
   namespaceData: NamespaceData,
 ): KeySource | null {
-  const path = user.settings.text(option);
-  const mounts = getMounts(user.container, user.object);
+  const path = configuredContainer.settings.text(option);
+  const mounts = getMounts(configuredContainer.container, configuredContainer.object);
   return path === null
     ? null
     : findMountedKey(path, mounts, (source) => mayExist(source, namespaceData));
@@ -96,7 +96,7 @@ export function mayExist(source: KeySource, namespaceData: NamespaceData): boole
 export function getObjectData(
   { kind, name }: KeySource,
   namespaceData: NamespaceData,
-): Data | undefined {
+): ObjectData | undefined {
   return (kind === 'Secret' ? namespaceData.secrets : namespaceData.configMaps)?.get(name);
 }
 
@@ -107,7 +107,7 @@ export function listAllKeys({ secrets, configMaps }: NamespaceData): readonly Ke
 
 function listKeys(
   kind: KeySource['kind'],
-  objects: ReadonlyMap<string, Data>,
+  objects: ReadonlyMap<string, ObjectData>,
 ): readonly KeySource[] {
   return [...objects].flatMap(([name, data]) =>
     Object.keys(data).map((key) => ({ kind, name, key })),

@@ -5,7 +5,7 @@ import type { DiscoveredCluster } from './clusters.ts';
 import type { NamespaceData } from './material.ts';
 import { mergeFragments, buildFragment, type SpecFragment } from './part.ts';
 import { startsStandalone } from './peers.ts';
-import { deriveTlsFromMounts, deriveTls, type TlsPart } from './tls.ts';
+import { deriveTlsFromMounts, deriveTls, type TlsFragment } from './tls.ts';
 import { NOT_TESTED, type ConnectionTestResult, type ConnectionTest } from './trial.ts';
 
 /** The connection settings derived for a cluster, and the result of testing them. */
@@ -30,38 +30,38 @@ export function needsSecrets(member: Member): boolean {
  */
 export async function discoverConnection(
   etcd: DiscoveredCluster,
-  material: NamespaceData,
+  namespaceData: NamespaceData,
   testConnection: ConnectionTest,
 ): Promise<DiscoveredConnection> {
   const attempt = async (connection: SpecFragment): Promise<DiscoveredConnection> => {
     if (connection.missing !== null)
       return { connection, testResult: NOT_TESTED, obstacle: connection.missing };
-    const tried = await testConnection(etcd, connection.spec);
-    return { connection, testResult: tried, obstacle: findObstacle(etcd.members, tried) };
+    const testResult = await testConnection(etcd, connection.spec);
+    return { connection, testResult: testResult, obstacle: findObstacle(etcd.members, testResult) };
   };
   // Assume that all members are configured alike.
   const [member] = etcd.members;
-  const first = await attempt(deriveConnection(member, material));
-  if (first.testResult.kind !== 'refused') return first;
+  const firstAttempt = await attempt(deriveConnection(member, namespaceData));
+  if (firstAttempt.testResult.kind !== 'refused') return firstAttempt;
   // The members rejected the derived settings. Try plain HTTP, then the mounted certificates.
-  for (const tls of [null, deriveTlsFromMounts(member, material)]) {
-    const retry = await attempt(deriveConnection(member, material, tls));
+  for (const tls of [null, deriveTlsFromMounts(member, namespaceData)]) {
+    const retry = await attempt(deriveConnection(member, namespaceData, tls));
     if (retry.testResult.kind === 'reached' || retry.testResult.kind === 'separate') return retry;
   }
-  return first;
+  return firstAttempt;
 }
 
 /** Derives `spec.members` from a member's pod. `tls` is null for plain HTTP. */
 export function deriveConnection(
   member: Member,
-  material: NamespaceData,
-  tls: TlsPart | null = servesTls(member) ? deriveTls(member, material) : null,
+  namespaceData: NamespaceData,
+  tls: TlsFragment | null = servesTls(member) ? deriveTls(member, namespaceData) : null,
 ): SpecFragment {
   const port = findClientUrl(member)?.port ?? CLIENT_PORT;
   return mergeFragments(
     buildFragment(port === CLIENT_PORT ? {} : { port }),
     tls === null ? buildFragment() : { ...tls, spec: { tls: tls.spec } },
-    deriveAuth(member, material),
+    deriveAuth(member, namespaceData),
   );
 }
 
@@ -74,16 +74,16 @@ const NOT_ONE_CLUSTER =
  */
 function findObstacle(members: readonly Member[], testResult: ConnectionTestResult): string | null {
   if (testResult.kind === 'reached' && testResult.voters > 1) return null;
-  if (testResult.kind === 'separate') return `${testResult.words}: ${NOT_ONE_CLUSTER}`;
+  if (testResult.kind === 'separate') return `${testResult.message}: ${NOT_ONE_CLUSTER}`;
   if (members.length > 1 && members.every(startsStandalone)) {
     return `each of its pods runs an etcd of its own, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`;
   }
   if (testResult.kind === 'reached') return null;
   if (testResult.kind === 'refused') {
-    return `${testResult.words}. Its pods don't show what it wants, so write its EtcdGuard by hand (docs/etcdguard.md)`;
+    return `${testResult.message}. Its pods don't show what it wants, so write its EtcdGuard by hand (docs/etcdguard.md)`;
   }
-  const [hidden] = members.flatMap(({ settings }) => settings.unreadableConfigFile ?? []);
-  return hidden === undefined
+  const [unreadableFile] = members.flatMap(({ settings }) => settings.unreadableConfigFile ?? []);
+  return unreadableFile === undefined
     ? null
-    : `${hidden} has its settings, and can't be read from here: run init where its members answer, or write its EtcdGuard by hand (docs/etcdguard.md). ${testResult.words}`;
+    : `${unreadableFile} has its settings, and can't be read from here: run init where its members answer, or write its EtcdGuard by hand (docs/etcdguard.md). ${testResult.message}`;
 }

@@ -31,26 +31,26 @@ import {
 } from './part.ts';
 
 /** A part of `spec.members.tls`. */
-export type TlsPart = SpecFragment<NonNullable<MembersSpec['tls']>>;
+export type TlsFragment = SpecFragment<NonNullable<MembersSpec['tls']>>;
 
-const SELF_SIGNED: TlsPart = buildFragment(
+const SELF_SIGNED: TlsFragment = buildFragment(
   { insecureSkipVerify: true },
   'each member signs its own certificate, so the guard has nothing to check it by',
 );
 
 /** Derives `spec.members.tls` from the pod of a member that serves TLS. */
-export function deriveTls(member: Member, material: NamespaceData): TlsPart {
+export function deriveTls(member: Member, namespaceData: NamespaceData): TlsFragment {
   const { text, isOn } = member.settings;
   if (text('cert-file') === null) {
     const etcdctl = isOn('auto-tls') ? null : findTlsEtcdctl(member.object);
     // With auto-TLS, etcd requires no client certificate, regardless of its other flags.
-    return etcdctl === null ? SELF_SIGNED : deriveTlsFromEtcdctl(etcdctl, material);
+    return etcdctl === null ? SELF_SIGNED : deriveTlsFromEtcdctl(etcdctl, namespaceData);
   }
   // etcd requires a client certificate whenever a trusted CA is configured.
   const requiresClientCert = isOn('client-cert-auth') || text('trusted-ca-file') !== null;
   return mergeFragments(
-    deriveServerTrust(member, material),
-    requiresClientCert ? deriveClientCert(member, material) : buildFragment(),
+    deriveServerTrust(member, namespaceData),
+    requiresClientCert ? deriveClientCert(member, namespaceData) : buildFragment(),
   );
 }
 
@@ -60,22 +60,24 @@ export function deriveTls(member: Member, material: NamespaceData): TlsPart {
  */
 export function deriveTlsFromMounts(
   { container, object }: Member,
-  material: NamespaceData,
-): TlsPart {
+  namespaceData: NamespaceData,
+): TlsFragment {
   const mounted = getMounts(container, object).flatMap(({ volume }) =>
     listVolumeSources(volume.definition),
   );
-  const ca = listAllKeys(material)
+  const ca = listAllKeys(namespaceData)
     .filter(({ kind, name }) =>
       mounted.some((candidate) => candidate.kind === kind && candidate.name === name),
     )
-    .find((source) => parseStoredCertificates(source, material).some((candidate) => candidate.ca));
+    .find((source) =>
+      parseStoredCertificates(source, namespaceData).some((candidate) => candidate.ca),
+    );
   if (ca === undefined) return buildIncompleteFragment('its pods are given no CA');
-  const { best } = findClientCertificate(material, {
-    authorities: parseStoredCertificates(ca, material),
+  const { best } = findClientCertificate(namespaceData, {
+    authorities: parseStoredCertificates(ca, namespaceData),
   });
   return mergeFragments(
-    useCa(ca, material),
+    useCa(ca, namespaceData),
     best === undefined ? buildFragment() : useKeyPair(best),
   );
 }
@@ -84,41 +86,51 @@ export function deriveTlsFromMounts(
  * Derives `spec.members.tls` from the settings of etcdctl in the pod, for when etcd's own are
  * unknown.
  */
-function deriveTlsFromEtcdctl(etcdctl: ConfiguredContainer, material: NamespaceData): TlsPart {
+function deriveTlsFromEtcdctl(
+  etcdctl: ConfiguredContainer,
+  namespaceData: NamespaceData,
+): TlsFragment {
   const { text, isOn } = etcdctl.settings;
   const [ca, cert, key] = ['cacert', 'cert', 'key'].map((option) =>
-    findFileSource(option, etcdctl, material),
+    findFileSource(option, etcdctl, namespaceData),
   );
-  const server = isOn('insecure-skip-tls-verify') ? SELF_SIGNED : ca && useCa(ca, material);
+  const server = isOn('insecure-skip-tls-verify') ? SELF_SIGNED : ca && useCa(ca, namespaceData);
   const file = text('cert');
   const note = `client certificate from Secret ${cert?.name}, which etcdctl in its pods has`;
   const client =
-    cert && key?.kind === 'Secret' ? useClientCert(cert, key, note) : reportUnstoredFile(file);
+    cert && key?.kind === 'Secret'
+      ? useClientCert(cert, key, note)
+      : buildUnstoredFileFragment(file);
   return mergeFragments(
-    server ?? reportUnstoredFile(text('cacert')),
+    server ?? buildUnstoredFileFragment(text('cacert')),
     file === null ? buildFragment() : client,
   );
 }
 
-function reportUnstoredFile(file: string | null): TlsPart {
+function buildUnstoredFileFragment(file: string | null): TlsFragment {
   const source = file === null ? "the system's CAs" : toSingleLine(file);
   return buildIncompleteFragment(
     `etcdctl in its pods reaches it by ${source}, and no Secret or ConfigMap has that: put it into one, and write the EtcdGuard by hand (docs/etcdguard.md)`,
   );
 }
 
-function deriveClientCert(member: Member, material: NamespaceData): TlsPart {
+function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFragment {
   const parseOptionFile = (option: string) =>
-    parseStoredCertificates(findFileSource(option, member, material), material);
+    parseStoredCertificates(findFileSource(option, member, namespaceData), namespaceData);
   const authorities = parseOptionFile('trusted-ca-file');
-  if (material.secrets === null) return useServerCertAsClient(member, material, 'Secrets');
+  if (namespaceData.secrets === null)
+    return useServerCertAsClient(member, namespaceData, 'Secrets');
   if (authorities.length === 0)
-    return useServerCertAsClient(member, material, 'the CA that they trust');
-  const serverCert = ['cert-file', 'peer-cert-file'].flatMap((option) =>
+    return useServerCertAsClient(member, namespaceData, 'the CA that they trust');
+  const memberCertificates = ['cert-file', 'peer-cert-file'].flatMap((option) =>
     parseOptionFile(option).slice(0, 1),
   );
   const names = member.settings.text('client-cert-allowed-hostname')?.split(',') ?? [];
-  const { best, unfit } = findClientCertificate(material, { authorities, names, own: serverCert });
+  const { best, unfit } = findClientCertificate(namespaceData, {
+    authorities,
+    hostnames: names,
+    memberCertificates,
+  });
   if (best !== undefined) return useKeyPair(best);
   const details = unfit.length === 0 ? '' : ` (${unfit.join(', ')})`;
   const nameClause = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
@@ -130,11 +142,11 @@ function deriveClientCert(member: Member, material: NamespaceData): TlsPart {
 /** Falls back to the members' server certificate, which is usually valid for clients too. */
 function useServerCertAsClient(
   member: Member,
-  material: NamespaceData,
+  namespaceData: NamespaceData,
   unreadable: string,
-): TlsPart {
-  const cert = findFileSource('cert-file', member, material);
-  const key = findFileSource('key-file', member, material);
+): TlsFragment {
+  const cert = findFileSource('cert-file', member, namespaceData);
+  const key = findFileSource('key-file', member, namespaceData);
   if (cert === null || key?.kind !== 'Secret') {
     return buildIncompleteFragment(
       'it asks for a client certificate, and its own is in no Secret: write its EtcdGuard by hand (docs/etcdguard.md)',
@@ -144,13 +156,13 @@ function useServerCertAsClient(
   return useClientCert(cert, key, note);
 }
 
-function useKeyPair({ cert, key, certificate }: KeyPair): TlsPart {
+function useKeyPair({ cert, key, certificate }: KeyPair): TlsFragment {
   const subject = getSubject(certificate).replaceAll('\n', ', ') || 'without a subject';
   const note = `client certificate ${subject} from Secret ${cert.name}, valid until ${formatExpiryDate(certificate)}`;
   return useClientCert(cert, key, note);
 }
 
-function useClientCert(cert: KeySource, key: KeySource, note: string): TlsPart {
+function useClientCert(cert: KeySource, key: KeySource, note: string): TlsFragment {
   return buildFragment({ cert: toReference(cert), keySecret: toKeyReference(key) }, note);
 }
 
@@ -161,10 +173,10 @@ function toReference(source: KeySource) {
 }
 
 /** Finds the CA that verifies a member's certificate, and the server name to expect. */
-function deriveServerTrust(member: Member, material: NamespaceData): TlsPart {
-  const serverCert = findFileSource('cert-file', member, material);
-  const [certificate] = parseStoredCertificates(serverCert, material);
-  const ca = findCaSource(member, serverCert, material);
+function deriveServerTrust(member: Member, namespaceData: NamespaceData): TlsFragment {
+  const serverCert = findFileSource('cert-file', member, namespaceData);
+  const [certificate] = parseStoredCertificates(serverCert, namespaceData);
+  const ca = findCaSource(member, serverCert, namespaceData);
   if (ca === undefined) {
     return buildIncompleteFragment(
       "it can't be told who signed its certificate: put the certificate of that CA into a Secret of the namespace, and run init again",
@@ -172,33 +184,33 @@ function deriveServerTrust(member: Member, material: NamespaceData): TlsPart {
   }
   const serverName = certificate && findServerName(certificate, member);
   return mergeFragments(
-    useCa(ca, material),
+    useCa(ca, namespaceData),
     buildFragment(serverName === undefined ? {} : { serverName }),
   );
 }
 
-function useCa(ca: KeySource, material: NamespaceData): TlsPart {
+function useCa(ca: KeySource, namespaceData: NamespaceData): TlsFragment {
   const note = `Secret ${ca.name} has the private key of the CA, too, which the guard then may read: put the certificate alone into another Secret, and run init again`;
-  return buildFragment({ ca: toReference(ca) }, ...(canSign(ca, material) ? [note] : []));
+  return buildFragment({ ca: toReference(ca) }, ...(canSign(ca, namespaceData) ? [note] : []));
 }
 
 /**
  * Finds the CA that signed the member's certificate, usually its trusted CA. Prefers a copy that is
  * stored without the CA's private key.
  */
-function findCaSource(member: Member, serverCert: KeySource | null, material: NamespaceData) {
-  const chain = parseStoredCertificates(serverCert, material);
-  const likely = [
-    findFileSource('trusted-ca-file', member, material),
+function findCaSource(member: Member, serverCert: KeySource | null, namespaceData: NamespaceData) {
+  const chain = parseStoredCertificates(serverCert, namespaceData);
+  const likelySources = [
+    findFileSource('trusted-ca-file', member, namespaceData),
     serverCert && { ...serverCert, key: 'ca.crt' },
   ]
     .filter((source) => source !== null)
-    .filter((source) => mayExist(source, material));
-  if (chain.length === 0) return likely[0];
-  const signing = [...likely, ...listAllKeys(material)].filter((source) =>
-    isSignedBy(chain, parseStoredCertificates(source, material)),
+    .filter((source) => mayExist(source, namespaceData));
+  if (chain.length === 0) return likelySources[0];
+  const signing = [...likelySources, ...listAllKeys(namespaceData)].filter((source) =>
+    isSignedBy(chain, parseStoredCertificates(source, namespaceData)),
   );
-  return signing.find((source) => !canSign(source, material)) ?? signing[0];
+  return signing.find((source) => !canSign(source, namespaceData)) ?? signing[0];
 }
 
 /**
@@ -209,9 +221,9 @@ function findServerName(certificate: X509Certificate, { pod, object }: Member): 
   const { hostname, subdomain = '' } = object.spec ?? {};
   const name = `${nonEmpty(hostname) ?? pod.name}.${subdomain}`;
   const service = `${name}.${pod.namespace}.svc`;
-  const known = [name, `${name}.${pod.namespace}`, service, `${service}.cluster.local`];
+  const podDnsNames = [name, `${name}.${pod.namespace}`, service, `${service}.cluster.local`];
   const ip = nonEmpty(object.status?.podIP);
-  if (known.some((dnsName) => certificate.checkHost(dnsName) !== undefined)) return undefined;
+  if (podDnsNames.some((dnsName) => certificate.checkHost(dnsName) !== undefined)) return undefined;
   if (ip !== null && certificate.checkIP(ip) !== undefined) return undefined;
   return findDnsName(certificate)?.replace(/^\*/, '{pod}').replace(pod.name, '{pod}');
 }

@@ -9,14 +9,14 @@ import type { MembersSpec } from './part.ts';
 
 /** The result of a test connection to the members, with the settings of a proposed EtcdGuard. */
 export type ConnectionTestResult =
-  | { readonly kind: 'reached'; readonly voters: number; readonly words: string }
+  | { readonly kind: 'reached'; readonly voters: number; readonly message: string }
   /**
    * `separate`: the pods belong to different clusters. `refused`: the members permanently reject these
    * settings. `inconclusive`: too few members answered to tell.
    */
-  | { readonly kind: 'separate' | 'refused' | 'inconclusive'; readonly words: string };
+  | { readonly kind: 'separate' | 'refused' | 'inconclusive'; readonly message: string };
 
-export const NOT_TESTED: ConnectionTestResult = { kind: 'inconclusive', words: '' };
+export const NOT_TESTED: ConnectionTestResult = { kind: 'inconclusive', message: '' };
 
 /** Tests the connection to a cluster as an EtcdGuard with these `spec.members` would make it. */
 export type ConnectionTest = (
@@ -34,11 +34,11 @@ const PERMANENT_ERROR = /\b(TLS|gRPC|user)\b/;
 
 /**
  * Returns a connection test for an EtcdGuard with these labels. Members get the same timeout as in
- * a review that may take `askMs`.
+ * a review that may take `timeoutMs`.
  */
 export function createConnectionTest(
   reader: ClusterReader,
-  askMs: number,
+  timeoutMs: number,
   labels = {},
 ): ConnectionTest {
   return async ({ name, namespace, selector }, members) => {
@@ -47,9 +47,11 @@ export function createConnectionTest(
     const guard = { metadata, spec: { selector, members } };
     const { cluster } = await reader.resolve(guard, () => READ_TIMEOUT_MS);
     if (cluster.failure !== undefined) {
-      return { kind: 'inconclusive', words: `it can't be tried from here: ${cluster.failure}` };
+      return { kind: 'inconclusive', message: `it can't be tried from here: ${cluster.failure}` };
     }
-    const { view, answers } = await askMembers(cluster, askMs).finally(() => cluster.etcd.close());
+    const { view, answers } = await askMembers(cluster, timeoutMs).finally(() =>
+      cluster.etcd.close(),
+    );
     return classifyAnswers(view, answers, cluster.endpoints);
   };
 }
@@ -60,18 +62,18 @@ export function classifyAnswers(
   endpoints: readonly MemberEndpoint[],
 ): ConnectionTestResult {
   if (view.list === 'several' || areSeparateClusters(answers, endpoints)) {
-    return { kind: 'separate', words: 'its pods answer as several etcds' };
+    return { kind: 'separate', message: 'its pods answer as several etcds' };
   }
   if (view.list === 'agreed') {
-    const words = `tried from here: ${view.healthyVoters}/${view.voters} healthy`;
-    return { kind: 'reached', voters: view.voters, words };
+    const message = `tried from here: ${view.healthyVoters}/${view.voters} healthy`;
+    return { kind: 'reached', voters: view.voters, message };
   }
   for (const [pod, answer] of answers) {
     if (answer.kind !== 'refused' || !PERMANENT_ERROR.test(answer.cause)) continue;
-    return { kind: 'refused', words: `${pod} does not tell: ${answer.cause}` };
+    return { kind: 'refused', message: `${pod} does not tell: ${answer.cause}` };
   }
-  const words = `${describeNoAnswers(answers)}; kubectl get etcdguards tells whether the guard reaches them`;
-  return { kind: 'inconclusive', words };
+  const message = `${describeNoAnswers(answers)}; kubectl get etcdguards tells whether the guard reaches them`;
+  return { kind: 'inconclusive', message };
 }
 
 /**

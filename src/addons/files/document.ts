@@ -72,14 +72,14 @@ export function parseGuards(file: string, text: string): ValidationResult<Number
       guards.push({ guard: result.guard, number });
       continue;
     }
-    const pasted = findPasteArtifacts(text.slice(start, end));
-    const faults = [
-      ...pasted.map(({ offset, description }) =>
+    const pasteArtifacts = findPasteArtifacts(text.slice(start, end));
+    const specProblems = [
+      ...pasteArtifacts.map(({ offset, description }) =>
         toProblem({ offset: start + offset, description }),
       ),
-      ...result.faults,
+      ...result.specProblems,
     ];
-    problems.push(...faults.map((fault) => ({ file, document: number, ...fault })));
+    problems.push(...specProblems.map((problem) => ({ file, document: number, ...problem })));
   }
   if (problems.length === 0 && guards.length === 0) {
     problems.push({ file, document: null, path: '', message: 'has no EtcdGuard document' });
@@ -95,27 +95,27 @@ function listSyntaxErrors(
   if (tabs.length > 0) return tabs.slice(0, MAX_SYNTAX_ERRORS);
   return errors
     .slice(0, MAX_SYNTAX_ERRORS)
-    .map(({ pos: [at], message }) => ({ offset: at, description: getFirstLine(message) }));
+    .map(({ pos: [offset], message }) => ({ offset: offset, description: getFirstLine(message) }));
 }
 
 /** Validates one document. Returns null if the document is empty. */
 function validateDocument(
   yamlDocument: Pick<Document.Parsed, 'toJS'>,
-): { readonly guard: GuardDocument } | { readonly faults: readonly SpecProblem[] } | null {
+): { readonly guard: GuardDocument } | { readonly specProblems: readonly SpecProblem[] } | null {
   let content: unknown;
   try {
     content = yamlDocument.toJS();
   } catch (error) {
     // The library detects unresolved or excessively expanding aliases only at this point.
     const cause = error instanceof Error ? getFirstLine(error.message) : 'unknown';
-    return { faults: [{ path: '', message: `can't be read: ${cause}` }] };
+    return { specProblems: [{ path: '', message: `can't be read: ${cause}` }] };
   }
   if (content === null || content === undefined) return null;
   const result = guardDocument.safeParse(content);
-  const faults = listSpecProblems(content, result.error?.issues ?? [], guardDocument);
-  return result.success && faults.length === 0
+  const specProblems = listSpecProblems(content, result.error?.issues ?? [], guardDocument);
+  return result.success && specProblems.length === 0
     ? { guard: addDefaultPorts(result.data) }
-    : { faults };
+    : { specProblems };
 }
 
 function addDefaultPorts(guard: GuardDocument): GuardDocument {

@@ -24,7 +24,7 @@ export function buildFileSnapshot(fileGuard: FileGuard): GuardSnapshot {
     // Namespace labels are unknown without an API server.
     unprotected: null,
     accepted: acceptance,
-    buildStatus: (answered, now) =>
-      buildClusterStatus(answered === null ? { failure } : { ...answered, pods }, acceptance, now),
+    buildStatus: (round, now) =>
+      buildClusterStatus(round === null ? { failure } : { ...round, pods }, acceptance, now),
   };
 }

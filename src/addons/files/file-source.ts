@@ -71,10 +71,12 @@ export class FileSource implements GuardSource {
       const { metadata } = loadedGuard.document;
       const key = toGuardKey(metadata);
       const guards = listPods(loadedGuard).flatMap(({ pod }) => listingsByPod.get(pod) ?? []);
-      const rivals = [...new Set(guards.map(({ by }) => by))].filter((by) => by !== metadata.name);
+      const overlappingGuards = [...new Set(guards.map(({ by: guardName }) => guardName))].filter(
+        (guardName) => guardName !== metadata.name,
+      );
       next.set(key, {
         ...buildFileGuard(loadedGuard, this.#context, this.#guards.get(key) ?? null),
-        overlappingGuards: rivals,
+        overlappingGuards: overlappingGuards,
       });
     }
     for (const [key, old] of this.#guards) {
@@ -124,8 +126,9 @@ function buildFileGuard(
     podsFrom: 'addresses',
   };
   const ledger = previous?.ledger ?? new MemoryLedger();
-  const isSame = isDeepStrictEqual(previous?.loaded.settings, loaded.settings);
-  const etcd = previous !== null && isSame ? previous.etcd : context.connect(loaded.settings);
+  const hasSameSettings = isDeepStrictEqual(previous?.loaded.settings, loaded.settings);
+  const etcd =
+    previous !== null && hasSameSettings ? previous.etcd : context.connect(loaded.settings);
   const pods = Object.entries(spec.members.addresses).map(([name, address]) =>
     buildPodFacts(name, address),
   );
@@ -143,13 +146,13 @@ function buildFileGuard(
       const { version, readAt, reservations } = ledger.read(pod ?? '');
       const activeSinceMs = context.activeMs();
       const hasAddress = pod === null || Object.hasOwn(spec.members.addresses, pod);
-      const extra = hasAddress ? [] : [buildPodFacts(pod, null)];
+      const podsWithoutAddress = hasAddress ? [] : [buildPodFacts(pod, null)];
       return {
         guard,
         etcd,
         reservations,
         endpoints,
-        pods: extra.length === 0 ? pods : [...pods, ...extra],
+        pods: podsWithoutAddress.length === 0 ? pods : [...pods, ...podsWithoutAddress],
         reserve: async (entry: NewReservation) => {
           const release = ledger.reserve(pod ?? '', version, entry);
           return release === 'conflict' ? release : { release: async () => release() };

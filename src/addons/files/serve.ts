@@ -24,20 +24,20 @@ export async function serveFiles(files: readonly string[], context: Observers): 
    * The last known health of each guard's cluster. Only this summary is kept, as there may be
    * thousands of guards.
    */
-  const standings = new WeakMap<Guard, OverallHealth>();
+  const healthByGuard = new WeakMap<Guard, OverallHealth>();
   const source = new FileSource(guards, {
     connect: (settings) => traces.connect(settings, metrics),
     activeMs: getProcessActiveMs,
     onView(guard, view) {
       metrics.recordCluster(guard, view);
-      standings.set(guard, getOverallHealth(view));
+      healthByGuard.set(guard, getOverallHealth(view));
     },
   });
   registerMetrics(source, context);
   const tasks: { stop(): void }[] = [];
   return {
     source,
-    status: buildStatusSource(source, standings),
+    status: buildStatusSource(source, healthByGuard),
     // There is no API server to store Events in. The log has the same information.
     recordEvent: () => undefined,
     start() {
@@ -61,7 +61,7 @@ function registerMetrics(source: FileSource, { metrics }: Observers): void {
       reservations: ledger.size,
       suspended: guard.suspended === true,
       inForce: true,
-      losing: 0,
+      podsLosingData: 0,
       pods: Object.keys(loaded.document.spec.members.addresses).length,
     })),
   );
@@ -98,7 +98,7 @@ function reloadOnChange(
 /** Builds the status page's data source for guards from files. */
 function buildStatusSource(
   source: FileSource,
-  standings: WeakMap<Guard, OverallHealth>,
+  healthByGuard: WeakMap<Guard, OverallHealth>,
 ): StatusSource {
   return {
     observationsPerSecond: 20,
@@ -107,7 +107,7 @@ function buildStatusSource(
         namespace: guard.namespace,
         name: guard.name,
         overallHealth:
-          overlappingGuards.length > 0 ? 'trouble' : (standings.get(guard) ?? 'unknown'),
+          overlappingGuards.length > 0 ? 'trouble' : (healthByGuard.get(guard) ?? 'unknown'),
       })),
     async observe(wanted) {
       const fileGuard = source.guards.find(({ guard }) => toGuardKey(guard) === toGuardKey(wanted));

@@ -62,16 +62,16 @@ const DEFAULT_GRACE_SECONDS = 30;
 export function inject({ metadata, spec }: Pod, injection: Injection): InjectionResult {
   if (metadata === undefined || spec === undefined) return NOTHING_TO_INJECT;
   const wasInjected = metadata.labels?.[INJECTED_LABEL] === 'true';
-  const parts = [
+  const results = [
     injectFiles(spec, injection.files),
     injectReadinessGate(spec, injection.readinessGate, wasInjected),
     injectGracePeriod(spec, injection.terminationGracePeriodSeconds),
   ];
   const label =
-    parts.some(({ isApplied }) => isApplied) && !wasInjected ? addInjectedLabel(metadata) : [];
+    results.some(({ isApplied }) => isApplied) && !wasInjected ? addInjectedLabel(metadata) : [];
   return {
-    operations: [...parts.flatMap(({ operations }) => operations), ...label],
-    warnings: parts.flatMap(({ warnings }) => warnings),
+    operations: [...results.flatMap(({ operations }) => operations), ...label],
+    warnings: results.flatMap(({ warnings }) => warnings),
   };
 }
 
@@ -128,13 +128,13 @@ interface MountPlan {
 
 /** Adds the volumes and mounts for these files to the pod spec. */
 function injectFiles(spec: PodSpec, files: readonly InjectedFile[]): FeatureResult {
-  const shown = new Map(spec.volumes?.map(toVolumeEntry));
+  const configMapsByVolume = new Map(spec.volumes?.map(toVolumeEntry));
   const plan: MountPlan = {
     containers: listContainers(spec),
-    configMapsByVolume: shown,
+    configMapsByVolume: configMapsByVolume,
     addedVolumes: [],
   };
-  const parts = files.map((file) => planFile(file, plan));
+  const results = files.map((file) => planFile(file, plan));
   return {
     operations: [
       ...append(spec.volumes, '/spec/volumes', plan.addedVolumes),
@@ -142,8 +142,8 @@ function injectFiles(spec: PodSpec, files: readonly InjectedFile[]): FeatureResu
         append(definition.volumeMounts, `${path}/volumeMounts`, added),
       ),
     ],
-    warnings: parts.flatMap(({ warnings }) => warnings),
-    isApplied: parts.some(({ isApplied }) => isApplied),
+    warnings: results.flatMap(({ warnings }) => warnings),
+    isApplied: results.some(({ isApplied }) => isApplied),
   };
 }
 
@@ -210,8 +210,8 @@ function isInjectedMount(mount: Wire<V1VolumeMount>, configMap: string): boolean
 }
 
 function normalizePath(path: string): string {
-  const plain = posix.normalize(path);
-  return plain.length > 1 ? plain.replace(/\/$/, '') : plain;
+  const normalized = posix.normalize(path);
+  return normalized.length > 1 ? normalized.replace(/\/$/, '') : normalized;
 }
 
 const VOLUME_PREFIX = 'etcd-guard-';
@@ -224,9 +224,9 @@ const HASH_LENGTH = 8;
  * name.
  */
 export function getVolumeName(configMap: string): string {
-  const plain = `${VOLUME_PREFIX}${configMap}`;
-  if (plain.length <= MAX_VOLUME_NAME_LENGTH && !configMap.includes('.')) return plain;
+  const fullName = `${VOLUME_PREFIX}${configMap}`;
+  if (fullName.length <= MAX_VOLUME_NAME_LENGTH && !configMap.includes('.')) return fullName;
   const digest = createHash('sha256').update(configMap).digest('hex').slice(0, HASH_LENGTH);
-  const head = plain.replaceAll('.', '-').slice(0, MAX_VOLUME_NAME_LENGTH - HASH_LENGTH - 1);
+  const head = fullName.replaceAll('.', '-').slice(0, MAX_VOLUME_NAME_LENGTH - HASH_LENGTH - 1);
   return `${head}-${digest}`;
 }

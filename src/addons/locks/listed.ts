@@ -36,12 +36,12 @@ export async function listObjects(
 ): Promise<readonly ObjectReport[]> {
   // Permission to list locks is optional.
   const objects = await nullIfUnreadable(api.list(getLockResource(namespace), {}, LIST_TIMEOUT_MS));
-  return (objects ?? []).map((object) => toShownObject(object, nowMs));
+  return (objects ?? []).map((object) => buildLockReport(object, nowMs));
 }
 
-function toShownObject(object: KubernetesObject, nowMs: number): ObjectReport {
-  const decoded = parseLock(object);
-  const { namespace, name, lock, status } = decoded;
+function buildLockReport(object: KubernetesObject, nowMs: number): ObjectReport {
+  const parsed = parseLock(object);
+  const { namespace, name, lock, status } = parsed;
   const untilMs = lock?.untilMs ?? null;
   return {
     kind: KIND,
@@ -52,7 +52,7 @@ function toShownObject(object: KubernetesObject, nowMs: number): ObjectReport {
       // '?' until the status has a count.
       matched: `${status.matched ?? '?'}`,
       until: untilMs === null ? '' : new Date(untilMs).toISOString().replace('.000', ''),
-      'in force': formatInForce(decoded, nowMs),
+      'in force': formatInForce(parsed, nowMs),
     },
     item: { ...buildDocument('ExclusiveLock', object), status: getRawStatus(object) },
   };

@@ -13,7 +13,7 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
   const registration = {
     kind: 'ValidatingWebhookConfiguration',
     name: `${context.webhookConfiguration}-locks`,
-    without: 'no change is held against ExclusiveLocks',
+    ifMissing: 'no change is held against ExclusiveLocks',
   } as const;
   const status = new LockStatusReconciler({
     ...context,

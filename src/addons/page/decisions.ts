@@ -21,14 +21,14 @@ const MAX_MESSAGE_LENGTH = 2_000;
 export class DecisionLog {
   #entries: readonly LoggedDecision[] = [];
 
-  add({ guard, ...decided }: DecisionRecord): void {
+  add({ guard, ...record }: DecisionRecord): void {
     const logged = {
       time: new Date().toISOString(),
       guard: guard && toGuardKey(guard),
-      ...decided,
-      namespace: truncate(decided.namespace, MAX_NAME_LENGTH),
-      pod: truncate(decided.pod, MAX_NAME_LENGTH),
-      message: truncate(decided.message, MAX_MESSAGE_LENGTH),
+      ...record,
+      namespace: truncate(record.namespace, MAX_NAME_LENGTH),
+      pod: truncate(record.pod, MAX_NAME_LENGTH),
+      message: truncate(record.message, MAX_MESSAGE_LENGTH),
     };
     this.#entries = [logged, ...this.#entries.slice(0, MAX_DECISIONS - 1)];
   }

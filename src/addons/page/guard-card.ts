@@ -24,16 +24,16 @@ export function renderGuardCard(guard: ListedGuard, lastResult: ObservationResul
   return card;
 }
 
-const STANDING_LABELS = { fine: 'Healthy', trouble: 'Needs attention', unknown: 'Not seen yet' };
+const HEALTH_LABELS = { fine: 'Healthy', trouble: 'Needs attention', unknown: 'Not seen yet' };
 
 function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | null): Html {
   const key = toGuardKey(guard);
   const id = `guard-${key}`;
-  const { kind, standing, deletableText = '', details } = buildContent(guard, lastResult);
+  const { kind, stateText, deletableText = '', details } = buildContent(guard, lastResult);
   return html`<article
     class="card ${kind}"
     id="${id}"
-    data-news="${key}: ${standing} ${deletableText}"
+    data-news="${key}: ${stateText} ${deletableText}"
     aria-labelledby="${id}-name"
   >
     <header>
@@ -42,9 +42,9 @@ function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | 
           ><bdi>${guard.namespace}</bdi>/<bdi>${guard.name}</bdi></a
         >
       </h3>
-      <p class="standing ${kind}">${STANDING_LABELS[kind]}</p>
+      <p class="standing ${kind}">${HEALTH_LABELS[kind]}</p>
     </header>
-    <p class="headline">${standing} <strong>${deletableText}</strong></p>
+    <p class="headline">${stateText} <strong>${deletableText}</strong></p>
     ${details}
     <footer>
       ${lastResult !== null && html`<p>Asked at ${renderTime(lastResult.atMs)}</p>`}
@@ -66,7 +66,7 @@ export function renderTime(atMs: number): Html {
 interface CardContent {
   readonly kind: OverallHealth;
   /** A sentence on the cluster's state. */
-  readonly standing: string;
+  readonly stateText: string;
   readonly deletableText?: string;
   readonly details?: Html;
 }
@@ -75,28 +75,28 @@ function buildContent(guard: ListedGuard, lastResult: ObservationResult | null):
   if (lastResult === null) {
     return {
       kind: guard.overallHealth,
-      standing: 'Its etcd is being asked; this takes a moment.',
+      stateText: 'Its etcd is being asked; this takes a moment.',
       details: html`<noscript><p>Load the page again to see the answer.</p></noscript>`,
     };
   }
   const { observation, failure } = lastResult;
   if (observation !== null) return buildObservedContent(observation);
   return failure === null
-    ? { kind: 'unknown', standing: 'This guard has gone.' }
-    : { kind: 'trouble', standing: `It can't be looked at: ${failure}` };
+    ? { kind: 'unknown', stateText: 'This guard has gone.' }
+    : { kind: 'trouble', stateText: `It can't be looked at: ${failure}` };
 }
 
 function buildObservedContent(observation: Observation): CardContent {
   const key = toGuardKey(observation.guard);
   const rows = buildRows(observation);
-  const [standing, deletableText] = buildHeadline(observation, rows);
-  const description = { id: `guard-${key}-picture`, text: `Cluster ${key}. ${standing}` };
-  const figures = formatStatusColumns(
+  const [stateText, deletableText] = buildHeadline(observation, rows);
+  const description = { id: `guard-${key}-picture`, text: `Cluster ${key}. ${stateText}` };
+  const columns = formatStatusColumns(
     observation.status,
     observation.view?.leader.kind === 'leaderless',
   );
   const details = html`<p class="aside">
-      ${figures.map(([title, figure]) => `${title}: ${figure}`).join(' · ')}
+      ${columns.map(([title, value]) => `${title}: ${value}`).join(' · ')}
     </p>
     ${listNotes(observation).map((note) => html`<p class="note">${note}</p>`)}
     ${
@@ -108,20 +108,20 @@ function buildObservedContent(observation: Observation): CardContent {
   // A cluster that appears healthy but cannot be verified also needs attention.
   const needsAttention =
     observation.status.conditions.some(
-      ({ type, status }) => UNSAFE.has(type) && status === 'False',
+      ({ type, status }) => SAFETY_CONDITIONS.has(type) && status === 'False',
     ) ||
     observation.unprotected !== null ||
-    observation.pods.some(({ reason }) => UNSURE.has(reason));
+    observation.pods.some(({ reason }) => UNVERIFIED_REASONS.has(reason));
   return {
     kind: needsAttention ? 'trouble' : getOverallHealth(observation.view),
-    standing,
+    stateText,
     deletableText,
     details,
   };
 }
 
-const UNSAFE: ReadonlySet<string> = new Set(['Accepted', 'DataKept']);
-const UNSURE: ReadonlySet<Reason> = new Set(['Unverifiable', 'AmbiguousGuard']);
+const SAFETY_CONDITIONS: ReadonlySet<string> = new Set(['Accepted', 'DataKept']);
+const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Unverifiable', 'AmbiguousGuard']);
 
 function listNotes({ view, unprotected, status }: Observation): readonly string[] {
   const overlap = status.conditions.find(({ reason }) => reason === 'OverlapsAnotherGuard');
@@ -190,9 +190,9 @@ function renderVerdictCell({ verdict, name }: PodRow, observation: Observation):
 
 /** Renders a verdict with text and a symbol, so that it does not depend on colour. */
 export function renderVerdictBadge(decision: 'allow' | 'deny' | 'error', reason: string): Html {
-  const { kind, sign, words } = BADGES[decision];
+  const { kind, sign, words: label } = BADGES[decision];
   return html`<p class="verdict ${kind}">
-    <span class="mark" aria-hidden="true">${sign}</span>${words} <code>${reason}</code>
+    <span class="mark" aria-hidden="true">${sign}</span>${label} <code>${reason}</code>
   </p>`;
 }
 

@@ -39,11 +39,13 @@ export function describeReason(
   return SHORT_REASONS[reason];
 }
 
-const HEALTH = { Healthy: 'Healthy', Unhealthy: 'Not healthy', Unknown: 'Not known' };
+const HEALTH_LABELS = { Healthy: 'Healthy', Unhealthy: 'Not healthy', Unknown: 'Not known' };
 
 /** Returns `Healthy`, or the health state with its cause. */
 export function formatHealth({ health, why }: PodRow): string {
-  return health === 'Healthy' || why === '' ? HEALTH[health] : `${HEALTH[health]}: ${why}`;
+  return health === 'Healthy' || why === ''
+    ? HEALTH_LABELS[health]
+    : `${HEALTH_LABELS[health]}: ${why}`;
 }
 
 /** Returns the member's role for display. */
@@ -81,8 +83,8 @@ export function buildHeadline(
   return [describeCluster(observation, rows), describeDeletablePods(observation, rows)];
 }
 
-function describeCluster({ fault, view }: Observation, rows: readonly PodRow[]): string {
-  if (fault !== null) return `Its etcd can't be asked: ${fault}.`;
+function describeCluster({ failure, view }: Observation, rows: readonly PodRow[]): string {
+  if (failure !== null) return `Its etcd can't be asked: ${failure}.`;
   if (view === null) return 'Its etcd was not asked.';
   if (rows.length === 0) return 'No pod matches its selector.';
   if (view.list === 'several') return 'Its pods answer for two clusters: the selector is too wide.';

@@ -80,7 +80,7 @@ export function renderPage(
               <h2 id="guards-title" tabindex="-1">Guards</h2>
               ${renderSearchForm(query)}
             </div>
-            ${explanation} ${guards}
+            ${EXPLANATION} ${guards}
           </section>
           ${nodes}
           <section aria-labelledby="decisions-title">
@@ -114,7 +114,7 @@ function buildPageUrl(query: PageQuery): string {
   return formatQuery(query) === '' ? './' : formatQuery(query);
 }
 
-const explanation = html`<details class="explanation">
+const EXPLANATION = html`<details class="explanation">
   <summary>How to read this</summary>
   <p>
     etcd keeps the same data on several <em>members</em>, each in a pod. One of them <em>leads</em>,

@@ -86,8 +86,8 @@ class StatusPage {
     });
   }
 
-  onDecided(decided: DecisionRecord): void {
-    this.#decisions.add(decided);
+  onDecided(record: DecisionRecord): void {
+    this.#decisions.add(record);
   }
 
   /** Stops observing guards. */

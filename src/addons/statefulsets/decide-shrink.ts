@@ -103,7 +103,7 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
     const why = `${describeShrink(shrink)} may delete the last good copy of ${cluster}: ${lastCopyRisk.cause}.`;
     return deny('Unverifiable', {
       why: [why, describeClaimLoss(shrink)],
-      next: lastCopyRisk.next(shrink.guards[0]),
+      next: lastCopyRisk.buildAdvice(shrink.guards[0]),
     });
   }
   return decideByVoters(shrink, getVotersInPods(removedPods, view), view);

@@ -9,7 +9,8 @@ export const metricDescriptions = {
   shrinks: {
     name: 'etcdguard_statefulset_reviews_total',
     type: 'counter',
-    what: 'Reviews of guarded StatefulSets that were to lose pods, by a scale-down or a deletion; dry runs are not counted.',
+    summary:
+      'Reviews of guarded StatefulSets that were to lose pods, by a scale-down or a deletion; dry runs are not counted.',
     absent: 'Each series is absent until its first review.',
     labels: {
       operation: ['scale', 'delete'],

@@ -94,11 +94,11 @@ function formatPodDetails(pod: CheckedPod): readonly string[] {
 
 function formatOrder(nodes: readonly CheckedNode[], order: DrainOrder): string {
   if (nodes.length < 2 || order.length === 0) return '';
-  const rounds = order.map((round) => round.map(({ node }) => node).join(' and '));
+  const batches = order.map((batch) => batch.map(({ node }) => node).join(' and '));
   const blockedNodes = nodes.filter(({ decision }) => decision !== 'allow').map(({ node }) => node);
   const wait = order.length > 1 ? ', each once all members are healthy again' : '';
   const rest = blockedNodes.length === 0 ? '' : `Not now: ${blockedNodes.join(', ')}.\n`;
-  return `Order: ${rounds.join(', then ')}${wait}.\n${rest}`;
+  return `Order: ${batches.join(', then ')}${wait}.\n${rest}`;
 }
 
 /** Builds the JSON or YAML output. */
@@ -114,7 +114,7 @@ function buildNodesReport(nodes: readonly CheckedNode[], order: DrainOrder): obj
         return { namespace, pod: name, guard, ...verdict };
       }),
     })),
-    order: order.map((round) => round.map(({ node }) => node)),
+    order: order.map((batch) => batch.map(({ node }) => node)),
   };
 }
 
@@ -149,10 +149,10 @@ export async function checkNode(
   const individualResults = await Promise.all(
     etcdPods.map(async (etcdPod) => {
       const { pod } = etcdPod;
-      const finding = isSkippedByDrain(pod)
+      const result = isSkippedByDrain(pod)
         ? buildNotEvictedResult(pod)
         : await dryRunPod({ ...context, operation: 'eviction', pod });
-      return finding === null ? [] : [{ ...etcdPod, dryRun: finding }];
+      return result === null ? [] : [{ ...etcdPod, dryRun: result }];
     }),
   );
   const sorted = individualResults
@@ -171,8 +171,8 @@ export function planDrainOrder(
   context: DrainContext,
 ): Promise<DrainOrder> {
   const drainable = nodes.filter(({ decision }) => decision === 'allow');
-  return planDrainRounds(drainable, async (node, sameRound) => {
-    const evicted = sameRound.flatMap(({ pods }) => pods);
+  return planDrainRounds(drainable, async (node, sameBatch) => {
+    const evicted = sameBatch.flatMap(({ pods }) => pods);
     for (const pod of node.pods) {
       if (toCheckResult(await checkAfterEvictions(evicted, pod, context)) !== 'allow') return false;
       evicted.push(pod);

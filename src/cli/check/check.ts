@@ -113,13 +113,13 @@ function describeExpectedVoters({ voters, expectedVoters }: ClusterView): string
  */
 function describeRemoval(pod: string, view: ClusterView, healthy: readonly MemberView[]): string {
   const candidateIds = view.candidateMemberIds(pod);
-  const [{ left: remaining, needed } = { left: healthy.length, needed: view.quorum }] = candidateIds
+  const [{ remaining, needed } = { remaining: healthy.length, needed: view.quorum }] = candidateIds
     .map((candidateId) => {
-      const leaving = healthy.find(({ id }) => id === candidateId) ?? null;
-      const staying = healthy.length - (leaving === null ? 0 : 1);
-      return { left: staying, needed: countVotersToKeep(view, leaving) };
+      const removedMember = healthy.find(({ id }) => id === candidateId) ?? null;
+      const remainingCount = healthy.length - (removedMember === null ? 0 : 1);
+      return { remaining: remainingCount, needed: countVotersToKeep(view, removedMember) };
     })
-    .toSorted((a, b) => a.left - a.needed - (b.left - b.needed));
+    .toSorted((a, b) => a.remaining - a.needed - (b.remaining - b.needed));
   const qualifier = candidateIds.length > 1 ? ' (whichever member it is)' : '';
   return `without ${pod}${qualifier}: ${remaining} ${remaining >= needed ? '>=' : '<'} ${needed}, so ${describeOutcome(remaining, needed, view.quorum)}`;
 }

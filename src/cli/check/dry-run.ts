@@ -163,8 +163,8 @@ export async function dryRunViaApiServer(
   const answer = await api.dryRun({ namespace, name, uid, operation }, DRY_RUN_TIMEOUT_MS);
   if (answer.kind === 'gone') return null;
   // A pod that is terminating already is not reviewed.
-  const mustBeJudged = guard === undefined || (guard !== null && !terminating);
-  return toDryRunResult(answer, name, { guard: guard ?? null, mustBeReviewed: mustBeJudged });
+  const mustBeReviewed = guard === undefined || (guard !== null && !terminating);
+  return toDryRunResult(answer, name, { guard: guard ?? null, mustBeReviewed: mustBeReviewed });
 }
 
 async function readGuardForPod({ guards, pod }: DryRunRequest): Promise<Guard | null | undefined> {
@@ -194,15 +194,15 @@ export function explainUnlistedPod(
     const prefix = guard.namespace === namespace ? '' : `${guard.namespace}/`;
     return pods.map((pod) => `${prefix}${pod.name}`);
   });
-  const selecting = guards
+  const guardsWithSelector = guards
     .filter(({ cluster }) => cluster.guard.namespace === namespace)
     .filter(({ object }) => toRecord(object['spec'])['selector'] !== undefined)
     .map(({ cluster }) => toGuardKey(cluster.guard));
-  const subject = selecting.length === 1 ? 'The EtcdGuard' : 'The EtcdGuards';
-  const selectorNote = `${subject} ${selecting.join(', ')} may still select it by its labels, which its name does not tell.`;
+  const subject = guardsWithSelector.length === 1 ? 'The EtcdGuard' : 'The EtcdGuards';
+  const selectorNote = `${subject} ${guardsWithSelector.join(', ')} may still select it by its labels, which its name does not tell.`;
   const message = [
     `No guard names a pod ${name} in namespace ${namespace}, so it is not protected. Pods that are named: ${formatNames(podNames, MAX_NAMES)}.`,
-    ...(selecting.length > 0 ? [selectorNote] : []),
+    ...(guardsWithSelector.length > 0 ? [selectorNote] : []),
   ].join(' ');
   return { ...result, message };
 }

@@ -1,8 +1,8 @@
 import type { Explanations } from './explanations.ts';
 
-const LEFT_OUT = 'not protected';
+const NOT_PROTECTED = 'not protected';
 const BY_HAND = 'by hand (docs/protect-your-etcd.md)';
-const BY_INIT = `Protect it ${BY_HAND}.`;
+const PROTECT_BY_HAND_STEP = `Protect it ${BY_HAND}.`;
 
 /** Every reason of auto-protect's Events, and of `etcdguard_unguarded_pods`. */
 export const AUTO_PROTECT_REASONS: Explanations = {
@@ -22,69 +22,73 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     'Its auto-made EtcdGuard was deleted: one of yours has taken over, or the etcd is left out now. The Event says which.',
   ],
   OptedOut: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'Its namespace, StatefulSet or pod template has the label `etcd-guard.io/protect=disabled`.',
   ],
   NotReady: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'Not all replicas are Ready, or fewer than a quorum of them have joined.',
     'Look at the pods.',
   ],
   NotReached: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'It has an EtcdGuard, to which no quorum has answered yet.',
     'See why: `kubectl describe etcdguard NAME -n NS`.',
     'Let the guard through the NetworkPolicies of that namespace.',
   ],
   NeedsSecrets: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'Reaching it takes a Secret that the guard may not read.',
     `Turn on \`autoProtect.secrets\`, or protect it ${BY_HAND}, which grants that Secret alone.`,
   ],
   UnknownConnection: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'No EtcdGuard that fits can be made from what its pods show.',
     'The Event has the cause.',
   ],
-  HostNetwork: [LEFT_OUT, 'Its pods have the addresses of nodes.', BY_INIT],
+  HostNetwork: [NOT_PROTECTED, 'Its pods have the addresses of nodes.', PROTECT_BY_HAND_STEP],
   NoStatefulSet: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'Its pods belong to a Deployment, an operator or nobody, or are synced by vcluster.',
-    BY_INIT,
+    PROTECT_BY_HAND_STEP,
   ],
-  SeveralStatefulSets: [LEFT_OUT, 'It has members outside of this StatefulSet.', BY_INIT],
+  SeveralStatefulSets: [
+    NOT_PROTECTED,
+    'It has members outside of this StatefulSet.',
+    PROTECT_BY_HAND_STEP,
+  ],
   SharedLabels: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'No selector tells its pods from others.',
     'Give them a label of their own.',
   ],
   NameTaken: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'An EtcdGuard of its name selects other pods, or only some of its own.',
     'Correct that one, or write one of another name.',
   ],
   SystemNamespace: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'It runs in `kube-system` or `etcd-guard`.',
     'Move it to a namespace of its own.',
   ],
   LabelRemoved: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'The namespace has lost its label, which is not put back while its EtcdGuards are there, or the label has an unknown value.',
     'Set `etcd-guard.io/protect` to `auto` or `disabled`, in Git if the namespace comes from there.',
   ],
   TooManyGuards: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'The namespace has as many EtcdGuards as `--auto-protect-limit` allows.',
     `Raise that, or protect it ${BY_HAND}.`,
   ],
   GuardDeleted: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     'Its EtcdGuard was deleted, and is about to come back.',
     'To do without, label the StatefulSet `etcd-guard.io/protect=disabled`.',
   ],
   GuardRefused: [
-    LEFT_OUT,
+    NOT_PROTECTED,
     "A quota, a policy or RBAC refuses the EtcdGuard or the namespace's label.",
     'The Event has the cause.',
   ],

@@ -192,9 +192,9 @@ const POD_READY = 'the pod is Ready once its containers are';
 const POD_NOT_READY = 'the pod is not Ready';
 const UNKNOWN = 'a new pod is not Ready yet, a Ready pod stays Ready';
 
-const READ_IT =
+const READ_MESSAGE_STEP =
   'Read the message: `kubectl get pod POD -n NS -o yaml` has it, under status.conditions.';
-const BEFORE_A_QUORUM =
+const CLUSTER_STARTUP_STEP =
   'While a whole cluster starts: no pod can pass the gate before a quorum runs, so podManagementPolicy has to be Parallel, and the headless Service needs publishNotReadyAddresses: true.';
 
 /** Every reason that the condition of a pod with the readiness gate can have. */
@@ -219,7 +219,7 @@ export const GATE_STATES: Explanations = {
   Unhealthy: [
     POD_NOT_READY,
     'Its member answers, but does not follow the confirmed leader, gives another member list, or has a CORRUPT alarm.',
-    READ_IT,
+    READ_MESSAGE_STEP,
     'If it follows no leader or another one, check its log, and the network between the members. After an election this ends within seconds.',
     `Replace a CORRUPT member (${STEPS_BELOW}).`,
   ],
@@ -233,20 +233,20 @@ export const GATE_STATES: Explanations = {
   NoAnswer: [
     UNKNOWN,
     'Its member does not answer etcd-guard, or denies access; the message has the cause. That is normal while etcd starts.',
-    READ_IT,
+    READ_MESSAGE_STEP,
     "If it lasts, read etcd's log: `kubectl logs POD -n NS`.",
     `If no member answers etcd-guard, check spec.members of the EtcdGuard (port, TLS, user) and the network: \`${formatGuardCommand('status -A')}\`.`,
   ],
   NoMemberList: [
     UNKNOWN,
     'Its member answers, but no quorum of voters agrees on a member list.',
-    BEFORE_A_QUORUM,
+    CLUSTER_STARTUP_STEP,
     `If it lasts, bring back the members that don't answer: \`${formatGuardCommand('status -A')}\`.`,
   ],
   NoLeader: [
     UNKNOWN,
     'Its member answers, but no quorum of voters agrees on a leader. During an election that is normal for some seconds.',
-    BEFORE_A_QUORUM,
+    CLUSTER_STARTUP_STEP,
     `If it lasts, bring back the members that don't answer: \`${formatGuardCommand('status -A')}\`.`,
   ],
 };

@@ -11,7 +11,7 @@ import { MEMBER_TIMEOUT_MS, executeMove } from './move.ts';
 import {
   planMove,
   describeEtcdctlFallback,
-  type ChosenCluster,
+  type SelectedCluster,
   type Move,
   type Plan,
   type MoveRequest,
@@ -31,9 +31,9 @@ export async function moveLeadership(
   if (!config.yes && !config.dryRun && streams.ask === null) {
     throw new CommandError(['there is no terminal to confirm it: give --yes']);
   }
-  const chosen = await selectGuard(config, guards);
-  const title = toGuardKey(chosen.cluster.guard);
-  const initialPlan = await askAndPlan({ pod, to }, chosen);
+  const selectedCluster = await selectGuard(config, guards);
+  const title = toGuardKey(selectedCluster.cluster.guard);
+  const initialPlan = await queryAndPlan({ pod, to }, selectedCluster);
   if (initialPlan.kind === 'done') {
     const state =
       pod === null || pod === initialPlan.leader ? 'leads already' : `leads, not ${pod}`;
@@ -41,7 +41,7 @@ export async function moveLeadership(
     return 0;
   }
   const { from } = initialPlan;
-  const { plan, leaderUid } = await refreshPlan(from, to, chosen, guards);
+  const { plan, leaderUid } = await refreshPlan(from, to, selectedCluster, guards);
   const direction = `from ${from.pod} to ${plan.to.pod}`;
   if (config.dryRun) {
     out(`${title}: leadership would be moved ${direction}\n`);
@@ -49,14 +49,14 @@ export async function moveLeadership(
   }
   await confirm(`Move leadership of ${title} ${direction}? [y/N] `, config, streams);
   // Read everything again, because the confirmation may have taken minutes.
-  const replan = () => refreshPlan(from, plan.to.pod, chosen, guards);
+  const replan = () => refreshPlan(from, plan.to.pod, selectedCluster, guards);
   const leader = await executeMove({ timeoutMs, stop, plan: replan }).catch((error: unknown) => {
     if (error instanceof CommandError) throw error;
     throw new CommandError([`leadership was not moved: ${describeError(error)}`], 1);
   });
   out(`${title}: leadership moved from ${from.pod} to ${leader}\n`);
   const formerLeader = { namespace: guards.namespace, name: from.pod, uid: leaderUid };
-  const failure = await guards.recordEvent(buildEvent(formerLeader, leader, chosen));
+  const failure = await guards.recordEvent(buildEvent(formerLeader, leader, selectedCluster));
   if (failure !== null) {
     err(`etcd-guard: the Event about it could not be written: ${toSingleLine(failure)}\n`);
   }
@@ -67,7 +67,7 @@ export async function moveLeadership(
 async function selectGuard(
   { pod, guard }: ConfigOf<'handoff'>,
   guards: GuardAccess,
-): Promise<ChosenCluster> {
+): Promise<SelectedCluster> {
   const { namespace } = guards;
   const snapshots = filterEffectiveGuards(await guards.find(namespace));
   const named = snapshots.filter(({ cluster }) => guard === null || cluster.guard.name === guard);
@@ -76,8 +76,8 @@ async function selectGuard(
     ({ cluster: { pods, failure } }) =>
       pod === null || failure !== undefined || pods.some(({ name }) => name === pod),
   );
-  const [only, second] = candidates;
-  if (only === undefined) {
+  const [selected, second] = candidates;
+  if (selected === undefined) {
     const subject = guard === null ? 'no EtcdGuard' : `no EtcdGuard '${guard}'`;
     const withPod = pod === null || named.length === 0 ? '' : ` with a pod ${pod}`;
     throw new CommandError([`${subject}${withPod} in namespace ${namespace}`], 4);
@@ -86,16 +86,20 @@ async function selectGuard(
     const names = candidates.map(({ cluster }) => cluster.guard.name).join(', ');
     throw new CommandError([`which EtcdGuard? --guard takes one of ${names}`]);
   }
-  return only;
+  return selected;
 }
 
 /** Asks etcd and plans the move. Rejects with a CommandError if leadership cannot be moved. */
-async function askAndPlan(wanted: MoveRequest, chosen: ChosenCluster): Promise<Plan> {
-  const { cluster } = chosen;
+async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedCluster): Promise<Plan> {
+  const { cluster } = selectedCluster;
   if (cluster.failure === undefined) {
-    return planMove(wanted, chosen, await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS));
+    return planMove(
+      request,
+      selectedCluster,
+      await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS),
+    );
   }
-  const advice = describeEtcdctlFallback(chosen);
+  const advice = describeEtcdctlFallback(selectedCluster);
   const suffix = advice === '' ? '' : ` What can be run meanwhile, ${advice}`;
   const message = `${toGuardKey(cluster.guard)} can't be asked: ${cluster.failure}.${suffix}`;
   throw new CommandError([message], 3);
@@ -108,20 +112,27 @@ async function askAndPlan(wanted: MoveRequest, chosen: ChosenCluster): Promise<P
 async function refreshPlan(
   from: Move['from'],
   to: string | null,
-  chosen: ChosenCluster,
+  selectedCluster: SelectedCluster,
   { source }: GuardAccess,
 ) {
-  const { namespace, name } = chosen.cluster.guard;
+  const { namespace, name } = selectedCluster.cluster.guard;
   const subject = { namespace, name: from.pod, pod: null };
   const { clusters, target } = await source.read(subject, READ_TIMEOUT_MS);
-  const [only] = clusters;
-  if (only === undefined || clusters.length > 1 || only.guard.name !== name) {
-    const title = toGuardKey(chosen.cluster.guard);
+  const [selectingCluster] = clusters;
+  if (
+    selectingCluster === undefined ||
+    clusters.length > 1 ||
+    selectingCluster.guard.name !== name
+  ) {
+    const title = toGuardKey(selectedCluster.cluster.guard);
     const message = `${title} is not the one EtcdGuard that selects ${from.pod}; nothing was moved`;
     throw new CommandError([message], 1);
   }
-  const cluster = { ...only, pods: (await only.withCordons?.(READ_TIMEOUT_MS)) ?? only.pods };
-  const plan = await askAndPlan({ pod: from.pod, to }, { ...chosen, cluster });
+  const cluster = {
+    ...selectingCluster,
+    pods: (await selectingCluster.withCordons?.(READ_TIMEOUT_MS)) ?? selectingCluster.pods,
+  };
+  const plan = await queryAndPlan({ pod: from.pod, to }, { ...selectedCluster, cluster });
   if (plan.kind === 'move' && plan.from.id === from.id) {
     return { cluster, plan, leaderUid: target.uid };
   }
@@ -142,7 +153,7 @@ async function confirm(
 function buildEvent(
   from: Omit<ObjectReference, 'kind'>,
   to: string,
-  { cluster }: ChosenCluster,
+  { cluster }: SelectedCluster,
 ): NewEvent {
   return {
     about: [{ kind: 'Pod', ...from }, toGuardReference(cluster)],

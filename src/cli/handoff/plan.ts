@@ -37,20 +37,20 @@ export interface MoveRequest {
 }
 
 /** A guard's cluster and its stored object. */
-export type ChosenCluster = Pick<GuardSnapshot, 'cluster' | 'object'>;
+export type SelectedCluster = Pick<GuardSnapshot, 'cluster' | 'object'>;
 
 /**
  * Plans the move from the members' answers. Throws a CommandError if leadership cannot be moved.
  */
 export function planMove(
   { pod, to }: MoveRequest,
-  chosenCluster: ChosenCluster,
+  selectedCluster: SelectedCluster,
   answers: ReadonlyMap<string, Answer>,
 ): Plan {
-  const { cluster } = chosenCluster;
+  const { cluster } = selectedCluster;
   const title = toGuardKey(cluster.guard);
   const view = buildClusterView(cluster, answers);
-  const leader = requireLeader(view, chosenCluster, answers);
+  const leader = requireLeader(view, selectedCluster, answers);
   const unknownPod = [pod, to].find((name) => name !== null && !hasPod(name, cluster, view));
   if (typeof unknownPod === 'string')
     throw new CommandError([`${title} has no pod ${unknownPod}`], 4);
@@ -70,21 +70,21 @@ function buildNotMovedError({ guard }: GuardedCluster, reason: string): CommandE
 /** Returns the confirmed leader and its pod. Throws a CommandError if either is unknown. */
 function requireLeader(
   view: ClusterView,
-  chosenCluster: ChosenCluster,
+  selectedCluster: SelectedCluster,
   answers: ReadonlyMap<string, Answer>,
 ): MemberView & LeaderRef {
-  const unclear = describeUnknownLeader(view, answers);
-  if (unclear !== null) {
-    const title = toGuardKey(chosenCluster.cluster.guard);
+  const unknownLeaderReason = describeUnknownLeader(view, answers);
+  if (unknownLeaderReason !== null) {
+    const title = toGuardKey(selectedCluster.cluster.guard);
     const message = hasNoAnswers(view)
-      ? `${title} can't be asked from here: ${unclear}. ${describeManualSteps(chosenCluster)}`
-      : `leadership of ${title} is not moved, because the leader is not known: ${unclear}`;
+      ? `${title} can't be asked from here: ${unknownLeaderReason}. ${describeManualSteps(selectedCluster)}`
+      : `leadership of ${title} is not moved, because the leader is not known: ${unknownLeaderReason}`;
     throw new CommandError([message], 3);
   }
   const leader = view.members.find(({ id }) => isLeader(view, id));
   const [pod] = leader?.pods ?? [];
   if (leader !== undefined && pod !== undefined) return { ...leader, pod };
-  throw buildNotMovedError(chosenCluster.cluster, 'the leader runs in no pod that is known');
+  throw buildNotMovedError(selectedCluster.cluster, 'the leader runs in no pod that is known');
 }
 
 function describeUnknownLeader(
@@ -169,10 +169,10 @@ function describeIneligibleMember(member: MemberView): string {
 /**
  * Returns advice for when no member is reachable from here, based on the guard's recorded status.
  */
-export function describeManualSteps(chosenCluster: ChosenCluster): string {
-  const { cluster, object } = chosenCluster;
+export function describeManualSteps(selectedCluster: SelectedCluster): string {
+  const { cluster, object } = selectedCluster;
   const { members: recorded = [] } = parseGuardStatus(object);
-  const fallback = describeEtcdctlFallback(chosenCluster);
+  const fallback = describeEtcdctlFallback(selectedCluster);
   if (fallback !== '') return `Run this where its members can be reached, or ${fallback}`;
   const listCommand = `kubectl get pods -n ${cluster.guard.namespace}`;
   if (recorded.length > 0 && !recorded.some(({ health }) => health === 'Healthy')) {
@@ -185,7 +185,7 @@ export function describeManualSteps(chosenCluster: ChosenCluster): string {
  * Returns advice with an etcdctl command to run in the leader's pod. Empty if the recorded status
  * lacks a leader or a healthy follower.
  */
-export function describeEtcdctlFallback({ cluster: { guard }, object }: ChosenCluster): string {
+export function describeEtcdctlFallback({ cluster: { guard }, object }: SelectedCluster): string {
   const { members: recorded = [] } = parseGuardStatus(object);
   const leader = recorded.find(({ role }) => role === 'Leader')?.pod;
   const successor = recorded.find(

@@ -154,11 +154,12 @@ export class Arguments {
     return next === '--' || isOption !== undefined ? undefined : this.#rest.shift();
   }
 
-  #checkPositionals(word: Positional | undefined): void {
+  #checkPositionals(positional: Positional | undefined): void {
     const [first, second] = this.positionals;
-    const surplus = word === undefined ? first : second;
-    if (first === undefined && word?.missing !== undefined) this.problems.push(word.missing);
-    if (surplus !== undefined && word?.repeatable !== true) {
+    const surplus = positional === undefined ? first : second;
+    if (first === undefined && positional?.missing !== undefined)
+      this.problems.push(positional.missing);
+    if (surplus !== undefined && positional?.repeatable !== true) {
       this.problems.push(`unexpected argument '${surplus}'`);
     }
   }

@@ -17,8 +17,8 @@ import { describeError } from '../command.ts';
 import { isGuarding } from '../guards/guards.ts';
 import type { CommandApi, GuardAccess } from '../guards/access.ts';
 import {
-  describeUnjudgedPods,
-  isJudged,
+  describePodsWithoutVerdict,
+  hasVerdict,
   listSpecNotes,
   toPodReport,
   buildGuardReport,
@@ -104,7 +104,7 @@ async function readFromEtcd(
   );
   return buildRecordedReport(
     snapshot,
-    observation.fault ?? describeNoAnswers(observation.answers),
+    observation.failure ?? describeNoAnswers(observation.answers),
     pods,
     [VIA_WEBHOOK_HINT],
   );
@@ -124,11 +124,11 @@ async function readViaWebhook(
   semaphore: Semaphore,
 ): Promise<GuardReport> {
   const pods = await Promise.all(
-    snapshot.pods.map((pod) => semaphore.run(() => judgeByWebhook(pod, snapshot, api))),
+    snapshot.pods.map((pod) => semaphore.run(() => checkPodViaWebhook(pod, snapshot, api))),
   );
   const why = 'etcd was not asked (--via=webhook)';
   // If the namespace is unprotected, one note already covers all pods.
-  const hint = snapshot.unprotected === null ? describeUnjudgedPods(pods) : [];
+  const hint = snapshot.unprotected === null ? describePodsWithoutVerdict(pods) : [];
   return buildRecordedReport(snapshot, why, pods, hint);
 }
 
@@ -157,7 +157,7 @@ function buildRecordedReport(
     memberAnswers: null,
     leaderless: false,
     notes: [...notes, ...hint],
-    isConclusive: pods.every(isJudged),
+    isConclusive: pods.every(hasVerdict),
   };
 }
 
@@ -166,7 +166,7 @@ function hasRecordedStatus({ object }: GuardSnapshot): boolean {
   return parseGuardStatus(object).voters !== undefined;
 }
 
-async function judgeByWebhook(
+async function checkPodViaWebhook(
   pod: PodSnapshot,
   { cluster: { guard }, unprotected }: GuardSnapshot,
   api: CommandApi,

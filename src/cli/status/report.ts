@@ -91,7 +91,7 @@ export function buildGuardReport(observation: Observation): GuardReport {
       ...listObservationNotes(observation),
       ...(isLastKnown ? describeLastKnownVoters(object, Date.now()) : []),
     ],
-    isConclusive: isAgreed && pods.every(isJudged),
+    isConclusive: isAgreed && pods.every(hasVerdict),
   };
 }
 
@@ -100,12 +100,12 @@ export function toPodReport({ pod, decision, reason, message }: PodReport): PodR
   return { pod, decision, reason, message };
 }
 
-export function isJudged({ decision, reason }: PodReport): boolean {
+export function hasVerdict({ decision, reason }: PodReport): boolean {
   return decision !== null && reason !== 'Unverifiable';
 }
 
-function listObservationNotes({ view, fault, status, pods }: Observation): readonly string[] {
-  if (view === null) return [`It can't be asked: ${fault}.`];
+function listObservationNotes({ view, failure, status, pods }: Observation): readonly string[] {
+  if (view === null) return [`It can't be asked: ${failure}.`];
   const noPodsCondition = status.conditions.find(({ reason }) => reason === 'NoPodSelected');
   if (noPodsCondition !== undefined) return [toSentence(noPodsCondition.message)];
   const noList = capitalize(describeMissingMemberList(view.list) ?? '');
@@ -155,9 +155,9 @@ export function listSpecNotes({ accepted }: Pick<Observation, 'accepted'>): read
 const MAX_REASONS = 3;
 
 /** Returns one note per distinct message among the pods that the API server did not judge. */
-export function describeUnjudgedPods(pods: readonly PodReport[]): readonly string[] {
-  const unjudged = pods.filter((pod) => !isJudged(pod));
-  const byMessage = Map.groupBy(unjudged, ({ message }) => message);
+export function describePodsWithoutVerdict(pods: readonly PodReport[]): readonly string[] {
+  const podsWithoutVerdict = pods.filter((pod) => !hasVerdict(pod));
+  const byMessage = Map.groupBy(podsWithoutVerdict, ({ message }) => message);
   const notes = Array.from(
     byMessage,
     ([message, group]) => `${group.map(({ pod }) => pod).join(', ')}: ${message}`,

@@ -80,22 +80,25 @@ async function watchScreen(
   streams: Streams,
 ): Promise<void> {
   const leaders = new LeaderTracker();
-  let last = { shown: first, at: new Date() };
+  let last = { report: first, refreshedAt: new Date() };
   let failure: string | null = null;
   leaders.observe(first.guards, performance.now());
   const screen = openScreen(streams, terminal, () => [
-    { text: `Refreshed ${last.at.toISOString().slice(11, 19)}Z, Ctrl-C ends`, style: 'dim' },
+    {
+      text: `Refreshed ${last.refreshedAt.toISOString().slice(11, 19)}Z, Ctrl-C ends`,
+      style: 'dim',
+    },
     ...(failure === null ? [] : [toAlertLine(`NOT REFRESHED since: ${failure}`)]),
     ...leaders.listAlerts(performance.now()).map(toAlertLine),
     { text: '' },
-    ...splitLines(formatStatusTables(last.shown, terminal.size().columns)),
+    ...splitLines(formatStatusTables(last.report, terminal.size().columns)),
   ]);
   try {
     screen.draw();
     for await (const result of pollRepeatedly(poll, streams, MIN_SCREEN_SLEEP_MS)) {
       failure = result.failure ?? null;
       if (result.report !== undefined) {
-        last = { shown: result.report, at: new Date() };
+        last = { report: result.report, refreshedAt: new Date() };
         leaders.observe(result.report.guards, performance.now());
       }
       screen.draw();

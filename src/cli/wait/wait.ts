@@ -88,14 +88,14 @@ export async function checkPodHealth(
   const matches = applyPrecedence(
     snapshots.filter(({ cluster }) => cluster.pods.some(({ name }) => name === pod)),
   );
-  const [only] = matches;
+  const [snapshot] = matches;
   const where = `in namespace ${guards.namespace}`;
-  if (only === undefined)
+  if (snapshot === undefined)
     return notReached(
       `no guard ${where} has a pod ${pod} now${describeUnreadableGuards(snapshots)}`,
     );
   if (matches.length > 1) return notReached(`${matches.length} guards ${where} select ${pod}`);
-  return checkMemberHealth(pod, only);
+  return checkMemberHealth(pod, snapshot);
 }
 
 /** Describes the guards that could not be read, since the pod may belong to one of them. */

@@ -52,8 +52,8 @@ export function describeMissingVoters(context: RuleContext): {
     return { cause, isTransient, next: descriptions.flatMap((item) => item.next) };
   // For several voters, say how many are needed, then add each voter's first step unless it is
   // generic.
-  const needed = countRequiredVoters(context) - context.remainingHealthyVoters.length;
-  const voterNames = `${needed < members.length ? `${needed} of ` : ''}${formatNames(members.map(getMemberName))}`;
+  const neededCount = countRequiredVoters(context) - context.remainingHealthyVoters.length;
+  const voterNames = `${neededCount < members.length ? `${neededCount} of ` : ''}${formatNames(members.map(getMemberName))}`;
   const firstSteps = descriptions
     .filter((item) => !(item.isTransient ?? item.hasGenericAdvice))
     .map(({ next }) => next[0]);
@@ -89,11 +89,11 @@ function describeDisruptedMember(
   if (member.disruptionReason === null) return null;
   const name = getMemberName(member);
   const retry = `retry once ${name} is healthy again`;
-  const isDeleted = situation.pods.some(
+  const isTerminating = situation.pods.some(
     (podFacts) => podFacts.terminating && member.pods.includes(podFacts.name),
   );
   const reservation = situation.reservations.find(({ pod }) => member.pods.includes(pod));
-  if (isDeleted || reservation === undefined) {
+  if (isTerminating || reservation === undefined) {
     return { cause: `${name} is being deleted`, next: [[retry]], isTransient: true };
   }
   if (reservation.hypothetical)

@@ -40,7 +40,7 @@ function canBeReplaced(context: RuleContext): boolean {
   );
 }
 
-const CAUSES: Readonly<Record<DownCause, string>> = {
+const DOWN_CAUSE_TEXTS: Readonly<Record<DownCause, string>> = {
   ContainersEnded: 'its container does not run, its node is Ready',
   NodeOutOfService: 'its node is out of service',
 };
@@ -48,7 +48,7 @@ const CAUSES: Readonly<Record<DownCause, string>> = {
 export const messages: RuleMessages = {
   message: (context) => {
     const { down } = context.situation.target;
-    const cause = down === null ? '' : `${CAUSES[down]}, `;
+    const cause = down === null ? '' : `${DOWN_CAUSE_TEXTS[down]}, `;
     return `${getTargetName(context)} of ${formatClusterName(context)} is down already (${cause}its member does not answer).`;
   },
 };

@@ -207,10 +207,10 @@ function describeAnsweringLeader(
   handOffFailure: string,
 ): PodDenial {
   if (context.view?.corruptUnnamed === true && context.guard !== null) {
-    const { cause, next } = UNNAMED_CORRUPTION;
+    const { cause, buildAdvice } = UNNAMED_CORRUPTION;
     return {
       why: [`${leaderClause}, and leadership is not handed off: ${cause}.`],
-      next: next(context.guard),
+      next: buildAdvice(context.guard),
     };
   }
   const followers = context.remainingHealthyVoters

@@ -25,8 +25,9 @@ export const finished: Rule = {
  */
 function isFinishedMemberPod(context: RuleContext): boolean {
   const { guard, situation } = context;
-  const hasEnded = situation.target.finished && guard !== null && guard.membersRunOnNodes !== true;
-  return hasEnded && !losesVolume(context);
+  const isFinished =
+    situation.target.finished && guard !== null && guard.membersRunOnNodes !== true;
+  return isFinished && !losesVolume(context);
 }
 
 function isSilentAndNotLeader({ situation, view, answer, candidateIds }: RuleContext): boolean {

@@ -43,7 +43,7 @@ export const lagUnproven: Rule = {
   outcome: () => deny('QuorumAtRisk'),
 };
 
-export const tooFewLeft: Rule = {
+export const tooFewVoters: Rule = {
   id: 'quorum-at-risk',
   reason: 'QuorumAtRisk',
   why: 'without it, fewer healthy voters than the quorum would be left',
@@ -59,7 +59,7 @@ export const reservationUnused: Rule = {
   outcome: () => deny('QuorumAtRisk'),
 };
 
-export const tooFewLeftWarned: Rule = {
+export const tooFewVotersWarned: Rule = {
   id: 'quorum-at-risk-warned',
   reason: 'QuorumAtRisk',
   why: 'fewer healthy voters than the quorum would be left, and the policy is to warn',

@@ -129,7 +129,7 @@ function describeLastCopy(context: RuleContext): PodDenial | null {
   const verb = context.situation.target.data.kind === 'goes' ? 'would' : 'may';
   return {
     why: [summary, describeDataAtRisk(context) || `That data ${verb} go with the pod.`],
-    next: risk.next(context.guard),
+    next: risk.buildAdvice(context.guard),
   };
 }
 

@@ -39,19 +39,19 @@ export function parseApiStatus(value: unknown): Partial<z.infer<typeof statusSch
 
 /** Returns a text such as `get pods etcd-0 in namespace default`. */
 export function describeAction({ verb, resource, name, subresource }: ApiAction): string {
-  const what = `${resource.plural}${formatGroup(resource, '.')}`;
-  const which = name === undefined ? '' : ` ${name}`;
+  const resourceText = `${resource.plural}${formatGroup(resource, '.')}`;
+  const nameText = name === undefined ? '' : ` ${name}`;
   const part = subresource === undefined ? '' : ` (${subresource})`;
-  return `${verb} ${what}${which}${part}${formatNamespace(resource)}`;
+  return `${verb} ${resourceText}${nameText}${part}${formatNamespace(resource)}`;
 }
 
 function formatNamespace({ namespace }: Resource): string {
   return namespace === null ? '' : ` in namespace ${namespace}`;
 }
 
-function formatGroup({ prefix }: Resource, before: string): string {
+function formatGroup({ prefix }: Resource, lead: string): string {
   const [, root, group] = prefix.split('/');
-  return root === 'apis' && group !== undefined ? `${before}${group}` : '';
+  return root === 'apis' && group !== undefined ? `${lead}${group}` : '';
 }
 
 /** True for a 404 that is about this object, not about a missing kind or namespace. */
@@ -95,8 +95,8 @@ function describeForbidden(action: ApiAction, detail: string): string {
   const part = subresource === undefined ? '' : `/${subresource}`;
   const what = `"${verb}" on "${resource.plural}${part}"`;
   const group = formatGroup(resource, ' of API group ');
-  const place = resource.namespace === null ? ' in all namespaces' : formatNamespace(resource);
-  return `missing permission ${what}${group}${place}: ${detail}`;
+  const scope = resource.namespace === null ? ' in all namespaces' : formatNamespace(resource);
+  return `missing permission ${what}${group}${scope}: ${detail}`;
 }
 
 function describeNotServed(action: ApiAction, detail: string): string {
@@ -131,10 +131,10 @@ export function buildMalformedError(action: ApiAction, what: string): ApiError {
 const MAX_MESSAGE_LENGTH = 400;
 
 /** Bad Request, Method Not Allowed, Content Too Large, Unsupported Media Type, Unprocessable Content. */
-const INVALID_REQUEST: ReadonlySet<number> = new Set([400, 405, 413, 415, 422]);
+const INVALID_REQUEST_STATUSES: ReadonlySet<number> = new Set([400, 405, 413, 415, 422]);
 
 function classifyStatus(status: number): ApiError['code'] {
-  return INVALID_REQUEST.has(status) ? 'invalid' : 'refused';
+  return INVALID_REQUEST_STATUSES.has(status) ? 'invalid' : 'refused';
 }
 
 /** Makes external text safe for a message: one line of limited length, without tokens or keys. */

@@ -73,7 +73,7 @@ export interface KubernetesApi {
     resource: Resource<T>,
     object: unknown,
     timeoutMs: number,
-    as?: WriteParameters,
+    parameters?: WriteParameters,
   ): Promise<T>;
   /** Replaces the object or its status (PUT). Rejects on a conflict or if the object does not exist. */
   replace<T extends KubernetesObject>(

@@ -56,17 +56,20 @@ export async function connectKubernetes(
       );
       return objects;
     },
-    create: (resource, body, timeoutMs, as = {}) =>
-      write({ verb: 'create', resource, body, ...buildWriteQuery(as) }, timeoutMs),
+    create: (resource, body, timeoutMs, parameters = {}) =>
+      write({ verb: 'create', resource, body, ...buildWriteQuery(parameters) }, timeoutMs),
     replace(resource, body, { subresource, timeoutMs }) {
       const { name, namespace = null } = body.metadata;
-      const place = { ...resource, namespace: resource.namespace ?? namespace };
-      return write({ verb: 'update', resource: place, name, subresource, body }, timeoutMs);
+      const namespacedResource = { ...resource, namespace: resource.namespace ?? namespace };
+      return write(
+        { verb: 'update', resource: namespacedResource, name, subresource, body },
+        timeoutMs,
+      );
     },
-    patch(resource, name, body, { subresource, timeoutMs, ...as }) {
+    patch(resource, name, body, { subresource, timeoutMs, ...parameters }) {
       const contentType = subresource && 'application/strategic-merge-patch+json';
       const call = { verb: 'patch', resource, name, subresource, body, contentType } as const;
-      return write({ ...call, ...buildWriteQuery(as) }, timeoutMs);
+      return write({ ...call, ...buildWriteQuery(parameters) }, timeoutMs);
     },
     async delete(resource, { metadata: { name, uid, resourceVersion } }, timeoutMs) {
       const preconditions = { uid, resourceVersion };
@@ -102,6 +105,8 @@ export async function connectKubernetes(
   };
 }
 
-function buildWriteQuery(as: WriteParameters): Pick<Call, 'query'> {
-  return { query: { fieldManager: as.fieldManager, dryRun: as.dryRun ? 'All' : undefined } };
+function buildWriteQuery(parameters: WriteParameters): Pick<Call, 'query'> {
+  return {
+    query: { fieldManager: parameters.fieldManager, dryRun: parameters.dryRun ? 'All' : undefined },
+  };
 }

@@ -136,7 +136,7 @@ async function load(access: ClusterAccess): Promise<LoadedConfig> {
 
 async function derive(
   { resolved, config }: LoadedConfig,
-  before: CachedCredentials | null,
+  previous: CachedCredentials | null,
 ): Promise<CachedCredentials> {
   const options: RequestOptions & { headers: OutgoingHttpHeaders } = { headers: {} };
   await config.applyToHTTPSOptions(options);
@@ -149,9 +149,11 @@ async function derive(
   const tls = pickTlsOptions(options);
   const agentFingerprint = JSON.stringify([tls, resolved.proxy]);
   const fingerprint = JSON.stringify([agentFingerprint, headers, auth]);
-  if (before?.fingerprint === fingerprint) return before;
+  if (previous?.fingerprint === fingerprint) return previous;
   const agent =
-    before?.agentFingerprint === agentFingerprint ? before.agent : await createAgent(resolved, tls);
+    previous?.agentFingerprint === agentFingerprint
+      ? previous.agent
+      : await createAgent(resolved, tls);
   return { agent, headers, auth, fingerprint, agentFingerprint };
 }
 

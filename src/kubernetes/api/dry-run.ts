@@ -107,8 +107,8 @@ function parseDryRunResponse(
   }
   const { message = '', details } = parseApiStatus(parseJson(response.text));
   const text = stripControlCharacters(message);
-  const isAnother = response.status === 409 && UID_CONFLICT.test(text);
-  if (isAnother || isObjectNotFound(response, name)) return { kind: 'gone' };
+  const isReplaced = response.status === 409 && UID_CONFLICT.test(text);
+  if (isReplaced || isObjectNotFound(response, name)) return { kind: 'gone' };
   const causes = new Set(details?.causes.map(({ reason }) => reason));
   const denial = parseDenial(response, text, causes);
   if (denial === null) throw buildResponseError(action, response);

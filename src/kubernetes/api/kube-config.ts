@@ -129,17 +129,17 @@ async function readKubeconfig({
   context: wanted = '',
   environment = {},
 }: Extract<ClusterAccess, { kind: 'kubeconfig' }>): Promise<ResolvedConfig> {
-  const where = files.join(delimiter);
-  const read = await Promise.all(files.map((file) => readFile(file, files.length > 1)));
-  const parsed = read.filter((item) => item !== null);
+  const location = files.join(delimiter);
+  const kubeconfigs = await Promise.all(files.map((file) => readFile(file, files.length > 1)));
+  const parsed = kubeconfigs.filter((item) => item !== null);
   if (parsed.length === 0)
-    throw buildKubeconfigError(where, `none of these files is there; ${KUBECONFIG_HINT}`);
-  const { context } = selectContext(parsed, wanted, where);
+    throw buildKubeconfigError(location, `none of these files is there; ${KUBECONFIG_HINT}`);
+  const { context } = selectContext(parsed, wanted, location);
   const clusters = parsed.flatMap((item) => item.clusters ?? []);
   const users = parsed.flatMap((item) => item.users ?? []);
-  const { cluster } = getEntry('cluster', context.cluster, clusters, where);
-  const user = context.user ? getEntry('user', context.user, users, where).user : null;
-  checkUrls(cluster, where);
+  const { cluster } = getEntry('cluster', context.cluster, clusters, location);
+  const user = context.user ? getEntry('user', context.user, users, location).user : null;
+  checkUrls(cluster, location);
   return buildResolvedConfig({
     cluster,
     user: user ?? {},
@@ -153,30 +153,30 @@ function getEntry<E extends { readonly name: string }>(
   kind: string,
   name: string,
   entries: readonly E[],
-  where: string,
+  location: string,
 ): E {
   const match = entries.find((entry) => entry.name === name);
   if (match !== undefined) return match;
-  throw buildKubeconfigError(where, `it has no ${kind} '${name}', which its context names`);
+  throw buildKubeconfigError(location, `it has no ${kind} '${name}', which its context names`);
 }
 
-function checkUrls({ server, 'proxy-url': proxy }: Cluster, where: string): void {
-  if (!URL.canParse(server)) throw buildKubeconfigError(where, 'its server is not a URL');
+function checkUrls({ server, 'proxy-url': proxy }: Cluster, location: string): void {
+  if (!URL.canParse(server)) throw buildKubeconfigError(location, 'its server is not a URL');
   if (!proxy || isProxyUrl(proxy)) return;
   const why = 'its proxy-url is no URL that begins with http://, https:// or socks5://';
-  throw buildKubeconfigError(where, why);
+  throw buildKubeconfigError(location, why);
 }
 
 function selectContext(
   parsed: readonly Kubeconfig[],
   wanted: string,
-  where: string,
+  location: string,
 ): Contexts[number] {
   const contexts = parsed.flatMap((item) => item.contexts ?? []);
   const name = wanted || parsed.map((item) => item['current-context']).find(Boolean);
   if (!name) {
     throw buildKubeconfigError(
-      where,
+      location,
       `it has no current-context; ${describeContexts(contexts)}. kubectl config use-context NAME sets one, and status and check take --context NAME`,
     );
   }
@@ -184,7 +184,7 @@ function selectContext(
   if (context !== undefined) return context;
   const origin = wanted === '' ? ', which its current-context names' : '';
   throw buildKubeconfigError(
-    where,
+    location,
     `it has no context '${name}'${origin}; ${describeContexts(contexts)}`,
   );
 }

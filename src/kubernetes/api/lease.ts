@@ -108,13 +108,13 @@ export class Lease {
     const { namespace, name, identity } = this.#config;
     const startedAt = performance.now();
     const object = await this.#api.get(this.#resource, name, this.#getTimeoutMs());
-    const before = object?.spec ?? {};
-    const isOwn = before.holderIdentity === identity;
-    if (object !== null && !isOwn && !this.#isFree(object, before)) {
+    const previousSpec = object?.spec ?? {};
+    const isOwn = previousSpec.holderIdentity === identity;
+    if (object !== null && !isOwn && !this.#isFree(object, previousSpec)) {
       this.#stopLeading();
       return;
     }
-    const spec = buildRenewedSpec(before, identity);
+    const spec = buildRenewedSpec(previousSpec, identity);
     const timeoutMs = this.#getTimeoutMs();
     if (object === null) {
       const type = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease' };

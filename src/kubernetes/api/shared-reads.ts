@@ -4,12 +4,12 @@ import type { KubernetesApi, KubernetesObject } from './api.ts';
 type GuardsApi = Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
 
 /**
- * Wraps an API so that identical reads are cached for `forMs`. For callers that inspect many pods of one etcd
+ * Wraps an API so that identical reads are cached for `ttlMs`. For callers that inspect many pods of one etcd
  * cluster at once and base no verdict on the result.
  */
-export function withSharedReads(api: GuardsApi, forMs: number): GuardsApi {
-  const gets = new ExpiringCache<Promise<KubernetesObject | null>>(forMs);
-  const lists = new ExpiringCache<Promise<readonly KubernetesObject[]>>(forMs);
+export function withSharedReads(api: GuardsApi, ttlMs: number): GuardsApi {
+  const gets = new ExpiringCache<Promise<KubernetesObject | null>>(ttlMs);
+  const lists = new ExpiringCache<Promise<readonly KubernetesObject[]>>(ttlMs);
   // The caches hold objects of all kinds, so `parse` gives them their type back.
   return {
     async get(resource, name, timeoutMs) {

@@ -241,9 +241,15 @@ export function buildPath(call: Call): string {
 
 function buildResourcePath({ resource, name, subresource }: ApiAction): string {
   const { prefix, plural, namespace } = resource;
-  const place = namespace === null ? [] : ['namespaces', encodeURIComponent(namespace)];
-  const which = name === undefined ? [] : [encodeURIComponent(name)];
-  return [prefix, ...place, plural, ...which, ...(subresource ? [subresource] : [])].join('/');
+  const namespaceSegments = namespace === null ? [] : ['namespaces', encodeURIComponent(namespace)];
+  const nameSegments = name === undefined ? [] : [encodeURIComponent(name)];
+  return [
+    prefix,
+    ...namespaceSegments,
+    plural,
+    ...nameSegments,
+    ...(subresource ? [subresource] : []),
+  ].join('/');
 }
 
 /** True if a GET failed because the server closed a pooled connection just as the request was sent. */

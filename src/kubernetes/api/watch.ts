@@ -96,12 +96,12 @@ export class Watch<T extends KubernetesObject> {
   async #listAndWatch(): Promise<void> {
     // The previous watch has ended before the list starts, so the list is never older than an event.
     if (this.#resourceVersion === null || performance.now() >= this.#relistAt) await this.#list();
-    const began = performance.now();
+    const startedAt = performance.now();
     try {
       if (this.#resourceVersion !== null) await this.#watch(this.#resourceVersion);
     } finally {
       const [, longest] = this.#config.timing.backoffMs;
-      if (performance.now() - began >= longest) this.#attempts = 0;
+      if (performance.now() - startedAt >= longest) this.#attempts = 0;
     }
   }
 

@@ -171,7 +171,7 @@ const LIKELY_CAUSES: Readonly<Record<string, string>> = {
  * The error codes that are permanent until the mount or the file changes. Others, such as EMFILE and EIO, are
  * transient.
  */
-const BAD_PATH: ReadonlySet<string> = new Set([
+const PERMANENT_FILE_ERRORS: ReadonlySet<string> = new Set([
   'ENOENT',
   'EACCES',
   'EPERM',
@@ -190,6 +190,9 @@ async function readNodeFile(path: string): Promise<string> {
       likelyCause === undefined
         ? ''
         : `: ${likelyCause}; apply what etcd-guard init control-plane -n kube-system prints`;
-    throw new ApiError(BAD_PATH.has(code) ? 'invalid' : 'refused', `${path}: ${code}${advice}`);
+    throw new ApiError(
+      PERMANENT_FILE_ERRORS.has(code) ? 'invalid' : 'refused',
+      `${path}: ${code}${advice}`,
+    );
   }
 }

@@ -16,8 +16,8 @@ import type { EtcdGuard, GuardSpec } from '../guards/guard-resource.ts';
 
 /** A client for a guard's cluster, or a message that says why there is none. */
 type EtcdConnection =
-  | { readonly etcd: EtcdCluster; readonly fault?: never }
-  | { readonly fault: string; readonly isTransient: boolean; readonly etcd?: never };
+  | { readonly etcd: EtcdCluster; readonly failure?: never }
+  | { readonly failure: string; readonly isTransient: boolean; readonly etcd?: never };
 
 interface PooledConnection {
   readonly settings: ConnectionSettings;
@@ -62,10 +62,10 @@ export class Connections {
   async connectTo(guard: EtcdGuard, timeoutMs: number): Promise<EtcdConnection> {
     const { namespace, spec } = guard;
     if (spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE) {
-      return { fault: FROM_NODE_NOT_ALLOWED, isTransient: false };
+      return { failure: FROM_NODE_NOT_ALLOWED, isTransient: false };
     }
     if (this.#readsAllSecrets && spec.members.auth && spec.members.addresses) {
-      return { fault: PASSWORD_NOT_ALLOWED, isTransient: false };
+      return { failure: PASSWORD_NOT_ALLOWED, isTransient: false };
     }
     const references = getSourceReferences(namespace, spec.members);
     const configured = Object.values(references).filter((source) => source !== null);
@@ -75,7 +75,7 @@ export class Connections {
       return { etcd: this.#getOrConnect(guard.uid, settings, references) };
     } catch (error) {
       if (error instanceof SettingsError)
-        return { fault: error.message, isTransient: error.isTransient };
+        return { failure: error.message, isTransient: error.isTransient };
       throw error;
     }
   }

@@ -10,7 +10,7 @@ import { API_VERSION } from '../guards/guard-resource.ts';
 export interface EventSeries {
   /** The name of the Event object, which stays the same across updates. */
   readonly name: string;
-  readonly on: ObjectReference;
+  readonly involvedObject: ObjectReference;
   /** The latest occurrence. */
   readonly newEvent: NewEvent;
   /** Milliseconds since the epoch. */
@@ -43,9 +43,9 @@ export function generateEventName({ name }: ObjectReference): string {
 }
 
 export function buildEvent(series: EventSeries, instance: string): Wire<CoreV1Event> {
-  const { on, newEvent } = series;
-  const { kind, namespace, name, uid } = on;
-  const apiVersion = on.apiVersion ?? API_VERSIONS[kind];
+  const { involvedObject, newEvent } = series;
+  const { kind, namespace, name, uid } = involvedObject;
+  const apiVersion = involvedObject.apiVersion ?? API_VERSIONS[kind];
   return {
     apiVersion: 'v1',
     kind: 'Event',

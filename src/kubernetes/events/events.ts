@@ -75,8 +75,8 @@ export class Events {
   }
 
   recordEvent(newEvent: NewEvent): void {
-    for (const on of newEvent.about) {
-      if (this.#closing || !this.#enqueue(on, newEvent)) this.#drop(newEvent);
+    for (const involvedObject of newEvent.about) {
+      if (this.#closing || !this.#enqueue(involvedObject, newEvent)) this.#drop(newEvent);
     }
   }
 
@@ -87,13 +87,20 @@ export class Events {
   }
 
   /** Adds the occurrence to its series. Returns false if the queue is full. */
-  #enqueue(on: ObjectReference, newEvent: NewEvent): boolean {
-    const { kind, namespace, name, uid } = on;
+  #enqueue(involvedObject: ObjectReference, newEvent: NewEvent): boolean {
+    const { kind, namespace, name, uid } = involvedObject;
     const { type, reason } = newEvent;
     const key = [kind, namespace, name, uid, type, reason].join('/');
     const lastMs = Date.now();
     const entry = this.#entries.get(key) ?? {
-      series: { name: generateEventName(on), on, newEvent, firstMs: lastMs, lastMs, count: 0 },
+      series: {
+        name: generateEventName(involvedObject),
+        involvedObject,
+        newEvent,
+        firstMs: lastMs,
+        lastMs,
+        count: 0,
+      },
       written: 0,
       waiting: 0,
       backoffMs: INITIAL_BACKOFF_MS,
@@ -159,7 +166,12 @@ export class Events {
     if (entry.written > 0 && !(await this.#patch(sent))) {
       // Events expire after about an hour. The new one counts only the occurrences that the old one did not.
       const count = entry.series.count - entry.written;
-      sent = { ...entry.series, name: generateEventName(sent.on), firstMs: sent.lastMs, count };
+      sent = {
+        ...entry.series,
+        name: generateEventName(sent.involvedObject),
+        firstMs: sent.lastMs,
+        count,
+      };
       entry.series = sent;
       entry.written = 0;
     }
@@ -168,7 +180,7 @@ export class Events {
   }
 
   async #create(series: EventSeries): Promise<void> {
-    const resource = eventsIn(series.on.namespace);
+    const resource = eventsIn(series.involvedObject.namespace);
     try {
       await this.#api.create(resource, buildEvent(series, this.#instance), WRITE_TIMEOUT_MS);
     } catch (error) {
@@ -180,7 +192,7 @@ export class Events {
 
   /** Updates the Event. Returns false if it no longer exists. */
   async #patch(series: EventSeries): Promise<boolean> {
-    const resource = eventsIn(series.on.namespace);
+    const resource = eventsIn(series.involvedObject.namespace);
     const patching = this.#api.patch(resource, series.name, buildEventPatch(series), {
       timeoutMs: WRITE_TIMEOUT_MS,
     });

@@ -211,14 +211,18 @@ export class ClusterReader {
         address,
         dnsNames: askablePods[index]?.dnsNames ?? [],
       })),
-      ...(connection.fault === undefined
+      ...(connection.failure === undefined
         ? {
             etcd: withExplanations(
               connection.etcd,
               explainStoppedMembers(livePods, guard.spec, readAtMs),
             ),
           }
-        : { etcd: NO_CONNECTION, failure: connection.fault, isTransient: connection.isTransient }),
+        : {
+            etcd: NO_CONNECTION,
+            failure: connection.failure,
+            isTransient: connection.isTransient,
+          }),
       reservations: toReservations(
         getActiveEntries(guard.ledger, reading.pods, readAtMs),
         target.uid,
@@ -314,9 +318,9 @@ export function buildClusterWithoutPods(
   { object, guard }: LoadedGuard,
   error: ApiError,
 ): GuardedCluster {
-  const fault = `its pods can't be read: ${error.message}`;
+  const failure = `its pods can't be read: ${error.message}`;
   return {
-    ...buildUnreadCluster({ object, guard, problem: fault }),
+    ...buildUnreadCluster({ object, guard, problem: failure }),
     isTransient: isTransient(error),
   };
 }

@@ -16,7 +16,7 @@ import {
   type GuardCandidate,
 } from './cluster-reader.ts';
 import { readClaimStates } from '../members/claims.ts';
-import { readCurrentDataPlace, type PodState } from '../members/data-loss.ts';
+import { readCurrentDataLocation, type PodState } from '../members/data-loss.ts';
 import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
 import { mayYield } from './auto-made.ts';
@@ -24,7 +24,7 @@ import { getKnownPodNames } from './pod-names.ts';
 import {
   areContainersDown,
   isOutOfService,
-  isReady,
+  isNodeReady,
   isUnready,
   toLivePod,
   getMemberPort,
@@ -221,7 +221,7 @@ export class KubernetesSource implements GuardSource {
     const node = await this.#reader.readNode(nodeName, remainingMs());
     if (node === null) return null;
     if (isOutOfService(node)) return 'NodeOutOfService';
-    return stopped && isReady(node) ? 'ContainersEnded' : null;
+    return stopped && isNodeReady(node) ? 'ContainersEnded' : null;
   }
 }
 
@@ -233,7 +233,7 @@ async function readTargetFacts(
   remainingMs: TimeBudget,
 ): Promise<TargetFacts> {
   const claimStates = await readClaimStates(reads, pod, state.port, remainingMs);
-  const data = await readCurrentDataPlace(pod, { ...state, claimStates }, reads, remainingMs);
+  const data = await readCurrentDataLocation(pod, { ...state, claimStates }, reads, remainingMs);
   return { ...getTargetFacts(pod, state.port), down: state.down, data };
 }
 

@@ -51,8 +51,8 @@ const PROTO_KEY_PATHS = [
 
 /** Reports keys named `__proto__`. zod drops them, which would make a selector match more pods. */
 function findProtoKeys(content: unknown): readonly SpecProblem[] {
-  const hidden = PROTO_KEY_PATHS.filter((path) => getValueAt(path, content) !== undefined);
-  return hidden.map((path) => ({ path: formatPath(path), message: 'is not a usable name' }));
+  const protoKeyPaths = PROTO_KEY_PATHS.filter((path) => getValueAt(path, content) !== undefined);
+  return protoKeyPaths.map((path) => ({ path: formatPath(path), message: 'is not a usable name' }));
 }
 
 function describeIssue(

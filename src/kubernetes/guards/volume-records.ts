@@ -43,8 +43,8 @@ export function findPodRecord(
   pod: LivePod,
   port: number,
 ): DataRecord | null {
-  const own = Object.entries(records).filter(([, record]) => record.pod === pod.name);
-  const entry = own.find(([uid, { claim }]) =>
+  const podRecords = Object.entries(records).filter(([, record]) => record.pod === pod.name);
+  const entry = podRecords.find(([uid, { claim }]) =>
     claim === undefined ? uid === pod.uid : getClaimNames(pod, port).includes(claim),
   );
   return entry === undefined ? null : toDataRecord(entry[1]);
@@ -65,13 +65,13 @@ export async function updateVolumeRecords(
   records: VolumeRecords,
   { guard: { namespace, spec }, livePods, reads }: GuardWithPods,
   answers: ReadonlyMap<string, Answer>,
-  timeLeft: TimeBudget,
+  remainingMs: TimeBudget,
 ): Promise<VolumeRecords> {
   // Stand-in pods hold no etcd data.
   if (spec.members.runOn === 'Nodes') return {};
   const readClaim = (name: string) =>
-    reads.get(claimsIn(namespace), name, timeLeft()).catch(onApiError('unreadable'));
-  const kept = Object.entries(records).map(async ([uid, record]): Promise<VolumeRecords> => {
+    reads.get(claimsIn(namespace), name, remainingMs()).catch(onApiError('unreadable'));
+  const keptRecords = Object.entries(records).map(async ([uid, record]): Promise<VolumeRecords> => {
     const volume = record.claim === undefined ? null : await readClaim(record.claim);
     const exists =
       volume === 'unreadable' ||
@@ -79,7 +79,7 @@ export async function updateVolumeRecords(
       livePods.some((pod) => pod.uid === uid);
     return exists ? { [uid]: record } : {};
   });
-  const fresh = livePods.flatMap((pod): readonly Promise<VolumeRecords>[] => {
+  const newRecords = livePods.flatMap((pod): readonly Promise<VolumeRecords>[] => {
     const answer = answers.get(pod.name);
     if (answer?.kind !== 'status' || pod.uid === null) return [];
     const { id: member, clusterId, raftIndex } = answer;
@@ -92,6 +92,6 @@ export async function updateVolumeRecords(
       return { [volume.metadata.uid]: { ...record, claim } };
     });
   });
-  const parts = await Promise.all([...kept, ...fresh]);
+  const parts = await Promise.all([...keptRecords, ...newRecords]);
   return Object.fromEntries(parts.flatMap((part) => Object.entries(part)));
 }

@@ -50,19 +50,19 @@ export class ClaimCache {
   async get<T extends KubernetesObject>(
     resource: Resource<T>,
     name: string,
-    withinMs: number,
+    timeoutMs: number,
   ): Promise<T | null> {
     const key = `${resource.plural}/${name}`;
-    const pending = this.#cache.get(key) ?? this.#api.get(resource, name, withinMs);
+    const pending = this.#cache.get(key) ?? this.#api.get(resource, name, timeoutMs);
     this.#cache.set(key, pending);
     const object = await pending;
     return object && resource.parse(object);
   }
 
   /** Prefetches claims with one LIST if more than one of them is not cached yet. Never rejects. */
-  async fetch(names: readonly string[], withinMs: number): Promise<void> {
+  async prefetch(names: readonly string[], timeoutMs: number): Promise<void> {
     const missing = names.filter((name) => !this.#cache.has(`${this.#claims.plural}/${name}`));
-    if (missing.length > 1) await this.#fetchAll(withinMs);
+    if (missing.length > 1) await this.#prefetchAll(timeoutMs);
   }
 
   /**
@@ -73,23 +73,23 @@ export class ClaimCache {
     target: PodSnapshot,
     memberPort: number,
     pods: Iterable<string> | null,
-    withinMs: number,
+    timeoutMs: number,
   ): Promise<void> {
     const targetClaims = getClaimNames(target, memberPort);
     if (targetClaims.length === 0) return;
-    if (pods === null) return this.#fetchAll(withinMs);
+    if (pods === null) return this.#prefetchAll(timeoutMs);
     const suffix = `-${target.name}`;
     const names = [...pods].flatMap((other) =>
       targetClaims.map((name) =>
         name.endsWith(suffix) ? `${name.slice(0, -suffix.length)}-${other}` : name,
       ),
     );
-    await Promise.allSettled(names.map((name) => this.get(this.#claims, name, withinMs)));
+    await Promise.allSettled(names.map((name) => this.get(this.#claims, name, timeoutMs)));
   }
 
   /** Ignores errors: `get` reads a claim individually if it is not cached. */
-  async #fetchAll(withinMs: number): Promise<void> {
-    const objects = await this.#api.list(this.#claims, {}, withinMs).catch(() => []);
+  async #prefetchAll(timeoutMs: number): Promise<void> {
+    const objects = await this.#api.list(this.#claims, {}, timeoutMs).catch(() => []);
     for (const object of objects) {
       this.#cache.set(`${this.#claims.plural}/${object.metadata.name}`, Promise.resolve(object));
     }

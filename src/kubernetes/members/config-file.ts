@@ -5,7 +5,7 @@ import { appendLikelyCause } from '../../text/paste-artifacts.ts';
 import { listFileSources } from '../../pods/mounted-file.ts';
 import type { ContainerSnapshot, EtcdOptions, PodSnapshot } from '../../pods/pod.ts';
 import type { DataLocation } from '../../decision/situation.ts';
-import { getDataPlace, getEtcdContainers } from './data-place.ts';
+import { getDataLocation, getEtcdContainers } from './data-place.ts';
 import { ApiError, orApiError } from '../api/api.ts';
 
 /**
@@ -18,14 +18,14 @@ export const MAX_CONFIG_FILE_LENGTH = 16_384;
 type ReadConfigMap = (name: string) => Promise<ConfigMap | null>;
 
 /** Returns where the pod keeps its data. If etcd has a config file, reads that file from its ConfigMap. */
-export async function readDataPlace(
+export async function readDataLocation(
   pod: PodSnapshot,
   memberPort: number,
   readConfigMap: ReadConfigMap,
 ): Promise<DataLocation> {
   const configured = await applyConfigFile(pod, memberPort, readConfigMap);
   if (configured instanceof Error) return { kind: 'unknown', why: configured.message };
-  return getDataPlace(configured, memberPort);
+  return getDataLocation(configured, memberPort);
 }
 
 /**

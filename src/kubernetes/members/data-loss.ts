@@ -1,5 +1,5 @@
 import type { ApiGetter } from '../api/api.ts';
-import { getDataPlace } from './data-place.ts';
+import { getDataLocation } from './data-place.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { DataLocation, DownCause } from '../../decision/situation.ts';
 import {
@@ -10,7 +10,7 @@ import {
   type ClaimCache,
   type ClaimStates,
 } from './claims.ts';
-import { applyConfigFile, readDataPlace } from './config-file.ts';
+import { applyConfigFile, readDataLocation } from './config-file.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { getMemberPort, type LivePod } from './live-pod.ts';
 import { getActiveEntries, type LoadedGuard } from '../guards/resource-ledger.ts';
@@ -25,7 +25,7 @@ export interface PodState {
 }
 
 /** Returns what happens to a pod's data when the pod is deleted, given its volumes and the state of their claims. */
-export async function readCurrentDataPlace(
+export async function readCurrentDataLocation(
   pod: LivePod,
   {
     spec: { members, policy },
@@ -42,23 +42,27 @@ export async function readCurrentDataPlace(
     reads.get(configMapsIn(pod.namespace), name, remainingMs());
   if (!allOutlivePod(claimStates)) {
     const configured = await applyConfigFile(pod, port, readConfigMap);
-    return getDataPlaceByClaims(configured instanceof Error ? pod : configured, port, claimStates);
+    return getDataLocationFromClaims(
+      configured instanceof Error ? pod : configured,
+      port,
+      claimStates,
+    );
   }
   // For a running pod the config file matters only to the warning for a single-voter cluster, so skip the read
   // otherwise.
-  if (down === null && policy.quorum !== 'Warn') return getDataPlace(pod, port);
-  return readDataPlace(pod, port, readConfigMap);
+  if (down === null && policy.quorum !== 'Warn') return getDataLocation(pod, port);
+  return readDataLocation(pod, port, readConfigMap);
 }
 
 /** Returns the data location of a pod that has a claim which is not known to outlive it. */
-function getDataPlaceByClaims(
+function getDataLocationFromClaims(
   pod: PodSnapshot,
   port: number,
   claimStates: ClaimStates,
 ): DataLocation {
-  const declared = getDataPlace(pod, port);
+  const declared = getDataLocation(pod, port);
   if (declared.kind === 'stays') {
-    const actual = getDataPlace(withClaimStates(pod, claimStates), port);
+    const actual = getDataLocation(withClaimStates(pod, claimStates), port);
     return actual.kind === 'stays' ? actual : { ...actual, byClaim: true };
   }
   const [claim] = getClaimNames(pod, port).flatMap((name) => claimStates.get(name) ?? []);
@@ -78,13 +82,13 @@ export async function readDataLossReasons(
 ): Promise<ReadonlyMap<string, string>> {
   if (spec.members.runOn === 'Nodes') return new Map();
   const claims = pods.flatMap((pod) => getClaimNames(pod, getMemberPort(spec, pod)));
-  await reads.fetch(claims, remainingMs());
+  await reads.prefetch(claims, remainingMs());
   const lossesByClaimState = pods.map(
     async (pod): Promise<readonly (readonly [string, string])[]> => {
       const port = getMemberPort(spec, pod);
       const claimStates = await readClaimStates(reads, pod, port, remainingMs);
       if (allOutlivePod(claimStates)) return [];
-      const data = await readCurrentDataPlace(
+      const data = await readCurrentDataLocation(
         pod,
         { spec, port, down: null, claimStates },
         reads,

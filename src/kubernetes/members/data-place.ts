@@ -5,7 +5,7 @@ import { findContainingMount, type Mount } from '../../pods/volumes.ts';
 import type { DataLocation } from '../../decision/situation.ts';
 
 /** The data location of a pod of which only the name is known. */
-export const UNKNOWN_DATA_PLACE: DataLocation = {
+export const UNKNOWN_DATA_LOCATION: DataLocation = {
   kind: 'unknown',
   why: 'its pod does not show it',
 };
@@ -17,11 +17,11 @@ const ON_NO_VOLUME: DataLocation = {
 };
 
 /** Returns what happens to a member's data when its pod is deleted. `memberPort` identifies the etcd container. */
-export function getDataPlace(pod: PodSnapshot, memberPort: number | null): DataLocation {
-  const places = getEtcdContainers(pod, memberPort).map((container) =>
-    getContainerDataPlace(container, pod.containers),
+export function getDataLocation(pod: PodSnapshot, memberPort: number | null): DataLocation {
+  const locations = getEtcdContainers(pod, memberPort).map((container) =>
+    getContainerDataLocation(container, pod.containers),
   );
-  return getWorstPlace(places);
+  return getWorstLocation(locations);
 }
 
 /**
@@ -92,17 +92,17 @@ function getDataPaths({ etcd }: ContainerSnapshot): readonly string[] | null {
   return [`${directory}/member/snap`, walDir ?? `${directory}/member/wal`];
 }
 
-function getContainerDataPlace(
+function getContainerDataLocation(
   container: ContainerSnapshot,
   containers: readonly ContainerSnapshot[],
 ): DataLocation {
   const { etcd, mounts } = container;
   // With a config file, etcd ignores its flags and environment variables.
   if (etcd.configFile !== null)
-    return buildUnknownPlace(`its config file ${formatPath(etcd.configFile)} is not read`);
+    return buildUnknownLocation(`its config file ${formatPath(etcd.configFile)} is not read`);
   const paths = getDataPaths(container);
-  if (paths === null) return guessDataPlace(container, containers);
-  return getWorstPlace(paths.map((path) => getPathDataPlace(path, mounts)));
+  if (paths === null) return guessDataLocation(container, containers);
+  return getWorstLocation(paths.map((path) => getPathDataLocation(path, mounts)));
 }
 
 /**
@@ -115,15 +115,15 @@ function toAbsolutePath(path: string | null, workingDir: string | null): string 
   return workingDir === null ? null : posix.join(workingDir, path ?? 'default.etcd');
 }
 
-function guessDataPlace(
+function guessDataLocation(
   { mounts }: ContainerSnapshot,
   containers: readonly ContainerSnapshot[],
 ): DataLocation {
   const mount = findMountSharedWithBackup(mounts, containers);
-  if (mount !== undefined) return getMountDataPlace(mount);
+  if (mount !== undefined) return getMountDataLocation(mount);
   // The data may be on any of the mounts, or on none.
   if (mounts.some(({ volume }) => volume.outlivesPod !== false)) {
-    return buildUnknownPlace('it names no data directory, and its image may have any');
+    return buildUnknownLocation('it names no data directory, and its image may have any');
   }
   return ON_NO_VOLUME;
 }
@@ -147,11 +147,11 @@ function findMountSharedWithBackup(
   return mounts.find(({ volume }) => dataVolumeNames.has(volume.name));
 }
 
-function getPathDataPlace(path: string, mounts: readonly Mount[]): DataLocation {
-  const [place = ON_NO_VOLUME, ...others] = listMountsAt(path, mounts).map(getMountDataPlace);
-  return others.every(({ kind }) => kind === place.kind)
-    ? place
-    : buildUnknownPlace('its data directory depends on what its pod does not show');
+function getPathDataLocation(path: string, mounts: readonly Mount[]): DataLocation {
+  const [location = ON_NO_VOLUME, ...others] = listMountsAt(path, mounts).map(getMountDataLocation);
+  return others.every(({ kind }) => kind === location.kind)
+    ? location
+    : buildUnknownLocation('its data directory depends on what its pod does not show');
 }
 
 /** Returns the mounts that a path may be on, several if part of it is unknown. `undefined` stands for no volume. */
@@ -163,25 +163,25 @@ function listMountsAt(path: string, mounts: readonly Mount[]): readonly (Mount |
   return [findContainingMount(posix.resolve('/', folder), mounts), ...mountsBelow];
 }
 
-function getMountDataPlace(mount: Mount | undefined): DataLocation {
+function getMountDataLocation(mount: Mount | undefined): DataLocation {
   if (mount === undefined) return ON_NO_VOLUME;
   const { outlivesPod, type } = mount.volume;
-  if (outlivesPod === null) return buildUnknownPlace(`it is on ${type}`);
+  if (outlivesPod === null) return buildUnknownLocation(`it is on ${type}`);
   return outlivesPod ? { kind: 'stays' } : { kind: 'goes', where: `on ${type}` };
 }
 
 /** Returns the worst of the locations: data that is lost, then unknown, then kept. */
-function getWorstPlace(places: readonly DataLocation[]): DataLocation {
+function getWorstLocation(locations: readonly DataLocation[]): DataLocation {
   return (
-    places.find((place) => place === ON_NO_VOLUME) ??
-    places.find(({ kind }) => kind === 'goes') ??
-    places.find(({ kind }) => kind === 'unknown') ??
-    places[0] ??
-    UNKNOWN_DATA_PLACE
+    locations.find((location) => location === ON_NO_VOLUME) ??
+    locations.find(({ kind }) => kind === 'goes') ??
+    locations.find(({ kind }) => kind === 'unknown') ??
+    locations[0] ??
+    UNKNOWN_DATA_LOCATION
   );
 }
 
-function buildUnknownPlace(why: string): DataLocation {
+function buildUnknownLocation(why: string): DataLocation {
   return { kind: 'unknown', why };
 }
 

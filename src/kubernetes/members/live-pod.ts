@@ -178,14 +178,14 @@ export function explainStoppedMembers(
     // A stand-in's containers do not run the member.
     const hasStopped = spec.members.runOn !== 'Nodes' && areContainersDown(pod, port);
     const stopped = hasStopped ? getMemberContainers(pod, port).map(({ name }) => name) : [];
-    const explained = explainStoppedMember(pod.status, new Set(stopped), nowMs);
-    if (explained !== null) explanations.set(pod.name, explained);
+    const explanation = explainStoppedMember(pod.status, new Set(stopped), nowMs);
+    if (explanation !== null) explanations.set(pod.name, explanation);
   }
   return explanations;
 }
 
 /** True if the node's Ready condition is True. */
-export function isReady(node: Node): boolean {
+export function isNodeReady(node: Node): boolean {
   return findCondition(node, 'Ready')?.status === 'True';
 }
 

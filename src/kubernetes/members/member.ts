@@ -51,7 +51,7 @@ export function findMember(object: Pod, configMaps: ConfigMaps): Member | null {
     });
   const certain = candidates.find((candidate) => candidate.certain);
   if (certain !== undefined || !restartsAlways(object)) return certain ?? null;
-  return candidates.find(({ container }) => seemsMember(container, pod)) ?? null;
+  return candidates.find(({ container }) => hasMemberSigns(container, pod)) ?? null;
 }
 
 /** Returns the labels of an object as a map that inherits no keys. */
@@ -94,7 +94,7 @@ function isProxy(container: Container): boolean {
 }
 
 /** True if there are at least two signs of a member. Clients and backups also use etcd's image, ports or labels. */
-function seemsMember(container: Container, { labels }: PodSnapshot): boolean {
+function hasMemberSigns(container: Container, { labels }: PodSnapshot): boolean {
   const ports = new Set(container.ports?.map(({ containerPort }) => containerPort));
   const signs = [startsEtcd(container), ports.has(2379), ports.has(2380), isLabelledAsEtcd(labels)];
   return signs.filter(Boolean).length >= 2;

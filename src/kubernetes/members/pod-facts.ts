@@ -5,7 +5,7 @@ import {
 } from '../../decision/rules/break-glass.ts';
 import type { BreakGlass, TargetFacts } from '../../decision/situation.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
-import { getDataPlace, UNKNOWN_DATA_PLACE } from './data-place.ts';
+import { getDataLocation, UNKNOWN_DATA_LOCATION } from './data-place.ts';
 
 /** Returns the facts for a pod of which only the name is known. Everything else counts as absent. */
 export function getFactsByName(namespace: string, name: string): TargetFacts {
@@ -19,7 +19,7 @@ export function getFactsByName(namespace: string, name: string): TargetFacts {
     finished: false,
     breakGlass: null,
     down: null,
-    data: UNKNOWN_DATA_PLACE,
+    data: UNKNOWN_DATA_LOCATION,
     looksLikeEtcd: false,
   };
 }
@@ -39,7 +39,7 @@ export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): Tar
     unscheduled: pod.neverScheduled,
     finished: isFinished(pod),
     breakGlass: getBreakGlass(pod.annotations),
-    data: getDataPlace(pod, memberPort),
+    data: getDataLocation(pod, memberPort),
     looksLikeEtcd: isLabelledAsEtcd(labels) && !isJobPod(pod),
     // Without a spec, it is unknown whether the pod runs etcd.
     ...(pod.containers.length > 0 && !looksLikeMember(pod) && { noSignOfEtcd: true as const }),

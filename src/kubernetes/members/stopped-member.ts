@@ -87,10 +87,10 @@ export function withExplanations(
   return {
     async ask(...args) {
       const answers = new Map(await etcd.ask(...args));
-      for (const [pod, explained] of explanations) {
+      for (const [pod, explanation] of explanations) {
         const answer = answers.get(pod);
         if (answer?.kind === 'silent') {
-          answers.set(pod, { ...answer, isStopped: true, ...explained });
+          answers.set(pod, { ...answer, isStopped: true, ...explanation });
         }
       }
       return answers;

@@ -30,7 +30,7 @@ export class CaBundles {
   #trusted: readonly X509Certificate[] = [];
 
   constructor(context: RotatorContext) {
-    const [main, ...others] = listRegistrations(context.place);
+    const [main, ...others] = listRegistrations(context.location);
     this.#monotonicMs = context.monotonicMs;
     this.#configurations = [
       new ConfigurationBundles(main, 'webhook-configuration', context),
@@ -43,8 +43,8 @@ export class CaBundles {
   /** Reads all webhook configurations. Throws an ApiError if a request fails. */
   async read(): Promise<void> {
     // Wait for all reads: a late one must not overwrite what the next reconcile reads.
-    const readings = await Promise.allSettled(this.#configurations.map((item) => item.read()));
-    const failed = readings.find((reading) => reading.status === 'rejected');
+    const results = await Promise.allSettled(this.#configurations.map((item) => item.read()));
+    const failed = results.find((result) => result.status === 'rejected');
     if (failed !== undefined) throw failed.reason;
     // Ignore configurations that we may not write, so that they don't block rotation. If none is
     // writable, consider all of them.
@@ -140,8 +140,8 @@ class ConfigurationBundles {
 
   /** Reads the configuration. Throws an ApiError if the request fails, unless it is forbidden. */
   async read(): Promise<void> {
-    const { api, place } = this.#context;
-    const { name, without } = this.#registration;
+    const { api, location } = this.#context;
+    const { name, ifMissing } = this.#registration;
     this.webhooks = [];
     try {
       this.#object = await api.get(this.#resource, name, REQUEST_TIMEOUT_MS);
@@ -151,13 +151,13 @@ class ConfigurationBundles {
       return;
     }
     if (this.#object === null) {
-      this.#report(`there is no ${this.#displayName}: ${without} until there is`);
+      this.#report(`there is no ${this.#displayName}: ${ifMissing} until there is`);
       return;
     }
-    this.webhooks = findOwnWebhooks(this.#object, place);
+    this.webhooks = findOwnWebhooks(this.#object, location);
     if (this.webhooks.length > 0) return;
     this.#report(
-      `no webhook of ${this.#displayName} names the Service ${place.namespace}/${place.service} or a URL: ${without}`,
+      `no webhook of ${this.#displayName} names the Service ${location.namespace}/${location.service} or a URL: ${ifMissing}`,
     );
   }
 
@@ -229,11 +229,13 @@ class ConfigurationBundles {
  */
 function findOwnWebhooks(
   configuration: Stored<WebhookConfiguration>,
-  { namespace, service: ours }: CertificateLocation,
+  { namespace, service: serviceName }: CertificateLocation,
 ): readonly OwnWebhook[] {
   return (configuration.webhooks ?? []).flatMap((definition) => {
     const { service, url = '', caBundle = '' } = definition.clientConfig ?? {};
-    const isOwn = service ? service.namespace === namespace && service.name === ours : url !== '';
+    const isOwn = service
+      ? service.namespace === namespace && service.name === serviceName
+      : url !== '';
     if (!isOwn) return [];
     const { certificates, clean } = parseCertificates(Buffer.from(caBundle, 'base64').toString());
     const host = URL.canParse(url) ? getHost(url) : null;

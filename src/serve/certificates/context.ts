@@ -6,7 +6,7 @@ export interface WebhookRegistration {
   readonly kind: 'ValidatingWebhookConfiguration' | 'MutatingWebhookConfiguration';
   readonly name: string;
   /** The consequence if the configuration is missing, for log messages: "nothing is guarded". */
-  readonly without: string;
+  readonly ifMissing: string;
 }
 
 /** Where the certificate is stored, and which webhook configurations must trust it. */
@@ -24,7 +24,7 @@ export interface CertificateLocation {
 /** The dependencies of the CertificateRotator. */
 export interface RotatorOptions {
   readonly api: KubernetesApi;
-  readonly place: CertificateLocation;
+  readonly location: CertificateLocation;
   readonly log: CertificateLog;
   /** Called with the first certificate and with each replacement. */
   readonly serve: (certificate: ServingCertificate) => void;

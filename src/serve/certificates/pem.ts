@@ -1,16 +1,16 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { getSubject } from '../../webhook/server/certificate.ts';
 
-const BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+const PEM_BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /** The prefix of the common name of every CA that etcd-guard creates. */
 export const AUTHORITY_NAME = 'etcd-guard CA';
 
 /** Parses the distinct certificates in a PEM text. `clean` is false if the text contains anything else. */
 export function parseCertificates(pem: string) {
-  const blocks = pem.match(BLOCK) ?? [];
+  const blocks = pem.match(PEM_BLOCK) ?? [];
   const parsed = blocks.flatMap((block) => tryParse(() => new X509Certificate(block)) ?? []);
-  const clean = pem.replaceAll(BLOCK, '').trim() === '' && parsed.length === blocks.length;
+  const clean = pem.replaceAll(PEM_BLOCK, '').trim() === '' && parsed.length === blocks.length;
   return { certificates: deduplicate(parsed), clean };
 }
 

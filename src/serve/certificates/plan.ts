@@ -234,6 +234,6 @@ async function planNewCertificate(
   };
 }
 
-function getLaterDate(candidate: Date | null, other: Date): Date {
-  return candidate !== null && candidate > other ? candidate : other;
+function getLaterDate(date: Date | null, other: Date): Date {
+  return date !== null && date > other ? date : other;
 }

@@ -12,7 +12,7 @@ export function listRegistrations({
   others = [],
 }: CertificateLocation): readonly [WebhookRegistration, ...WebhookRegistration[]] {
   const kind = 'ValidatingWebhookConfiguration';
-  return [{ kind, name, without: 'nothing is guarded' }, ...others];
+  return [{ kind, name, ifMissing: 'nothing is guarded' }, ...others];
 }
 
 export function getConfigurationResource({ kind }: WebhookRegistration) {

@@ -5,15 +5,15 @@ import { planNextChange } from './plan.ts';
 import { isSameCertificate, formatAuthority } from './pem.ts';
 import {
   SecretStore,
-  type SecretReading,
+  type SecretSnapshot,
   type SignedCertificate,
   type SecretContent,
 } from './secret-store.ts';
 import { hasExpired } from './validity.ts';
 
-const POLL_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 /** The poll interval until there is a certificate to serve. */
-const STARTUP_POLL_MS = 500;
+const STARTUP_POLL_INTERVAL_MS = 500;
 /**
  * The most steps in one reconcile. From no Secret to a trusted certificate takes three writes, and each can
  * conflict with another replica's.
@@ -24,14 +24,14 @@ const MAX_STEPS = 8;
 export class CertificateRotator {
   readonly #context: RotatorContext;
   readonly #secret: SecretStore;
-  readonly #trust: CaBundles;
+  readonly #caBundles: CaBundles;
   #served: SignedCertificate | null = null;
   #lastComplete: SecretContent | null = null;
 
   constructor(options: RotatorOptions) {
     this.#context = { ...options, problems: new ProblemLog(options.log) };
     this.#secret = new SecretStore(this.#context);
-    this.#trust = new CaBundles(this.#context);
+    this.#caBundles = new CaBundles(this.#context);
   }
 
   /** Reconciles the Secret and the caBundles once. Returns the milliseconds until the next reconcile. */
@@ -46,7 +46,7 @@ export class CertificateRotator {
       if (!(error instanceof ApiError)) throw error;
       problems.report('api-server', error.message);
     }
-    return this.#served === null ? STARTUP_POLL_MS : POLL_MS;
+    return this.#served === null ? STARTUP_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
   }
 
   /**
@@ -54,17 +54,17 @@ export class CertificateRotator {
    * caBundle based on an older Secret can't replace one based on a newer Secret.
    */
   async #step(): Promise<'again' | 'done'> {
-    await this.#trust.read();
-    const reading = await this.#secret.read();
-    if (reading === null) return 'done';
-    const { stored } = reading;
+    await this.#caBundles.read();
+    const snapshot = await this.#secret.read();
+    if (snapshot === null) return 'done';
+    const { stored } = snapshot;
     if (stored !== null) {
       this.#switchTo(stored);
-      const changed = await this.#updateSecret(reading, stored);
-      if (changed !== 'nothing') return changed;
+      const outcome = await this.#updateSecret(snapshot, stored);
+      if (outcome !== 'nothing') return outcome;
     }
     const authorities = (stored ?? this.#lastComplete)?.authorities ?? [];
-    return (await this.#trust.publish(authorities)) ? 'again' : 'done';
+    return (await this.#caBundles.publish(authorities)) ? 'again' : 'done';
   }
 
   /** Switches to the Secret's certificate once that is safe for clients that trust the current one. */
@@ -91,19 +91,23 @@ export class CertificateRotator {
     const served = this.#served;
     if (served === null) {
       // If the webhooks trust only another replica's CA, stay unready so that reviews go to that replica.
-      const isOnlyAuthority = this.#trust.trusted.every((item) => isSameCertificate(item, issuer));
-      return this.#trust.isTrusted(issuer) || isOnlyAuthority || this.#trust.hasNoWritableBundle;
+      const isOnlyAuthority = this.#caBundles.trusted.every((item) =>
+        isSameCertificate(item, issuer),
+      );
+      return (
+        this.#caBundles.isTrusted(issuer) || isOnlyAuthority || this.#caBundles.hasNoWritableBundle
+      );
     }
     return (
       isSameCertificate(served.issuer, issuer) ||
       hasExpired(served.leaf, this.#context.nowMs()) ||
-      this.#trust.isSettled(issuer)
+      this.#caBundles.isSettled(issuer)
     );
   }
 
   /** Writes the next update of the Secret, if one is due and allowed. */
   async #updateSecret(
-    reading: SecretReading,
+    snapshot: SecretSnapshot,
     stored: SecretContent,
   ): Promise<'nothing' | 'again' | 'done'> {
     const { nowMs, log } = this.#context;
@@ -113,19 +117,19 @@ export class CertificateRotator {
       lastComplete: this.#lastComplete,
       names: this.#listRequiredNames(stored),
       nowMs: nowMs(),
-      trust: this.#trust,
+      trust: this.#caBundles,
     });
     if (change === null) {
       this.#secret.markUpToDate();
       return 'nothing';
     }
-    if (!this.#secret.mayWrite(reading)) return 'nothing';
+    if (!this.#secret.mayWrite(snapshot)) return 'nothing';
     const consequence =
       this.#served === null
         ? 'not ready: a certificate that is not shared would break the other replicas'
         : `serving the old certificate until ${this.#served.leaf.validToDate.toISOString()}`;
     const { next } = change;
-    const outcome = await this.#secret.write(reading, next, consequence);
+    const outcome = await this.#secret.write(snapshot, next, consequence);
     if (outcome === 'written') {
       const [signer] = next.authorities;
       change.logChange(log, {
@@ -142,9 +146,9 @@ export class CertificateRotator {
    * keeps the current certificate's names.
    */
   #listRequiredNames({ serving }: SecretContent): readonly string[] {
-    const { namespace, service: name } = this.#context.place;
+    const { namespace, service: name } = this.#context.location;
     const service = `${name}.${namespace}.svc`;
-    const { webhooks } = this.#trust;
+    const { webhooks } = this.#caBundles;
     const hosts =
       webhooks.length > 0 ? webhooks.flatMap(({ host }) => host ?? []) : getAltNames(serving);
     const names = [service, `${service}.cluster.local`, `${name}.${namespace}`, name, ...hosts];

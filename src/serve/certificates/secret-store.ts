@@ -24,11 +24,11 @@ export interface SecretContent {
   readonly retireAfter: Date | null;
 }
 
-const LABEL = 'app.kubernetes.io/managed-by';
+const MANAGED_BY_LABEL = 'app.kubernetes.io/managed-by';
 const MANAGER_NAME = 'etcd-guard';
 /** The label of Secrets that etcd-guard may write, in the syntax of `kubectl label`. */
-const MANAGED_LABEL = `${LABEL}=${MANAGER_NAME}`;
-const RETIRE_AFTER = 'etcd-guard.io/retire-after';
+const MANAGED_LABEL = `${MANAGED_BY_LABEL}=${MANAGER_NAME}`;
+const RETIRE_AFTER_ANNOTATION = 'etcd-guard.io/retire-after';
 
 /**
  * Parses the Secret. Invalid parts are skipped and described in `problems`. Missing parts are not a
@@ -36,7 +36,7 @@ const RETIRE_AFTER = 'etcd-guard.io/retire-after';
  */
 function parseSecretContent(secret: Stored<Secret> | null, problems: string[]): SecretContent {
   const authorities = parseAuthorities(getText(secret, 'ca.crt'), problems);
-  const retireAfter = new Date(secret?.metadata.annotations?.[RETIRE_AFTER] ?? '');
+  const retireAfter = new Date(secret?.metadata.annotations?.[RETIRE_AFTER_ANNOTATION] ?? '');
   return {
     authorities,
     key: parseSigningKey(getText(secret, 'ca.key'), authorities, problems),
@@ -51,13 +51,13 @@ function buildSecretFields(
   secret: Stored<Secret> | null,
 ) {
   const { 'tls.crt': _crt, 'tls.key': _key, 'ca.key': _ca, ...others } = secret?.data ?? {};
-  const { [RETIRE_AFTER]: _retire, ...annotations } = secret?.metadata.annotations ?? {};
+  const { [RETIRE_AFTER_ANNOTATION]: _retire, ...annotations } = secret?.metadata.annotations ?? {};
   return {
     metadata: {
-      labels: { ...secret?.metadata.labels, [LABEL]: MANAGER_NAME },
+      labels: { ...secret?.metadata.labels, [MANAGED_BY_LABEL]: MANAGER_NAME },
       annotations: {
         ...annotations,
-        ...(retireAfter !== null && { [RETIRE_AFTER]: retireAfter.toISOString() }),
+        ...(retireAfter !== null && { [RETIRE_AFTER_ANNOTATION]: retireAfter.toISOString() }),
       },
     },
     data: {
@@ -121,7 +121,7 @@ function toBase64(text: string): string {
 }
 
 /** The Secret as it was read. `stored` is null if another program owns the Secret. */
-export interface SecretReading {
+export interface SecretSnapshot {
   /** Null if the Secret does not exist. */
   readonly object: Stored<Secret> | null;
   readonly stored: SecretContent | null;
@@ -139,7 +139,7 @@ export class SecretStore {
   readonly #backoff: WriteBackoff;
 
   constructor(context: RotatorContext) {
-    const { namespace, secret } = context.place;
+    const { namespace, secret } = context.location;
     this.displayName = `Secret ${namespace}/${secret}`;
     this.#context = context;
     this.#resource = secretsIn(namespace);
@@ -147,9 +147,9 @@ export class SecretStore {
   }
 
   /** Reads the Secret. Logs the error and returns null if the request fails. */
-  async read(): Promise<SecretReading | null> {
-    const { api, place, problems } = this.#context;
-    const object = await orApiError(api.get(this.#resource, place.secret, REQUEST_TIMEOUT_MS));
+  async read(): Promise<SecretSnapshot | null> {
+    const { api, location, problems } = this.#context;
+    const object = await orApiError(api.get(this.#resource, location.secret, REQUEST_TIMEOUT_MS));
     if (!(object instanceof ApiError)) return { object, stored: this.#parse(object) };
     problems.report('secret', object.message);
     return null;
@@ -160,7 +160,7 @@ export class SecretStore {
    * followed by `consequence`.
    */
   async write(
-    { object }: SecretReading,
+    { object }: SecretSnapshot,
     stored: SecretContent,
     consequence: string,
   ): Promise<'written' | 'lost' | 'failed'> {
@@ -180,7 +180,7 @@ export class SecretStore {
   }
 
   /** False while backing off from a client that keeps undoing our writes. A missing Secret is always recreated. */
-  mayWrite({ object }: SecretReading): boolean {
+  mayWrite({ object }: SecretSnapshot): boolean {
     if (object === null || this.#backoff.mayWrite) return true;
     this.#context.problems.report(
       'secret-writes',
@@ -195,20 +195,26 @@ export class SecretStore {
   }
 
   async #put(object: Stored<Secret> | null, stored: SecretContent): Promise<void> {
-    const { api, place } = this.#context;
+    const { api, location } = this.#context;
     const { metadata, data } = buildSecretFields(stored, object);
     if (object === null) {
-      const named = { name: place.secret, namespace: place.namespace, ...metadata };
-      const newSecret = { apiVersion: 'v1', kind: 'Secret', type: 'Opaque', metadata: named, data };
+      const newMetadata = { name: location.secret, namespace: location.namespace, ...metadata };
+      const newSecret = {
+        apiVersion: 'v1',
+        kind: 'Secret',
+        type: 'Opaque',
+        metadata: newMetadata,
+        data,
+      };
       await api.create(this.#resource, newSecret, REQUEST_TIMEOUT_MS);
     } else {
-      const changed = { ...object, metadata: { ...object.metadata, ...metadata }, data };
-      await api.replace(this.#resource, changed, { timeoutMs: REQUEST_TIMEOUT_MS });
+      const updatedSecret = { ...object, metadata: { ...object.metadata, ...metadata }, data };
+      await api.replace(this.#resource, updatedSecret, { timeoutMs: REQUEST_TIMEOUT_MS });
     }
   }
 
   #parse(object: Stored<Secret> | null): SecretContent | null {
-    if (object !== null && object.metadata.labels?.[LABEL] !== MANAGER_NAME) {
+    if (object !== null && object.metadata.labels?.[MANAGED_BY_LABEL] !== MANAGER_NAME) {
       this.#reportUnusable(
         `${this.displayName} is not etcd-guard's: delete it, or label it ${MANAGED_LABEL} to have it replaced, or name another with --certificate-secret`,
       );

@@ -10,7 +10,7 @@ export const AUTHORITY_LIFETIME_MS = 3_652 * DAY_MS;
 export const SERVING_LIFETIME_MS = 90 * DAY_MS;
 
 /** Certificates are backdated by this much, for clients whose clock is behind. */
-const SKEW_MS = 3_600_000;
+const BACKDATE_MS = 3_600_000;
 
 /**
  * Returns why the certificate must be renewed, or null. Renewal depends on the remaining time, not
@@ -37,7 +37,7 @@ export function buildNextValidity(
   lifetimeMs: number,
   nowMs: number,
 ): Validity {
-  const from = nowMs - SKEW_MS;
+  const from = nowMs - BACKDATE_MS;
   const to = nowMs + lifetimeMs;
   return {
     validFromDate: new Date(Math.min(from, previous?.validFromDate.getTime() ?? from)),

@@ -23,7 +23,7 @@ import { createReviewHandler, type ReceivedReview, type ReviewHandler } from './
 import { parsePodRequest, type GuardedRequest } from './request.ts';
 
 /** The dependencies of the pod webhook. */
-export interface AdmitContext extends PodReviewContext {
+export interface PodHandlerContext extends PodReviewContext {
   readonly metrics: Metrics;
   readonly log: Logger;
   readonly recordEvent: RecordEvent;
@@ -47,7 +47,7 @@ const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set([
 /**
  * Creates the handler for reviews of pods, which also counts and logs each one. The handler never throws or rejects.
  */
-export function createPodReviewHandler(context: AdmitContext): ReviewHandler {
+export function createPodReviewHandler(context: PodHandlerContext): ReviewHandler {
   return createReviewHandler<GuardedRequest>({
     parse: parsePodRequest,
     async evaluate(review) {
@@ -65,7 +65,7 @@ export function createPodReviewHandler(context: AdmitContext): ReviewHandler {
 function finishReview(
   review: ReceivedReview<GuardedRequest>,
   result: ReviewResult,
-  context: AdmitContext,
+  context: PodHandlerContext,
 ): ReviewResponse {
   const { reviewId, request } = review;
   const { verdict, guard } = result;
@@ -82,7 +82,7 @@ function failReview(
   review: ReceivedReview<GuardedRequest>,
   error: unknown,
   message: string,
-  context: AdmitContext,
+  context: PodHandlerContext,
 ): ReviewResponse {
   const { reviewId, request } = review;
   const failure = { guard: null, decision: 'error', reason: 'InternalError' } as const;
@@ -123,7 +123,7 @@ function buildVerdictResponse(
 function recordMetrics(
   { request, timing }: ReceivedReview<GuardedRequest>,
   { guard, decision, reason }: Pick<DecisionRecord, 'guard' | 'decision' | 'reason'>,
-  { metrics, monotonicMs }: AdmitContext,
+  { metrics, monotonicMs }: PodHandlerContext,
 ): number {
   const durationMs = monotonicMs() - timing.arrivedAtMs;
   metrics.reviewEnded({
@@ -141,7 +141,7 @@ function reportDecision(
   request: GuardedRequest,
   result: ReviewResult,
   { outcome, durationMs }: { readonly outcome: HandOffOutcome | null; readonly durationMs: number },
-  context: AdmitContext,
+  context: PodHandlerContext,
 ): void {
   const { log } = context;
   const { verdict, guard } = result;
@@ -166,7 +166,7 @@ function reportDecision(
 }
 
 /** Runs a callback that logs or records Events, and catches its errors so that they can't change the response. */
-function reportSafely({ log }: AdmitContext, callback: () => void): void {
+function reportSafely({ log }: PodHandlerContext, callback: () => void): void {
   try {
     callback();
   } catch (error) {

@@ -135,11 +135,11 @@ function buildLeadershipMovedEvent(
 
 /** Describes a request, for example `Eviction of etcd-0 by alice`. */
 function describeRequest({ operation, name, user, restart, endsAtMs }: GuardedRequest): string {
-  const removalVerb = operation === 'delete' ? 'Delete' : 'Eviction';
-  const terminationVerb = endsAtMs === undefined ? removalVerb : 'Deadline';
-  const verb = restart === true ? 'Restart' : terminationVerb;
+  const removalNoun = operation === 'delete' ? 'Delete' : 'Eviction';
+  const terminationNoun = endsAtMs === undefined ? removalNoun : 'Deadline';
+  const noun = restart === true ? 'Restart' : terminationNoun;
   const userName = formatUserName(user.name);
-  return `${verb} of ${name}${userName === '' ? '' : ` by ${userName}`}`;
+  return `${noun} of ${name}${userName === '' ? '' : ` by ${userName}`}`;
 }
 
 /** Formats a user name as one line of limited length. */

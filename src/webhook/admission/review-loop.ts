@@ -9,7 +9,7 @@ import { getObstacle, GuardSourceError, type GuardedCluster } from './guard-sour
 import { ReviewRounds } from './review-rounds.ts';
 
 /** What a review reads from Kubernetes: one cluster for each guard of the object, and whatever else it needs. */
-export interface Reading {
+export interface ReviewSnapshot {
   readonly clusters: readonly GuardedCluster[];
 }
 
@@ -30,18 +30,18 @@ export interface CustomStep<S> {
 }
 
 /** The part of a review that depends on the kind of object: pod, claim or StatefulSet. */
-export interface ReviewKind<R extends Reading, S extends Evidence, Result> {
+export interface ReviewKind<R extends ReviewSnapshot, S extends Evidence, Result> {
   readonly dryRun: boolean;
   /** If set, members that timed out are asked again after each new read. */
   readonly asksAllAfterReread?: true;
   /** Reads the guards with their ledgers, then their pods. Rejects with a GuardSourceError. */
   read(): Promise<R>;
-  buildSituation(reading: R, evidence: Evidence): S;
+  buildSituation(snapshot: R, evidence: Evidence): S;
   /**
    * Called before each decision. Returns the situation with any missing facts added, or `reread`.
    */
-  prepare?(situation: S, reading: R): Promise<S | 'reread'>;
-  decide(situation: S, reading: R): QueryStep | ProofStep | CustomStep<S> | Conclusion<Result>;
+  prepare?(situation: S, snapshot: R): Promise<S | 'reread'>;
+  decide(situation: S, snapshot: R): QueryStep | ProofStep | CustomStep<S> | Conclusion<Result>;
   /** Called after each round, even one that was cut short. */
   onAnswers?(situation: S): void;
   /**
@@ -59,7 +59,7 @@ const RETRY_DELAY_MS = 200;
  * The loop that all reviews share: read the ledger and the pods, ask etcd as the decision requires, write the
  * reservation, and start over if the ledger has changed meanwhile. It always ends by the deadline.
  */
-export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
+export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
   readonly #kind: ReviewKind<R, S, Result>;
   readonly #deadline: Deadline;
   #rounds: ReviewRounds;
@@ -80,15 +80,15 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
    * last successful read, with the failure as its obstacle.
    */
   async run(): Promise<Result> {
-    let reading = await this.#kind.read();
+    let snapshot = await this.#kind.read();
     let obstacle: Obstacle | null = null;
     for (;;) {
-      const conclusion = await this.#attempt(reading, obstacle);
+      const conclusion = await this.#attempt(snapshot, obstacle);
       if (conclusion !== 'reread') return conclusion.result;
       if (obstacle !== null) await sleep(Math.min(RETRY_DELAY_MS, this.#deadline.remainingMs()));
       if (this.#kind.asksAllAfterReread) this.#rounds = new ReviewRounds(this.#deadline);
       try {
-        reading = await this.#kind.read();
+        snapshot = await this.#kind.read();
         obstacle = null;
       } catch (error) {
         obstacle = toObstacle(error);
@@ -100,13 +100,13 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
    * Evaluates the result of one read, and performs the requested steps until there is a verdict or
    * a new read is needed.
    */
-  async #attempt(reading: R, obstacle: Obstacle | null): Promise<Conclusion<Result> | 'reread'> {
-    const [cluster] = reading.clusters;
-    let next: S | 'reread' = this.#kind.buildSituation(reading, toEvidence(reading, obstacle));
+  async #attempt(snapshot: R, obstacle: Obstacle | null): Promise<Conclusion<Result> | 'reread'> {
+    const [cluster] = snapshot.clusters;
+    let next: S | 'reread' = this.#kind.buildSituation(snapshot, toEvidence(snapshot, obstacle));
     while (next !== 'reread') {
-      const situation: S | 'reread' = (await this.#kind.prepare?.(next, reading)) ?? next;
+      const situation: S | 'reread' = (await this.#kind.prepare?.(next, snapshot)) ?? next;
       if (situation === 'reread') break;
-      const step = this.#kind.decide(situation, reading);
+      const step = this.#kind.decide(situation, snapshot);
       if (step.kind === 'conclude') {
         const outcome = await persistConclusion(step, cluster);
         if (outcome === 'persisted') return step;
@@ -136,7 +136,7 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
    * then does not prove that a member is down.
    */
   async #ask(cluster: GuardedCluster, situation: S): Promise<S | 'reread' | null> {
-    const { asksAll } = this.#rounds;
+    const { queriesAllMembers } = this.#rounds;
     const answers = await this.#rounds.ask(cluster);
     if (answers === null) return null;
     const situationWithAnswers = await this.#withExpectedVoters(cluster, {
@@ -150,7 +150,7 @@ export class ReviewLoop<R extends Reading, S extends Evidence, Result> {
     if (await this.#recordFirstQuorum(cluster, view)) return 'reread';
     // Only a round that queried every member may end reservations. A timeout remembered from an
     // earlier round may predate them.
-    if (asksAll && cluster.endReservations(answers, view)) return 'reread';
+    if (queriesAllMembers && cluster.endReservations(answers, view)) return 'reread';
     return this.#kind.needsReread?.(situationWithAnswers, cluster, view) === true
       ? 'reread'
       : situationWithAnswers;
@@ -189,7 +189,7 @@ async function persistConclusion(
   return persist === undefined || cluster === undefined ? 'persisted' : persist(cluster);
 }
 
-function toEvidence({ clusters }: Reading, obstacle: Obstacle | null): Evidence {
+function toEvidence({ clusters }: ReviewSnapshot, obstacle: Obstacle | null): Evidence {
   const [cluster] = clusters;
   return {
     guards: clusters.map(({ guard }) => guard),

@@ -24,7 +24,7 @@ export class ReviewRounds {
   }
 
   /** True if the next round queries every member. */
-  get asksAll(): boolean {
+  get queriesAllMembers(): boolean {
     return this.#timedOut.size === 0;
   }
 
@@ -46,7 +46,7 @@ export class ReviewRounds {
       const inconclusive = { kind: 'refused', cause: answer.cause } as const;
       this.#timedOut.set(getEndpointKey(endpoint), this.#isCutShort ? inconclusive : answer);
     }
-    if (this.asksAll) return newAnswers;
+    if (this.queriesAllMembers) return newAnswers;
     const answers = endpoints.flatMap((endpoint) => {
       const answer = this.#timedOut.get(getEndpointKey(endpoint)) ?? newAnswers.get(endpoint.pod);
       return answer === undefined ? [] : [[endpoint.pod, answer] as const];

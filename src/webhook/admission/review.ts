@@ -121,7 +121,7 @@ class PodReview implements PodReviewKind {
       ...evidence,
       nowMs,
       request: this.#request,
-      target: restart ? { ...target, data: getDataPlaceOnRestart(target.data) } : target,
+      target: restart ? { ...target, data: getDataLocationOnRestart(target.data) } : target,
       handOff: this.#transfer.state,
       ...(endsTooLate && { obstacle: ENDS_TOO_LATE }),
     };
@@ -136,13 +136,13 @@ class PodReview implements PodReviewKind {
     return this.#lastKnownState.fallback(await this.#withCordons(cluster, situation));
   }
 
-  decide(situation: Situation, reading: GuardedTarget): ReturnType<PodReviewKind['decide']> {
+  decide(situation: Situation, snapshot: GuardedTarget): ReturnType<PodReviewKind['decide']> {
     const decision = decide(situation);
     if (decision.kind === 'ask' || decision.kind === 'prove') return decision;
     if (decision.kind === 'handOff') {
       return { kind: 'custom', run: (cluster) => this.#handOff(decision, cluster, situation) };
     }
-    const result = this.#buildResult(decision, situation, reading);
+    const result = this.#buildResult(decision, situation, snapshot);
     if (decision.kind === 'deny') return { kind: 'conclude', result };
     const situationWithRequest = { ...situation, request: this.#request };
     return {
@@ -208,7 +208,7 @@ class PodReview implements PodReviewKind {
  * Returns what happens to the data if only the containers restart. Volumes are kept, but files
  * outside any volume are lost.
  */
-function getDataPlaceOnRestart(data: DataLocation): DataLocation {
+function getDataLocationOnRestart(data: DataLocation): DataLocation {
   if (data.kind === 'stays' || data.byClaim === true) return { kind: 'stays' };
   return data.kind === 'unknown' || data.inContainer === true ? data : { kind: 'stays' };
 }

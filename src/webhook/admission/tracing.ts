@@ -81,10 +81,10 @@ export function traceEtcd(cluster: EtcdCluster, tracing: Tracing): EtcdCluster {
         () => cluster.prove(...args),
         (answers) => toRoundResult([...answers.values()].map(({ served }) => served)),
       ),
-    moveLeader: (leader, to, withinMs) =>
+    moveLeader: (leader, to, timeoutMs) =>
       tracing.traceStep(
         'etcd move leader',
-        () => cluster.moveLeader(leader, to, withinMs),
+        () => cluster.moveLeader(leader, to, timeoutMs),
         () => ({ attributes: { 'etcd.from': leader.pod, 'etcd.to': to }, failed: false }),
       ),
     close: () => cluster.close(),

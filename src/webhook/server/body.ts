@@ -29,9 +29,9 @@ export class ByteBudget {
   }
 
   /** Records the current size of a body, and rejects the largest bodies until the total fits. */
-  reserve(end: FinishBody, bytes: number): void {
-    this.release(end);
-    this.#bytesByBody.set(end, bytes);
+  reserve(finish: FinishBody, bytes: number): void {
+    this.release(finish);
+    this.#bytesByBody.set(finish, bytes);
     this.#freeBytes -= bytes;
     while (this.#freeBytes < 0) {
       const [finishLargest] = [...this.#bytesByBody].reduce((a, b) => (b[1] > a[1] ? b : a));
@@ -39,9 +39,9 @@ export class ByteBudget {
     }
   }
 
-  release(end: FinishBody): void {
-    this.#freeBytes += this.#bytesByBody.get(end) ?? 0;
-    this.#bytesByBody.delete(end);
+  release(finish: FinishBody): void {
+    this.#freeBytes += this.#bytesByBody.get(finish) ?? 0;
+    this.#bytesByBody.delete(finish);
   }
 }
 
@@ -59,24 +59,24 @@ export function readBody(
   // One growing buffer: a list of one-byte chunks would take a hundred times the size of the body.
   let buffer: Buffer<ArrayBuffer> | null = Buffer.alloc(0);
   let size = 0;
-  const end: FinishBody = (body) => {
+  const finish: FinishBody = (body) => {
     if (buffer === null) return;
     if (!Buffer.isBuffer(body)) freeBuffer(buffer);
     buffer = null;
-    budget.release(end);
+    budget.release(finish);
     done(body);
   };
   request.on('data', (chunk: Buffer) => {
     if (buffer === null) return;
     const needed = size + chunk.length;
-    if (needed > limit) return end(buildTooLargeRejection(limit));
+    if (needed > limit) return finish(buildTooLargeRejection(limit));
     if (needed > buffer.length) buffer = growBuffer(buffer, Math.min(limit, needed + size));
     size += chunk.copy(buffer, size);
-    budget.reserve(end, buffer.length);
+    budget.reserve(finish, buffer.length);
   });
-  request.on('end', () => buffer && end(buffer.subarray(0, size)));
-  request.on('error', () => end('gone'));
-  request.on('close', () => end('gone'));
+  request.on('end', () => buffer && finish(buffer.subarray(0, size)));
+  request.on('error', () => finish('gone'));
+  request.on('close', () => finish('gone'));
 }
 
 /**

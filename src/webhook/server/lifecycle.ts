@@ -21,9 +21,9 @@ export type RunningServers = Awaited<ReturnType<typeof startServers>>;
  * grace period of 30 s.
  */
 const DRAIN_TIMEOUT_MS = 20_000;
-const SWEEP_MS = 50;
+const SWEEP_INTERVAL_MS = 50;
 /** A connection this young may be about to send its first request. */
-const UNUSED_MS = 1_000;
+const UNUSED_GRACE_MS = 1_000;
 
 /** Binds both ports or neither. Throws a ServerError that names the address that failed. */
 export async function startServers(setup: ServerSetup) {
@@ -69,15 +69,15 @@ async function closeWebhook(
   listeners: readonly Listener[],
   timeoutMs: number,
 ): Promise<void> {
-  const deadline = setTimeout(() => connections.closeAll(), timeoutMs);
+  const forceCloseTimer = setTimeout(() => connections.closeAll(), timeoutMs);
   // Repeated, because a busy connection becomes idle only after its last response is sent.
   const sweep = setInterval(() => {
     server.closeIdleConnections();
-    connections.closeUnused(UNUSED_MS);
-  }, SWEEP_MS);
+    connections.closeUnused(UNUSED_GRACE_MS);
+  }, SWEEP_INTERVAL_MS);
   // Each listener waits for the connections that it accepted.
   await Promise.all(listeners.map(close));
-  clearTimeout(deadline);
+  clearTimeout(forceCloseTimer);
   clearInterval(sweep);
 }
 

@@ -19,7 +19,7 @@ export interface ReloadableFiles<T> {
   watch(events: ReloadEvents<T>, pollMs?: number): Poller;
 }
 
-const POLL_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /**
  * Reads the files and parses their contents, in the order given. Throws a ServerError if a file is unreadable;
@@ -33,7 +33,7 @@ export async function loadFiles<T>(
   const initialContents = await read();
   return {
     value: parse(initialContents),
-    watch({ onReloaded, onReloadFailed }, pollMs = POLL_MS) {
+    watch({ onReloaded, onReloadFailed }, pollMs = POLL_INTERVAL_MS) {
       let appliedVersion = initialContents.join('\0');
       // null rather than '', which is the content of an empty file.
       let failedVersion: string | null = null;

@@ -55,12 +55,12 @@ const LIMITS = {
   // connection takes about 50 KB.
   connections: 1_500,
   /** The time allowed from a request's first byte to its last. */
-  senderMs: 10_000,
+  requestTimeoutMs: 10_000,
   /**
    * How long a connection may stay idle, used or not. The API server keeps idle connections for 90 s and must
    * be the side that closes them.
    */
-  idleMs: 120_000,
+  idleTimeoutMs: 120_000,
 };
 
 /** Twice what an API server with long bearer tokens or proxies in front of it sends. */
@@ -69,8 +69,11 @@ const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 const JSON_TYPE = /^application\/json\s*(?:;|$)/i;
 const NOT_FOUND: HttpRejection = { kind: 'NotFound', error: 'not found' };
-const NOT_ALLOWED: HttpRejection = { kind: 'MethodNotAllowed', error: 'only POST is allowed here' };
-const WRONG_TYPE: HttpRejection = {
+const METHOD_NOT_ALLOWED: HttpRejection = {
+  kind: 'MethodNotAllowed',
+  error: 'only POST is allowed here',
+};
+const WRONG_CONTENT_TYPE: HttpRejection = {
   kind: 'UnsupportedMediaType',
   error: 'the content type has to be application/json',
 };
@@ -138,7 +141,7 @@ export class WebhookServer {
   }
 
   #createServer(app: RequestListener): Server {
-    const { senderMs: requestTimeoutMs, idleMs: idleTimeoutMs } = this.#limits;
+    const { requestTimeoutMs, idleTimeoutMs } = this.#limits;
     // Node checks request timeouts periodically. Subtract one interval so that no request exceeds the limit.
     const checkIntervalMs = Math.max(10, Math.floor(requestTimeoutMs / 40));
     const server = createServer(
@@ -174,7 +177,7 @@ export class WebhookServer {
       app
         .route(path)
         .post(this.#createReviewRoute(handle))
-        .all((request, response) => this.#reject(request, response, NOT_ALLOWED));
+        .all((request, response) => this.#reject(request, response, METHOD_NOT_ALLOWED));
     }
     app.use((request, response) => this.#reject(request, response, NOT_FOUND));
     const onError: ErrorRequestHandler = (error, _request, response, _next) => {
@@ -244,7 +247,7 @@ export class WebhookServer {
     if (code === 'ERR_HTTP_REQUEST_TIMEOUT' && isUnused(socket)) {
       // Go's client may open a connection for later use, and would read a 408 as the response to its next
       // request.
-      socket.setTimeout(this.#limits.idleMs);
+      socket.setTimeout(this.#limits.idleTimeoutMs);
       return;
     }
     const rejection = toParserRejection(code);
@@ -255,13 +258,13 @@ export class WebhookServer {
 
 async function handleBody(
   body: Body,
-  context: ReviewTiming,
+  timing: ReviewTiming,
   handle: ReviewHandler,
 ): Promise<RequestResult> {
   if (!Buffer.isBuffer(body)) return body;
   if (isTooDense(body)) return TOO_DENSE;
   const review = parseJson(body.toString());
-  return review === undefined ? NOT_JSON : handle(review, context);
+  return review === undefined ? NOT_JSON : handle(review, timing);
 }
 
 /** True if the error gets an HTTP response. EOF in the middle of a request means that the client gave up. */
@@ -272,7 +275,7 @@ function isAnswerable(code: string): boolean {
 
 /** Returns the rejection for a body that is not uncompressed JSON according to its headers, or null. */
 function checkContentHeaders({ headers }: IncomingMessage): HttpRejection | null {
-  if (!JSON_TYPE.test(headers['content-type'] ?? '')) return WRONG_TYPE;
+  if (!JSON_TYPE.test(headers['content-type'] ?? '')) return WRONG_CONTENT_TYPE;
   const encoding = headers['content-encoding'] ?? 'identity';
   return encoding.toLowerCase() === 'identity' ? null : COMPRESSED;
 }

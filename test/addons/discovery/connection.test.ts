@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { findClusters } from '../../../src/addons/discovery/clusters.ts';
-import type { Data } from '../../../src/addons/discovery/material.ts';
+import type { ObjectData } from '../../../src/addons/discovery/material.ts';
 import { listReferencedObjects } from '../../../src/addons/discovery/part.ts';
 import { deriveConnection } from '../../../src/addons/discovery/reach.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 import { PLAIN_FLAGS, podsOf } from './pods.ts';
 
-type Objects = Readonly<Record<string, Data>>;
+type Objects = Readonly<Record<string, ObjectData>>;
 
 /** Of the first member of the one cluster that there is. */
 function connection(spec: string, secrets: Objects | null, configMaps: Objects = {}) {
@@ -29,7 +29,7 @@ beforeAll(async () => {
   client = await ca.issue({ commonName: 'client' });
 });
 
-function pair({ cert, key }: Certificate): Data {
+function pair({ cert, key }: Certificate): ObjectData {
   return { 'tls.crt': cert, 'tls.key': key };
 }
 

@@ -86,7 +86,7 @@ export function guardLook(options: LookOptions = {}): Observation {
       },
     },
     accepted: buildGuardingCondition(pods.length),
-    fault,
+    failure: fault,
     unprotected:
       unasked === undefined ? null : { reason: 'NamespaceNotLabelled', message: unasked },
     status: buildClusterStatus(

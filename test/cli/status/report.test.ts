@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeUnjudgedPods, type PodReport } from '../../../src/cli/status/report.ts';
+import { describePodsWithoutVerdict, type PodReport } from '../../../src/cli/status/report.ts';
 
 function pod(name: string, parts: Partial<PodReport> = {}): PodReport {
   return { pod: name, decision: 'allow', reason: 'Spared', message: 'It may go.', ...parts };
@@ -12,15 +12,15 @@ const SILENT = {
 } as const;
 
 it('says once what is the same of several pods, and nothing of those that were judged', () => {
-  expect(describeUnjudgedPods([pod('etcd-0'), pod('etcd-1')])).toEqual([]);
+  expect(describePodsWithoutVerdict([pod('etcd-0'), pod('etcd-1')])).toEqual([]);
   expect(
-    describeUnjudgedPods([pod('etcd-0', SILENT), pod('etcd-1'), pod('etcd-2', SILENT)]),
+    describePodsWithoutVerdict([pod('etcd-0', SILENT), pod('etcd-1'), pod('etcd-2', SILENT)]),
   ).toEqual(['etcd-0, etcd-2: failed calling webhook.']);
 });
 
 it('says why nobody could be asked', () => {
   const failed = { decision: null, reason: null, message: 'no right to delete pods' };
-  expect(describeUnjudgedPods([pod('etcd-0', failed)])).toEqual([
+  expect(describePodsWithoutVerdict([pod('etcd-0', failed)])).toEqual([
     'etcd-0: no right to delete pods',
   ]);
 });
@@ -29,7 +29,7 @@ it('is no flood', () => {
   const pods = Array.from({ length: 9 }, (_, n) =>
     pod(`etcd-${n}`, { ...SILENT, message: `${n}.` }),
   );
-  expect(describeUnjudgedPods(pods)).toEqual([
+  expect(describePodsWithoutVerdict(pods)).toEqual([
     'etcd-0: 0.',
     'etcd-1: 1.',
     'etcd-2: 2.',

@@ -57,7 +57,7 @@ async function faultOf(members: Readonly<Record<string, unknown>>): Promise<stri
   const object = new FakeKubernetes(guardObject({ spec: { members } })).at('EtcdGuard', 'etcd');
   const { guard, problems } = parseGuard(object);
   if (guard === undefined) throw new Error(JSON.stringify(problems));
-  return (await connections.connectTo(guard, 1_000)).fault;
+  return (await connections.connectTo(guard, 1_000)).failure;
 }
 
 describe('keys of several objects', () => {

@@ -53,7 +53,7 @@ function guard(members: Readonly<Record<string, unknown>>, uid = 'g'): EtcdGuard
 }
 
 async function faultOf(members: Readonly<Record<string, unknown>>): Promise<string | undefined> {
-  return (await connections.connectTo(guard(members), 1_000)).fault;
+  return (await connections.connectTo(guard(members), 1_000)).failure;
 }
 
 test.each([

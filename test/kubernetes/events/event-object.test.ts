@@ -9,7 +9,7 @@ import type { EventSeries } from '../../../src/kubernetes/events/event-object.ts
 
 const SERIES: EventSeries = {
   name: 'etcd-0.1',
-  on: { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'uid-of-etcd-0' },
+  involvedObject: { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'uid-of-etcd-0' },
   newEvent: {
     about: [],
     type: 'Warning',
@@ -56,23 +56,25 @@ describe('an Event', () => {
   });
 
   it('of a guard, and of a pod whose uid nobody knows', () => {
-    const guard = { ...SERIES.on, kind: 'EtcdGuard' as const, name: 'etcd', uid: 'u' };
-    expect(buildEvent({ ...SERIES, on: guard }, 'h')).toMatchObject({
+    const guard = { ...SERIES.involvedObject, kind: 'EtcdGuard' as const, name: 'etcd', uid: 'u' };
+    expect(buildEvent({ ...SERIES, involvedObject: guard }, 'h')).toMatchObject({
       involvedObject: { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', uid: 'u' },
     });
-    const pod = JSON.stringify(buildEvent({ ...SERIES, on: { ...SERIES.on, uid: null } }, 'h'));
+    const pod = JSON.stringify(
+      buildEvent({ ...SERIES, involvedObject: { ...SERIES.involvedObject, uid: null } }, 'h'),
+    );
     expect(pod).not.toContain('"uid"');
   });
 
   it('has a name that no other has', () => {
-    const names = Array.from({ length: 100 }, () => generateEventName(SERIES.on));
+    const names = Array.from({ length: 100 }, () => generateEventName(SERIES.involvedObject));
     expect(new Set(names).size).toBe(100);
     expect(names[0]).toMatch(/^etcd-0\.[0-9a-f]{16}$/);
   });
 
   it('has a name that the API server takes, however long the object’s is', () => {
     const name = `${'a'.repeat(198)}-.${'b'.repeat(53)}`;
-    expect(generateEventName({ ...SERIES.on, name })).toMatch(/^a{198}\.[0-9a-f]{16}$/);
+    expect(generateEventName({ ...SERIES.involvedObject, name })).toMatch(/^a{198}\.[0-9a-f]{16}$/);
   });
 });
 

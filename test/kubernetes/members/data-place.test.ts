@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
-import { getDataPlace } from '../../../src/kubernetes/members/data-place.ts';
+import { getDataLocation } from '../../../src/kubernetes/members/data-place.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -29,7 +29,7 @@ function place(containers: readonly Json[], more: Json = {}) {
   const spec = { nodeName: 'a', volumes: VOLUMES, containers: named, ...more };
   const pod = parsePodSnapshot({ metadata, spec });
   if (pod === null) throw new Error('no pod');
-  return getDataPlace(pod, 2379);
+  return getDataLocation(pod, 2379);
 }
 
 const STAYS = { kind: 'stays' };

@@ -4,7 +4,7 @@ import { parseGuard, type GuardSpec } from '../../../src/kubernetes/guards/guard
 import {
   areContainersDown,
   isCordoned,
-  isReady,
+  isNodeReady,
   toLivePod,
   getMemberPort,
   getPodFacts,
@@ -215,8 +215,8 @@ function node(options: Parameters<typeof nodeObject>[1]) {
 }
 
 test('nodes', () => {
-  expect([isReady(node({})), isCordoned(node({}))]).toEqual([true, false]);
-  expect([isReady(node({ ready: false })), isCordoned(node({ cordoned: true }))]).toEqual([
+  expect([isNodeReady(node({})), isCordoned(node({}))]).toEqual([true, false]);
+  expect([isNodeReady(node({ ready: false })), isCordoned(node({ cordoned: true }))]).toEqual([
     false,
     true,
   ]);

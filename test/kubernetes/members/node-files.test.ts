@@ -69,7 +69,7 @@ describe('the client certificate of the node', () => {
   });
 
   it('is shown for no EtcdGuard of another namespace', async () => {
-    expect((await connect('default')).fault).toBe(
+    expect((await connect('default')).failure).toBe(
       'spec.members.tls.fromNode is for EtcdGuards of the namespace etcd-control-plane alone',
     );
     expect(made).toEqual([]);
@@ -77,7 +77,7 @@ describe('the client certificate of the node', () => {
 
   it('is named by its path where it is missing', async () => {
     await rm(at('client.key'));
-    expect((await connect()).fault).toBe(
+    expect((await connect()).failure).toBe(
       `what the node has for its etcd (spec.members.tls.fromNode) can't be read: ${at('client.key')}: ENOENT: etcd's certificates are in another folder of the node than the guard's Deployment mounts; apply what etcd-guard init control-plane -n kube-system prints`,
     );
   });

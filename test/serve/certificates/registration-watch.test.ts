@@ -15,7 +15,11 @@ function watched() {
     },
   };
   const told = { times: 0, nowMs: 0 };
-  const main = { kind: 'ValidatingWebhookConfiguration', name: 'etcd-guard', without: '' } as const;
+  const main = {
+    kind: 'ValidatingWebhookConfiguration',
+    name: 'etcd-guard',
+    ifMissing: '',
+  } as const;
   watchRegistrations(api, [main], {
     onChanged: () => (told.times += 1),
     monotonicMs: () => told.nowMs,

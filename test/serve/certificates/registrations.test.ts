@@ -18,7 +18,7 @@ import {
 const LOCKS = 'etcd-guard-locks';
 const place: Partial<CertificateLocation> = {
   others: [
-    { kind: 'ValidatingWebhookConfiguration', name: LOCKS, without: 'no lock is asked about' },
+    { kind: 'ValidatingWebhookConfiguration', name: LOCKS, ifMissing: 'no lock is asked about' },
   ],
 };
 const OF_LOCKS = {

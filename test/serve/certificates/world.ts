@@ -137,7 +137,7 @@ export class Replica {
       };
     this.#rotator = new CertificateRotator({
       api,
-      place: { ...PLACE, ...place },
+      location: { ...PLACE, ...place },
       log: { info: line('info'), warn: line('warn'), error: line('error') },
       serve: (certificate) => this.served.push(certificate),
       onUnusable: () => (this.unusable += 1),

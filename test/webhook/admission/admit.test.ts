@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { createPodReviewHandler, type AdmitContext } from '../../../src/webhook/admission/admit.ts';
+import {
+  createPodReviewHandler,
+  type PodHandlerContext,
+} from '../../../src/webhook/admission/admit.ts';
 import { GuardSourceError, type GuardSource } from '../../../src/webhook/admission/guard-source.ts';
 import type { ReviewTiming } from '../../../src/webhook/admission/request.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
@@ -25,7 +28,7 @@ function arrived(): ReviewTiming {
   return { timeoutMs: 2_000, arrivedAtMs: performance.now() };
 }
 
-function handlerOf(guards: GuardSource, ports: Partial<AdmitContext> = {}) {
+function handlerOf(guards: GuardSource, ports: Partial<PodHandlerContext> = {}) {
   const metrics = new Metrics('test');
   const handle = createPodReviewHandler({
     guards,
@@ -62,7 +65,7 @@ describe('a review', () => {
     expect(await sumOf(metrics, IN_FLIGHT)).toBe(0);
   });
 
-  it.each<[string, Partial<AdmitContext>]>([
+  it.each<[string, Partial<PodHandlerContext>]>([
     ['is not kept', { keepDecision: broken }],
     ['is not announced', { recordEvent: broken }],
     ['is not logged', { log: createLogger('info', { write: broken }) }],

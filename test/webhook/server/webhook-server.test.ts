@@ -369,7 +369,7 @@ describe('a slow sender', () => {
         handled += 1;
         return { status: 200, body: {} };
       },
-      limits: { senderMs: 200 },
+      limits: { requestTimeoutMs: 200 },
       events: { onBadRequest: (kind) => kinds.push(kind) },
     });
   });
@@ -440,7 +440,7 @@ describe('a slow sender', () => {
   });
 
   it('leaves unused connections to the idle time', async () => {
-    const impatient = await startWebhook({ limits: { senderMs: 40, idleMs: 100 } });
+    const impatient = await startWebhook({ limits: { requestTimeoutMs: 40, idleTimeoutMs: 100 } });
     const connection = await RawConnection.open(impatient.port);
     await expect.poll(() => connection.closed, { timeout: 3_000 }).toBe(true);
     expect(connection.text).toBe('');

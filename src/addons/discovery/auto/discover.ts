@@ -18,7 +18,7 @@ import { getPodPorts, type StatefulEtcd } from './stateful-etcd.ts';
 /** The sources that discovery uses in one namespace. */
 export interface DiscoverySources {
   readonly reads: OptionalReader;
-  readonly trial: ConnectionTest;
+  readonly testConnection: ConnectionTest;
   /** Reads the Secrets of the namespace. Returns null without the right to list them. */
   readonly secrets: () => Promise<NamespaceData['secrets']>;
   /** All StatefulSets of the namespace that may run etcd. */
@@ -46,24 +46,24 @@ export async function discover(
   const configMaps = await readConfigMaps(sources.reads, namespace, pods);
   const membersWithoutSecrets = findMembers(pods, configMaps);
   const secrets = membersWithoutSecrets.some(needsSecrets) ? await sources.secrets() : new Map();
-  const material = { configMaps, secrets };
-  const [first, ...rest] = findMembers(pods, getConfigSources(material));
+  const namespaceData = { configMaps, secrets };
+  const [first, ...rest] = findMembers(pods, getConfigSources(namespaceData));
   if (first === undefined) return { reason: 'UnknownConnection', why: NO_CONNECTION_HINTS };
   const members = [first, ...rest] as const;
   if (members.some(listensOnlyLocally))
     return { reason: 'UnknownConnection', why: LISTENS_LOCALLY };
   if (hasPeersAmong(sources.neighbours, etcd, members)) return { reason: 'SeveralStatefulSets' };
-  const reached = await discoverConnection(
+  const discovered = await discoverConnection(
     { name, namespace, members, selector },
-    material,
-    sources.trial,
+    namespaceData,
+    sources.testConnection,
   );
-  if (await lacksSecrets(reached, membersWithoutSecrets, sources))
+  if (await lacksSecrets(discovered, membersWithoutSecrets, sources))
     return { reason: 'NeedsSecrets' };
-  if (reached.obstacle === null) return buildConnection(etcd, reached);
+  if (discovered.obstacle === null) return buildConnection(etcd, discovered);
   return {
     reason: 'UnknownConnection',
-    why: describeWithoutSecrets(reached.obstacle, membersWithoutSecrets, members),
+    why: describeWithoutSecrets(discovered.obstacle, membersWithoutSecrets, members),
   };
 }
 

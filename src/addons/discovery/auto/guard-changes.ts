@@ -46,24 +46,28 @@ async function findNewConnection(
   sources: DiscoverySources,
 ): Promise<DiscoveredFields> {
   const { selector } = guard.spec;
-  const trial: ConnectionTest = async (cluster, members) =>
-    isKnownSilent(members, guard, etcd) ? NOT_TESTED : sources.trial(cluster, members);
+  const testConnection: ConnectionTest = async (cluster, members) =>
+    isKnownSilent(members, guard, etcd) ? NOT_TESTED : sources.testConnection(cluster, members);
   // The template is tried first: a guard whose Secret is gone blocks the rollout that would bring the new Secret.
   const candidates = [
-    await discover(etcd, { pods: buildPodsAfterRollout(etcd), selector }, { ...sources, trial }),
-    await discover(etcd, { pods: etcd.pods, selector }, { ...sources, trial }),
+    await discover(
+      etcd,
+      { pods: buildPodsAfterRollout(etcd), selector },
+      { ...sources, testConnection },
+    ),
+    await discover(etcd, { pods: etcd.pods, selector }, { ...sources, testConnection }),
   ].filter((result) => 'fields' in result);
   const confirmed = candidates.find(({ voters }) => voters !== null);
   if (confirmed !== undefined) return confirmed.fields;
   // Keep settings that have worked: etcd may only be down, and may reject the untested ones derived from its pods.
   const mayGuess =
     isOutdated(object, etcd.object) &&
-    (!guard.hasSeenQuorum || (await namesMissingObject(guard, sources)));
+    (!guard.hasSeenQuorum || (await referencesMissingObject(guard, sources)));
   return mayGuess ? { ...candidates.at(-1)?.fields } : {};
 }
 
 /** True if a Secret or ConfigMap that the guard's connection needs is known not to exist. */
-async function namesMissingObject(
+async function referencesMissingObject(
   { namespace, spec }: EtcdGuard,
   sources: DiscoverySources,
 ): Promise<boolean> {

@@ -26,13 +26,13 @@ export interface DiscoveredFields {
  */
 const DISCOVERED_ANNOTATION = 'etcd-guard.io/discovered';
 
-const fields = z.record(z.string(), z.unknown()).catch({});
+const lenientRecord = z.record(z.string(), z.unknown()).catch({});
 
 /** An EtcdGuard as it was stored or applied. Unlike `parseGuard`, this fills in no defaults. */
-const literalGuard = z.object({
-  metadata: z.object({ annotations: fields }).catch({ annotations: {} }),
+const rawGuard = z.object({
+  metadata: z.object({ annotations: lenientRecord }).catch({ annotations: {} }),
   spec: z
-    .object({ selector: z.unknown().optional(), members: fields, policy: fields })
+    .object({ selector: z.unknown().optional(), members: lenientRecord, policy: lenientRecord })
     .catch({ members: {}, policy: {} }),
 });
 
@@ -88,7 +88,7 @@ export function buildUpdatePatch(
   { revision, ...discovered }: DiscoveredFields,
 ) {
   const written = parseJsonAnnotation(guard, DISCOVERED_ANNOTATION);
-  const { selector, members, policy } = literalGuard.parse(guard).spec;
+  const { selector, members, policy } = rawGuard.parse(guard).spec;
   const live: Json = { selector, ...members, ...policy };
   const changes = Object.entries(discovered).filter(
     ([key, value]) =>
@@ -122,7 +122,7 @@ function buildMergePatch(before: unknown, after: unknown): unknown {
  */
 export function buildReleasePatch(guard: KubernetesObject): Json | null {
   const applied = [getLastApplied(guard), ...getServerSideAppliedFields(guard)]
-    .map((object) => literalGuard.parse(object))
+    .map((object) => rawGuard.parse(object))
     .find(
       ({ metadata, spec }) =>
         spec.selector !== undefined &&
@@ -150,7 +150,7 @@ function getServerSideAppliedFields({ metadata }: KubernetesObject): readonly Js
   return (metadata.managedFields ?? [])
     .filter(({ operation }) => operation === 'Apply')
     .map(({ fieldsV1 = {} }) =>
-      fields.parse(JSON.parse(JSON.stringify(fieldsV1).replaceAll('"f:', '"'))),
+      lenientRecord.parse(JSON.parse(JSON.stringify(fieldsV1).replaceAll('"f:', '"'))),
     );
 }
 

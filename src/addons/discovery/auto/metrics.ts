@@ -4,7 +4,8 @@ export const metricDescriptions = {
   idleGuards: {
     name: 'etcdguard_auto_protect_idle',
     type: 'gauge',
-    what: '1 for an EtcdGuard made by auto-protect that has never reached its etcd, whose StatefulSet is scaled to 0, or whose namespace has lost its label. Alerts about single clusters leave these out.',
+    summary:
+      '1 for an EtcdGuard made by auto-protect that has never reached its etcd, whose StatefulSet is scaled to 0, or whose namespace has lost its label. Alerts about single clusters leave these out.',
     absent: 'Absent for all other guards, and without the component auto-protect.',
     labels: { namespace: 'that of the EtcdGuard', guard: 'its name' },
     from: 'the replica that keeps the status',

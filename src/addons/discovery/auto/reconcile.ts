@@ -32,7 +32,7 @@ import { getTakeover, type Takeover } from './takeover.ts';
 
 export interface ReconcileContext extends WriterContext {
   readonly recordEvent: RecordEvent;
-  readonly trial: ConnectionTest;
+  readonly testConnection: ConnectionTest;
   readonly readsAllSecrets: boolean;
   /** The maximum number of auto-made EtcdGuards in one namespace. */
   readonly limit: number;
@@ -65,7 +65,7 @@ class Reconciliation {
     const reads = new OptionalReader(context.api);
     this.#sources = {
       reads,
-      trial: context.trial,
+      testConnection: context.testConnection,
       secrets: async () =>
         context.readsAllSecrets ? (secrets ??= readSecrets(reads, state.name)) : null,
       neighbours: state.etcds,

@@ -6,7 +6,7 @@ import { isUnprotected, type Finding } from './findings.ts';
 import { metricDescriptions } from './metrics.ts';
 
 /** Gives each member about half a second. It is short because a NetworkPolicy may drop all packets until the namespace is labelled. */
-const TRIAL_TIMEOUT_MS = 1_700;
+const TEST_TIMEOUT_MS = 1_700;
 /** States in which a guard is not expected to reach its etcd, so that alerts skip it. */
 const IDLE_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
@@ -36,14 +36,14 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
       .map(({ about, pods, reason }) => [about.namespace, pods, reason] as const),
   );
   // Connection tests carry the auto-made label, which keeps them from connecting to pods on the host network.
-  const trial = createConnectionTest(reader, TRIAL_TIMEOUT_MS, AUTO_MADE_LABELS);
+  const testConnection = createConnectionTest(reader, TEST_TIMEOUT_MS, AUTO_MADE_LABELS);
   return {
     onStartedLeading() {
       controller = new AutoProtectController({
         ...context,
         ...autoProtect,
         readsAllSecrets,
-        trial,
+        testConnection,
       });
     },
     onStoppedLeading() {

@@ -37,9 +37,9 @@ export function buildBudget(
   const others = budgets.filter((budget) => budget.metadata?.name !== budgetName);
   if (members.some(({ pod }) => others.some((budget) => selectsLabels(budget, pod.labels))))
     return null;
-  const isScaled = members.every(({ owner }) => SCALABLE_OWNER.test(owner ?? ''));
+  const isScalable = members.every(({ owner }) => SCALABLE_OWNER.test(owner ?? ''));
   // Both values are the quorum. The percentage stays correct when the cluster is resized.
-  const minAvailable = isScaled ? '51%' : getQuorumSize(size);
+  const minAvailable = isScalable ? '51%' : getQuorumSize(size);
   return {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',

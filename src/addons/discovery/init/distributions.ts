@@ -84,24 +84,24 @@ export function detectControlPlane(
   const distribution = detectDistribution(nodes, staticPods[0]);
   if (distribution === null) return null;
   const settings = SETTINGS[distribution];
-  const etcdHosts = findEtcdNodes(staticPods, nodes, settings).toSorted((a, b) =>
+  const etcdNodes = findEtcdNodes(staticPods, nodes, settings).toSorted((a, b) =>
     a.name < b.name ? -1 : 1,
   );
-  if (etcdHosts.length === 0) return null;
+  if (etcdNodes.length === 0) return null;
   const directories = Map.groupBy(
-    etcdHosts,
+    etcdNodes,
     (etcdNode) => findCertDirectory(etcdNode) ?? settings.directory,
   );
   const [directory = settings.directory] = directories.keys();
-  const addresses = etcdHosts.map((etcdNode) => [etcdNode.name, findCustomAddress(etcdNode)]);
+  const addresses = etcdNodes.map((etcdNode) => [etcdNode.name, findCustomAddress(etcdNode)]);
   return {
     distribution,
-    nodes: etcdHosts.map(({ name }) => name),
+    nodes: etcdNodes.map(({ name }) => name),
     settings: { ...settings, directory },
     addresses: Object.fromEntries(addresses.filter(([, address]) => address !== null)),
     obstacles: [
       ...(directories.size > 1 ? [describeDirectoryMismatch(directories)] : []),
-      ...etcdHosts.flatMap((etcdNode) => listNodeObstacles(etcdNode, settings)),
+      ...etcdNodes.flatMap((etcdNode) => listNodeObstacles(etcdNode, settings)),
     ],
   };
 }

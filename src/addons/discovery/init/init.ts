@@ -66,20 +66,22 @@ export async function propose(
   const planeProposals = isControlPlaneWanted(scope, names)
     ? await proposeForControlPlane(namespaces, reader)
     : [];
-  const podProposals = namespaces.map((one) => {
+  const podProposals = namespaces.map((etcdNamespace) => {
     // The control plane's static pods are covered by its proposal, and need no EtcdGuard of their
     // own.
     const isControlPlaneCluster = ({ members }: DiscoveredCluster) =>
-      planeProposals.length > 0 && one.name === STATIC_POD_NAMESPACE && members[0].pod.mirror;
-    const clusters = one.clusters.filter(
+      planeProposals.length > 0 &&
+      etcdNamespace.name === STATIC_POD_NAMESPACE &&
+      members[0].pod.mirror;
+    const clusters = etcdNamespace.clusters.filter(
       (etcd) => isWanted(etcd, names) && !isControlPlaneCluster(etcd),
     );
-    return proposeForNamespace(clusters, one, reader, testConnection);
+    return proposeForNamespace(clusters, etcdNamespace, reader, testConnection);
   });
   const proposals = [...planeProposals, ...(await Promise.all(podProposals))];
   for (const { report } of proposals) err(report);
   err(describeForbiddenReads(reader));
-  const objects = proposals.flatMap((one) => one.objects);
+  const objects = proposals.flatMap((proposal) => proposal.objects);
   if (objects.length === 0) {
     const where = scope === null ? 'in any namespace' : `in namespace ${scope} (-A for all)`;
     const which = names.length === 0 ? '' : ` called ${names.join(' or ')}`;

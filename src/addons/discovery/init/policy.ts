@@ -46,8 +46,8 @@ export async function proposePolicy(
 }
 
 function describeSmallCluster(size: number): string {
-  const [has, without] = size === 1 ? ['one member', 'it'] : ['two members', 'either'];
-  return `has ${has}, and stops without ${without}: deletions and drains are warned of, not refused (quorum: Warn), or its nodes could never be drained. Run init again once it has three`;
+  const [memberCount, pronoun] = size === 1 ? ['one member', 'it'] : ['two members', 'either'];
+  return `has ${memberCount}, and stops without ${pronoun}: deletions and drains are warned of, not refused (quorum: Warn), or its nodes could never be drained. Run init again once it has three`;
 }
 
 function describeOperator({ owner }: OperatorOwner, accounts: readonly string[]): string {

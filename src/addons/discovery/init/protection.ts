@@ -42,16 +42,16 @@ export async function proposeProtection(
   const {
     connection,
     testResult,
-    obstacle: doubt,
-  } = await discoverConnection(cluster, namespace.material, testConnection);
-  if (doubt !== null) return skip(doubt);
+    obstacle: connectionObstacle,
+  } = await discoverConnection(cluster, namespace.namespaceData, testConnection);
+  if (connectionObstacle !== null) return skip(connectionObstacle);
   const policy = await proposePolicy(
     cluster,
     testResult.kind === 'reached' ? testResult.voters : 0,
     reader,
   );
   const objects = buildGuardObjects(cluster, connection.spec, policy.spec);
-  const notes = [...connection.notes, testResult.words, ...policy.notes];
+  const notes = [...connection.notes, testResult.message, ...policy.notes];
   const budgets = await readBudgets(reader, namespace.name);
   const budget = budgets && buildBudget(cluster, policy.size, budgets);
   if (budget === null) return { objects, notes };

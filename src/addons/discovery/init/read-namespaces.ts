@@ -16,7 +16,7 @@ export interface EtcdNamespace {
   readonly object: KubernetesObject | null;
   readonly clusters: readonly DiscoveredCluster[];
   readonly guards: readonly EtcdGuard[];
-  readonly material: NamespaceData;
+  readonly namespaceData: NamespaceData;
 }
 
 /**
@@ -34,19 +34,21 @@ export async function readEtcdNamespaces(
   for (const [name, pods] of [...byNamespace].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     if (!pods.some(mayRunEtcd)) continue;
     const configMaps = await readConfigMaps(reader, name, pods);
-    const [object, stored, secrets] = await Promise.all([
+    const [object, guardObjects, secrets] = await Promise.all([
       reader.get(NAMESPACES, name),
       reader.list(guardsIn(name)),
       findMembers(pods, configMaps).some(needsSecrets) ? readSecrets(reader, name) : null,
     ]);
-    const material = { configMaps, secrets };
-    const guards = (stored ?? []).flatMap((storedGuard) => parseGuard(storedGuard).guard ?? []);
+    const namespaceData = { configMaps, secrets };
+    const guards = (guardObjects ?? []).flatMap(
+      (storedGuard) => parseGuard(storedGuard).guard ?? [],
+    );
     namespaces.push({
       name,
       object,
-      clusters: findClusters(pods, getConfigSources(material)),
+      clusters: findClusters(pods, getConfigSources(namespaceData)),
       guards,
-      material,
+      namespaceData,
     });
   }
   return namespaces;

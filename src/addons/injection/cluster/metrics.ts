@@ -5,7 +5,8 @@ export const metricDescriptions = {
   injections: {
     name: 'etcdguard_injections_total',
     type: 'counter',
-    what: 'New pods with the injection label: they got everything, had it already (the API server may ask twice), lack a part or all of it, or got nothing because the guard failed. Dry runs are counted.',
+    summary:
+      'New pods with the injection label: they got everything, had it already (the API server may ask twice), lack a part or all of it, or got nothing because the guard failed. Dry runs are counted.',
     absent: 'Absent without the component injection.',
     labels: { outcome: ['injected', 'unchanged', 'incomplete', 'failed'] },
   },

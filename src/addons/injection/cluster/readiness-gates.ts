@@ -102,8 +102,8 @@ export class ReadinessGates implements ReconcileHook {
     // The uid makes the patch fail if the pod was replaced by another with the same name.
     const patch = { metadata: { uid }, status: { conditions: [condition] } };
     const options = { subresource: 'status', timeoutMs: API_TIMEOUT_MS } as const;
-    const writing = api.patch(podsIn(namespace), name, patch, options);
-    const result = await orApiError(writing.catch(onApiError(null, 'not-found', 'conflict')));
+    const pendingWrite = api.patch(podsIn(namespace), name, patch, options);
+    const result = await orApiError(pendingWrite.catch(onApiError(null, 'not-found', 'conflict')));
     if (result instanceof ApiError) onFailed('readiness gates', result);
   }
 }

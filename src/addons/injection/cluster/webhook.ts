@@ -86,9 +86,9 @@ export function serveInjection({ api, metrics, log, webhookConfiguration }: Inje
     registration: {
       kind: 'MutatingWebhookConfiguration' as const,
       name: `${webhookConfiguration}-injection`,
-      without: 'nothing is injected into new pods',
+      ifMissing: 'nothing is injected into new pods',
     },
-    createFollower: (context: WriteContext) => new ReadinessGates(context),
+    createReconcileHook: (context: WriteContext) => new ReadinessGates(context),
   };
 }
 
@@ -105,17 +105,17 @@ async function computePatch(
   const objects = await api.list(guardsIn(namespace), {}, timeoutMs);
   // A user guard injects before it has seen a quorum: its etcd may need the files to form one.
   const guards = findSelectingGuards(objects, creation, preferUserGuards);
-  const [only, second] = guards;
-  if (only === undefined) {
+  const [candidate, second] = guards;
+  if (candidate === undefined) {
     return buildEmptyPatch(`no EtcdGuard in namespace ${namespace} selects this pod`);
   }
   if (second !== undefined) {
     const names = guards.map(({ object }) => object.metadata.name).join(', ');
     return buildEmptyPatch(`several EtcdGuards select this pod: ${names}`);
   }
-  if (only.guard === null) return buildEmptyPatch(only.problem);
-  const guard = `${namespace}/${only.guard.name}`;
-  const injection = only.guard.spec.inject;
+  if (candidate.guard === null) return buildEmptyPatch(candidate.problem);
+  const guard = `${namespace}/${candidate.guard.name}`;
+  const injection = candidate.guard.spec.inject;
   if (injection === undefined) return buildEmptyPatch(`EtcdGuard ${guard} has no spec.inject`);
   const { operations, warnings } = inject(pod, injection);
   const onePerConfigMap = new Map(injection.files.map((file) => [file.configMap, file]));

@@ -12,7 +12,7 @@ import { parseLock, getRawStatus, getLockResource, type LockStatus } from './res
 type LastDenied = NonNullable<LockStatus['lastDenied']>;
 
 /** The pending denials of one lock. */
-interface Tally {
+interface PendingDenials {
   readonly lock: Pick<Lock, 'namespace' | 'name' | 'uid'>;
   /** The number of denials not yet written. */
   count: number;
@@ -39,7 +39,7 @@ export class DenialRecorder {
   readonly #onDropped: (error: unknown, denials: number) => void;
   // The queue defers the write, so that the admission response is sent first.
   readonly #queue = new WorkQueue((key) => this.#write(key), { concurrency: CONCURRENCY });
-  readonly #tallies = new Map<string, Tally>();
+  readonly #pendingByLock = new Map<string, PendingDenials>();
 
   /**
    * `onDropped` is called for denials that could not be written. They are still in the metrics and
@@ -53,14 +53,14 @@ export class DenialRecorder {
     this.#onDropped = onDropped;
   }
 
-  record(lock: Tally['lock'], { user, ...target }: Omit<LastDenied, 'time'>): void {
+  record(lock: PendingDenials['lock'], { user, ...target }: Omit<LastDenied, 'time'>): void {
     const key = `${lock.namespace}/${lock.name}/${lock.uid}`;
     const time = new Date().toISOString();
     const last = { time, user: truncateLine(user, MAX_USER_LENGTH), ...target };
-    const tally = this.#tallies.get(key) ?? { lock, count: 0, last, failures: 0 };
-    tally.count += 1;
-    tally.last = last;
-    this.#tallies.set(key, tally);
+    const pending = this.#pendingByLock.get(key) ?? { lock, count: 0, last, failures: 0 };
+    pending.count += 1;
+    pending.last = last;
+    this.#pendingByLock.set(key, pending);
     this.#queue.add(key);
   }
 
@@ -71,30 +71,30 @@ export class DenialRecorder {
 
   /** Writes one lock's pending denials and returns the delay in milliseconds until the next write. */
   async #write(key: string): Promise<number> {
-    const tally = this.#tallies.get(key);
-    if (tally === undefined || tally.count === 0) {
-      this.#tallies.delete(key);
+    const pending = this.#pendingByLock.get(key);
+    if (pending === undefined || pending.count === 0) {
+      this.#pendingByLock.delete(key);
       this.#queue.forget(key);
       return 0;
     }
-    const { count } = tally;
-    tally.count = 0;
+    const { count } = pending;
+    pending.count = 0;
     try {
-      await this.#add(tally, count).catch(onApiError(undefined, 'not-found'));
+      await this.#add(pending, count).catch(onApiError(undefined, 'not-found'));
     } catch (error) {
       const isPermanent = !(error instanceof ApiError) || error.code === 'forbidden';
-      tally.failures += 1;
-      if (!isPermanent && tally.failures < MAX_ATTEMPTS) {
-        tally.count += count;
-        return RETRY_MS * 2 ** tally.failures * (0.5 + Math.random());
+      pending.failures += 1;
+      if (!isPermanent && pending.failures < MAX_ATTEMPTS) {
+        pending.count += count;
+        return RETRY_MS * 2 ** pending.failures * (0.5 + Math.random());
       }
       this.#onDropped(error, count);
     }
-    tally.failures = 0;
+    pending.failures = 0;
     return WRITE_INTERVAL_MS;
   }
 
-  async #add({ lock, last }: Tally, count: number): Promise<void> {
+  async #add({ lock, last }: PendingDenials, count: number): Promise<void> {
     const resource = getLockResource(lock.namespace);
     const object = await this.#api.get(resource, lock.name, API_TIMEOUT_MS);
     // The lock was deleted, or replaced by another with the same name.

@@ -5,7 +5,8 @@ export const metricDescriptions = {
   lockDenials: {
     name: 'etcdguard_lock_denials_total',
     type: 'counter',
-    what: 'Changes that were refused because of an ExclusiveLock; dry runs are not counted. A series ends after a day without refusals.',
+    summary:
+      'Changes that were refused because of an ExclusiveLock; dry runs are not counted. A series ends after a day without refusals.',
     absent: 'Absent without the component exclusive-locks, and until the first refusal.',
     labels: {
       operation: ['CREATE', 'UPDATE', 'DELETE'],

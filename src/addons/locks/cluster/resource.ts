@@ -21,8 +21,8 @@ export function getLockResource(namespace: string | null): Resource {
 }
 
 /** Returns the API resource for an arbitrary namespaced object. */
-export function toResource(place: Omit<ObjectLocation, 'name'>): Resource {
-  const { group, version, resource, namespace } = place;
+export function toResource(location: Omit<ObjectLocation, 'name'>): Resource {
+  const { group, version, resource, namespace } = location;
   const prefix = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
   return untypedResource(prefix, resource, namespace);
 }
@@ -112,12 +112,12 @@ export function describeProblem(problem: SpecProblem, { lock }: Pick<LockObject,
  */
 export function listLockWarnings(object: AnyObject): readonly string[] {
   const { name = '', namespace = '' } = object.metadata ?? {};
-  const decoded = parseLock({
+  const parsed = parseLock({
     ...object,
     metadata: { name, namespace, uid: '', resourceVersion: '' },
   });
-  const warnings = decoded.problems.map((fault) => describeProblem(fault, decoded));
-  if (decoded.lock === null || isInForce(decoded.lock, Date.now())) return warnings;
+  const warnings = parsed.problems.map((problem) => describeProblem(problem, parsed));
+  if (parsed.lock === null || isInForce(parsed.lock, Date.now())) return warnings;
   return [...warnings, 'spec.until has passed: the lock has no effect'];
 }
 

@@ -170,9 +170,9 @@ export class LockStatusReconciler {
       readWebhookScope(api, registration.name, 'locks', isEnabled ? undefined : []),
       api.get(NAMESPACES, lock.namespace, API_TIMEOUT_MS),
     ]);
-    const counted = await this.#counter.count(lock, (name) => isCovered(scope, lock, name));
-    const notHeld = findEnforcementGap(scope, lock, namespace?.metadata.labels ?? {});
-    return { lock: object, ...counted, enforcementGap: notHeld };
+    const matchCount = await this.#counter.count(lock, (name) => isCovered(scope, lock, name));
+    const enforcementGap = findEnforcementGap(scope, lock, namespace?.metadata.labels ?? {});
+    return { lock: object, ...matchCount, enforcementGap: enforcementGap };
   }
 }
 

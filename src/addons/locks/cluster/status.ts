@@ -46,13 +46,13 @@ export function buildLockStatus(findings: LockFindings): LockStatus {
     exclusive: toSingleLine(formatActors(lock.lock?.exclusive ?? [])),
     ...(denials !== undefined && { denials }),
     ...(lastDenied !== undefined && { lastDenied }),
-    conditions: Object.entries(states).map(([type, finding]) => {
+    conditions: Object.entries(states).map(([type, state]) => {
       const previous = before.find((condition) => condition.type === type);
-      const isUnchanged = previous?.status === finding.status;
+      const isUnchanged = previous?.status === state.status;
       return {
         type,
-        ...finding,
-        message: truncateLine(finding.message, MAX_MESSAGE_LENGTH),
+        ...state,
+        message: truncateLine(state.message, MAX_MESSAGE_LENGTH),
         observedGeneration: lock.generation,
         lastTransitionTime: isUnchanged ? previous.lastTransitionTime : new Date().toISOString(),
       };

@@ -39,7 +39,7 @@ function start(
   controller = new AutoProtectController({
     api,
     log: createLogger('error', { write: () => undefined }),
-    trial: () => trial(),
+    testConnection: () => trial(),
     recordEvent: (event) => void events.push(event),
     mayWrite: () => true,
     readsAllSecrets: false,
@@ -52,7 +52,7 @@ beforeEach(() => {
   vi.useFakeTimers();
   api = new FakeKubernetes(namespaceObject('default', {}));
   events = [];
-  trial = async () => ({ kind: 'inconclusive', words: '' });
+  trial = async () => ({ kind: 'inconclusive', message: '' });
   start();
 });
 afterEach(() => {
@@ -165,11 +165,11 @@ describe('a new etcd', () => {
   });
 
   it('waits for a quorum of its replicas to have joined', async () => {
-    trial = async () => ({ kind: 'reached', voters: 1, words: '' });
+    trial = async () => ({ kind: 'reached', voters: 1, message: '' });
     install();
     await pass();
     expect([guard(), reasons()]).toEqual([null, ['NotReady']]);
-    trial = async () => ({ kind: 'reached', voters: 2, words: '' });
+    trial = async () => ({ kind: 'reached', voters: 2, message: '' });
     await pass(30);
     expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
   });
@@ -217,7 +217,7 @@ describe('a new etcd', () => {
   ] as const)('has nothing of %s in a Secret told', async (_, file, args, kind) => {
     start({ readsAllSecrets: true });
     api.put(secretObject('config', { file }));
-    trial = async () => ({ kind, words: 'canary' });
+    trial = async () => ({ kind, message: 'canary' });
     install({
       args: [...args],
       container: {
@@ -298,7 +298,8 @@ describe('a new etcd', () => {
   it('waits for no namespace that has many, and is tried with few others at once', async () => {
     const never = vi.fn<ConnectionTest>(() => new Promise(() => undefined));
     start({
-      trial: (etcd, members) => (etcd.namespace === 'default' ? trial() : never(etcd, members)),
+      testConnection: (etcd, members) =>
+        etcd.namespace === 'default' ? trial() : never(etcd, members),
     });
     const crowd = async (...namespaces: readonly string[]) => {
       for (const namespace of namespaces) {
@@ -316,7 +317,9 @@ describe('a new etcd', () => {
   });
 
   it('gets its guard though another of its namespace fails', async () => {
-    start({ trial: ({ name }) => (name === 'a' ? Promise.reject(new Error('odd')) : trial()) });
+    start({
+      testConnection: ({ name }) => (name === 'a' ? Promise.reject(new Error('odd')) : trial()),
+    });
     for (const name of 'ab') install({ name, labels: { name } });
     await pass();
     expect(guard('b')).not.toBeNull();
@@ -366,7 +369,7 @@ describe('a guard that was made', () => {
     expect(guard()).toHaveProperty('spec.members', {});
     await sees({ leader: null });
     expect(guard()).toHaveProperty('spec.members', {});
-    trial = async () => ({ kind: 'reached', voters: 3, words: '' });
+    trial = async () => ({ kind: 'reached', voters: 3, message: '' });
     await pass(60);
     expect(guard()).toHaveProperty('spec.members', { tls: { insecureSkipVerify: true } });
     install();
@@ -641,11 +644,11 @@ describe('the connection of a guard', () => {
   it('stays through an outage if it was found by trial, although the StatefulSet was edited', async () => {
     let isUp = true;
     start({
-      async trial(_, { tls }) {
-        if (!isUp) return { kind: 'inconclusive', words: '' };
+      async testConnection(_, { tls }) {
+        if (!isUp) return { kind: 'inconclusive', message: '' };
         return tls === undefined
-          ? { kind: 'reached', voters: 3, words: '' }
-          : { kind: 'refused', words: 'TLS' };
+          ? { kind: 'reached', voters: 3, message: '' }
+          : { kind: 'refused', message: 'TLS' };
       },
     });
     install({ args: SELF_SIGNED });

@@ -23,10 +23,10 @@ const ASKED = {
 type Options = Partial<Parameters<typeof propose>[0]>;
 
 function reached(voters: number): ConnectionTestResult {
-  return { kind: 'reached', voters, words: 'tried' };
+  return { kind: 'reached', voters, message: 'tried' };
 }
 
-const INCONCLUSIVE: ConnectionTestResult = { kind: 'inconclusive', words: 'tried' };
+const INCONCLUSIVE: ConnectionTestResult = { kind: 'inconclusive', message: 'tried' };
 
 async function run(
   kubernetes: FakeKubernetes,
@@ -200,7 +200,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
       [
         'its pods say that they are several',
         PLAIN_FLAGS,
-        { kind: 'separate', words: 'its pods answer as several etcds' },
+        { kind: 'separate', message: 'its pods answer as several etcds' },
         'its pods answer as several etcds: none of them can stand in for another',
       ],
       ['its config file is hidden', HIDDEN, INCONCLUSIVE, '/node/etcd.conf has its settings, and'],
@@ -208,7 +208,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
       [
         'it refuses the guard',
         PLAIN_FLAGS,
-        { kind: 'refused', words: 'etcd-0 does not tell' },
+        { kind: 'refused', message: 'etcd-0 does not tell' },
         "etcd-0 does not tell. Its pods don't show what it wants",
       ],
     ])('prints nothing if %s', async (_title, spec, trial, why) => {
@@ -236,7 +236,7 @@ containers:
         data: Object.fromEntries(data),
       });
       const { out } = await run(kubernetes, {}, ({ tls }) =>
-        tls?.keySecret ? reached(3) : { kind: 'refused', words: 'it refuses our side' },
+        tls?.keySecret ? reached(3) : { kind: 'refused', message: 'it refuses our side' },
       );
       expect(out).toContain('keySecret:\n        name: pki\n        key: tls.key\n');
     });

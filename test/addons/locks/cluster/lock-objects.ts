@@ -27,5 +27,5 @@ export function lockObject(
 export const REGISTRATION = {
   kind: 'ValidatingWebhookConfiguration',
   name: 'etcd-guard-locks',
-  without: '',
+  ifMissing: '',
 } as const;
