@@ -1,6 +1,6 @@
 import type { Advice } from '../text/denial.ts';
 import { isLeader, type ClusterView } from './cluster-view.ts';
-import type { Answer, DataRecord, Guard } from './situation.ts';
+import type { Answer, DataRecord, Guard, StatusAnswer } from './situation.ts';
 import { formatSuspendCommand } from './messages/guard-command.ts';
 
 /** A volume that is about to be deleted. */
@@ -26,7 +26,8 @@ export function findNewerData(
   view: ClusterView,
   answers: ReadonlyMap<string, Answer>,
 ): LastCopyRisk | null {
-  if (view.leader.kind !== 'confirmed') return null;
+  // No leader is needed: otherwise a retry during an election would get through.
+  if (view.list !== 'agreed') return null;
   const record = getLatestRecord(volume, view, answers);
   if (record === undefined) return null;
   if (record.clusterId !== view.clusterId) {
@@ -34,7 +35,7 @@ export function findNewerData(
     return { cause, buildAdvice: buildNewerDataAdvice };
   }
   const indexes = [...answers].flatMap(([pod, answer]) => {
-    if (answer.kind !== 'status' || answer.clusterId !== view.clusterId) return [];
+    if (answer.kind !== 'status' || !isInStep(answer, view)) return [];
     const isVoter = view.members.some(({ id, learner }) => id === answer.id && !learner);
     return isVoter && !volume.pods.includes(pod) ? [answer.raftIndex] : [];
   });
@@ -46,7 +47,7 @@ export function findNewerData(
 
 /**
  * Returns the latest known state of the volume's data: its pod's answer if there is one, otherwise
- * the record. Returns undefined if the member follows the confirmed leader, because its index may
+ * the record. Returns undefined if the member is in step with the others, because its index may
  * be ahead of the others' only by having answered a moment later.
  */
 function getLatestRecord(
@@ -58,7 +59,12 @@ function getLatestRecord(
     .map((pod) => answers.get(pod))
     .find((podAnswer) => podAnswer?.kind === 'status');
   if (answer === undefined) return recorded;
-  return answer.clusterId === view.clusterId && isLeader(view, answer.leader) ? undefined : answer;
+  return isInStep(answer, view) ? undefined : answer;
+}
+
+/** True if the member belongs to the agreed cluster, and follows the confirmed leader if there is one. */
+function isInStep({ clusterId, leader }: StatusAnswer, view: ClusterView): boolean {
+  return clusterId === view.clusterId && (view.leader.kind !== 'confirmed' || isLeader(view, leader));
 }
 
 function buildNewerDataAdvice(guard: Guard): readonly Advice[] {

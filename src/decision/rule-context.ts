@@ -110,7 +110,7 @@ export function isOnlyVoter(context: RuleContext): boolean {
  */
 export function findLastCopyRisk({ situation, view, member }: RuleContext): LastCopyRisk | null {
   const { target, pods, answers } = situation;
-  if (target.data.kind === 'stays' || view?.leader.kind !== 'confirmed' || answers === null) {
+  if (target.data.kind === 'stays' || view?.list !== 'agreed' || answers === null) {
     return null;
   }
   const recorded = pods.find(({ name }) => name === target.name)?.recorded;

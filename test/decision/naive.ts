@@ -425,7 +425,7 @@ function knownDown(w: World, id: Reading): Core | null {
 
 /** The last good copy: data that would be lost with the pod, and that the others can't be shown to have. */
 function isLastCopy(w: World, id: Reading): boolean {
-  if (w.s.target.data.kind === 'stays' || w.leader === null) return false;
+  if (w.s.target.data.kind === 'stays' || w.list === null) return false;
   if (id !== null && votersOf(w.list ?? []).includes(id) && hasUnnamedAlarm(w)) return true;
   return isAheadOfOthers(w, [w.s.target.name], targetPod(w.s).recorded);
 }
@@ -437,12 +437,14 @@ export function hasUnnamedAlarm(w: World): boolean {
 /** True unless some other voter has got as far as the volume of these pods, by their answer or else by its record. */
 export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: DataRecord): boolean {
   const [live] = pods.flatMap((pod) => statusOf(w, pod) ?? []);
-  if (live?.clusterId === w.clusterId && live.leader === w.leader) return false;
+  const follows = (status: StatusAnswer): boolean => w.leader === null || status.leader === w.leader;
+  if (live?.clusterId === w.clusterId && follows(live)) return false;
   const known = live ?? recorded;
   if (known === undefined) return false;
   return !w.heard.some(
     ({ pod, status }) =>
       !pods.includes(pod) &&
+      follows(status) &&
       status.clusterId === w.clusterId &&
       votersOf(w.list ?? []).includes(status.id) &&
       known.clusterId === status.clusterId &&

@@ -22,12 +22,12 @@ interface GuardedPod {
 }
 
 /**
- * Lists the pods that mount the claim and match one of the selectors; a null selector matches all pods. A failed list
+ * Lists the guarded pods that mount the claim, by the guards' selectors; a null selector matches all pods. A failed list
  * is an error only if no other list finds such a pod, so that one guard's failure does not affect another's claims.
  */
 export async function listMountingPods(
   claim: { readonly namespace: string; readonly name: string },
-  selectors: readonly (LabelSelector | null)[],
+  { selectors, isGuarded }: { readonly selectors: readonly (LabelSelector | null)[]; readonly isGuarded: (pod: LivePod) => boolean },
   reads: ApiReader,
   remainingMs: () => number,
 ): Promise<readonly LivePod[]> {
@@ -41,11 +41,12 @@ export async function listMountingPods(
     .flatMap((list) => (list instanceof ApiError ? [] : list))
     .filter(({ spec }) =>
       spec?.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === claim.name),
-    );
+    )
+    .flatMap((pod) => toLivePod(pod) ?? [])
+    .filter(isGuarded);
   const failure = lists.find((list) => list instanceof ApiError);
   if (pods.length === 0 && failure !== undefined) throw failure;
-  const podsByName = new Map(pods.map((pod) => [pod.metadata.name, pod]));
-  return [...podsByName.values()].flatMap((pod) => toLivePod(pod) ?? []);
+  return [...new Map(pods.map((pod) => [pod.name, pod])).values()];
 }
 
 /** True if the pod keeps, or may keep, its etcd data on the claim. */
@@ -77,9 +78,9 @@ export async function losesDataAnyway({
   remainingMs,
 }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
-  // A claim owned by its pod is not lost yet: the pod's deletion may be denied, or the scale-down undone.
+  // A claim that only its owner would take is not lost yet: this review is the one that decides it.
   const states = [...(await readClaimStates(reads, pod, port, remainingMs))];
-  const claimStates = new Map(states.filter(([, state]) => state?.isOwnedByPod !== true));
+  const claimStates = new Map(states.filter(([, state]) => state?.isDeletedWithOwner !== true));
   const data = await readCurrentDataLocation(
     pod,
     { spec, port, down: null, claimStates },
@@ -116,15 +117,13 @@ export async function hasReplicas(
   reads: ApiGetter,
   remainingMs: () => number,
 ): Promise<boolean> {
-  const sets = await Promise.all(
-    parseClaimName(claim).map(({ set }) =>
-      reads.get(statefulSetsIn(namespace), set, remainingMs()),
-    ),
-  );
-  return sets.some(
-    (set) =>
-      set !== null && set.metadata.deletionTimestamp === undefined && set.spec?.replicas !== 0,
-  );
+  const checks = parseClaimName(claim).map(async ({ set: name, template }) => {
+    const set = await reads.get(statefulSetsIn(namespace), name, remainingMs());
+    if (set === null || set.metadata.deletionTimestamp !== undefined) return false;
+    const { replicas, volumeClaimTemplates = [] } = set.spec ?? {};
+    return replicas !== 0 && volumeClaimTemplates.some(({ metadata }) => metadata?.name === template);
+  });
+  return (await Promise.all(checks)).includes(true);
 }
 
 interface ClaimNameParts {

@@ -71,7 +71,9 @@ export async function readClaim(
   if (await isNamespaceTerminating(reader.reads, namespace, remainingMs())) return NOT_GUARDED;
   const context = { request, reader, guardObjects, remainingMs };
   const selectors = guardObjects.map((object) => parseGuard(object).selector);
-  const pods = await listMountingPods(request, selectors, reader.reads, remainingMs);
+  // Other pods that mount the claim, such as those of backup Jobs, say nothing about whose data is on it.
+  const isGuarded = (pod: LivePod): boolean => !isJobPod(pod) && findSelectingGuards(guardObjects, pod).length > 0;
+  const pods = await listMountingPods(request, { selectors, isGuarded }, reader.reads, remainingMs);
   if (pods.length > 0) return readUsedClaim(pods, context);
   // While a StatefulSet replaces a pod, its claim is as much in use as before.
   const nextPod = await readPodFromTemplate(namespace, name, reader.reads, remainingMs);
@@ -131,7 +133,7 @@ async function findDataUses(
   pod: LivePod,
   { request, reader, guardObjects, remainingMs }: ReadContext,
 ) {
-  const guards = isJobPod(pod) ? [] : findSelectingGuards(guardObjects, pod);
+  const guards = findSelectingGuards(guardObjects, pod);
   const uses = guards.map(async (guard) => {
     // An invalid guard has no port to find etcd's container by, so the defaults are used.
     const spec = guard.guard?.spec ?? DEFAULT_SPEC;

@@ -241,7 +241,7 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
   // The pod that an unused claim is named after may be running on another volume by now.
   const volume = { pods: claim.unused ? [] : claim.pods, recorded: claim.recorded };
   const mayBeUndamagedCopy =
-    view.corruptUnnamed === true && hasQuorum(view) && members.some(({ learner }) => !learner);
+    view.corruptUnnamed === true && members.some(({ learner }) => !learner);
   const lastCopyRisk =
     findNewerData(volume, view, answers) ?? (mayBeUndamagedCopy ? UNNAMED_CORRUPTION : null);
   return { ...defaults, view, members, remainingHealthyVoters, lastCopyRisk };

@@ -85,9 +85,9 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
 export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {
   const { removedPods, view, failure, lastCopyRisk } = observation;
   const cluster = `etcd cluster ${toGuardKey(shrink.guards[0])}`;
-  // Claims hold data even while their pods don't run.
+  // Claims hold data even while their pods don't run. At 0 replicas their own reviews only warn.
   const hasSeenEtcd = shrink.guards[0].neverSeen !== true || view.leader.kind === 'leaderless';
-  const mayDeleteData = shrink.deletesClaims === true && hasSeenEtcd;
+  const mayDeleteData = shrink.deletesClaims === true && shrink.from > 0 && hasSeenEtcd;
   if (failure === null && removedPods.length === 0 && !mayDeleteData) {
     return allow('NotRunningHere', `${describeShrink(shrink)} takes no pod.`);
   }

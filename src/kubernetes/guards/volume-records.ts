@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { Answer, DataRecord } from '../../decision/situation.ts';
 import { onApiError, type ApiGetter } from '../api/api.ts';
 import { claimsIn } from '../api/resources.ts';
+import { getDataPlace } from '../members/data-place.ts';
 import { getClaimNames } from '../members/claims.ts';
 import { getMemberPort, type LivePod } from '../members/live-pod.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
@@ -84,13 +85,16 @@ export async function updateVolumeRecords(
     if (answer?.kind !== 'status' || pod.uid === null) return [];
     const { id: member, clusterId, raftIndex } = answer;
     const record = { pod: pod.name, member, clusterId, raftIndex: String(raftIndex) };
-    const claims = getClaimNames(pod, getMemberPort(spec, pod));
-    if (claims.length === 0) return [Promise.resolve({ [pod.uid]: record })];
-    return claims.map(async (claim) => {
+    const port = getMemberPort(spec, pod);
+    const claims = getClaimNames(pod, port);
+    const claimRecords = claims.map(async (claim) => {
       const volume = await readClaim(claim);
       if (volume === null || volume === 'unreadable') return {};
       return { [volume.metadata.uid]: { ...record, claim } };
     });
+    // A claim that only may hold the data can be shared by all pods, so the pod gets a record of its own.
+    const isOnClaim = claims.length > 0 && getDataPlace(pod, port).kind === 'stays';
+    return isOnClaim ? claimRecords : [...claimRecords, Promise.resolve({ [pod.uid]: record })];
   });
   const parts = await Promise.all([...keptRecords, ...newRecords]);
   return Object.fromEntries(parts.flatMap((part) => Object.entries(part)));

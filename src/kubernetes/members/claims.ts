@@ -16,9 +16,10 @@ import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 
 /** Overrides what the pod spec implies about a claim's volume. Null if the claim outlives the pod as usual. */
 type ClaimState =
-  (Pick<Mount['volume'], 'outlivesPod' | 'type'> & { readonly isOwnedByPod?: boolean }) | null;
+  (Pick<Mount['volume'], 'outlivesPod' | 'type'> & { readonly isDeletedWithOwner?: boolean }) | null;
 
 const OWNED_BY_POD = 'which goes with the pod';
+const OWNED_BY_DELETED_SET = 'which goes with its StatefulSet';
 
 /** The states of a pod's claims, by claim name. */
 export type ClaimStates = ReadonlyMap<string, ClaimState>;
@@ -115,7 +116,7 @@ export async function readClaimStates(
             : {
                 outlivesPod: false,
                 type: `claim ${name}, ${reason}`,
-                isOwnedByPod: reason === OWNED_BY_POD,
+                isDeletedWithOwner: reason === OWNED_BY_POD || reason === OWNED_BY_DELETED_SET,
               },
         ];
       } catch (error) {
@@ -143,7 +144,7 @@ async function readClaimLossReason(
   if (owners.some(({ kind }) => kind === 'Pod')) return OWNED_BY_POD;
   for (const { name, uid } of owners.filter(isStatefulSet)) {
     const set = await reads.get(statefulSetsIn(namespace), name, remainingMs());
-    if (!isAlive(set, uid)) return 'which goes with its StatefulSet';
+    if (!isAlive(set, uid)) return OWNED_BY_DELETED_SET;
   }
   return null;
 }

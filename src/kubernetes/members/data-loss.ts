@@ -67,7 +67,8 @@ function getDataLocationFromClaims(
   }
   const [claim] = getClaimNames(pod, port).flatMap((name) => claimStates.get(name) ?? []);
   if (claim === undefined) return declared;
-  return { kind: 'unknown', why: `it may be on ${claim.type}`, byClaim: true };
+  const why = `it may be on ${claim.type}`;
+  return { kind: 'unknown', why, byClaim: true, ...(declared.inContainer && { inContainer: true }) };
 }
 
 /**

@@ -197,7 +197,7 @@ function toEvidence({ clusters }: ReviewSnapshot, obstacle: Obstacle | null): Ev
     reservations: cluster?.reservations ?? [],
     answers: null,
     proof: null,
-    obstacle: obstacle ?? (cluster === undefined ? null : getObstacle(cluster)),
+    obstacle: cluster === undefined ? null : getObstacle(cluster),
   };
 }
 

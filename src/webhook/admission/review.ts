@@ -209,6 +209,6 @@ class PodReview implements PodReviewKind {
  * outside any volume are lost.
  */
 function getDataLocationOnRestart(data: DataLocation): DataLocation {
-  if (data.kind === 'stays' || data.byClaim === true) return { kind: 'stays' };
-  return data.kind === 'unknown' || data.inContainer === true ? data : { kind: 'stays' };
+  if (data.kind === 'stays' || data.inContainer === true) return data;
+  return data.kind === 'unknown' && data.byClaim !== true ? data : { kind: 'stays' };
 }

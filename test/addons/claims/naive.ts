@@ -55,7 +55,7 @@ function judge(s: ClaimSituation, w: World): Core {
 
 function judgeCluster(s: ClaimSituation, w: World, seesQuorum: boolean): Core {
   const users = s.claim.unused ? [] : s.claim.pods;
-  if (seesQuorum && isAheadOfOthers(w, users, s.claim.recorded)) return mayNot('Unverifiable');
+  if (w.list !== null && isAheadOfOthers(w, users, s.claim.recorded)) return mayNot('Unverifiable');
   const isForeign = w.heard.some(
     ({ pod, status }) => users.includes(pod) && status.clusterId !== w.clusterId,
   );
@@ -71,8 +71,8 @@ function judgeMembers(s: ClaimSituation, w: World, list: readonly ListedMember[]
   if (own.length === 0) return may('NotAMember');
   const losers = own.filter((id) => voters.includes(id));
   if (losers.length === 0) return may('Learner');
-  if (w.leaderless) return mayNot('QuorumLost');
   if (hasUnnamedAlarm(w)) return mayNot('Unverifiable');
+  if (w.leaderless) return mayNot('QuorumLost');
   return judgeVoters(s, w, {
     own,
     losers,

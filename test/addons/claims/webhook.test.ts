@@ -304,6 +304,11 @@ describe('a member that may lose its data anyway', () => {
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
+  it('keeps it where its StatefulSet was deleted unjudged, and the garbage collector asks', async () => {
+    api.put(claimObject('data-etcd-2', { owner: { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-deleted-set' } }));
+    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+  });
+
   it('keeps it while claims can’t be read', async () => {
     api.fault = ({ plural }) =>
       plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'no answer') : null;
@@ -476,6 +481,13 @@ describe('a claim with a record', () => {
       is: 'allowed',
       warnings: [expect.stringContaining('The data of etcd-2 goes with it')],
     });
+  });
+
+  it('is not hidden by the pod of a backup Job that mounts it', async () => {
+    record(1_000_001);
+    api.remove('Pod', 'etcd-2');
+    api.put(podObject('backup-1', { spec: claimingSpec('etcd-2'), owner: 'backup', ownerKind: 'Job' }));
+    expect(await isFor('data-etcd-2')).toBe('Unverifiable');
   });
 
   it('is no longer guarded once its pod is not', async () => {

@@ -298,6 +298,14 @@ describe('a scale-down that deletes claims', () => {
     expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
   });
 
+  it('is allowed if the StatefulSet has no replicas already', async () => {
+    api.put(guardObject({ status: { voters: 3 } }));
+    for (const pod of PODS) api.remove('Pod', pod);
+    const policy = { persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' } };
+    const stopped = setOf({ ...policy, replicas: 0, volumeClaimTemplates: [{ metadata: { name: 'data' } }] });
+    expect(await answerTo(deleting({}, stopped))).toEqual(['allowed']);
+  });
+
   it('is denied while the other voters are behind a volume that it deletes', async () => {
     const record = { pod: 'etcd-2', member: 'a3', clusterId: 'c1', raftIndex: '1000001' };
     api.put(guardObject({ status: { voters: 3, volumes: { 'uid-of-etcd-2': record } } }));

@@ -63,6 +63,15 @@ describe('the records of volumes', () => {
     });
   });
 
+  it('are kept for each pod if all mount one claim that only may hold their data', async () => {
+    api.put(claimObject('backups'));
+    for (const pod of PODS) {
+      const { containers, ...spec } = claimingSpec(pod, 'backups');
+      api.put(podObject(pod, { spec: { ...spec, containers: containers.map((container) => ({ ...container, args: [] })) } }));
+    }
+    expect(Object.keys(await renew()).toSorted()).toEqual(['uid-of-backups', ...PODS.map((pod) => `uid-of-${pod}`)]);
+  });
+
   it('are overwritten by the next answer, even a lower one', async () => {
     const current = await renew();
     const outdated = Object.entries(current).map(
