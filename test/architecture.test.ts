@@ -132,7 +132,7 @@ describe('the layout of src', () => {
       ({ file, target }) =>
         file.startsWith('cli/options/') &&
         /^cli\/options[./]/.test(target) &&
-        !/^cli\/options\/(arguments|cluster)\.ts$/.test(target),
+        !/^cli\/options\/(arguments|kubernetes)\.ts$/.test(target),
     );
     expect(wrong).toEqual([]);
   });

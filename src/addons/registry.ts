@@ -8,7 +8,7 @@ import type { AddOn } from '../serve/add-on.ts';
 export const ADD_ONS: readonly AddOn[] = [
   { serveCluster: () => import('./statefulsets/webhook.ts'), metricDescriptions: () => import('./statefulsets/metrics.ts') },
   { serveCluster: () => import('./claims/webhook.ts'), metricDescriptions: () => import('./claims/metrics.ts') },
-  { serveCluster: () => import('./locks/serve.ts'), metricDescriptions: () => import('./locks/cluster/metrics.ts'), listObjects: () => import('./locks/listed.ts'), crd: () => import('./locks/cluster/schema.ts') },
+  { serveCluster: () => import('./locks/serve.ts'), metricDescriptions: () => import('./locks/cluster/metrics.ts'), listObjects: () => import('./locks/list-locks.ts'), crd: () => import('./locks/cluster/schema.ts') },
   { serveCluster: () => import('./injection/serve.ts'), metricDescriptions: () => import('./injection/cluster/metrics.ts') },
   { serveCluster: () => import('./discovery/auto/serve.ts'), metricDescriptions: () => import('./discovery/auto/metrics.ts'), init: () => import('./discovery/init/init.ts'), etcdNames: () => import('./discovery/clusters.ts') },
   { servePage: () => import('./page/status-page.ts') },

@@ -9,8 +9,8 @@ import { STATUS } from './options/status.ts';
 import { WAIT } from './options/wait.ts';
 
 export { Arguments, type Command } from './options/arguments.ts';
-export { parseGuardsConfig } from './options/cluster.ts';
-export type { KubernetesConfig, GuardsConfig, Via } from './options/cluster.ts';
+export { parseGuardsConfig } from './options/kubernetes.ts';
+export type { KubernetesConfig, GuardsConfig, Via } from './options/kubernetes.ts';
 export type { Completable, Option } from './options/arguments.ts';
 export type { CapabilityName } from './options/serve.ts';
 

@@ -64,7 +64,9 @@ function getLatestRecord(
 
 /** True if the member belongs to the agreed cluster, and follows the confirmed leader if there is one. */
 function isInStep({ clusterId, leader }: StatusAnswer, view: ClusterView): boolean {
-  return clusterId === view.clusterId && (view.leader.kind !== 'confirmed' || isLeader(view, leader));
+  return (
+    clusterId === view.clusterId && (view.leader.kind !== 'confirmed' || isLeader(view, leader))
+  );
 }
 
 function buildNewerDataAdvice(guard: Guard): readonly Advice[] {

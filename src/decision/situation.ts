@@ -101,7 +101,12 @@ export type DataLocation =
       readonly byClaim?: true;
       readonly inContainer?: true;
     }
-  | { readonly kind: 'unknown'; readonly why: string; readonly byClaim?: true; readonly inContainer?: true };
+  | {
+      readonly kind: 'unknown';
+      readonly why: string;
+      readonly byClaim?: true;
+      readonly inContainer?: true;
+    };
 
 /** The raw values of the two break-glass annotations. A missing annotation is null. */
 export interface BreakGlass {

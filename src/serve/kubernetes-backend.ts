@@ -14,7 +14,7 @@ import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
 import { readWebhookScope } from '../kubernetes/guards/protection.ts';
 import { readProtectionGap } from '../kubernetes/guards/unprotected-pods.ts';
-import { buildGuardSnapshot } from '../status/cluster-snapshot.ts';
+import { buildGuardSnapshot } from '../status/guard-snapshot.ts';
 import { observe, type StatusSource } from '../status/observation.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { CommandContext } from '../cli/context.ts';

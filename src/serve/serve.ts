@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { hostname } from 'node:os';
-import { createPodReviewHandler } from '../webhook/admission/admit.ts';
+import { createPodReviewHandler } from '../webhook/admission/pod-handler.ts';
 import { PATHS } from '../webhook/admission/review-handler.ts';
 import type { CommandContext } from '../cli/context.ts';
 import { reportCommandError } from '../cli/command.ts';

@@ -17,7 +17,7 @@ import {
 import type { EtcdGuard, MemberStatus } from '../kubernetes/guards/guard-resource.ts';
 import { STATUS_COLUMNS } from '../kubernetes/guards/guard-resource-schema.ts';
 import { buildDataKeptCondition } from './data-kept.ts';
-import { describeNoPodSelected, type AcceptedCondition } from './spec-acceptance.ts';
+import { describeNoPodSelected, type AcceptedCondition } from './accepted-condition.ts';
 import { findWeaknesses } from './weaknesses.ts';
 
 export interface RoundResult {

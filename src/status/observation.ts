@@ -17,7 +17,7 @@ import {
   type DryRunOptions,
   overrideIfUnprotected,
 } from './dry-run.ts';
-import type { AcceptedCondition } from './spec-acceptance.ts';
+import type { AcceptedCondition } from './accepted-condition.ts';
 import type { OverallHealth } from './weaknesses.ts';
 
 /** A guard object from the API server or from a file. One from a file has no status. */

@@ -9,13 +9,13 @@ import type { ClusterReader, ResolvedGuard } from '../kubernetes/guards/cluster-
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import { parseVolumeRecords, updateVolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
-import { buildGuardStatus } from './cluster-snapshot.ts';
+import { buildGuardStatus } from './guard-snapshot.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import type { ReconcileHook, WriteContext } from './reconcile-hook.ts';
 import { askMembers } from './observation.ts';
 import type { RoundResult } from './cluster-status.ts';
 import { WorkQueue, type QueueTiming } from '../concurrency/work-queue.ts';
-import { buildStatusWrite } from './next-status.ts';
+import { buildStatusWrite } from './status-write.ts';
 import { PodWatches, type CachedPod, countUnguardedPods } from './pod-watches.ts';
 import { ProtectedNamespaces } from './protected-namespaces.ts';
 import { syncRoleLabels, removeStaleRoleLabels } from './role-labels.ts';

@@ -437,7 +437,8 @@ export function hasUnnamedAlarm(w: World): boolean {
 /** True unless some other voter has got as far as the volume of these pods, by their answer or else by its record. */
 export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: DataRecord): boolean {
   const [live] = pods.flatMap((pod) => statusOf(w, pod) ?? []);
-  const follows = (status: StatusAnswer): boolean => w.leader === null || status.leader === w.leader;
+  const follows = (status: StatusAnswer): boolean =>
+    w.leader === null || status.leader === w.leader;
   if (live?.clusterId === w.clusterId && follows(live)) return false;
   const known = live ?? recorded;
   if (known === undefined) return false;

@@ -36,6 +36,8 @@ function wordless(status: z.infer<typeof statusSchema>): unknown {
   return {
     ...status,
     lastCheckTime: undefined,
+    // Only the new version writes the records of volumes.
+    volumes: undefined,
     conditions: common.map((one) => ({ ...one, message: '' })),
   };
 }

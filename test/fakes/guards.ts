@@ -6,7 +6,7 @@ import type { EtcdCluster } from '../../src/etcd/port.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';
 import { buildPodFromName } from '../../src/status/dry-run.ts';
 import type { GuardSnapshot } from '../../src/status/observation.ts';
-import { buildGuardingCondition } from '../../src/status/spec-acceptance.ts';
+import { buildGuardingCondition } from '../../src/status/accepted-condition.ts';
 import type {
   GuardedCluster,
   GuardSource,

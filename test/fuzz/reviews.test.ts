@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { createPodReviewHandler } from '../../src/webhook/admission/admit.ts';
+import { createPodReviewHandler } from '../../src/webhook/admission/pod-handler.ts';
 import type { Reply } from '../../src/webhook/admission/response.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';

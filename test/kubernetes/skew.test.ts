@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { buildStatusWrite } from '../../src/status/next-status.ts';
+import { buildStatusWrite } from '../../src/status/status-write.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { toReservations, ResourceLedger } from '../../src/kubernetes/guards/resource-ledger.ts';
 import { parseGuard } from '../../src/kubernetes/guards/guard-resource.ts';

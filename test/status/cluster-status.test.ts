@@ -5,7 +5,7 @@ import type { Answer } from '../../src/decision/situation.ts';
 import { describeMissingMemberList } from '../../src/decision/messages/format.ts';
 import { policy } from '../../src/kubernetes/guards/schema.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';
-import { buildGuardingCondition } from '../../src/status/spec-acceptance.ts';
+import { buildGuardingCondition } from '../../src/status/accepted-condition.ts';
 
 /** A cluster of one, with one id for the member and the cluster. */
 function alone(id: string): Answer {

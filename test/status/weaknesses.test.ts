@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { buildClusterView } from '../../src/decision/cluster-view.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';
-import { buildGuardingCondition } from '../../src/status/spec-acceptance.ts';
+import { buildGuardingCondition } from '../../src/status/accepted-condition.ts';
 import { clusterOf } from '../decision/described-cluster.ts';
 import { parse } from '../decision/dsl.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { allowed, denied, errored, badRequest } from '../../src/webhook/admission/response.ts';
-import { buildStatusWrite } from '../../src/status/next-status.ts';
+import { buildStatusWrite } from '../../src/status/status-write.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';
-import { buildGuardingCondition } from '../../src/status/spec-acceptance.ts';
+import { buildGuardingCondition } from '../../src/status/accepted-condition.ts';
 import { createLogger, formatPrettyLine } from '../../src/telemetry/logger.ts';
 import { guardObject } from '../fakes/kubernetes-objects.ts';
 import { eventOf, OBEYED, SHOWN, textsIn, WRITTEN } from './written.ts';

@@ -27,7 +27,13 @@ interface GuardedPod {
  */
 export async function listMountingPods(
   claim: { readonly namespace: string; readonly name: string },
-  { selectors, isGuarded }: { readonly selectors: readonly (LabelSelector | null)[]; readonly isGuarded: (pod: LivePod) => boolean },
+  {
+    selectors,
+    isGuarded,
+  }: {
+    readonly selectors: readonly (LabelSelector | null)[];
+    readonly isGuarded: (pod: LivePod) => boolean;
+  },
   reads: ApiReader,
   remainingMs: () => number,
 ): Promise<readonly LivePod[]> {
@@ -121,7 +127,9 @@ export async function hasReplicas(
     const set = await reads.get(statefulSetsIn(namespace), name, remainingMs());
     if (set === null || set.metadata.deletionTimestamp !== undefined) return false;
     const { replicas, volumeClaimTemplates = [] } = set.spec ?? {};
-    return replicas !== 0 && volumeClaimTemplates.some(({ metadata }) => metadata?.name === template);
+    return (
+      replicas !== 0 && volumeClaimTemplates.some(({ metadata }) => metadata?.name === template)
+    );
   });
   return (await Promise.all(checks)).includes(true);
 }

@@ -72,7 +72,8 @@ export async function readClaim(
   const context = { request, reader, guardObjects, remainingMs };
   const selectors = guardObjects.map((object) => parseGuard(object).selector);
   // Other pods that mount the claim, such as those of backup Jobs, say nothing about whose data is on it.
-  const isGuarded = (pod: LivePod): boolean => !isJobPod(pod) && findSelectingGuards(guardObjects, pod).length > 0;
+  const isGuarded = (pod: LivePod): boolean =>
+    !isJobPod(pod) && findSelectingGuards(guardObjects, pod).length > 0;
   const pods = await listMountingPods(request, { selectors, isGuarded }, reader.reads, remainingMs);
   if (pods.length > 0) return readUsedClaim(pods, context);
   // While a StatefulSet replaces a pod, its claim is as much in use as before.

@@ -2,14 +2,14 @@ import { getLongRunningContainers } from '../../pods/containers.ts';
 import { findMountedKey, type KeySource } from '../../pods/mounted-file.ts';
 import { getMounts } from '../../pods/volumes.ts';
 import { nonEmpty } from '../../text/json.ts';
-import type { NamespaceData } from './material.ts';
+import type { NamespaceData } from './namespace-data.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 import {
   toKeyReference,
   buildIncompleteFragment,
   buildFragment,
   type SpecFragment,
-} from './part.ts';
+} from './spec-fragment.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 
 /** etcd's superuser, and the guard's default user. */

@@ -1,7 +1,7 @@
 import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { KeySource } from '../../pods/mounted-file.ts';
-import { getObjectData, listAllKeys, type NamespaceData } from './material.ts';
+import { getObjectData, listAllKeys, type NamespaceData } from './namespace-data.ts';
 
 type Certificates = readonly X509Certificate[];
 

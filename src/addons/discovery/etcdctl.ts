@@ -1,6 +1,6 @@
 import { getLongRunningContainers } from '../../pods/containers.ts';
 import { getEtcdOptions } from '../../pods/etcd-options.ts';
-import type { ConfiguredContainer } from './material.ts';
+import type { ConfiguredContainer } from './namespace-data.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 
 /**

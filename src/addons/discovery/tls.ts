@@ -20,7 +20,7 @@ import {
   mayExist,
   type ConfiguredContainer,
   type NamespaceData,
-} from './material.ts';
+} from './namespace-data.ts';
 import {
   mergeFragments,
   toKeyReference,
@@ -28,7 +28,7 @@ import {
   buildFragment,
   type MembersSpec,
   type SpecFragment,
-} from './part.ts';
+} from './spec-fragment.ts';
 
 /** A part of `spec.members.tls`. */
 export type TlsFragment = SpecFragment<NonNullable<MembersSpec['tls']>>;

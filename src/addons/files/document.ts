@@ -65,7 +65,7 @@ export function parseGuards(file: string, text: string): ValidationResult<Number
     const parseErrors = listSyntaxErrors(yamlDocument, text);
     const result =
       parseErrors.length > 0
-        ? { faults: parseErrors.map(toProblem) }
+        ? { specProblems: parseErrors.map(toProblem) }
         : validateDocument(yamlDocument);
     if (result === null) continue;
     if ('guard' in result) {

@@ -6,7 +6,7 @@ import {
   buildGuardingCondition,
   buildOverlapCondition,
   buildSuspendedCondition,
-} from '../../status/spec-acceptance.ts';
+} from '../../status/accepted-condition.ts';
 
 /** Builds the status snapshot of a guard from a file. */
 export function buildFileSnapshot(fileGuard: FileGuard): GuardSnapshot {

@@ -16,7 +16,7 @@ import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { KubernetesSource } from '../../kubernetes/guards/kubernetes-source.ts';
 import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
 import { readProtectionGap } from '../../kubernetes/guards/unprotected-pods.ts';
-import { buildGuardSnapshot } from '../../status/cluster-snapshot.ts';
+import { buildGuardSnapshot } from '../../status/guard-snapshot.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
 import { describeError, CommandError } from '../command.ts';

@@ -9,7 +9,7 @@ import {
   parsePodConfig,
   VIA,
   VIAS,
-} from './cluster.ts';
+} from './kubernetes.ts';
 
 const OUTPUTS = ['text', 'json', 'yaml'] as const;
 

@@ -5,7 +5,7 @@ import {
   parseGuardsConfig,
   parseNamespace,
   parsePodName,
-} from './cluster.ts';
+} from './kubernetes.ts';
 
 /** The webhook treats a hand-off that stays in the ledger much longer than this as abandoned. */
 const TIMEOUT_LIMIT = {

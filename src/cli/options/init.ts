@@ -4,7 +4,7 @@ import {
   CLUSTER_OPTIONS,
   parseKubernetesConfig,
   parseNamespaceScope,
-} from './cluster.ts';
+} from './kubernetes.ts';
 
 /** `etcd-guard init` */
 export const INIT = {

@@ -1,7 +1,7 @@
 import { parseListenAddress, type ListenAddress } from '../../webhook/server/listen.ts';
 import { LOG_LEVELS } from '../../telemetry/logger.ts';
 import { defineOptions, type Arguments, type Command } from './arguments.ts';
-import { parseGuardsConfig, OBJECT_NAME } from './cluster.ts';
+import { parseGuardsConfig, OBJECT_NAME } from './kubernetes.ts';
 
 const CAPABILITIES = ['exclusive-locks', 'injection'] as const;
 const LOG_FORMATS = ['json', 'pretty'] as const;

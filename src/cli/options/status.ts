@@ -7,7 +7,7 @@ import {
   parseNamespaceScope,
   VIA,
   VIAS,
-} from './cluster.ts';
+} from './kubernetes.ts';
 
 const OUTPUTS = ['table', 'json', 'yaml', 'name'] as const;
 

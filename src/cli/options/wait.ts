@@ -1,5 +1,5 @@
 import { defineOptions, type Command } from './arguments.ts';
-import { GUARDS_OPTIONS, POD_ARGUMENT, parsePodConfig, VIA } from './cluster.ts';
+import { GUARDS_OPTIONS, POD_ARGUMENT, parsePodConfig, VIA } from './kubernetes.ts';
 
 const CONDITIONS = ['deletable', 'healthy'] as const;
 

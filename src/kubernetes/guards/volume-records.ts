@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Answer, DataRecord } from '../../decision/situation.ts';
 import { onApiError, type ApiGetter } from '../api/api.ts';
 import { claimsIn } from '../api/resources.ts';
-import { getDataPlace } from '../members/data-place.ts';
+import { getDataLocation } from '../members/data-location.ts';
 import { getClaimNames } from '../members/claims.ts';
 import { getMemberPort, type LivePod } from '../members/live-pod.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
@@ -45,9 +45,9 @@ export function findPodRecord(
   port: number,
 ): DataRecord | null {
   const podRecords = Object.entries(records).filter(([, record]) => record.pod === pod.name);
-  const entry = podRecords.find(([uid, { claim }]) =>
-    claim === undefined ? uid === pod.uid : getClaimNames(pod, port).includes(claim),
-  );
+  const entry =
+    podRecords.find(([uid]) => uid === pod.uid) ??
+    podRecords.find(([, { claim = '' }]) => getClaimNames(pod, port).includes(claim));
   return entry === undefined ? null : toDataRecord(entry[1]);
 }
 
@@ -93,7 +93,7 @@ export async function updateVolumeRecords(
       return { [volume.metadata.uid]: { ...record, claim } };
     });
     // A claim that only may hold the data can be shared by all pods, so the pod gets a record of its own.
-    const isOnClaim = claims.length > 0 && getDataPlace(pod, port).kind === 'stays';
+    const isOnClaim = claims.length > 0 && getDataLocation(pod, port).kind === 'stays';
     return isOnClaim ? claimRecords : [...claimRecords, Promise.resolve({ [pod.uid]: record })];
   });
   const parts = await Promise.all([...keptRecords, ...newRecords]);

@@ -2,7 +2,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Mount } from '../../pods/volumes.ts';
 import type { PersistentVolumeClaim } from '../../objects/kinds.ts';
 import { nonEmpty } from '../../text/json.ts';
-import { listDataMounts } from './data-place.ts';
+import { listDataMounts } from './data-location.ts';
 import {
   ApiError,
   type KubernetesObject,
@@ -16,7 +16,8 @@ import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 
 /** Overrides what the pod spec implies about a claim's volume. Null if the claim outlives the pod as usual. */
 type ClaimState =
-  (Pick<Mount['volume'], 'outlivesPod' | 'type'> & { readonly isDeletedWithOwner?: boolean }) | null;
+  | (Pick<Mount['volume'], 'outlivesPod' | 'type'> & { readonly isDeletedWithOwner?: boolean })
+  | null;
 
 const OWNED_BY_POD = 'which goes with the pod';
 const OWNED_BY_DELETED_SET = 'which goes with its StatefulSet';

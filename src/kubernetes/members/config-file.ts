@@ -5,7 +5,7 @@ import { appendLikelyCause } from '../../text/paste-artifacts.ts';
 import { listFileSources } from '../../pods/mounted-file.ts';
 import type { ContainerSnapshot, EtcdOptions, PodSnapshot } from '../../pods/pod.ts';
 import type { DataLocation } from '../../decision/situation.ts';
-import { getDataLocation, getEtcdContainers } from './data-place.ts';
+import { getDataLocation, getEtcdContainers } from './data-location.ts';
 import { ApiError, orApiError } from '../api/api.ts';
 
 /**

@@ -1,5 +1,5 @@
 import type { ApiGetter } from '../api/api.ts';
-import { getDataLocation } from './data-place.ts';
+import { getDataLocation } from './data-location.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { DataLocation, DownCause } from '../../decision/situation.ts';
 import {
@@ -68,7 +68,12 @@ function getDataLocationFromClaims(
   const [claim] = getClaimNames(pod, port).flatMap((name) => claimStates.get(name) ?? []);
   if (claim === undefined) return declared;
   const why = `it may be on ${claim.type}`;
-  return { kind: 'unknown', why, byClaim: true, ...(declared.inContainer && { inContainer: true }) };
+  return {
+    kind: 'unknown',
+    why,
+    byClaim: true,
+    ...(declared.inContainer && { inContainer: true }),
+  };
 }
 
 /**

@@ -5,7 +5,7 @@ import {
 } from '../../decision/rules/break-glass.ts';
 import type { BreakGlass, TargetFacts } from '../../decision/situation.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
-import { getDataLocation, UNKNOWN_DATA_LOCATION } from './data-place.ts';
+import { getDataLocation, UNKNOWN_DATA_LOCATION } from './data-location.ts';
 
 /** Returns the facts for a pod of which only the name is known. Everything else counts as absent. */
 export function getFactsByName(namespace: string, name: string): TargetFacts {

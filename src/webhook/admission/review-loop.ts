@@ -102,7 +102,8 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
    */
   async #attempt(snapshot: R, obstacle: Obstacle | null): Promise<Conclusion<Result> | 'reread'> {
     const [cluster] = snapshot.clusters;
-    let next: S | 'reread' = this.#kind.buildSituation(snapshot, toEvidence(snapshot, obstacle));
+    const initial = this.#kind.buildSituation(snapshot, toEvidence(snapshot));
+    let next: S | 'reread' = obstacle === null ? initial : { ...initial, obstacle };
     while (next !== 'reread') {
       const situation: S | 'reread' = (await this.#kind.prepare?.(next, snapshot)) ?? next;
       if (situation === 'reread') break;
@@ -189,7 +190,7 @@ async function persistConclusion(
   return persist === undefined || cluster === undefined ? 'persisted' : persist(cluster);
 }
 
-function toEvidence({ clusters }: ReviewSnapshot, obstacle: Obstacle | null): Evidence {
+function toEvidence({ clusters }: ReviewSnapshot): Evidence {
   const [cluster] = clusters;
   return {
     guards: clusters.map(({ guard }) => guard),

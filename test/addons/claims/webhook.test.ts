@@ -146,6 +146,16 @@ describe('the claim of a healthy voter stays', () => {
     expect(await isFor('data-etcd-1')).toBe('Unverifiable');
   });
 
+  it.each(['refused', 'unauthorized'] as const)(
+    'while the API server answers the read of its Secret with "%s"',
+    async (code) => {
+      const members = { tls: { secretName: 'etcd-tls' } };
+      api.put(guardObject({ spec: { members, policy: { unknown: 'AllowUntilSeen' } } }));
+      api.fault = ({ plural }) => (plural === 'secrets' ? new ApiError(code, 'not now') : null);
+      expect(await isFor('data-etcd-0')).toBe('Unverifiable');
+    },
+  );
+
   it('until its member has left the list', async () => {
     etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
     expect(await isFor('data-etcd-2')).toBe('allowed');
@@ -305,7 +315,11 @@ describe('a member that may lose its data anyway', () => {
   });
 
   it('keeps it where its StatefulSet was deleted unjudged, and the garbage collector asks', async () => {
-    api.put(claimObject('data-etcd-2', { owner: { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-deleted-set' } }));
+    api.put(
+      claimObject('data-etcd-2', {
+        owner: { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-deleted-set' },
+      }),
+    );
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
@@ -486,7 +500,9 @@ describe('a claim with a record', () => {
   it('is not hidden by the pod of a backup Job that mounts it', async () => {
     record(1_000_001);
     api.remove('Pod', 'etcd-2');
-    api.put(podObject('backup-1', { spec: claimingSpec('etcd-2'), owner: 'backup', ownerKind: 'Job' }));
+    api.put(
+      podObject('backup-1', { spec: claimingSpec('etcd-2'), owner: 'backup', ownerKind: 'Job' }),
+    );
     expect(await isFor('data-etcd-2')).toBe('Unverifiable');
   });
 

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { findClusters } from '../../../src/addons/discovery/clusters.ts';
-import type { ObjectData } from '../../../src/addons/discovery/material.ts';
-import { listReferencedObjects } from '../../../src/addons/discovery/part.ts';
-import { deriveConnection } from '../../../src/addons/discovery/reach.ts';
+import type { ObjectData } from '../../../src/addons/discovery/namespace-data.ts';
+import { listReferencedObjects } from '../../../src/addons/discovery/spec-fragment.ts';
+import { deriveConnection } from '../../../src/addons/discovery/connection.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 import { PLAIN_FLAGS, podsOf } from './pods.ts';
 

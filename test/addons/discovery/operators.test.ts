@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { readOperatorAccounts } from '../../../src/addons/discovery/init/accounts.ts';
 import { findOperatorOwner } from '../../../src/addons/discovery/operators.ts';
-import { OptionalReader } from '../../../src/addons/discovery/reads.ts';
+import { OptionalReader } from '../../../src/addons/discovery/optional-reader.ts';
 
 function owned(apiVersion: string, kind: string) {
   const reference = { apiVersion, kind, name: 'kv', uid: 'u', controller: true };

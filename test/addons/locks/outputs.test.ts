@@ -3,7 +3,7 @@ import { eventOf, OBEYED, SHOWN, textsIn, WRITTEN } from '../../text/written.ts'
 import { buildLockStatus } from '../../../src/addons/locks/cluster/status.ts';
 import { parseLock } from '../../../src/addons/locks/cluster/resource.ts';
 import { buildFalseCondition } from '../../../src/kubernetes/api/metav1.ts';
-import { evaluateChange } from '../../../src/addons/locks/judge.ts';
+import { evaluateChange } from '../../../src/addons/locks/evaluate.ts';
 import { buildEvents } from '../../../src/addons/locks/cluster/webhook.ts';
 import { lockObject } from './cluster/lock-objects.ts';
 import { change, lock } from './world.ts';

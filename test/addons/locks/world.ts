@@ -1,6 +1,6 @@
 import type { Change, ObjectFacts } from '../../../src/addons/locks/change.ts';
 import type { KnownChange } from '../../../src/addons/locks/essential.ts';
-import type { Lock } from '../../../src/addons/locks/judge.ts';
+import type { Lock } from '../../../src/addons/locks/evaluate.ts';
 
 /** The lock of the documentation: what is red, for jonny-op alone. */
 export function lock(changes: Partial<Lock> = {}): Lock {

@@ -2,7 +2,7 @@ import { buildClusterView } from '../../../src/decision/cluster-view.ts';
 import { parseMemberId, type MemberId } from '../../../src/decision/member-id.ts';
 import type { Answer, Policy, Reason } from '../../../src/decision/situation.ts';
 import { buildClusterStatus } from '../../../src/status/cluster-status.ts';
-import { buildGuardingCondition } from '../../../src/status/spec-acceptance.ts';
+import { buildGuardingCondition } from '../../../src/status/accepted-condition.ts';
 import type { BriefVerdict, Observation, PodVerdict } from '../../../src/status/observation.ts';
 
 /** What tests vary in a look; members are named by their number, and the first leads. */

@@ -302,7 +302,11 @@ describe('a scale-down that deletes claims', () => {
     api.put(guardObject({ status: { voters: 3 } }));
     for (const pod of PODS) api.remove('Pod', pod);
     const policy = { persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' } };
-    const stopped = setOf({ ...policy, replicas: 0, volumeClaimTemplates: [{ metadata: { name: 'data' } }] });
+    const stopped = setOf({
+      ...policy,
+      replicas: 0,
+      volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+    });
     expect(await answerTo(deleting({}, stopped))).toEqual(['allowed']);
   });
 

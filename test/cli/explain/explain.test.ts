@@ -30,10 +30,10 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
   const files = [
     'status/cluster-status',
     'status/in-force',
-    'status/cluster-snapshot',
+    'status/guard-snapshot',
     'status/data-kept',
     'status/weaknesses',
-    'status/spec-acceptance',
+    'status/accepted-condition',
     'kubernetes/guards/protection',
     'kubernetes/guards/unprotected-pods',
   ];

@@ -67,9 +67,19 @@ describe('the records of volumes', () => {
     api.put(claimObject('backups'));
     for (const pod of PODS) {
       const { containers, ...spec } = claimingSpec(pod, 'backups');
-      api.put(podObject(pod, { spec: { ...spec, containers: containers.map((container) => ({ ...container, args: [] })) } }));
+      api.put(
+        podObject(pod, {
+          spec: {
+            ...spec,
+            containers: containers.map((container) => ({ ...container, args: [] })),
+          },
+        }),
+      );
     }
-    expect(Object.keys(await renew()).toSorted()).toEqual(['uid-of-backups', ...PODS.map((pod) => `uid-of-${pod}`)]);
+    expect(Object.keys(await renew()).toSorted()).toEqual([
+      'uid-of-backups',
+      ...PODS.map((pod) => `uid-of-${pod}`),
+    ]);
   });
 
   it('are overwritten by the next answer, even a lower one', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createPodReviewHandler } from '../../../src/webhook/admission/admit.ts';
+import { createPodReviewHandler } from '../../../src/webhook/admission/pod-handler.ts';
 import { buildPodEvents, type NewEvent } from '../../../src/webhook/admission/events.ts';
 import {
   GuardSourceError,

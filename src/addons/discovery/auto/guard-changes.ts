@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { KubernetesObject } from '../../../kubernetes/api/api.ts';
 import { configMapsIn } from '../../../kubernetes/api/resources.ts';
 import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
-import { listReferencedObjects, type MembersSpec } from '../part.ts';
+import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
-import { NOT_TESTED, type ConnectionTest } from '../trial.ts';
+import { NOT_TESTED, type ConnectionTest } from '../connection-check.ts';
 import { discover, type DiscoverySources } from './discover.ts';
 import { isOutdated, type DiscoveredFields } from './guard-object.ts';
 import {

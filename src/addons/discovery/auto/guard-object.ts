@@ -5,7 +5,7 @@ import { AUTO_MADE_LABELS } from '../../../kubernetes/guards/auto-made.ts';
 import type { LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import { asRecord, type Json } from '../../../text/json.ts';
-import { parseJsonAnnotation, getLastApplied } from '../applied.ts';
+import { parseJsonAnnotation, getLastApplied } from '../last-applied.ts';
 import { findOperatorOwner } from '../operators.ts';
 import { isOwnedBy } from './stateful-etcd.ts';
 

@@ -1,6 +1,6 @@
 import { AUTO_MADE_LABELS } from '../../../kubernetes/guards/auto-made.ts';
 import type { AddOnContext, RunningAddOn } from '../../../serve/add-on.ts';
-import { createConnectionTest } from '../trial.ts';
+import { createConnectionTest } from '../connection-check.ts';
 import { AutoProtectController } from './controller.ts';
 import { isUnprotected, type Finding } from './findings.ts';
 import { metricDescriptions } from './metrics.ts';

@@ -1,4 +1,4 @@
-import type { OptionalReader } from '../reads.ts';
+import type { OptionalReader } from '../optional-reader.ts';
 import type { KubernetesObject, Resource } from '../../../kubernetes/api/api.ts';
 import {
   CLUSTER_ROLE_BINDINGS,

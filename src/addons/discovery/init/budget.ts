@@ -4,7 +4,7 @@ import { getQuorumSize } from '../../../decision/cluster-view.ts';
 import type { Json } from '../../../text/json.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
-import type { OptionalReader } from '../reads.ts';
+import type { OptionalReader } from '../optional-reader.ts';
 import { budgetsIn } from '../../../kubernetes/api/resources.ts';
 import type { PodDisruptionBudget } from '../../../objects/kinds.ts';
 

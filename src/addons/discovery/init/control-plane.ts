@@ -1,7 +1,7 @@
 import { deploymentsIn, NAMESPACES } from '../../../kubernetes/api/resources.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/guard-name.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
-import type { OptionalReader } from '../reads.ts';
+import type { OptionalReader } from '../optional-reader.ts';
 import { readBudgets } from './budget.ts';
 import type { ControlPlane } from './distributions.ts';
 import type { Protection } from './protection.ts';

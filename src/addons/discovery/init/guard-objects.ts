@@ -1,7 +1,7 @@
 import type { Json } from '../../../text/json.ts';
-import { getLastApplied } from '../applied.ts';
+import { getLastApplied } from '../last-applied.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
-import { listReferencedObjects, type MembersSpec } from '../part.ts';
+import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import { parseNamespace, type Namespace } from '../../../objects/kinds.ts';
 
 /** Builds the objects that protect a cluster, in the order in which they must be applied. */

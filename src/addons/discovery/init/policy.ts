@@ -2,7 +2,7 @@ import { statefulSetsIn } from '../../../kubernetes/api/resources.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { findOperatorOwner, type OperatorOwner } from '../operators.ts';
 import { MIN_FAULT_TOLERANT_SIZE, countInitialMembers } from '../peers.ts';
-import type { OptionalReader } from '../reads.ts';
+import type { OptionalReader } from '../optional-reader.ts';
 import { readOperatorAccounts } from './accounts.ts';
 
 /**

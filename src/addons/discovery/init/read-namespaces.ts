@@ -3,9 +3,14 @@ import { NAMESPACES, podsIn } from '../../../kubernetes/api/resources.ts';
 import { parseGuard, guardsIn, type EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { mayRunEtcd, stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
 import { findClusters, findMembers, type DiscoveredCluster } from '../clusters.ts';
-import { getConfigSources, readConfigMaps, readSecrets, type NamespaceData } from '../material.ts';
-import { needsSecrets } from '../reach.ts';
-import type { OptionalReader } from '../reads.ts';
+import {
+  getConfigSources,
+  readConfigMaps,
+  readSecrets,
+  type NamespaceData,
+} from '../namespace-data.ts';
+import { needsSecrets } from '../connection.ts';
+import type { OptionalReader } from '../optional-reader.ts';
 
 /** Long enough to list all pods of a large Kubernetes cluster. */
 const LIST_TIMEOUT_MS = 60_000;

@@ -1,6 +1,6 @@
 import type { Json } from '../../../text/json.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/guard-name.ts';
-import { extendLastApplied } from '../applied.ts';
+import { extendLastApplied } from '../last-applied.ts';
 import type { ControlPlane, NodeEtcdSettings } from './distributions.ts';
 import { buildNamespace, PROTECTED_NAMESPACE_LABELS } from './guard-objects.ts';
 import type { Deployment, Namespace } from '../../../objects/kinds.ts';

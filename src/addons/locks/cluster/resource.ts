@@ -5,7 +5,7 @@ import { findContradictoryKey } from '../../../kubernetes/guards/label-selector.
 import type { KubernetesObject, Resource } from '../../../kubernetes/api/api.ts';
 import { parseValidFields } from '../../../kubernetes/guards/guard-resource.ts';
 import type { ObjectLocation } from '../change.ts';
-import { isInForce, type Lock } from '../judge.ts';
+import { isInForce, type Lock } from '../evaluate.ts';
 import { lockSpec, lockStatus, lenientSpec } from './schema.ts';
 import { untypedResource } from '../../../kubernetes/api/resources.ts';
 import type { AnyObject } from '../../../objects/metadata.ts';

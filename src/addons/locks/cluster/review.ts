@@ -3,7 +3,7 @@ import { toGuardKey } from '../../../kubernetes/guards/guard-name.ts';
 import { denyOnApiError } from '../../../kubernetes/guards/kubernetes-source.ts';
 import { toObjectFacts, getIdentity, type Change } from '../change.ts';
 import { isEssential, type KnownChange } from '../essential.ts';
-import { allow, mayApply, evaluateChange, type Lock, type LockVerdict } from '../judge.ts';
+import { allow, mayApply, evaluateChange, type Lock, type LockVerdict } from '../evaluate.ts';
 import { parseLock, getLockResource, toResource } from './resource.ts';
 
 /**

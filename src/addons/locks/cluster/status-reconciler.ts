@@ -16,7 +16,7 @@ import type { AddOnContext } from '../../../serve/add-on.ts';
 import { watchRegistrations } from '../../../serve/certificates/registration-watch.ts';
 import type { WebhookRegistration } from '../../../serve/certificates/context.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
-import { MatchCounter } from './counting.ts';
+import { MatchCounter } from './match-counter.ts';
 import {
   parseLock,
   getRawStatus,

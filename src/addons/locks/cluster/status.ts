@@ -12,8 +12,8 @@ import {
 } from '../../../kubernetes/guards/protection.ts';
 import { matchesLabels, findUnmetRequirements } from '../../../kubernetes/guards/label-selector.ts';
 import { parseResourceName } from '../change.ts';
-import { formatActor, type Actor, type Lock } from '../judge.ts';
-import type { MatchCount } from './counting.ts';
+import { formatActor, type Actor, type Lock } from '../evaluate.ts';
+import type { MatchCount } from './match-counter.ts';
 import { describeProblem, type LockObject, type LockStatus } from './resource.ts';
 
 /** Everything that a lock's status is built from. */

@@ -3,7 +3,7 @@ import { AutoProtectController } from '../../../../src/addons/discovery/auto/con
 import type {
   ConnectionTestResult,
   ConnectionTest,
-} from '../../../../src/addons/discovery/trial.ts';
+} from '../../../../src/addons/discovery/connection-check.ts';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
 import { guardsIn } from '../../../../src/kubernetes/guards/guard-resource.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';

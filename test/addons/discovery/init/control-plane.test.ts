@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { propose } from '../../../../src/addons/discovery/init/init.ts';
-import { NOT_TESTED } from '../../../../src/addons/discovery/trial.ts';
+import { NOT_TESTED } from '../../../../src/addons/discovery/connection-check.ts';
 import { podsOf } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';

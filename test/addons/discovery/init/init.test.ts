@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { propose } from '../../../../src/addons/discovery/init/init.ts';
-import type { MembersSpec } from '../../../../src/addons/discovery/part.ts';
+import type { MembersSpec } from '../../../../src/addons/discovery/spec-fragment.ts';
 import type {
   ConnectionTestResult,
   ConnectionTest,
-} from '../../../../src/addons/discovery/trial.ts';
+} from '../../../../src/addons/discovery/connection-check.ts';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
 import { PLAIN_FLAGS, podsOf } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';

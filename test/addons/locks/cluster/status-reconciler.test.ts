@@ -4,7 +4,7 @@ import type {
   ResourceDiscovery,
   ServedResource,
 } from '../../../../src/kubernetes/api/discovery.ts';
-import { MatchCounter } from '../../../../src/addons/locks/cluster/counting.ts';
+import { MatchCounter } from '../../../../src/addons/locks/cluster/match-counter.ts';
 import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';

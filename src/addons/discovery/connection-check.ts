@@ -5,7 +5,7 @@ import type { Answer, StatusAnswer } from '../../decision/situation.ts';
 import type { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
 import { askMembers, describeNoAnswers } from '../../status/observation.ts';
 import type { DiscoveredCluster } from './clusters.ts';
-import type { MembersSpec } from './part.ts';
+import type { MembersSpec } from './spec-fragment.ts';
 
 /** The result of a test connection to the members, with the settings of a proposed EtcdGuard. */
 export type ConnectionTestResult =

@@ -2,7 +2,7 @@ import { ApiError, type KubernetesApi, type Resource } from '../../../kubernetes
 import type { ResourceDiscovery, ServedResource } from '../../../kubernetes/api/discovery.ts';
 import { formatSelector } from '../../../kubernetes/guards/label-selector.ts';
 import { parseResourceName } from '../change.ts';
-import type { Lock } from '../judge.ts';
+import type { Lock } from '../evaluate.ts';
 import { ExpiringCache } from '../../../concurrency/expiring-cache.ts';
 import { toResource } from './resource.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   createPodReviewHandler,
   type PodHandlerContext,
-} from '../../../src/webhook/admission/admit.ts';
+} from '../../../src/webhook/admission/pod-handler.ts';
 import { GuardSourceError, type GuardSource } from '../../../src/webhook/admission/guard-source.ts';
 import type { ReviewTiming } from '../../../src/webhook/admission/request.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';

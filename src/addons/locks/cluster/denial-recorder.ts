@@ -6,7 +6,7 @@ import {
 } from '../../../kubernetes/api/api.ts';
 import { WorkQueue } from '../../../concurrency/work-queue.ts';
 import { truncateLine } from '../../../text/sanitize.ts';
-import type { Lock } from '../judge.ts';
+import type { Lock } from '../evaluate.ts';
 import { parseLock, getRawStatus, getLockResource, type LockStatus } from './resource.ts';
 
 type LastDenied = NonNullable<LockStatus['lastDenied']>;

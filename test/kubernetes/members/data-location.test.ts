@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
-import { getDataLocation } from '../../../src/kubernetes/members/data-place.ts';
+import { getDataLocation } from '../../../src/kubernetes/members/data-location.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
-import { DenialRecorder } from '../../../../src/addons/locks/cluster/denial-ledger.ts';
+import { DenialRecorder } from '../../../../src/addons/locks/cluster/denial-recorder.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { lockObject } from './lock-objects.ts';
 

@@ -15,7 +15,7 @@ import {
 import { buildInForceCondition } from './in-force.ts';
 import type { GuardSnapshot } from './observation.ts';
 import type { RoundResult } from './cluster-status.ts';
-import { buildAcceptedCondition, type GuardWithContext } from './spec-acceptance.ts';
+import { buildAcceptedCondition, type GuardWithContext } from './accepted-condition.ts';
 
 /** Builds the snapshot of an EtcdGuard. Its status is computed as the reconciler computes it. */
 export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {

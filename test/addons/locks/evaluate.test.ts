@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { mayApply, evaluateChange } from '../../../src/addons/locks/judge.ts';
-import type { Lock } from '../../../src/addons/locks/judge.ts';
+import { mayApply, evaluateChange } from '../../../src/addons/locks/evaluate.ts';
+import type { Lock } from '../../../src/addons/locks/evaluate.ts';
 import { BLUE, change, facts, lock, RED } from './world.ts';
 
 const NOW = Date.parse('2026-05-01T12:00:00Z');

@@ -2,11 +2,11 @@ import type { Member } from '../../kubernetes/members/member.ts';
 import { deriveAuth } from './authentication.ts';
 import { CLIENT_PORT, findClientUrl, servesTls } from './client-url.ts';
 import type { DiscoveredCluster } from './clusters.ts';
-import type { NamespaceData } from './material.ts';
-import { mergeFragments, buildFragment, type SpecFragment } from './part.ts';
+import type { NamespaceData } from './namespace-data.ts';
+import { mergeFragments, buildFragment, type SpecFragment } from './spec-fragment.ts';
 import { startsStandalone } from './peers.ts';
 import { deriveTlsFromMounts, deriveTls, type TlsFragment } from './tls.ts';
-import { NOT_TESTED, type ConnectionTestResult, type ConnectionTest } from './trial.ts';
+import { NOT_TESTED, type ConnectionTestResult, type ConnectionTest } from './connection-check.ts';
 
 /** The connection settings derived for a cluster, and the result of testing them. */
 export interface DiscoveredConnection {

@@ -5,7 +5,7 @@ import type { OptionLookup } from '../../pods/etcd-options.ts';
 import { findMountedKey, type KeySource } from '../../pods/mounted-file.ts';
 import { getMounts } from '../../pods/volumes.ts';
 import { toStringMap } from '../../text/json.ts';
-import type { OptionalReader } from './reads.ts';
+import type { OptionalReader } from './optional-reader.ts';
 import type { Pod } from '../../objects/pod.ts';
 
 export type ObjectData = Readonly<Record<string, string>>;

@@ -6,7 +6,7 @@ import {
 import { formatSelector } from '../../kubernetes/guards/label-selector.ts';
 import { parseLock, getRawStatus, getLockResource } from './cluster/resource.ts';
 import { formatActors } from './cluster/status.ts';
-import { isInForce } from './judge.ts';
+import { isInForce } from './evaluate.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { buildDocument, type ObjectReport } from '../../cli/status/report.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { classifyAnswers } from '../../../src/addons/discovery/trial.ts';
+import { classifyAnswers } from '../../../src/addons/discovery/connection-check.ts';
 import type { Answer } from '../../../src/decision/situation.ts';
 import { classifyError } from '../../../src/etcd/failure.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { formatStatus } from '../../../src/cli/status/output.ts';
-import { listObjects } from '../../../src/addons/locks/listed.ts';
+import { listObjects } from '../../../src/addons/locks/list-locks.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { lockObject } from './cluster/lock-objects.ts';
