@@ -211,7 +211,13 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     await admin.patch('/api/v1/namespaces/config-file', labelled('disabled'));
     const spec = { selector: { matchLabels: { app: 'etcd' } } };
     const guard = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', spec };
-    await admin.create(guardsIn('auto-tls'), { ...guard, metadata: { name: 'mine' } });
+    // It takes over only once it has reached its etcd.
+    const members = { tls: { insecureSkipVerify: true } };
+    await admin.create(guardsIn('auto-tls'), {
+      ...guard,
+      metadata: { name: 'mine' },
+      spec: { ...spec, members },
+    });
     const sameName = JSON.stringify({
       ...guard,
       metadata: { name: 'etcd', namespace: 'password' },

@@ -85,10 +85,7 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
 export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {
   const { removedPods, view, failure, lastCopyRisk } = observation;
   const cluster = `etcd cluster ${toGuardKey(shrink.guards[0])}`;
-  // Claims hold data even while their pods don't run. At 0 replicas their own reviews only warn.
-  const hasSeenEtcd = shrink.guards[0].neverSeen !== true || view.leader.kind === 'leaderless';
-  const mayDeleteData = shrink.deletesClaims === true && shrink.from > 0 && hasSeenEtcd;
-  if (failure === null && removedPods.length === 0 && !mayDeleteData) {
+  if (failure === null && removedPods.length === 0 && !mayDeleteData(shrink, view)) {
     return allow('NotRunningHere', `${describeShrink(shrink)} takes no pod.`);
   }
   const unverifiableCause =
@@ -107,6 +104,12 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
     });
   }
   return decideByVoters(shrink, getVotersInPods(removedPods, view), view);
+}
+
+/** Claims hold data even while their pods don't run. At 0 replicas their own reviews only warn. */
+function mayDeleteData({ deletesClaims, from, guards }: Shrink, view: ClusterView): boolean {
+  const hasSeenEtcd = guards[0].neverSeen !== true || view.leader.kind === 'leaderless';
+  return deletesClaims === true && from > 0 && hasSeenEtcd;
 }
 
 /** Decides by the number of healthy voters that would remain. */
