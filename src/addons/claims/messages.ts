@@ -12,7 +12,7 @@ import {
 import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDenial, type Advice, type DenialParts } from '../../text/denial.ts';
-import type { ClaimDecision, ClaimReason, ClaimEvaluation } from './table.ts';
+import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation } from './table.ts';
 
 /**
  * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allowed
@@ -124,8 +124,9 @@ function describeLastCopy(evaluation: ClaimEvaluation): DenialParts | null {
 }
 
 /** Explains why a member that reports no status still counts as in use. Returns an empty string for other members. */
-function describeUnreachable({ members: [member], view }: ClaimEvaluation): string {
-  if (member?.lag !== null || isLeader(view, member.id)) return '';
+function describeUnreachable(evaluation: ClaimEvaluation): string {
+  const [member] = evaluation.members;
+  if (member?.lag !== null || !isPodReady(evaluation)) return '';
   return `etcd-guard can't talk to it (${member.why}), but its pod is Ready, so it may be serving clients.`;
 }
 

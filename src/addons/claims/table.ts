@@ -257,7 +257,7 @@ function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId 
 }
 
 /** True if a pod that uses the claim is Ready. Such a pod serves clients even if the guard can't reach it. */
-function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boolean {
+export function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boolean {
   return (
     claim.unused !== true &&
     pods.some(({ name, ready }) => ready === true && claim.pods.includes(name))

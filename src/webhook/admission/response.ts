@@ -34,6 +34,11 @@ export interface Reply {
   readonly body: unknown;
 }
 
+/** True if the body of a reply is an AdmissionReview, and not an error. */
+export function isReviewResponse(body: unknown): body is ReviewResponse {
+  return typeof body === 'object' && body !== null && 'response' in body;
+}
+
 /**
  * The API server truncates each warning to 256 runes if their total is too long. A string never has more runes than
  * UTF-16 units, so this limit is safe.

@@ -1,5 +1,5 @@
 import { getField, toText, type Json } from '../../text/json.ts';
-import type { Reply } from './response.ts';
+import { isReviewResponse, type Reply } from './response.ts';
 import type { ReviewHandler } from './review-handler.ts';
 import type { EtcdCluster, EtcdRequestObserver } from '../../etcd/port.ts';
 import type { Attributes, SpanResult, Tracing } from '../../telemetry/tracing/open-telemetry.ts';
@@ -36,17 +36,17 @@ function getRequestAttributes(review: unknown): Attributes {
 }
 
 function toSpanResult({ status, body }: Reply, requestAttributes: Attributes): SpanResult {
-  const response = getField(body, 'response');
-  const annotations = getField(response, 'auditAnnotations');
-  const isInternalError = getField(getField(response, 'status'), 'code') === 500;
+  const response = isReviewResponse(body) ? body.response : null;
+  const annotations = response?.auditAnnotations ?? {};
+  const isInternalError = response?.status?.code === 500;
   return {
     attributes: {
       ...requestAttributes,
       ...toAttributes({
-        'etcd_guard.decision': getField(annotations, 'decision'),
-        'etcd_guard.reason': getField(annotations, 'reason'),
-        'etcd_guard.guard': getField(annotations, 'guard'),
-        'etcd_guard.member': getField(annotations, 'member'),
+        'etcd_guard.decision': annotations['decision'],
+        'etcd_guard.reason': annotations['reason'],
+        'etcd_guard.guard': annotations['guard'],
+        'etcd_guard.member': annotations['member'],
       }),
       'http.response.status_code': status,
     },
