@@ -179,7 +179,9 @@ const reportInvalidToken: Interceptor = (options, nextCall) =>
     start(metadata, _listener, next) {
       next(metadata, {
         onReceiveStatus(status, report) {
-          const isInvalid = status.details.includes(INVALID_TOKEN);
+          // Despite its type, `details` is undefined if the server sent a status without a message.
+          const { details }: Partial<typeof status> = status;
+          const isInvalid = details?.includes(INVALID_TOKEN) === true;
           report(isInvalid ? { ...status, details: INVALID_TOKEN } : status);
         },
       });
