@@ -180,8 +180,8 @@ const reportInvalidToken: Interceptor = (options, nextCall) =>
       next(metadata, {
         onReceiveStatus(status, report) {
           // Despite its type, `details` is undefined if the server sent a status without a message.
-          const { details }: Partial<typeof status> = status;
-          const isInvalid = details?.includes(INVALID_TOKEN) === true;
+          const details: unknown = status.details;
+          const isInvalid = typeof details === 'string' && details.includes(INVALID_TOKEN);
           report(isInvalid ? { ...status, details: INVALID_TOKEN } : status);
         },
       });
