@@ -103,8 +103,11 @@ describe('a rejected token leads to a new login', { timeout: 120_000 }, () => {
       await cluster.restartMember(name);
       // A login needs a leader.
       await cluster.leader();
-      expect(kindsOf(await etcd.ask(endpoints, TIMEOUT_MS))).toEqual(ALL_ANSWER);
-      expect(takeFailures()).toBeLessThanOrEqual(MAX_REJECTIONS);
+      // A member without a token of its own tries the newest one, so each may reject one in a round of its own.
+      for (let round = 0; round < endpoints.length; round += 1) {
+        expect(kindsOf(await etcd.ask(endpoints, TIMEOUT_MS))).toEqual(ALL_ANSWER);
+        expect(takeFailures()).toBeLessThanOrEqual(MAX_REJECTIONS);
+      }
       expect(kindsOf(await etcd.ask(endpoints, TIMEOUT_MS))).toEqual(ALL_ANSWER);
       expect(takeFailures()).toBe(0);
     }
