@@ -1,0 +1,16 @@
+/** The anchors of the sections of docs/repair.md. */
+export const REPAIRS = [
+  'the-quorum-is-lost',
+  'a-survivor-has-the-data',
+  'only-a-snapshot-has-the-data',
+  'replace-a-member-and-its-volume',
+  'a-member-has-founded-its-own-cluster',
+  'an-alarm-is-raised',
+  'the-certificate-authority-or-the-password-changes',
+  'a-member-will-never-come-back',
+] as const;
+
+/** Returns the link by which a message names a repair, such as `docs/repair.md#the-quorum-is-lost`. */
+export function formatRepairLink(repair: (typeof REPAIRS)[number]): string {
+  return `docs/repair.md#${repair}`;
+}
