@@ -20,3 +20,12 @@ export function formatSuspendCommand({
 }: Pick<Guard, 'namespace' | 'name'>): string {
   return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
 }
+
+/**
+ * Returns the command that makes a pod's controller retry a denied deletion now. Its backoff grows to
+ * 1,000 s, but any change of one of its pods ends the wait. The template stays as it is, so no
+ * further rollout starts.
+ */
+export function formatRetryCommand({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
+  return `kubectl annotate pod ${name} -n ${namespace} --overwrite etcd-guard.io/retry="$(date +%s)"`;
+}
