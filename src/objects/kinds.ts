@@ -9,9 +9,8 @@ import type {
   V1Node,
   V1PersistentVolumeClaim,
   V1PodDisruptionBudget,
-  V1Role,
-  V1RoleBinding,
   V1Secret,
+  V1Service,
   V1StatefulSet,
   V1ValidatingWebhookConfiguration,
 } from '@kubernetes/client-node';
@@ -43,6 +42,13 @@ export const parseStatefulSet = buildParser<StatefulSet>(statefulSet);
 const deployment = { ...common, spec: { template } } as const satisfies Shape<V1Deployment>;
 export type Deployment = Checked<V1Deployment, typeof deployment>;
 export const parseDeployment = buildParser<Deployment>(deployment);
+
+const service = {
+  ...common,
+  spec: { clusterIP: 'string', selector: 'strings', ports: [{ port: 'number' }] },
+} as const satisfies Shape<V1Service>;
+export type Service = Checked<V1Service, typeof service>;
+export const parseService = buildParser<Service>(service);
 
 const claim = {
   ...common,
@@ -120,23 +126,6 @@ const budget = {
 } as const satisfies Shape<V1PodDisruptionBudget>;
 export type PodDisruptionBudget = Checked<V1PodDisruptionBudget, typeof budget>;
 export const parseBudget = buildParser<PodDisruptionBudget>(budget);
-
-const role = {
-  ...common,
-  rules: [{ apiGroups: ['string'], resources: ['string'], verbs: ['string'] }],
-} as const satisfies Shape<V1Role>;
-/** A Role or a ClusterRole. */
-export type Role = Checked<V1Role, typeof role>;
-export const parseRole = buildParser<Role>(role);
-
-const roleBinding = {
-  ...common,
-  roleRef: { kind: 'string!', name: 'string!' },
-  subjects: [{ kind: 'string!', name: 'string!', namespace: 'string' }],
-} as const satisfies Shape<V1RoleBinding>;
-/** A RoleBinding or a ClusterRoleBinding. */
-export type RoleBinding = Checked<V1RoleBinding, typeof roleBinding>;
-export const parseRoleBinding = buildParser<RoleBinding>(roleBinding);
 
 const deleteOptions = {
   dryRun: ['string'],

@@ -253,9 +253,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
 
   it('lets an operator replace pods that are never restarted, the leader too', async () => {
     expect(saidOf('operated')).toContain('tried from here: 3/3 healthy');
-    expect(saidOf('operated')).toContain(
-      `KvCluster kv replaces its pods itself: leadership is moved first for ${ACCOUNT}`,
-    );
+    expect(saidOf('operated')).toContain('that operator is warned, not refused (shutdown: Allow)');
     const path = await until('the leader is kept from others', async () => {
       const leader = String((await isReached('operated', 3)).status?.['leader']);
       return (

@@ -48,6 +48,7 @@ const KINDS: Readonly<Record<string, { readonly prefix: string; readonly plural:
   Deployment: { prefix: '/apis/apps/v1', plural: 'deployments' },
   StatefulSet: { prefix: '/apis/apps/v1', plural: 'statefulsets' },
   Secret: { prefix: '/api/v1', plural: 'secrets' },
+  Service: { prefix: '/api/v1', plural: 'services' },
   ValidatingWebhookConfiguration: {
     prefix: '/apis/admissionregistration.k8s.io/v1',
     plural: 'validatingwebhookconfigurations',

@@ -1,29 +1,40 @@
-import type { StatefulSet } from '../../objects/kinds.ts';
+import { labelSelector } from '../../kubernetes/guards/schema.ts';
+import type { LabelSelector } from '../../kubernetes/guards/label-selector.ts';
+import type { Service } from '../../objects/kinds.ts';
+import type { AnyObject, OwnerReference } from '../../objects/metadata.ts';
 import type { Pod } from '../../objects/pod.ts';
+import { nonEmpty } from '../../text/json.ts';
 
-/** A custom resource whose operator manages pods or their StatefulSet. */
-export interface OperatorOwner {
-  /** Its kind and name, such as `EtcdCluster kv`. */
-  readonly owner: string;
-  readonly group: string;
+/**
+ * The `policy.handOff` of discovered guards. Operators and autoscalers act through service accounts, and would retry a
+ * denied deletion of the leader forever.
+ */
+export const MACHINE_CALLERS = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
+
+/** Matches the `apiVersion` of Kubernetes' built-in workloads. */
+const BUILT_IN_VERSION = /^((apps|batch|extensions)\/)?[^/]*$/;
+
+/** Returns the owner that is the object's controller, or null if it has none. */
+export function findController({ metadata }: AnyObject): OwnerReference | null {
+  return metadata?.ownerReferences?.find(({ controller }) => controller === true) ?? null;
+}
+
+/** Returns the object's controller if that is a custom resource, and null otherwise. */
+export function findOperatorOwner(object: AnyObject): OwnerReference | null {
+  const owner = findController(object);
+  return owner === null || BUILT_IN_VERSION.test(owner.apiVersion) ? null : owner;
 }
 
 /**
- * Returns the custom resource whose operator replaces this pod, or null if Kubernetes does. `statefulSet` is the pod's
- * owner, if known. With the `OnDelete` strategy, the pods are deleted by the operator that owns the StatefulSet.
+ * Returns the name of the Service that gives an operator's pod its DNS name, or null for other pods. That Service
+ * identifies the etcd. Owners and labels don't: they may differ for each member, and change while a member joins.
  */
-export function findOperatorOwner(pod: Pod, statefulSet: StatefulSet | null): OperatorOwner | null {
-  const object = statefulSet !== null && isUpdatedOnDelete(statefulSet) ? statefulSet : pod;
-  const owner = object.metadata?.ownerReferences?.find(({ controller }) => controller === true);
-  if (owner === undefined) return null;
-  const [, group = ''] = /^(.*)\//.exec(owner.apiVersion) ?? [];
-  if (BUILT_IN_GROUPS.test(group)) return null;
-  return { owner: `${owner.kind} ${owner.name}`, group };
+export function getServiceName(pod: Pod): string | null {
+  return findOperatorOwner(pod) === null ? null : nonEmpty(pod.spec?.subdomain);
 }
 
-function isUpdatedOnDelete({ spec }: StatefulSet): boolean {
-  return spec?.updateStrategy?.type === 'OnDelete';
+/** Returns the selector of a headless Service. Returns null if the Service is not headless or has no selector. */
+export function getHeadlessSelector({ spec }: Service): LabelSelector | null {
+  if (spec?.clusterIP !== 'None' || Object.keys(spec.selector ?? {}).length === 0) return null;
+  return labelSelector.safeParse({ matchLabels: spec.selector }).data ?? null;
 }
-
-/** Matches the API groups of Kubernetes' built-in workloads. */
-const BUILT_IN_GROUPS = /^(|apps|batch|extensions)$/;

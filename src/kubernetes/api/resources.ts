@@ -6,9 +6,8 @@ import {
   parseLease,
   parseNamespace,
   parseNode,
-  parseRole,
-  parseRoleBinding,
   parseSecret,
+  parseService,
   parseStatefulSet,
   parseWebhookConfiguration,
 } from '../../objects/kinds.ts';
@@ -20,17 +19,10 @@ import type { Resource, Stored } from './api.ts';
 
 const CORE = '/api/v1';
 const APPS = '/apis/apps/v1';
-const RBAC = '/apis/rbac.authorization.k8s.io/v1';
 const ADMISSION = '/apis/admissionregistration.k8s.io/v1';
 
 export const NODES = defineResource(CORE, 'nodes', parseNode)(null);
 export const NAMESPACES = defineResource(CORE, 'namespaces', parseNamespace)(null);
-export const CLUSTER_ROLES = defineResource(RBAC, 'clusterroles', parseRole)(null);
-export const CLUSTER_ROLE_BINDINGS = defineResource(
-  RBAC,
-  'clusterrolebindings',
-  parseRoleBinding,
-)(null);
 export const VALIDATING_WEBHOOKS = defineResource(
   ADMISSION,
   'validatingwebhookconfigurations',
@@ -46,12 +38,11 @@ export const podsIn = defineResource(CORE, 'pods', parsePod);
 export const claimsIn = defineResource(CORE, 'persistentvolumeclaims', parseClaim);
 export const configMapsIn = defineResource(CORE, 'configmaps', parseConfigMap);
 export const secretsIn = defineResource(CORE, 'secrets', parseSecret);
+export const servicesIn = defineResource(CORE, 'services', parseService);
 export const statefulSetsIn = defineResource(APPS, 'statefulsets', parseStatefulSet);
 export const deploymentsIn = defineResource(APPS, 'deployments', parseDeployment);
 export const leasesIn = defineResource('/apis/coordination.k8s.io/v1', 'leases', parseLease);
 export const budgetsIn = defineResource('/apis/policy/v1', 'poddisruptionbudgets', parseBudget);
-export const rolesIn = defineResource(RBAC, 'roles', parseRole);
-export const roleBindingsIn = defineResource(RBAC, 'rolebindings', parseRoleBinding);
 export const eventsIn = (namespace: string | null) => untypedResource(CORE, 'events', namespace);
 
 /** Returns a resource whose objects are not parsed beyond their metadata, such as a custom resource. */

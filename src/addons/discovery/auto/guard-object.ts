@@ -2,11 +2,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
 import { AUTO_MADE_LABELS } from '../../../kubernetes/guards/auto-made.ts';
+import { guardSpec } from '../../../kubernetes/guards/guard-resource-schema.ts';
 import type { LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
-import { asRecord, type Json } from '../../../text/json.ts';
+import { asRecord, parseJson, type Json } from '../../../text/json.ts';
 import { parseJsonAnnotation, getLastApplied } from '../last-applied.ts';
-import { findOperatorOwner } from '../operators.ts';
+import { MACHINE_CALLERS } from '../operators.ts';
 import { isOwnedBy } from './stateful-etcd.ts';
 
 /** The fields of a guard's spec that auto-protect keeps up to date. */
@@ -16,6 +17,7 @@ export interface DiscoveredFields {
   readonly tls?: unknown;
   readonly auth?: unknown;
   readonly quorum?: 'Enforce' | 'Warn';
+  readonly handOff?: readonly string[];
   /** The uid and generation of the StatefulSet when the connection was discovered. */
   readonly revision?: string;
 }
@@ -25,6 +27,9 @@ export interface DiscoveredFields {
  * managedFields, an annotation survives backup and restore.
  */
 const DISCOVERED_ANNOTATION = 'etcd-guard.io/discovered';
+
+/** The part of the policy that is the same in all auto-made guards. */
+const FIXED_POLICY = { unknown: 'AllowUntilSeen', shutdown: 'Allow' } as const;
 
 const lenientRecord = z.record(z.string(), z.unknown()).catch({});
 
@@ -42,10 +47,9 @@ const rawGuard = z.object({
  */
 export function buildGuard(statefulSet: Stored<StatefulSet>, discovered: DiscoveredFields): Json {
   const { name, namespace } = statefulSet.metadata;
-  const { policy, ...spec } = buildSpec(discovered);
-  const annotations = { [DISCOVERED_ANNOTATION]: JSON.stringify(discovered) };
-  // An operator must be able to replace the leader, and can't be exempted since its account is unknown.
-  const leader = findOperatorOwner({}, statefulSet) === null ? 'Deny' : 'HandOff';
+  const fields = { ...discovered, handOff: MACHINE_CALLERS };
+  const { policy, ...spec } = buildSpec(fields);
+  const annotations = { [DISCOVERED_ANNOTATION]: JSON.stringify(fields) };
   return {
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',
@@ -56,7 +60,7 @@ export function buildGuard(statefulSet: Stored<StatefulSet>, discovered: Discove
       annotations,
       ownerReferences: [buildOwnerReference(statefulSet)],
     },
-    spec: { ...spec, policy: { ...policy, leader, unknown: 'AllowUntilSeen', shutdown: 'Allow' } },
+    spec: { ...spec, policy: { ...policy, ...FIXED_POLICY } },
   };
 }
 
@@ -65,8 +69,8 @@ function buildOwnerReference({ metadata: { name, uid } }: KubernetesObject): Jso
   return { apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid };
 }
 
-function buildSpec({ selector, port, tls, auth, quorum }: DiscoveredFields) {
-  return { selector, members: { port, tls, auth }, policy: { quorum } };
+function buildSpec({ selector, port, tls, auth, quorum, handOff }: DiscoveredFields) {
+  return { selector, members: { port, tls, auth }, policy: { quorum, handOff } };
 }
 
 export function getRevision({ metadata }: KubernetesObject): string {
@@ -94,18 +98,37 @@ export function buildUpdatePatch(
     ([key, value]) =>
       isDeepStrictEqual(live[key], written[key]) && !isDeepStrictEqual(live[key], value),
   );
+  if (predatesHandOff(guard, written)) changes.push(['handOff', MACHINE_CALLERS]);
+  // The CRD of an earlier version, as after a rollback, removes this field. A user who means to refuse sets Deny.
+  const lacksShutdown = policy['shutdown'] === undefined;
   const isOwned = isOwnedBy(guard, statefulSet.metadata.uid);
-  if (changes.length === 0 && isOwned) return null;
+  if (changes.length === 0 && isOwned && !lacksShutdown) return null;
   const record = { ...written, ...Object.fromEntries(changes), ...(revision && { revision }) };
   const patches = changes.map(([key, value]) => [key, buildMergePatch(live[key], value)]);
+  const spec = buildSpec(Object.fromEntries(patches));
+  const { shutdown } = FIXED_POLICY;
   return {
     metadata: {
       resourceVersion: guard.metadata.resourceVersion,
       annotations: { [DISCOVERED_ANNOTATION]: JSON.stringify(record) },
       ...(!isOwned && { ownerReferences: [buildOwnerReference(statefulSet)] }),
     },
-    spec: buildSpec(Object.fromEntries(patches)),
+    spec: { ...spec, policy: { ...spec.policy, ...(lacksShutdown && { shutdown }) } },
   };
+}
+
+/** True if an earlier version made the guard without `policy.handOff`, and its spec is still as that version wrote it. */
+function predatesHandOff(guard: KubernetesObject, written: Json): boolean {
+  const live = guardSpec.safeParse(guard.spec).data;
+  if (live === undefined || written['handOff'] !== undefined) return false;
+  const { policy, ...spec } = buildSpec(written);
+  // Earlier versions chose either value of `leader`.
+  const { leader, shutdown = FIXED_POLICY.shutdown } = live.policy;
+  const original = guardSpec.safeParse({ ...spec, policy: { ...policy, ...FIXED_POLICY, leader } });
+  return isDeepStrictEqual(
+    { ...live, policy: { ...live.policy, shutdown } },
+    parseJson(JSON.stringify(original.data ?? null)),
+  );
 }
 
 /** Returns the JSON merge patch (RFC 7386) from `before` to `after`. Removed keys become null. */
@@ -131,7 +154,7 @@ export function buildReleasePatch(guard: KubernetesObject): Json | null {
     );
   if (applied === undefined) return null;
   const { policy } = applied.spec;
-  const policyKeysToRemove = ['leader', 'quorum', 'unknown', 'shutdown'].filter(
+  const policyKeysToRemove = ['leader', 'handOff', 'quorum', 'unknown', 'shutdown'].filter(
     (key) => !(key in policy),
   );
   return {

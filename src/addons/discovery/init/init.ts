@@ -161,17 +161,13 @@ function describeTransport(members: readonly Member[]): string {
   return isHidden ? 'plain HTTP or TLS' : 'plain HTTP as far as its pods tell';
 }
 
-const NO_OPERATOR_ACCOUNTS = 'the accounts of operators are not found';
 /** The consequence of lacking permission to read each resource. */
 const CONSEQUENCES: Readonly<Record<string, string>> = {
   secrets: 'certificates and passwords are named as the pods show them, and not tried',
   configmaps: 'what they tell an etcd is not known',
   poddisruptionbudgets: 'none is printed',
   nodes: 'the etcd of the control plane may be missed',
-  roles: NO_OPERATOR_ACCOUNTS,
-  rolebindings: NO_OPERATOR_ACCOUNTS,
-  clusterroles: NO_OPERATOR_ACCOUNTS,
-  clusterrolebindings: NO_OPERATOR_ACCOUNTS,
+  services: "the selector for an operator's pods is guessed from their labels: check it",
 };
 
 function describeForbiddenReads({ forbidden }: OptionalReader): string {

@@ -24,6 +24,7 @@ const LISTENS = '--listen-client-urls=http://0.0.0.0:2379';
 const SELF_SIGNED = ['--listen-client-urls=https://0.0.0.0:2379', '--auto-tls'];
 const GOING = { deletionTimestamp: '2026-03-04T05:06:07Z' };
 const HEALTHY = { leader: 'etcd-0', voters: 3, healthyVoters: 3, health: '3/3' };
+const MACHINES = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
 const WITHIN = { timeoutMs: 1_000 };
 
 let api: FakeKubernetes;
@@ -153,7 +154,12 @@ describe('a new etcd', () => {
         matchExpressions: [{ key: 'job-name', operator: 'DoesNotExist' }],
       },
       members: {},
-      policy: { leader: 'Deny', quorum: 'Enforce', unknown: 'AllowUntilSeen', shutdown: 'Allow' },
+      policy: {
+        handOff: MACHINES,
+        quorum: 'Enforce',
+        unknown: 'AllowUntilSeen',
+        shutdown: 'Allow',
+      },
     });
   });
 
@@ -172,13 +178,6 @@ describe('a new etcd', () => {
     trial = async () => ({ kind: 'reached', voters: 2, message: '' });
     await pass(30);
     expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
-  });
-
-  it('has leadership moved for an operator that replaces its pods', async () => {
-    const ownerReferences = [{ apiVersion: 'example.com/v1', kind: 'Etcd', controller: true }];
-    install({ metadata: { ownerReferences }, setSpec: { updateStrategy: { type: 'OnDelete' } } });
-    await pass();
-    expect(guard()).toHaveProperty('spec.policy.leader', 'HandOff');
   });
 
   const password = { name: 'ETCD_ROOT_PASSWORD' };
@@ -466,6 +465,55 @@ describe('a guard that was made', () => {
     api.fault = ({ plural }) => (plural === 'statefulsets' ? 'hangs' : null);
     await pass(3_600);
     expect(reasons()).toEqual(['AutoProtected']);
+  });
+});
+
+describe('a guard of an earlier version', () => {
+  const DEFAULT_CALLERS = ['Evictions', 'Controllers'];
+
+  /** Turns the guard into what the API server has stored for a version that wrote no `handOff`. */
+  async function upgradeWith(spec: Json): Promise<void> {
+    install({ args: SELF_SIGNED });
+    await pass();
+    controller.stop();
+    const key = 'etcd-guard.io/discovered';
+    const written: Json = JSON.parse(guard()?.metadata.annotations?.[key] ?? '');
+    await edit({
+      metadata: { annotations: { [key]: JSON.stringify({ ...written, handOff: undefined }) } },
+      spec: { policy: { leader: 'Deny', handOff: DEFAULT_CALLERS, maxRaftLag: 1_000 } },
+    });
+    await edit({ spec });
+    start();
+    await pass();
+  }
+
+  it.each([{}, { leader: 'HandOff' }, { shutdown: null }])(
+    'gets the hand-off for service accounts, once: %j',
+    async (policy) => {
+      await upgradeWith({ policy });
+      expect(guard()).toHaveProperty('spec.policy.handOff', MACHINES);
+      await edit({ spec: { policy: { handOff: DEFAULT_CALLERS } } });
+      start();
+      await pass(3_600);
+      expect(guard()).toHaveProperty('spec.policy.handOff', DEFAULT_CALLERS);
+    },
+  );
+
+  it.each([
+    { policy: { handOff: ['Evictions'] } },
+    { policy: { shutdown: 'Deny' } },
+    { policy: { exempt: ['alice'] } },
+    { members: { voters: 3 } },
+    { members: { tls: { serverName: 'mine' } } },
+  ])('stays as it is if a user has edited it: %j', async (spec) => {
+    await upgradeWith(spec);
+    expect(guard()).toMatchObject({ spec });
+    expect(guard()).not.toHaveProperty('spec.policy.handOff', MACHINES);
+  });
+
+  it('gets back the shutdown: Allow that a rollback has removed, even if it was edited', async () => {
+    await upgradeWith({ policy: { shutdown: null, unknown: 'Allow' } });
+    expect(guard()).toMatchObject({ spec: { policy: { shutdown: 'Allow', unknown: 'Allow' } } });
   });
 });
 

@@ -8,7 +8,13 @@ import type {
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
 import { PLAIN_FLAGS, podsOf } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
-import { guardObject, namespaceObject } from '../../../fakes/kubernetes-objects.ts';
+import {
+  claimingSpec,
+  guardObject,
+  namespaceObject,
+  podObject,
+  statefulSetObject,
+} from '../../../fakes/kubernetes-objects.ts';
 import { CertificateAuthority } from '../../../harness/certificates.ts';
 import { said } from '../../../cli/said.ts';
 
@@ -77,6 +83,10 @@ spec:
       - key: job-name
         operator: DoesNotExist
   policy:
+    handOff:
+      - Evictions
+      - Controllers
+      - group:system:serviceaccounts
     unknown: AllowUntilSeen
 `;
 
@@ -266,7 +276,7 @@ containers:
         kubernetes.put({ kind: 'StatefulSet', metadata, spec: { replicas } });
       }
       const { out, err } = await run(kubernetes);
-      expect(out.includes('  policy:\n    quorum: Warn\n    unknown: AllowUntilSeen\n')).toBe(
+      expect(out.includes('    quorum: Warn\n    unknown: AllowUntilSeen\n')).toBe(
         warning !== null,
       );
       expect(err).toContain(warning ?? 'tried');
@@ -302,19 +312,56 @@ containers:
     expect(await run(kubernetes, { allNamespaces: true })).toEqual({ exitCode: 4, out: '', err });
   });
 
-  it("names the operator whose account can't be found", async () => {
-    const pods = podsOf(PLAIN_FLAGS).map((pod) => {
-      const owner = {
-        apiVersion: 'example.com/v1',
-        kind: 'KvCluster',
-        name: 'kv',
-        controller: true,
-      };
-      return { ...pod, metadata: { ...pod.metadata, ownerReferences: [owner] } };
+  describe('for a StatefulSet that a tool manages', () => {
+    const HELM = { annotations: { 'meta.helm.sh/release-name': 'kv' } };
+    const TEMPLATES = { volumeClaimTemplates: [{ metadata: { name: 'data' } }] };
+    const owner = { apiVersion: 'example.com/v1', kind: 'Kv', name: 'kv', controller: true };
+
+    function runWith(metadata: object, spec: object, podSpec = {}) {
+      const set = statefulSetObject('etcd', 1);
+      const pod = podObject('etcd-0', {
+        owner: 'etcd',
+        spec: { ...claimingSpec('etcd-0'), ...podSpec },
+      });
+      return run(
+        new FakeKubernetes(pod, { ...set, metadata: { ...set.metadata, ...metadata }, spec }),
+      );
+    }
+
+    it.each([
+      ['Helm', HELM],
+      ['Argo CD', { annotations: { 'argocd.argoproj.io/tracking-id': 'kv' } }],
+      ['Flux', { labels: { 'kustomize.toolkit.fluxcd.io/name': 'kv' } }],
+      ['pulumi', { labels: { 'app.kubernetes.io/managed-by': 'pulumi' } }],
+      ['Kv kv', { ownerReferences: [owner] }],
+    ])('lets %s uninstall it if the data stays', async (tool, metadata) => {
+      const { out, err } = await runWith(metadata, TEMPLATES);
+      expect(out).toContain('    shutdown: Allow\n');
+      expect(err).toContain(`${tool} manages its StatefulSet, and its data outlives that`);
     });
-    expect((await run(new FakeKubernetes(...pods))).err).toContain(
-      'KvCluster kv replaces its pods itself: add the account of its operator',
-    );
+
+    const deleting = (when: string) => ({
+      ...TEMPLATES,
+      persistentVolumeClaimRetentionPolicy: { [when]: 'Delete' },
+    });
+
+    it.each([
+      ['is on an emptyDir', TEMPLATES, { volumes: [{ name: 'data', emptyDir: {} }] }],
+      ['is on a claim of the chart', {}, {}],
+      ['is deleted with it', deleting('whenDeleted'), {}],
+      ['is deleted by a scale-down', deleting('whenScaled'), {}],
+    ])('refuses that, and says what to do first, if the data %s', async (_, spec, podSpec) => {
+      const { out, err } = await runWith(HELM, spec, podSpec);
+      expect(out).toContain('kind: EtcdGuard');
+      expect(out).not.toContain('shutdown');
+      expect(err).toContain('Before one, run: kubectl patch etcdguard etcd -n default');
+    });
+
+    it('refuses it if no tool does', async () => {
+      const { out, err } = await runWith({}, TEMPLATES);
+      expect(out).toContain('kind: EtcdGuard');
+      expect(out + err).not.toMatch(/shutdown|uninstall/);
+    });
   });
 
   it('prints no second guard for the same pods', async () => {

@@ -1,0 +1,68 @@
+import { getClaimNames } from '../../../kubernetes/members/claims.ts';
+import { getDataLocation } from '../../../kubernetes/members/data-location.ts';
+import type { Member } from '../../../kubernetes/members/member.ts';
+import type { StatefulSet } from '../../../objects/kinds.ts';
+import { CLIENT_PORT, findClientUrl } from '../client-url.ts';
+import type { DiscoveredCluster } from '../clusters.ts';
+import { findController, findOperatorOwner } from '../operators.ts';
+
+/** The labels and annotations with which tools mark the objects that they install and uninstall. */
+const TOOL_MARKS: readonly (readonly [key: string, tool: string])[] = [
+  ['meta.helm.sh/release-name', 'Helm'],
+  ['argocd.argoproj.io/tracking-id', 'Argo CD'],
+  ['argocd.argoproj.io/instance', 'Argo CD'],
+  ['kustomize.toolkit.fluxcd.io/name', 'Flux'],
+  ['kapp.k14s.io/app', 'kapp'],
+  ['applyset.kubernetes.io/part-of', 'an ApplySet'],
+];
+
+/**
+ * Decides whether the guard gets `policy.shutdown: Allow`, with a note for the user. Returns null if no tool or
+ * operator manages the etcd. A tool that is refused the StatefulSet has already deleted the Service and the rest.
+ */
+export function proposeShutdown(
+  { name, namespace, members }: DiscoveredCluster,
+  statefulSets: readonly StatefulSet[],
+): { readonly isAllowed: boolean; readonly note: string } | null {
+  if (findOperatorOwner(members[0].object) !== null) {
+    const note =
+      'an operator makes its pods: that operator is warned, not refused (shutdown: Allow), or it could never pause or delete this etcd';
+    return { isAllowed: true, note };
+  }
+  const [tool] = statefulSets.flatMap((statefulSet) => findTool(statefulSet) ?? []);
+  if (tool === undefined) return null;
+  if (members.every((member) => statefulSets.some((set) => keepsData(set, member)))) {
+    const note = `${tool} manages its StatefulSet, and its data outlives that: deleting it or scaling it to 0 is warned of, not refused (shutdown: Allow), or an uninstall would stop halfway`;
+    return { isAllowed: true, note };
+  }
+  const note = `${tool} manages its StatefulSet, and its data may go with that: an uninstall is refused halfway. Before one, run: kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
+  return { isAllowed: false, note };
+}
+
+/** Returns what manages the StatefulSet, such as `Helm`, or null if nothing is known to. */
+function findTool(statefulSet: StatefulSet): string | null {
+  const owner = findController(statefulSet);
+  if (owner !== null) return `${owner.kind} ${owner.name}`;
+  const marks = { ...statefulSet.metadata?.labels, ...statefulSet.metadata?.annotations };
+  const [, tool] = TOOL_MARKS.find(([key]) => key in marks) ?? [];
+  return tool ?? statefulSet.metadata?.labels?.['app.kubernetes.io/managed-by'] ?? null;
+}
+
+/**
+ * True if the member's data stays when this StatefulSet is deleted or scaled to 0. A claim that is not made from one of
+ * its templates does not count, since the tool may have made it, and then deletes it too.
+ */
+function keepsData({ metadata, spec = {} }: StatefulSet, member: Member): boolean {
+  const { pod } = member;
+  const { whenDeleted, whenScaled } = spec.persistentVolumeClaimRetentionPolicy ?? {};
+  if (pod.owner?.name !== metadata?.name || [whenDeleted, whenScaled].includes('Delete'))
+    return false;
+  const port = findClientUrl(member)?.port ?? CLIENT_PORT;
+  const templateClaims = (spec.volumeClaimTemplates ?? []).map(
+    (template) => `${template.metadata?.name}-${pod.name}`,
+  );
+  return (
+    getDataLocation(pod, port).kind === 'stays' &&
+    getClaimNames(pod, port).every((claim) => templateClaims.includes(claim))
+  );
+}
