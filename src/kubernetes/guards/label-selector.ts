@@ -16,10 +16,15 @@ export interface LabelRequirement {
  * NotIn matches if the key is absent.
  */
 export function matchesLabels(
-  selector: LabelSelector,
+  { matchLabels = {}, matchExpressions = [] }: LabelSelector,
   labels: Readonly<Record<string, string>>,
 ): boolean {
-  return findUnmetRequirements(labels, selector).length === 0;
+  return (
+    Object.keys(matchLabels).every((key) => getLabel(labels, key) === matchLabels[key]) &&
+    matchExpressions.every((requirement) =>
+      meetsRequirement(requirement, getLabel(labels, requirement.key)),
+    )
+  );
 }
 
 function getLabel(labels: Readonly<Record<string, string>>, key: string): string | undefined {

@@ -7,7 +7,7 @@ import {
   type ParsedGuard,
 } from '../../../kubernetes/guards/guard-resource.ts';
 import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
-import { getLabels, stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
+import { stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
 import type { Namespace, StatefulSet } from '../../../objects/kinds.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import { findStatefulEtcds, type StatefulEtcd } from './stateful-etcd.ts';
@@ -57,7 +57,8 @@ export async function readNamespaceState(
 
 /** True if the guard selects the pod or pod template. A terminating guard selects nothing. */
 export function selectsPod({ selector, object }: StoredGuard, pod: Pod): boolean {
-  return selector !== null && !isTerminating(object) && matchesLabels(selector, getLabels(pod));
+  const labels = pod.metadata?.labels ?? {};
+  return selector !== null && !isTerminating(object) && matchesLabels(selector, labels);
 }
 
 /** True if any of the guards selects the pod or pod template. */

@@ -1,4 +1,5 @@
 import type { KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
+import { LabelIndex } from '../../../kubernetes/guards/label-index.ts';
 import { matchesLabels, type LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
 import { labelSelector } from '../../../kubernetes/guards/schema.ts';
 import { findCondition, toLivePod, getMemberPort } from '../../../kubernetes/members/live-pod.ts';
@@ -15,8 +16,8 @@ export interface StatefulEtcd {
   readonly template: Pod;
   /** In reverse order, since a rollout begins with the last pod. */
   readonly pods: readonly Stored<Pod>[];
-  /** The labels of all other pods of the namespace, and of the templates of other StatefulSets. */
-  readonly otherLabels: readonly Readonly<Record<string, string>>[];
+  /** Returns the other pods of the namespace, and the templates of other StatefulSets, that a selector matches. */
+  readonly selectOthers: (selector: LabelSelector) => readonly Pod[];
 }
 
 /**
@@ -27,20 +28,21 @@ export function findStatefulEtcds(
   sets: readonly Stored<StatefulSet>[],
   namespacePods: readonly Stored<Pod>[],
 ) {
-  return sets.filter(mayBeEtcd).map((object): StatefulEtcd => {
+  const templates = new Map(sets.map((set) => [set, getTemplatePod(set)]));
+  const index = new LabelIndex<Pod>([...namespacePods, ...templates.values()]);
+  const podsByName = Map.groupBy(namespacePods, (pod) => pod.metadata.name.replace(/-\d+$/, ''));
+  const etcdTemplates = [...templates].filter(([, template]) => mayRunEtcd(template));
+  return etcdTemplates.map(([object, template]): StatefulEtcd => {
     const { name, uid } = object.metadata;
-    const isOwn = (pod: Stored<Pod>) =>
-      pod.metadata.name.replace(/-\d+$/, '') === name && isOwnedBy(pod, uid);
-    const otherTemplates = sets.filter((set) => set !== object).map(getTemplatePod);
+    const pods = (podsByName.get(name) ?? []).filter((pod) => isOwnedBy(pod, uid)).toReversed();
+    const own = new Set([template, ...pods]);
     return {
       object,
       replicas: object.spec?.replicas ?? 1,
       selector: labelSelector.safeParse(object.spec?.selector).data ?? {},
-      template: getTemplatePod(object),
-      pods: namespacePods.filter(isOwn).toReversed(),
-      otherLabels: [...namespacePods.filter((pod) => !isOwn(pod)), ...otherTemplates].map(
-        getLabels,
-      ),
+      template,
+      pods,
+      selectOthers: (selector) => index.select(selector).filter((pod) => !own.has(pod)),
     };
   });
 }
@@ -79,7 +81,7 @@ export function buildPodsAfterRollout({ pods, template }: StatefulEtcd): readonl
 /** True if the selector matches the StatefulSet's pods and template, and no other pods. */
 export function selectsExactly(selector: LabelSelector, etcd: StatefulEtcd): boolean {
   const selects = (labels: Readonly<Record<string, string>>) => matchesLabels(selector, labels);
-  return getOwnLabels(etcd).every(selects) && !etcd.otherLabels.some(selects);
+  return getOwnLabels(etcd).every(selects) && etcd.selectOthers(selector).length === 0;
 }
 
 /**
@@ -88,9 +90,7 @@ export function selectsExactly(selector: LabelSelector, etcd: StatefulEtcd): boo
  */
 export function buildGuardSelector(etcd: StatefulEtcd): LabelSelector | null {
   const { matchLabels, matchExpressions = [] } = etcd.selector;
-  const overlappingLabels = etcd.otherLabels.filter((labels) =>
-    matchesLabels(etcd.selector, labels),
-  );
+  const overlappingLabels = etcd.selectOthers(etcd.selector).map(getLabels);
   const additions = [null, buildSelector(getOwnLabels(etcd), overlappingLabels)];
   const selectors = additions.map((addition) => ({
     matchLabels: { ...matchLabels, ...addition?.matchLabels },
