@@ -10,6 +10,7 @@ import {
   type WriteParameters,
   type WriteOptions,
 } from '../../src/kubernetes/api/api.ts';
+import { ListCollector } from '../../src/kubernetes/api/list-collector.ts';
 import { parseStored } from '../../src/kubernetes/api/objects.ts';
 
 /** One call of the port, as far as a test may want to look at it or interfere with it. */
@@ -143,9 +144,10 @@ export class FakeKubernetes implements KubernetesApi {
 
   async list<T extends KubernetesObject>(
     resource: Resource<T>,
-    { labelSelector = '', cached }: ListOptions<T>,
+    options: ListOptions<T>,
     withinMs: number,
   ): Promise<readonly T[]> {
+    const { labelSelector = '', cached } = options;
     const { plural } = resource;
     return this.#serve(
       { verb: 'list', plural, name: labelSelector, ...(cached && { cached }) },
@@ -153,9 +155,12 @@ export class FakeKubernetes implements KubernetesApi {
       () => {
         const meets = selectorIn(labelSelector);
         const prefix = keyOf(resource, '');
-        return [...((cached ? this.#cache : null) ?? this.#objects)]
+        const listed = [...((cached ? this.#cache : null) ?? this.#objects)]
           .filter(([key, { metadata }]) => key.startsWith(prefix) && meets(metadata.labels ?? {}))
           .map(([, object]) => deliver(resource, object));
+        const collector = new ListCollector(resource, options);
+        collector.add(listed);
+        return collector.objects;
       },
     );
   }

@@ -128,6 +128,17 @@ export function buildMalformedError(action: ApiAction, what: string): ApiError {
   return new ApiError('refused', why);
 }
 
+export function buildTooLargeError(
+  action: ApiAction,
+  limit: { readonly maxObjects: number } | { readonly maxBytes: number },
+): ApiError {
+  const excess =
+    'maxObjects' in limit
+      ? `there are more than ${limit.maxObjects}`
+      : `they take more than ${limit.maxBytes / 2 ** 20} MiB`;
+  return new ApiError('too-large', `can't ${describeAction(action)}: ${excess}`);
+}
+
 const MAX_MESSAGE_LENGTH = 400;
 
 /** Bad Request, Method Not Allowed, Content Too Large, Unsupported Media Type, Unprocessable Content. */

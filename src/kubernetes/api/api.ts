@@ -35,6 +35,16 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
   readonly cached?: boolean;
   /** Reduces each listed object as its page arrives, to save memory on lists of thousands of pods. */
   readonly transform?: (object: T) => T;
+  /** Drops the other objects as each page arrives. For lists only. */
+  readonly filter?: (object: T) => boolean;
+  /** Makes a larger list fail with `too-large`, before all of it is read. For lists only. */
+  readonly bound?: ListBound;
+}
+
+export interface ListBound {
+  readonly maxObjects: number;
+  /** The limit on the JSON of all objects after `transform`, and on each page as it is sent. */
+  readonly maxBytes: number;
 }
 
 /** Options for a write. Without `subresource` the whole object is written. */
@@ -129,6 +139,7 @@ const PERMANENT_CODES: ReadonlySet<ApiError['code']> = new Set([
   'forbidden',
   'invalid',
   'not-found',
+  'too-large',
 ]);
 
 /**
@@ -143,13 +154,17 @@ export function isTransient({ code }: ApiError): boolean {
 /** A failed request to the API server. The message is fit to show to an operator. */
 export class ApiError extends Error {
   override readonly name = 'ApiError';
-  /** `unauthorized` is HTTP 401, `invalid` a request that can never succeed, `refused` any other answer (429, 5xx). */
+  /**
+   * `unauthorized` is HTTP 401, `invalid` a request that can never succeed, `too-large` a list beyond its bound,
+   * `refused` any other answer (429, 5xx).
+   */
   readonly code:
     | 'conflict'
     | 'not-found'
     | 'forbidden'
     | 'exists'
     | 'invalid'
+    | 'too-large'
     | 'unauthorized'
     | 'refused'
     | 'unreachable'

@@ -3,9 +3,12 @@ import { parseAnyObject, type AnyObject } from '../../objects/metadata.ts';
 import { parseJson } from '../../text/json.ts';
 import { buildMalformedError, buildResponseError, type ApiReply } from './api-failure.ts';
 import type { KubernetesObject, ListOptions, Resource } from './api.ts';
+import { ListCollector } from './list-collector.ts';
 import type { Call, CallDeadline, Query, Transport } from './transport.ts';
 
 const PAGE_SIZE = '500';
+/** A page is parsed in one step, during which no review is answered. Background work with a bound takes smaller ones. */
+const BOUNDED_PAGE_SIZE = '200';
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
 const listSchema = z.object({
@@ -14,6 +17,8 @@ const listSchema = z.object({
   metadata: z.object({
     resourceVersion: z.string().default(''),
     continue: z.string().default(''),
+    // The API server sends it only for lists without selectors.
+    remainingItemCount: z.number().catch(0),
   }),
   items: z.array(z.unknown()).nullish(),
 });
@@ -74,34 +79,37 @@ export async function listAll<T extends KubernetesObject>(
   options: ListOptions<T>,
   deadline: CallDeadline,
 ): Promise<ListResult<T>> {
-  const objects: T[] = [];
-  const { labelSelector, fieldSelector } = options;
+  let collector = new ListCollector(call.resource, options);
+  const { labelSelector, fieldSelector, bound } = options;
   const selected = { labelSelector, fieldSelector };
   const accept = options.metadataOnly === true ? METADATA_ONLY : undefined;
-  let query: Query = {
-    ...selected,
-    ...(options.cached ? { resourceVersion: '0' } : { limit: PAGE_SIZE }),
-  };
+  const pageCall = { ...call, accept, maxResponseBytes: bound?.maxBytes };
+  let query: Query = { ...selected, ...buildFirstPageQuery(options) };
   for (;;) {
-    const response = await transport.exchange({ ...call, query, accept }, deadline);
+    const response = await transport.exchange({ ...pageCall, query }, deadline);
     if (response.status === 410 && query['continue'] !== undefined) {
       // The continue token has expired. Start again without paging, which can't expire.
-      objects.length = 0;
+      collector = new ListCollector(call.resource, options);
       query = selected;
       continue;
     }
-    const page = parsePage(call, response);
-    for (const object of page.objects) objects.push(options.transform?.(object) ?? object);
-    if (page.next === '') return { objects, resourceVersion: page.resourceVersion };
-    query = { ...query, continue: page.next };
+    const { objects, resourceVersion, next, remainingCount } = parsePage(call, response);
+    collector.add(objects, remainingCount);
+    if (next === '') return { objects: collector.objects, resourceVersion };
+    query = { ...query, continue: next };
   }
+}
+
+function buildFirstPageQuery({ cached, bound }: Pick<ListOptions, 'cached' | 'bound'>): Query {
+  if (cached === true) return { resourceVersion: '0' };
+  return { limit: bound === undefined ? PAGE_SIZE : BOUNDED_PAGE_SIZE };
 }
 
 /** Parses one page of a list. `next` is the continue token, which is empty on the last page. */
 function parsePage<T extends KubernetesObject>(
   call: TypedCall<T>,
   response: ApiReply,
-): ListResult<T> & { readonly next: string } {
+): ListResult<T> & { readonly next: string; readonly remainingCount: number } {
   const list = listSchema.safeParse(parseBody(call, response)).data;
   if (list === undefined) throw buildMalformedError(call, 'no list');
   const { apiVersion, kind, items, metadata } = list;
@@ -114,5 +122,6 @@ function parsePage<T extends KubernetesObject>(
     objects: (items ?? []).map((item) => ({ ...type, ...requireObject(call, item) })),
     resourceVersion: metadata.resourceVersion,
     next: metadata.continue,
+    remainingCount: metadata.remainingItemCount,
   };
 }

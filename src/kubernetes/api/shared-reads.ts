@@ -18,6 +18,8 @@ export function withSharedReads(api: GuardsApi, ttlMs: number): GuardsApi {
       return object && resource.parse(object);
     },
     async list(resource, options, timeoutMs) {
+      // A function can't be part of the key.
+      if (options.filter ?? options.transform) return api.list(resource, options, timeoutMs);
       const key = JSON.stringify([resource, options]);
       const objects = await lists.get(key, () => api.list(resource, options, timeoutMs));
       return objects.map(resource.parse);

@@ -6,6 +6,7 @@ import { Semaphore } from '../../concurrency/semaphore.ts';
 import { getErrorCode } from '../../text/error.ts';
 import {
   buildTimeoutError,
+  buildTooLargeError,
   buildUnreachableError,
   type ApiReply,
   type ApiAction,
@@ -26,6 +27,8 @@ export interface Call extends ApiAction {
   readonly contentType?: string | undefined;
   /** Defaults to plain JSON. */
   readonly accept?: string | undefined;
+  /** A longer response is not read to its end, and fails with `too-large`. */
+  readonly maxResponseBytes?: number | undefined;
 }
 
 const METHODS = {
@@ -173,7 +176,7 @@ export class Transport {
   async #attempt(call: Call, deadline: CallDeadline): Promise<ApiReply> {
     await this.#semaphore.acquire(deadline.signal);
     try {
-      return await this.open(call, deadline.signal, readResponse);
+      return await this.open(call, deadline.signal, (response) => readResponse(response, call));
     } catch (error) {
       if (deadline.signal.aborted) this.#credentials.dropIdle();
       throw error;
@@ -261,9 +264,16 @@ function isStaleConnection(call: Call, error: unknown): boolean {
   );
 }
 
-export async function readResponse(response: IncomingMessage): Promise<ApiReply> {
+export async function readResponse(response: IncomingMessage, call?: Call): Promise<ApiReply> {
   let text = '';
-  for await (const chunk of response.setEncoding('utf8')) text += String(chunk);
+  let bytes = 0;
+  for await (const chunk of response.setEncoding('utf8')) {
+    text += String(chunk);
+    if (call?.maxResponseBytes === undefined) continue;
+    bytes += Buffer.byteLength(String(chunk));
+    if (bytes > call.maxResponseBytes)
+      throw buildTooLargeError(call, { maxBytes: call.maxResponseBytes });
+  }
   return { status: response.statusCode ?? 0, headers: response.headers, text };
 }
 

@@ -66,6 +66,10 @@ function asked(): readonly string[] {
   return server.requests.map(({ method, path }) => `${method} ${path}`);
 }
 
+const big = (name: string) => ({ ...object(name, 5), data: 'x'.repeat(400_000) });
+const page = (items: readonly unknown[], metadata: object = { continue: 'more' }) =>
+  answers(200, { metadata, items });
+
 describe('requests', () => {
   it('gets an object as it is, live', async () => {
     const sent = { ...object('a', 5), data: { at: '2024-01-01T00:00:00Z' }, unheardOf: [1] };
@@ -129,6 +133,52 @@ describe('requests', () => {
       { limit: '500', continue: 'more' },
       {},
     ]);
+  });
+
+  it('keeps only what passes the filter', async () => {
+    server.next(answers(200, listOf(9, object('a', 5), object('b', 6))));
+    const api = await open();
+    const found = await api.list(MAPS, { filter: ({ metadata }) => metadata.name === 'b' }, MS);
+    expect(found).toMatchObject([object('b', 6)]);
+  });
+
+  describe('a list with a bound', () => {
+    const bound = { maxObjects: 4, maxBytes: 2 ** 20 };
+    const pair = [object('a', 5), object('b', 6)];
+
+    it.each([
+      ['too many objects', page(pair), 3, 'there are more than 4'],
+      [
+        'too many that are announced',
+        page(pair, { continue: 'more', remainingItemCount: 3 }),
+        1,
+        'there are more than 4',
+      ],
+      ['too many bytes', page([big('a')]), 3, 'they take more than 1 MiB'],
+    ])('ends at %s', async (_, handler, requests, why) => {
+      server.handle = handler;
+      expect(await failureOf((await open()).list(MAPS, { bound }, MS))).toMatchObject({
+        code: 'too-large',
+        message: `can't list configmaps in namespace default: ${why}`,
+      });
+      expect(server.requests).toHaveLength(requests);
+    });
+
+    it('does not wait for the end of a page that is too long', async () => {
+      server.handle = (_request, response) => void response.write(' '.repeat(2 ** 20 + 1));
+      expect((await failureOf((await open()).list(MAPS, { bound }, MS))).code).toBe('too-large');
+    });
+
+    it('counts the bytes that are kept, and may reach the bound', async () => {
+      server.next(page([big('a'), big('b')]), page([big('c'), big('d')], {}));
+      const api = await open();
+      const found = await api.list(
+        MAPS,
+        { bound, transform: ({ metadata }) => ({ metadata }) },
+        MS,
+      );
+      expect(found).toHaveLength(4);
+    });
   });
 
   it('takes a list without items for an empty one', async () => {

@@ -1,0 +1,32 @@
+import { buildTooLargeError } from './api-failure.ts';
+import type { KubernetesObject, ListOptions, Resource } from './api.ts';
+
+/** Collects the objects of a list as its pages arrive, and applies the options `filter`, `transform` and `bound`. */
+export class ListCollector<T extends KubernetesObject> {
+  readonly objects: T[] = [];
+  readonly #resource: Resource;
+  readonly #options: ListOptions<T>;
+  #listedCount = 0;
+  #keptBytes = 0;
+
+  constructor(resource: Resource, options: ListOptions<T>) {
+    this.#resource = resource;
+    this.#options = options;
+  }
+
+  /** Adds a page, after which `remainingCount` objects are known to follow. Throws an ApiError beyond the bound. */
+  add(page: readonly T[], remainingCount = 0): void {
+    const { filter = () => true, transform = (object) => object, bound } = this.#options;
+    for (const object of page.filter(filter).map(transform)) {
+      this.objects.push(object);
+      if (bound !== undefined) this.#keptBytes += Buffer.byteLength(JSON.stringify(object));
+    }
+    this.#listedCount += page.length;
+    if (bound === undefined) return;
+    const action = { verb: 'list', resource: this.#resource } as const;
+    if (this.#listedCount + remainingCount > bound.maxObjects)
+      throw buildTooLargeError(action, { maxObjects: bound.maxObjects });
+    if (this.#keptBytes > bound.maxBytes)
+      throw buildTooLargeError(action, { maxBytes: bound.maxBytes });
+  }
+}
