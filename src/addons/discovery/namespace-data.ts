@@ -1,3 +1,4 @@
+import type { ListBound } from '../../kubernetes/api/api.ts';
 import { configMapsIn, secretsIn } from '../../kubernetes/api/resources.ts';
 import { listConfigMapNames, type ConfigMaps } from '../../kubernetes/members/etcd-settings.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
@@ -39,13 +40,20 @@ export async function readConfigMaps(
   return configMaps;
 }
 
-/** Reads all Secrets of a namespace except Helm releases, which can be 1 MiB each. */
+/** Reads all Secrets of a namespace except Helm releases, which can be 1 MiB each. Rejects beyond the bound. */
 export async function readSecrets(
   reader: OptionalReader,
   namespace: string,
+  bound?: ListBound,
 ): Promise<NamespaceData['secrets']> {
   const secrets = await reader.list(secretsIn(namespace), {
     fieldSelector: 'type!=helm.sh/release.v1',
+    // kubectl apply keeps a second copy of the data in an annotation.
+    transform: ({ metadata: { name, uid, resourceVersion }, data = {} }) => ({
+      metadata: { name, uid, resourceVersion },
+      data,
+    }),
+    ...(bound !== undefined && { bound }),
   });
   return (
     secrets && new Map(secrets.map(({ metadata, data }) => [metadata.name, decodeSecretData(data)]))

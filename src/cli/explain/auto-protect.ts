@@ -82,6 +82,11 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     'The namespace has as many EtcdGuards as `--auto-protect-limit` allows.',
     `Raise that, or protect it ${BY_HAND}.`,
   ],
+  NamespaceTooLarge: [
+    NOT_PROTECTED,
+    'The namespace has more pods or Secrets than auto-protect reads: 10,000, or 16 MiB.',
+    `Protect it ${BY_HAND}, or move it to a smaller namespace.`,
+  ],
   GuardDeleted: [
     NOT_PROTECTED,
     'Its EtcdGuard was deleted, and is about to come back.',

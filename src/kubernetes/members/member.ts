@@ -30,11 +30,14 @@ export function mayRunEtcd(object: Pod): boolean {
 }
 
 /**
- * Reduces a pod that runs no etcd to its metadata. Its labels are still needed to build a selector that excludes
- * it.
+ * Drops a pod's managed fields, and reduces a pod that runs no etcd to its identity. Its labels are still needed to build
+ * a selector that excludes it.
  */
 export function stripUnlessEtcd(pod: Stored<Pod>): Stored<Pod> {
-  return mayRunEtcd(pod) ? pod : { metadata: pod.metadata };
+  const { managedFields: _managedFields, ...metadata } = pod.metadata;
+  if (mayRunEtcd(pod)) return { ...pod, metadata };
+  const { annotations: _annotations, ...identity } = metadata;
+  return { metadata: identity };
 }
 
 /** Returns the etcd member that a pod runs, or null if it runs none, whatever its labels say. */

@@ -39,6 +39,8 @@ export const UNPROTECTED_MESSAGES = {
       : `its namespace has ${PROTECT_LABEL}=${value}, which is none of auto, enabled and disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto --overwrite`,
   TooManyGuards: (etcd) =>
     `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise that, or run: ${formatInitCommand(etcd)}`,
+  NamespaceTooLarge: (etcd, why) =>
+    `its namespace is too large for auto-protect (${why}). Protect it with: ${formatInitCommand(etcd)}`,
   GuardDeleted: (etcd) =>
     `its EtcdGuard was deleted, and comes back after a pause. To do without: ${formatOptOutCommand(etcd)}`,
   GuardRefused: (_, why) => `the API server refuses, and is asked again later: ${why}`,
@@ -54,7 +56,7 @@ export interface ReconcileResult {
     keyof typeof UNPROTECTED_MESSAGES | 'AutoProtected' | 'NotReplaced' | 'Asleep' | 'Pending';
   /** Details for the message of the Event. */
   readonly why?: string;
-  /** A write that failed. It is logged and retried. */
+  /** A write that failed, or a list beyond its bound. It is logged and retried. */
   readonly error?: ApiError;
   /** True if the guard finds no leader, which a new connection may fix. */
   readonly hasNoLeader?: boolean;

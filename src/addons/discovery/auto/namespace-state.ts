@@ -1,4 +1,4 @@
-import type { ApiReader, KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
+import type { ApiError, ApiReader, KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../kubernetes/api/resources.ts';
 import { isAutoMade } from '../../../kubernetes/guards/auto-made.ts';
 import {
@@ -10,10 +10,13 @@ import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
 import { stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
 import type { Namespace, StatefulSet } from '../../../objects/kinds.ts';
 import type { Pod } from '../../../objects/pod.ts';
-import { findStatefulEtcds, type StatefulEtcd } from './stateful-etcd.ts';
+import { isTooLarge, LIST_BOUND } from './list-bound.ts';
+import { findStatefulEtcds, stripSetUnlessEtcd, type StatefulEtcd } from './stateful-etcd.ts';
 
 /** The timeout of each request that auto-protect sends to the API server. */
 export const REQUEST_TIMEOUT_MS = 10_000;
+/** Long enough for all pages of a list that reaches the bound. */
+const LIST_TIMEOUT_MS = 60_000;
 
 export type StoredGuard = ParsedGuard & { readonly object: KubernetesObject };
 
@@ -25,6 +28,8 @@ export interface NamespaceState {
   /** The StatefulSets that may run etcd. */
   readonly etcds: readonly StatefulEtcd[];
   readonly pods: readonly Stored<Pod>[];
+  /** Set if the pods exceed the bound. `pods` is then empty, which does not mean that there are none. */
+  readonly podsError: ApiError | null;
   readonly autoGuards: readonly StoredGuard[];
   readonly userGuards: readonly StoredGuard[];
 }
@@ -36,11 +41,15 @@ export async function readNamespaceState(
 ): Promise<NamespaceState | null> {
   // Dependents are read before their owners. Otherwise a teardown between two reads would show a live StatefulSet
   // whose guard is deleted or orphaned, which looks like the work of a user.
-  const [guardObjects, pods] = await Promise.all([
+  const [guardObjects, { pods, podsError }] = await Promise.all([
     api.list(guardsIn(name), {}, REQUEST_TIMEOUT_MS),
-    api.list(podsIn(name), { transform: stripUnlessEtcd }, REQUEST_TIMEOUT_MS),
+    listPods(api, name),
   ]);
-  const statefulSets = await api.list(statefulSetsIn(name), {}, REQUEST_TIMEOUT_MS);
+  const statefulSets = await api.list(
+    statefulSetsIn(name),
+    { transform: stripSetUnlessEtcd, bound: LIST_BOUND },
+    LIST_TIMEOUT_MS,
+  );
   const namespace = await api.get(NAMESPACES, name, REQUEST_TIMEOUT_MS);
   if (namespace === null || isTerminating(namespace)) return null;
   const guards = guardObjects.map((object) => ({ object, ...parseGuard(object) }));
@@ -50,9 +59,23 @@ export async function readNamespaceState(
     statefulSets,
     etcds: findStatefulEtcds(statefulSets, pods),
     pods,
+    podsError,
     autoGuards: guards.filter(({ object }) => isAutoMade(object.metadata)),
     userGuards: guards.filter(({ object }) => !isAutoMade(object.metadata)),
   };
+}
+
+async function listPods(
+  api: ApiReader,
+  namespace: string,
+): Promise<Pick<NamespaceState, 'pods' | 'podsError'>> {
+  const options = { transform: stripUnlessEtcd, bound: LIST_BOUND };
+  try {
+    return { pods: await api.list(podsIn(namespace), options, LIST_TIMEOUT_MS), podsError: null };
+  } catch (error) {
+    if (isTooLarge(error)) return { pods: [], podsError: error };
+    throw error;
+  }
 }
 
 /** True if the guard selects the pod or pod template. A terminating guard selects nothing. */

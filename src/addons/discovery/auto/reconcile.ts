@@ -1,5 +1,6 @@
 import { ApiError, isTransient, orApiError } from '../../../kubernetes/api/api.ts';
 import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
+import type { Pod } from '../../../objects/pod.ts';
 import type { RecordEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 import { findMembers } from '../clusters.ts';
@@ -19,6 +20,7 @@ import {
 import { discoverChanges, reportsNoLeader } from './guard-changes.ts';
 import { GuardWriter, type WriterContext } from './guard-writer.ts';
 import { buildGuard, buildReleasePatch, buildUpdatePatch } from './guard-object.ts';
+import { isTooLarge, LIST_BOUND } from './list-bound.ts';
 import {
   isSelected,
   isTerminating,
@@ -67,7 +69,7 @@ class Reconciliation {
       reads,
       testConnection: context.testConnection,
       secrets: async () =>
-        context.readsAllSecrets ? (secrets ??= readSecrets(reads, state.name)) : null,
+        context.readsAllSecrets ? (secrets ??= readSecrets(reads, state.name, LIST_BOUND)) : null,
       neighbours: state.etcds,
     };
   }
@@ -76,17 +78,24 @@ class Reconciliation {
   async run(): Promise<readonly Finding[]> {
     const findings: Finding[] = [];
     const errors: unknown[] = [];
+    const { podsError } = this.#state;
     for (const etcd of this.#state.etcds.filter(({ object }) => !isTerminating(object))) {
       try {
-        const result = await this.#reconcileEtcd(etcd);
+        const result = await this.#reconcileEtcd(etcd).catch((error: unknown) => {
+          if (isTooLarge(error)) return this.#getStateBeyondBound(etcd, error);
+          throw error;
+        });
         if (result === null) continue;
-        findings.push({ ...result, about: toReference(etcd), pods: etcd.pods.length });
+        const pods = podsError === null ? etcd.pods.length : etcd.replicas;
+        findings.push({ ...result, about: toReference(etcd), pods });
       } catch (error) {
         errors.push(error);
       }
     }
     if (errors.length > 0) throw errors[0];
     if (isOptedOut(this.#state.namespace)) await this.#deleteOrphanedGuards();
+    // The pods that were not read may run an etcd, so the namespace has to be tried again.
+    if (podsError !== null && findings.length === 0) throw podsError;
     return [...findings, ...findStrayPods(this.#state)];
   }
 
@@ -96,9 +105,11 @@ class Reconciliation {
    */
   async #reconcileEtcd(etcd: StatefulEtcd): Promise<ReconcileResult | null> {
     const { name, uid } = etcd.object.metadata;
-    const { autoGuards, userGuards } = this.#state;
-    const stored = autoGuards.find(({ object }) => object.metadata.name === name);
+    const { userGuards, podsError } = this.#state;
+    const stored = this.#findAutoGuard(etcd);
     const exclusion = findExclusion(this.#state, etcd.template, etcd.object);
+    // Only an exclusion does not depend on the pods.
+    if (podsError !== null && exclusion === null) throw podsError;
     if (stored === undefined) {
       if (!(await this.#needsGuard(etcd))) return null;
       return exclusion === null ? this.#createGuard(etcd) : { reason: exclusion };
@@ -122,8 +133,32 @@ class Reconciliation {
     return null;
   }
 
+  #findAutoGuard({ object: { metadata } }: StatefulEtcd): StoredGuard | undefined {
+    return this.#state.autoGuards.find(({ object }) => object.metadata.name === metadata.name);
+  }
+
+  /** Returns the state of an etcd for which too many pods or Secrets would have to be read. Its guard stays as it is. */
+  async #getStateBeyondBound(etcd: StatefulEtcd, error: ApiError): Promise<ReconcileResult | null> {
+    const stored = this.#findAutoGuard(etcd);
+    if (stored === undefined) {
+      const pods = etcd.pods.length > 0 ? etcd.pods : [etcd.template];
+      const needsGuard = await this.#needsGuard({ pods, replicas: etcd.replicas });
+      return needsGuard ? { reason: 'NamespaceTooLarge', why: error.message, error } : null;
+    }
+    if (stored.guard === undefined) return null;
+    const state =
+      findLabelProblem(this.#state) ?? getGuardState(etcd, stored.guard, { kind: 'none' });
+    return { ...state, error };
+  }
+
   /** True if the StatefulSet runs etcd, is not being shut down, and has a pod that no user guard selects. */
-  async #needsGuard({ pods, replicas }: StatefulEtcd): Promise<boolean> {
+  async #needsGuard({
+    pods,
+    replicas,
+  }: {
+    readonly pods: readonly Pod[];
+    readonly replicas: number;
+  }): Promise<boolean> {
     const { name, userGuards } = this.#state;
     if (replicas === 0 || pods.every((pod) => isSelected(pod, userGuards))) return false;
     const sample = pods.slice(0, 1);

@@ -51,6 +51,14 @@ export function mayBeEtcd(set: Stored<StatefulSet>): boolean {
   return mayRunEtcd(getTemplatePod(set));
 }
 
+/** Strips a StatefulSet that runs no etcd down to its identity and its pods' labels, to save memory while a list is paged. */
+export function stripSetUnlessEtcd(set: Stored<StatefulSet>): Stored<StatefulSet> {
+  if (mayBeEtcd(set)) return set;
+  const { name, namespace = '', uid, resourceVersion } = set.metadata;
+  const template = { metadata: { labels: set.spec?.template?.metadata?.labels ?? {} } };
+  return { metadata: { name, namespace, uid, resourceVersion }, spec: { template } };
+}
+
 /** Returns the StatefulSet's template as a pod with the StatefulSet's name. */
 function getTemplatePod({ metadata: { name, namespace = '' }, spec }: Stored<StatefulSet>): Pod {
   return { ...spec?.template, metadata: { ...spec?.template?.metadata, name, namespace } };

@@ -4,13 +4,11 @@ import type {
   KubernetesObject,
   ListOptions,
   Resource,
-  Stored,
 } from '../../../kubernetes/api/api.ts';
 import { Informer } from '../../../kubernetes/api/informer.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../kubernetes/api/resources.ts';
 import { guardsIn, parseGuardStatus } from '../../../kubernetes/guards/guard-resource.ts';
-import type { StatefulSet } from '../../../objects/kinds.ts';
-import { mayBeEtcd } from './stateful-etcd.ts';
+import { mayBeEtcd, stripSetUnlessEtcd } from './stateful-etcd.ts';
 
 /**
  * Calls `onChanged` for each relevant change in a namespace that has an etcd or a guard. The watches only trigger
@@ -42,7 +40,7 @@ export function watchTriggers(
     );
   };
   const contentInformers = [
-    watch(statefulSetsIn(null), { transform: stripUnlessEtcd }, (set) =>
+    watch(statefulSetsIn(null), { transform: stripSetUnlessEtcd }, (set) =>
       mayBeEtcd(set) ? [set.status] : null,
     ),
     watch(guardsIn(null), {}, (guard) => {
@@ -84,10 +82,4 @@ function buildTrigger({ metadata }: KubernetesObject, relevantState: unknown) {
     relevantState,
   ];
   return { namespace, digest: JSON.stringify(relevantFields) };
-}
-
-/** Strips a StatefulSet that runs no etcd down to its identity, to save memory while a list is paged. */
-function stripUnlessEtcd(set: Stored<StatefulSet>): Stored<StatefulSet> {
-  const { name, namespace = '', uid, resourceVersion } = set.metadata;
-  return mayBeEtcd(set) ? set : { metadata: { name, namespace, uid, resourceVersion } };
 }

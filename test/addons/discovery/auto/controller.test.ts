@@ -741,3 +741,82 @@ it('counts an etcd as unguarded while the API server fails, with an Event only o
   await pass(600);
   expect(eventReasons()).toEqual(['GuardRefused']);
 });
+
+describe('a namespace beyond the bound', () => {
+  const MIB = 'x'.repeat(2 ** 20);
+  let log: string;
+
+  /** Puts 17 pods of 1 MiB each. */
+  function putLargePods(container: string): void {
+    const spec = { containers: [{ name: container, env: [{ name: 'INPUT', value: MIB }] }] };
+    for (let at = 0; at < 17; at += 1)
+      api.put(podObject(`task-${at}`, { labels: {}, annotations: { input: MIB }, spec }));
+  }
+
+  beforeEach(() => {
+    log = '';
+    start({
+      readsAllSecrets: true,
+      log: createLogger('warn', { write: (line) => void (log += line) }),
+    });
+  });
+
+  it('of pods is reported and tried again, while other namespaces get their guards', async () => {
+    putLargePods('etcd-client');
+    install();
+    api.put(namespaceObject('small', {}));
+    install({ name: 'other', namespace: 'small' });
+    await pass(3);
+    expect([guard(), guard('other')?.metadata.name]).toEqual([null, 'other']);
+    expect(controller.findings).toContainEqual(
+      expect.objectContaining({ reason: 'NamespaceTooLarge', pods: 3 }),
+    );
+    const cause = "can't list pods in namespace default: they take more than 16 MiB";
+    expect(events).toMatchObject([{ type: 'Warning', message: expect.stringContaining(cause) }]);
+    expect(log).toContain(cause);
+    for (let at = 0; at < 17; at += 1) api.remove('Pod', `task-${at}`);
+    await pass(10);
+    expect(guard()).not.toBeNull();
+  });
+
+  it('is not reached by the size of pods that are no etcd', async () => {
+    putLargePods('shop');
+    install();
+    await pass(1);
+    expect(reasons()).toEqual(['Pending']);
+  });
+
+  it('keeps its guard, which the pods that were not read may need, until a user says no', async () => {
+    install();
+    await pass();
+    await sees({ ...HEALTHY, quorumSeenTime: '2026-03-04T05:06:07Z' });
+    const before = guard();
+    putLargePods('etcd-client');
+    // Without replicas and pods, a user guard that selects the template would take over.
+    install({ replicas: 0 });
+    putUserGuard(HEALTHY);
+    await pass(3);
+    expect([guard(), reasons()]).toEqual([before, ['Asleep']]);
+    expect(log).toContain('more than 16 MiB');
+    await relabel('disabled');
+    expect(guard()).toBeNull();
+  });
+
+  it('reports nothing as unprotected that a user guard selects', async () => {
+    putLargePods('etcd-client');
+    putUserGuard(HEALTHY);
+    install();
+    await pass(1);
+    expect([events, reasons()]).toEqual([[], []]);
+    expect(log).toContain('more than 16 MiB');
+  });
+
+  it('of Secrets leaves out only the etcds that need them', async () => {
+    for (let at = 0; at < 13; at += 1) api.put(secretObject(`backup-${at}`, { file: MIB }));
+    install({ args: SELF_SIGNED });
+    install({ name: 'plain', labels: { app: 'plain' } });
+    await pass(1);
+    expect(reasons()).toEqual(['NamespaceTooLarge', 'Pending']);
+    expect(events[0]?.message).toContain("can't list secrets in namespace default");
+  });
+});
