@@ -122,7 +122,9 @@ export function claimObject(
     terminating = false,
     phase = 'Bound',
     owner,
+    labels,
   }: {
+    readonly labels?: Readonly<Record<string, string>>;
     readonly terminating?: boolean;
     readonly phase?: 'Bound' | 'Pending' | 'Lost';
     readonly owner?: Readonly<Record<'kind' | 'name' | 'uid', string>> & { apiVersion?: string };
@@ -133,6 +135,7 @@ export function claimObject(
     name,
     namespace: 'default',
     uid: `uid-of-${name}`,
+    ...(labels !== undefined && { labels }),
     ...(terminating && { deletionTimestamp: STARTED }),
     ...(owner !== undefined && { ownerReferences: [{ apiVersion, ...owner }] }),
   };

@@ -549,7 +549,7 @@ describe('a guard of which no watch tells anything', () => {
   test('costs a read more for each look where its members have claims, and tells of one that is deleted', async () => {
     for (const pod of PODS) {
       api.put(podObject(pod, { spec: claimingSpec(pod) }));
-      api.put(claimObject(`data-${pod}`));
+      api.put(claimObject(`data-${pod}`, { labels: { app: 'etcd' } }));
     }
     await start();
     await rest();

@@ -11,6 +11,8 @@ import type { GuardSpec } from '../../kubernetes/guards/guard-resource.ts';
 import { toLivePod, getMemberPort, type LivePod } from '../../kubernetes/members/live-pod.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
 import { formatSelector, type LabelSelector } from '../../kubernetes/guards/label-selector.ts';
+import { mergeSelectors } from '../../kubernetes/guards/merge-selectors.ts';
+import type { Pod } from '../../objects/pod.ts';
 import { podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
 
 /** A guarded pod, with the client and the timeout for reading the objects that it refers to. */
@@ -20,6 +22,12 @@ interface GuardedPod {
   readonly reads: ApiGetter;
   readonly remainingMs: () => number;
 }
+
+/**
+ * The limit on the lists of pods for one claim. A single list would have to read all pods of the namespace as soon as
+ * two guards have no label in common.
+ */
+const MAX_POD_LISTS = 3;
 
 /**
  * Lists the guarded pods that mount the claim, by the guards' selectors; a null selector matches all pods. A failed list
@@ -37,17 +45,19 @@ export async function listMountingPods(
   reads: ApiReader,
   remainingMs: () => number,
 ): Promise<readonly LivePod[]> {
-  const labelSelectors = new Set(selectors.map((selector) => formatSelector(selector ?? {})));
+  const labelSelectors = mergeSelectors(
+    selectors.map((selector) => selector ?? {}),
+    MAX_POD_LISTS,
+  ).map(formatSelector);
+  const filter = ({ spec }: Pod): boolean =>
+    (spec?.volumes ?? []).some((volume) => volume.persistentVolumeClaim?.claimName === claim.name);
   const lists = await Promise.all(
-    [...labelSelectors].map((labelSelector) =>
-      orApiError(reads.list(podsIn(claim.namespace), { labelSelector }, remainingMs())),
+    labelSelectors.map((labelSelector) =>
+      orApiError(reads.list(podsIn(claim.namespace), { labelSelector, filter }, remainingMs())),
     ),
   );
   const pods = lists
     .flatMap((list) => (list instanceof ApiError ? [] : list))
-    .filter(({ spec }) =>
-      spec?.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === claim.name),
-    )
     .flatMap((pod) => toLivePod(pod) ?? [])
     .filter(isGuarded);
   const failure = lists.find((list) => list instanceof ApiError);

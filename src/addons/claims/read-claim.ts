@@ -6,7 +6,7 @@ import {
   type ClusterReader,
   type GuardCandidate,
 } from '../../kubernetes/guards/cluster-reader.ts';
-import { parseGuard, guardsIn } from '../../kubernetes/guards/guard-resource.ts';
+import { parseGuard, parseSelector, guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { guardSpec } from '../../kubernetes/guards/guard-resource-schema.ts';
 import { isNamespaceTerminating } from '../../kubernetes/guards/protection.ts';
 import { isSuspended, findSelectingGuards } from '../../kubernetes/guards/selecting-guards.ts';
@@ -70,7 +70,7 @@ export async function readClaim(
   if (guardObjects.length === 0) return NOT_GUARDED;
   if (await isNamespaceTerminating(reader.reads, namespace, remainingMs())) return NOT_GUARDED;
   const context = { request, reader, guardObjects, remainingMs };
-  const selectors = guardObjects.map((object) => parseGuard(object).selector);
+  const selectors = guardObjects.map(parseSelector);
   // Other pods that mount the claim, such as those of backup Jobs, say nothing about whose data is on it.
   const isGuarded = (pod: LivePod): boolean =>
     !isJobPod(pod) && findSelectingGuards(guardObjects, pod).length > 0;
@@ -149,9 +149,10 @@ async function findDataUses(
 async function readUnusedClaim(context: ReadContext): Promise<ClaimReading> {
   const { request, reader, guardObjects } = context;
   const guardsWithRecord = guardObjects.flatMap((object) => {
-    const { guard = null, problem = '' } = parseGuard(object);
     const record = findRecord(object, request);
-    return record === undefined ? [] : [{ object, guard, problem, record }];
+    if (record === undefined) return [];
+    const { guard = null, problem = '' } = parseGuard(object);
+    return [{ object, guard, problem, record }];
   });
   const guards = applyPrecedence(guardsWithRecord);
   const [guard] = guards;

@@ -145,7 +145,7 @@ export class ClusterReader {
     names: ReadonlySet<string> | null = null,
   ): Promise<ClusterReading | ApiError> {
     const { namespace, spec } = loadedGuard.guard;
-    const claims = new ClaimCache(this.reads, namespace);
+    const claims = new ClaimCache(this.reads, namespace, spec.selector);
     const [fetchedPods, connection] = await Promise.all([
       orApiError(this.#readPods(loadedGuard.guard, names, remainingMs())),
       this.#connections.connectTo(loadedGuard.guard, remainingMs()),

@@ -146,7 +146,8 @@ function omitPath(value: unknown, [step, ...rest]: readonly PropertyKey[]): unkn
   return rest.length === 0 ? others : { ...others, [step]: omitPath(inner, rest) };
 }
 
-function parseSelector(content: unknown): LabelSelector | null {
+/** Returns a guard's selector, or null if it is invalid. Much cheaper than `parseGuard`, which also parses the status. */
+export function parseSelector(content: unknown): LabelSelector | null {
   const result = selectorOnlySchema.safeParse(content);
   const hasSelectorProblem = listSpecProblems(content, []).some(({ path }) =>
     path.startsWith('spec.selector'),

@@ -79,7 +79,8 @@ export function mayOverlap(a: LabelSelector, b: LabelSelector): boolean {
   return findContradictoryKey({ matchExpressions: requirements }) === null;
 }
 
-function toRequirements({
+/** Returns all requirements of a selector. `matchLabels` entries become In requirements. */
+export function toRequirements({
   matchLabels = {},
   matchExpressions = [],
 }: LabelSelector): readonly LabelRequirement[] {

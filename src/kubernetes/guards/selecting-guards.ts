@@ -5,7 +5,7 @@ import { compareNames } from '../../text/compare-names.ts';
 import type { KubernetesObject } from '../api/api.ts';
 import { applyPrecedence } from './auto-made.ts';
 import type { GuardCandidate } from './cluster-reader.ts';
-import { parseGuard } from './guard-resource.ts';
+import { parseGuard, parseSelector } from './guard-resource.ts';
 
 /**
  * Returns the guards that select the pod, sorted by name. If none does and the pod has an etcd
@@ -19,8 +19,7 @@ export function findSelectingGuards(
 ): readonly GuardCandidate[] {
   const matching: GuardCandidate[] = [];
   const withInvalidSelector: GuardCandidate[] = [];
-  for (const object of objects) {
-    if (object.metadata.deletionTimestamp !== undefined) continue;
+  for (const object of objects.filter((candidate) => maySelect(candidate, labels))) {
     const { guard = null, problem = '', selector } = parseGuard(object);
     const candidate = { object, guard, problem };
     if (selector === null) withInvalidSelector.push(candidate);
@@ -30,6 +29,13 @@ export function findSelectingGuards(
   const selected = chosen.length > 0 || !isLabelledAsEtcd(labels) ? chosen : withInvalidSelector;
   // The API server's cache returns objects in any order, and messages must not depend on it.
   return selected.toSorted((a, b) => compareNames(a.object.metadata.name, b.object.metadata.name));
+}
+
+/** False if the guard is terminating, or its selector is valid and does not match. Most guards need no more parsing. */
+function maySelect(object: KubernetesObject, labels: PodSnapshot['labels']): boolean {
+  if (object.metadata.deletionTimestamp !== undefined) return false;
+  const selector = parseSelector(object);
+  return selector === null || matchesLabels(selector, labels);
 }
 
 /** True if the guard's etcd is being shut down (`spec.suspend`). */

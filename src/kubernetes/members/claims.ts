@@ -12,6 +12,7 @@ import {
   type ApiGetter,
 } from '../api/api.ts';
 import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
+import { formatSelector, type LabelSelector } from '../guards/label-selector.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 
 /** Overrides what the pod spec implies about a claim's volume. Null if the claim outlives the pod as usual. */
@@ -42,10 +43,14 @@ function getClaimName({ volume }: Mount): string | null {
 export class ClaimCache {
   readonly #api: ApiReader;
   readonly #claims: Resource;
+  readonly #labelSelector: string;
   readonly #cache = new Map<string, Promise<KubernetesObject | null>>();
+  #hasListed = false;
 
-  constructor(api: ApiReader, namespace: string) {
+  /** `podSelector` selects the cluster's pods. A StatefulSet puts the labels of its selector on its claims, too. */
+  constructor(api: ApiReader, namespace: string, podSelector: LabelSelector) {
     this.#api = api;
+    this.#labelSelector = formatSelector(podSelector);
     this.#claims = claimsIn(namespace);
   }
 
@@ -64,12 +69,12 @@ export class ClaimCache {
   /** Prefetches claims with one LIST if more than one of them is not cached yet. Never rejects. */
   async prefetch(names: readonly string[], timeoutMs: number): Promise<void> {
     const missing = names.filter((name) => !this.#cache.has(`${this.#claims.plural}/${name}`));
-    if (missing.length > 1) await this.#prefetchAll(timeoutMs);
+    if (missing.length > 1) await this.#prefetchLabelled(timeoutMs);
   }
 
   /**
    * Prefetches the claims of the named pods, guessing their names from the target's by the StatefulSet convention
-   * (`data-etcd-0`, `data-etcd-1`). Lists all claims if `pods` is null. Never rejects.
+   * (`data-etcd-0`, `data-etcd-1`). Lists claims if `pods` is null. Never rejects.
    */
   async prefetchSiblings(
     target: PodSnapshot,
@@ -79,7 +84,7 @@ export class ClaimCache {
   ): Promise<void> {
     const targetClaims = getClaimNames(target, memberPort);
     if (targetClaims.length === 0) return;
-    if (pods === null) return this.#prefetchAll(timeoutMs);
+    if (pods === null) return this.#prefetchLabelled(timeoutMs);
     const suffix = `-${target.name}`;
     const names = [...pods].flatMap((other) =>
       targetClaims.map((name) =>
@@ -89,9 +94,15 @@ export class ClaimCache {
     await Promise.allSettled(names.map((name) => this.get(this.#claims, name, timeoutMs)));
   }
 
-  /** Ignores errors: `get` reads a claim individually if it is not cached. */
-  async #prefetchAll(timeoutMs: number): Promise<void> {
-    const objects = await this.#api.list(this.#claims, {}, timeoutMs).catch(() => []);
+  /**
+   * Lists the claims that are labelled like the pods, once. Other claims, and all after an error, are read
+   * individually by `get`: a list of all claims would grow with the other etcds of the namespace.
+   */
+  async #prefetchLabelled(timeoutMs: number): Promise<void> {
+    if (this.#hasListed) return;
+    this.#hasListed = true;
+    const options = { labelSelector: this.#labelSelector };
+    const objects = await this.#api.list(this.#claims, options, timeoutMs).catch(() => []);
     for (const object of objects) {
       this.#cache.set(`${this.#claims.plural}/${object.metadata.name}`, Promise.resolve(object));
     }

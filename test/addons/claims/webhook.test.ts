@@ -14,6 +14,7 @@ import {
   namespaceObject,
   podObject,
 } from '../../fakes/kubernetes-objects.ts';
+import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
@@ -511,5 +512,48 @@ describe('a claim with a record', () => {
     api.put(podObject('etcd-2', { labels: { app: 'other' }, spec: claimingSpec('etcd-2') }));
     api.put(setOf(2));
     expect(await answerTo('data-etcd-2')).toMatchObject({ is: 'allowed', warnings: [] });
+  });
+});
+
+describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
+  const FIND_PODS = ['get namespaces', 'list etcdguards', 'list pods', 'list pods', 'list pods'];
+
+  beforeEach(() => putNeighbours(api, count));
+
+  it('the claim of a Postgres takes six calls', async () => {
+    api.put(podObject('db-0', { labels: { app: 'db' }, spec: claimingSpec('db-0') }));
+    api.put(claimObject('data-db-0'));
+    expect(await recordCalls(api, () => isFor('data-db-0'))).toEqual({
+      result: 'allowed',
+      calls: [...FIND_PODS, 'get statefulsets'].toSorted(),
+    });
+  });
+
+  it('the claim of an etcd takes eight, and lists no claims of the others', async () => {
+    api.put(guardObject({ status: { voters: 3 } }));
+    for (const pod of PODS) api.put(claimObject(`data-${pod}`, { labels: { app: 'etcd' } }));
+    const claimCalls = ['get persistentvolumeclaims', 'list persistentvolumeclaims'];
+    expect(await recordCalls(api, () => isFor('data-etcd-2'))).toEqual({
+      result: 'DataInUse',
+      calls: [...FIND_PODS, 'list pods', ...claimCalls].toSorted(),
+    });
+    expect(api.calls).toContainEqual({
+      verb: 'list',
+      plural: 'persistentvolumeclaims',
+      name: 'app=etcd',
+    });
+  });
+
+  it('a claim that a pod of another guard mounts too is still ambiguous', async () => {
+    const spec = claimingSpec('store2-0', 'data-etcd-2');
+    api.put(podObject('store2-0', { labels: { etcd_cluster: 'store2' }, spec }));
+    expect(await isFor('data-etcd-2')).toBe('AmbiguousGuard');
+  });
+
+  it('a guard without a valid selector, for which all pods are listed, does not hold up the others', async () => {
+    api.put(guardObject({ name: 'invalid', spec: { selector: { matchLabels: { app: ',' } } } }));
+    api.fault = ({ verb, plural, name }) =>
+      verb === 'list' && plural === 'pods' && name === '' ? new ApiError('timeout', 'late') : null;
+    expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 });

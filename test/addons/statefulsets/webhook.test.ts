@@ -13,6 +13,7 @@ import {
   guardObject,
   podObject,
 } from '../../fakes/kubernetes-objects.ts';
+import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
@@ -316,4 +317,16 @@ describe('a scale-down that deletes claims', () => {
     etcd.stop('etcd-2');
     expect(await answerTo(scaling(2))).toEqual(['Unverifiable']);
   });
+});
+
+it('a review takes no more calls beside 100 other EtcdGuards', async () => {
+  const review = async () => [
+    await recordCalls(api, () => answerTo(scaling(1))),
+    await recordCalls(api, () => answerTo(deleting({}, setOf({}, { app: 'db' })))),
+  ];
+  api.put(guardObject({ status: { voters: 3 } }));
+  const alone = await review();
+  expect(alone.map(({ calls }) => calls.length)).toEqual([4, 1]);
+  putNeighbours(api, 100);
+  expect(await review()).toEqual(alone);
 });

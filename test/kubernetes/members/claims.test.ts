@@ -15,6 +15,7 @@ import {
   podObject,
   statefulSetObject,
 } from '../../fakes/kubernetes-objects.ts';
+import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
 import { deletion } from '../../fakes/requests.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
@@ -189,4 +190,21 @@ test('without the right to read claims, volumes outlive their pods as before', a
   api.fault = ({ plural }) =>
     plural === 'persistentvolumeclaims' ? new ApiError('forbidden', 'no such right') : null;
   expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
+});
+
+test('the review of a pod takes no more calls beside 100 other EtcdGuards, and reads none of their claims', async () => {
+  api.put(guardObject({ status: { voters: 3 } }));
+  api.put(podObject('db-0', { labels: { app: 'db' } }));
+  const review = async () => [
+    await recordCalls(api, () => verdictOn('etcd-0')),
+    await recordCalls(api, () => verdictOn('db-0')),
+  ];
+  const alone = await review();
+  expect(alone.map(({ calls }) => calls.length)).toEqual([7, 1]);
+  putNeighbours(api, 100);
+  expect(await review()).toEqual(alone);
+  const claimCalls = api.calls.filter(({ plural }) => plural === 'persistentvolumeclaims');
+  expect(new Set(claimCalls.map(({ name }) => name))).toEqual(
+    new Set(['app=etcd', ...PODS.map((pod) => `data-${pod}`)]),
+  );
 });

@@ -1,0 +1,55 @@
+import {
+  formatSelector,
+  toRequirements,
+  type LabelRequirement,
+  type LabelSelector,
+} from './label-selector.ts';
+
+/** The limit on the values of one key, in characters. Selectors are sent in the URL, which proxies often limit to 8 KiB. */
+const MAX_VALUES_LENGTH = 3_000;
+
+/**
+ * Returns at most `maxCount` selectors that together match all that the given ones match, and as little else as is
+ * easily possible. Selectors that use the same label are merged: `app=a` and `app=b` become `app in (a,b)`.
+ */
+export function mergeSelectors(
+  selectors: readonly LabelSelector[],
+  maxCount: number,
+): readonly LabelSelector[] {
+  const distinct = [...new Map(selectors.map((one) => [formatSelector(one), one])).values()];
+  if (distinct.length <= maxCount) return distinct;
+  const group = maxCount > 1 ? findLargestGroup(distinct) : distinct;
+  const others = distinct.filter((selector) => !group.includes(selector));
+  return [mergeGroup(group), ...mergeSelectors(others, maxCount - 1)];
+}
+
+/** Returns the most selectors that all require values for one key, or all selectors if none requires a value. */
+function findLargestGroup(selectors: readonly LabelSelector[]): readonly LabelSelector[] {
+  const uses = selectors.flatMap((selector) =>
+    [...getValuesByKey(selector).keys()].map((key) => ({ key, selector })),
+  );
+  const [largest] = [...Map.groupBy(uses, ({ key }) => key).values()].toSorted(
+    (a, b) => b.length - a.length,
+  );
+  return largest?.map(({ selector }) => selector) ?? selectors;
+}
+
+/** Builds a selector from what all of these require. */
+function mergeGroup(selectors: readonly LabelSelector[]): LabelSelector {
+  const valueMaps = selectors.map(getValuesByKey);
+  const commonKeys = [...(valueMaps[0]?.keys() ?? [])].filter((key) =>
+    valueMaps.every((valuesByKey) => valuesByKey.has(key)),
+  );
+  const matchExpressions = commonKeys.map((key): LabelRequirement => {
+    const values = [...new Set(valueMaps.flatMap((valuesByKey) => valuesByKey.get(key) ?? []))];
+    const isTooLong = values.join().length > MAX_VALUES_LENGTH;
+    return isTooLong ? { key, operator: 'Exists' } : { key, operator: 'In', values };
+  });
+  return { matchExpressions };
+}
+
+/** Returns, for each key that must have one of some values, these values. */
+function getValuesByKey(selector: LabelSelector): ReadonlyMap<string, readonly string[]> {
+  const requirements = toRequirements(selector).filter(({ operator }) => operator === 'In');
+  return new Map(requirements.map(({ key, values = [] }) => [key, values]));
+}
