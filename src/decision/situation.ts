@@ -47,6 +47,8 @@ export interface Guard {
   readonly neverSeen?: true;
   /** The expected number of voters. Defaults to the current number. */
   readonly voters?: number;
+  /** Set if the cluster had, and was expected to have, a single voter when it was last seen. */
+  readonly hadOneVoter?: true;
   /** Set if the guard lists its pods by address instead of using a selector. */
   readonly podsFrom?: 'addresses';
   /** Set for `members.runOn: Nodes`: the pods are stand-ins for members that run directly on their nodes. */

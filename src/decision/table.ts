@@ -38,6 +38,7 @@ const ROWS: readonly (readonly Rule[])[] = [
   [
     unverifiable.notQueried,
     unverifiable.lastCopy,
+    unverifiable.onlyVoterHangs,
     unverifiable.noList,
     unverifiable.foreignCluster,
     unverifiable.leaderUnclear,

@@ -147,6 +147,7 @@ function situationOf(
       ...(words.has('expected') && { voters: Number(words.text('expected')) }),
       ...(words.has('fromFile') && { podsFrom: 'addresses' as const }),
       ...(words.has('standIns') && { membersRunOnNodes: true as const }),
+      ...(words.has('hadOneVoter') && { hadOneVoter: true as const }),
       ...(words.has('neverSeen') && { neverSeen: true as const }),
     })),
     pods: pods.map((pod) => podOf(words, pod)),

@@ -79,6 +79,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   looksLikeEtcd: 'the target is labelled as etcd',
   noSign: 'nothing in the target hints at etcd',
   neverSeen: 'the guard has never seen a quorum',
+  hadOneVoter: 'the status says that the cluster has one voter',
   misconfigured: 'why etcd can not be asked',
   guards: 'how many guards select the target',
   suspended: 'how many of these guards are suspended; all without a number',

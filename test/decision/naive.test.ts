@@ -4,7 +4,7 @@ import { decide } from '../../src/decision/decide.ts';
 import { REASONS, type Situation } from '../../src/decision/situation.ts';
 import type { Decision } from '../../src/decision/verdict.ts';
 import { decideNaively, type Core } from './naive.ts';
-import { scenes, type Scene } from './random-situation.ts';
+import { scenes, smallScenes, type Scene } from './random-situation.ts';
 
 /** NAIVE_RUNS=500000 for a long look; each run compares three situations. */
 const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
@@ -61,6 +61,25 @@ test('two implementations of the table agree', () => {
     const times = (seen.get(`allow ${reason}`) ?? 0) + (seen.get(`deny ${reason}`) ?? 0);
     expect(times, `${reason} among ${RUNS} random clusters`).toBeGreaterThan(RUNS / 2_000);
   }
+}, 600_000);
+
+test('they agree on an only voter that hangs', () => {
+  let allowed = 0;
+  fc.assert(
+    fc.property(smallScenes, ({ situation, answers }) => {
+      const guards = situation.guards.map((guard) => ({
+        ...guard,
+        policy: { ...guard.policy, quorum: 'Warn' as const, unknown: 'Deny' as const },
+      }));
+      if (guards.length !== 1) return;
+      const asked = { ...situation, guards, answers };
+      const real = comparable(coreOf(decide(asked)));
+      if (real.kind === 'allow' && real.reason === 'Unverifiable') allowed += 1;
+      expect(real).toEqual(comparable(decideNaively(asked)));
+    }),
+    { numRuns: 3_000 },
+  );
+  expect(allowed).toBeGreaterThan(10);
 }, 600_000);
 
 function table(seen: ReadonlyMap<string, number>): string {

@@ -395,6 +395,7 @@ function judge(w: World, id: Reading, alone: boolean): Core {
     knownDown(w, id) ??
     nobodys(w.s, w.guard, w) ??
     (isLastCopy(w, id) ? { kind: 'deny', reason: 'Unverifiable', member: id } : null) ??
+    hangsAlone(w, id) ??
     unclear(w, id) ??
     asMember(w, id, alone)
   );
@@ -466,6 +467,20 @@ function nobodys(s: Situation, guard: Guard, w: World | null): Core | null {
   const applies =
     s.target.noSignOfEtcd && !guard.membersRunOnNodes && !isHeard && wasNeverSeen(s, guard, w);
   return applies ? enteredAnew(s, 'NotAMember') : null;
+}
+
+/** Row 11: an only voter that hangs. */
+function hangsAlone(w: World, id: Reading): Core | null {
+  const { s, guard } = w;
+  if (w.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'stays')
+    return null;
+  const hasCompany =
+    s.pods.length > 1 || w.heard.some(({ status }) => (status.list ?? []).length > 1);
+  const isOfOne = guard.hadOneVoter === true && [undefined, 1].includes(guard.voters);
+  const isUndisturbed = s.obstacle === null && s.handOff.kind === 'none';
+  return [!hasCompany, isOfOne, isUndisturbed].includes(false)
+    ? null
+    : allow(s, 'Unverifiable', id, 'ifPossible');
 }
 
 /** Row 11, and row 16 where it stands for it. */

@@ -157,6 +157,7 @@ function scenesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<Scene> {
       expected: weighted([6, null], [1, 3], [1, 5], [1, 7]),
       standIns: oneIn(4),
       neverSeen: oneIn(4),
+      hadOneVoter: fc.boolean(),
       shutDown: oneIn(12),
       facts: targetSketch,
       pods: fc.array(podSketch, { minLength: 9, maxLength: 9 }),
@@ -177,6 +178,9 @@ function scenesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<Scene> {
 
 export const scenes = scenesOf(weighted([1, 1], [2, 2], [8, 3], [2, 4], [4, 5], [1, 7]));
 
+/** Clusters of one voter, or of two that may have one pod. Few of `scenes` are that small. */
+export const smallScenes = scenesOf(weighted([3, 1], [1, 2]));
+
 /** What the record above generates. */
 interface SceneSketch {
   readonly voters: number;
@@ -194,6 +198,7 @@ interface SceneSketch {
   readonly expected: number | null;
   readonly standIns: boolean;
   readonly neverSeen: boolean;
+  readonly hadOneVoter: boolean;
   readonly shutDown: boolean;
   readonly facts: Omit<Situation['target'], 'namespace' | 'name' | 'uid' | 'noSignOfEtcd'> & {
     readonly hasSign: boolean;
@@ -239,6 +244,7 @@ function buildScene(sketch: SceneSketch): Scene {
         ...(i < sketch.suspended && { suspended: true as const }),
         ...(sketch.expected !== null && { voters: sketch.expected }),
         ...(sketch.standIns && { membersRunOnNodes: true as const }),
+        ...(sketch.hadOneVoter && { hadOneVoter: true as const }),
         ...(sketch.neverSeen && { neverSeen: true as const }),
       })),
       pods: numbers.map((i) => podFacts(sketch, i, size)),

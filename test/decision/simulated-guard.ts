@@ -60,6 +60,8 @@ export interface Surroundings {
   readonly onEmptyDirs?: true;
   /** Guards have never seen a quorum, and begin without a way to any member. */
   readonly neverSeen?: true;
+  /** Guards have `quorum: Warn`, and know whether their cluster has one voter. */
+  readonly acceptsDowntime?: true;
   /** `policy.shutdown`, of a StatefulSet that is scaled to 0 now and then, and up again. */
   readonly shutdown?: 'Deny' | 'Allow';
 }
@@ -235,6 +237,11 @@ export class SimulatedGuard {
   #guard(quorumSeen: boolean): Guard {
     const { shutdown } = this.#world.surroundings;
     const guard = { namespace: 'default', name: 'etcd', policy: { ...POLICY, shutdown } };
+    if (this.#world.surroundings.acceptsDowntime) {
+      const isOfOne = this.#world.cluster.members.length === 1;
+      const policy = { ...POLICY, quorum: 'Warn' } as const;
+      return { ...guard, policy, ...(isOfOne && { hadOneVoter: true }) };
+    }
     if (this.#world.surroundings.neverSeen !== true) return guard;
     const policy = { ...POLICY, unknown: 'AllowUntilSeen' } as const;
     return { ...guard, policy, ...(!quorumSeen && { neverSeen: true }) };

@@ -66,6 +66,19 @@ test.each(['Allow', 'Deny'] as const)(
   600_000,
 );
 
+test.each([
+  ['an only voter that keeps its data', {}, true],
+  ['no member on an emptyDir', { onEmptyDirs: true }, false],
+] as const)(
+  'with quorum: Warn %s goes unjudged',
+  (_, data, isExpected) => {
+    const surroundings = { ...USUAL, ...data, acceptsDowntime: true } as const;
+    const outcomes = seeds(RUNS / 5).map((seed) => simulate(seed, WHOLE, surroundings));
+    expect(outcomes.some(({ reasons }) => reasons.has('Unverifiable'))).toBe(isExpected);
+  },
+  600_000,
+);
+
 describe('data that goes with its pod', () => {
   const surroundings = { ...USUAL, onEmptyDirs: true } as const;
 

@@ -38,7 +38,8 @@ export class BrokenError extends Error {
  *   before the guard began to ask. What breaks later than that no guard can foresee; or
  * - a dead member may go with its data, though fewer than a quorum of the others have been seen with
  *   theirs since the guard began to ask; or
- * - a member goes unjudged, though some guard has seen a quorum; or
+ * - a member goes unjudged, though some guard has seen a quorum, unless it is the only one, keeps its
+ *   data, and downtime is accepted; or
  * - a member goes unchecked, though its StatefulSet has had replicas ever since it was asked for.
  */
 export function simulate(
@@ -154,7 +155,7 @@ class Simulation {
     const { ask, reason } = permit;
     this.#note(`guard ${ask.guard} permits ${ask.pod} (${reason}), asked at ${permit.askedAt}`);
     this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1);
-    if (reason === 'Unverifiable') {
+    if (reason === 'Unverifiable' && !this.#risksOnlyDowntime()) {
       if (this.#world.quorumSeen)
         this.#broken(`${ask.pod} goes unjudged, though a quorum was seen`);
       // What becomes of an etcd that no guard has seen is not held against it.
@@ -164,9 +165,16 @@ class Simulation {
       ...this.#pending,
       { permit, untilMs: ask.startedMs + this.#world.surroundings.requestMs },
     ];
+    // With quorum: Warn a repeated request keeps the reason of its reservation, quorum or not.
+    if (this.#world.surroundings.acceptsDowntime) return;
     if (reason === 'Spared' || reason === 'NothingToLose') this.#checkQuorum(permit);
     if (this.#world.surroundings.shutdown === 'Allow') this.#checkShutdown(permit);
     if (reason === 'KnownDown') this.#checkData(permit);
+  }
+
+  #risksOnlyDowntime(): boolean {
+    const { acceptsDowntime, onEmptyDirs } = this.#world.surroundings;
+    return acceptsDowntime === true && onEmptyDirs !== true && this.#cluster.members.length === 1;
   }
 
   #checkShutdown({ ask, reason }: Permit): void {
@@ -236,7 +244,8 @@ class Simulation {
   }
 
   #checkLeader({ ask, seenAt }: Permit, member: Member): void {
-    if (this.#cluster.leader() !== member) return;
+    // With quorum: Warn an only voter goes although it leads, and fewer than a quorum may give the proof.
+    if (this.#cluster.leader() !== member || this.#world.surroundings.acceptsDowntime) return;
     const election = this.#cluster.elections.get(member.term);
     const foreseeable = election === undefined || election.by === 'guard';
     if (foreseeable || election.moment <= seenAt) this.#broken(`${ask.pod} is deleted and leads`);

@@ -60,7 +60,7 @@ const DECISIONS: Explanations<Reason> = {
   ],
   Unverifiable: [
     'refused (with policy.unknown Allow: allowed with a warning)',
-    "etcd can't be judged, and without evidence the guard refuses. With policy.unknown AllowUntilSeen it does so only once it has seen a quorum of this etcd.",
+    "etcd can't be judged, and without evidence the guard refuses. With policy.unknown AllowUntilSeen it does so only once it has seen a quorum of this etcd. With policy.quorum Warn, an only member that hangs may go if its data outlives its pod.",
     describeOverride('unchecked, etcd may stop'),
   ],
   NotAMember: [
@@ -133,7 +133,7 @@ const OTHER_REASONS: Explanations = {
   ],
   UnverifiableAllowed: [
     'allowed by policy (Event)',
-    'etcd could not be judged, and policy.unknown is Allow or AllowUntilSeen: the deletion was allowed without a check.',
+    'etcd could not be judged, and policy.unknown is Allow or AllowUntilSeen: the deletion was allowed without a check. Or its only member hangs, and policy.quorum is Warn.',
     `Look now: \`${formatGuardCommand('status -A')}\`. Set policy.unknown to Deny if that is not what you want.`,
   ],
   QuorumAtRiskAllowed: [

@@ -1,3 +1,4 @@
+import { hasQuorum } from '../cluster-view.ts';
 import {
   answersForAnotherCluster,
   findLastCopyRisk,
@@ -40,6 +41,33 @@ export const lastCopy: Rule = {
   applies: (context) => evaluateAfterQuery(context, () => findLastCopyRisk(context) !== null),
   outcome: () => deny('Unverifiable'),
 };
+
+export const onlyVoterHangs: Rule = {
+  id: 'only-voter-hangs',
+  reason: 'Unverifiable',
+  why: 'it is the only pod of an etcd of one voter and shows no quorum, its data outlives it, and the policy is to warn',
+  applies: isHangingOnlyVoter,
+  outcome: () => allow('Unverifiable', 'ifPossible'),
+};
+
+/**
+ * True if the target is an only voter that does not work, and deleting it risks only downtime that
+ * the policy accepts. There is no member list to rely on, so everything else has to say "one voter".
+ */
+function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): boolean {
+  if (guard?.policy.quorum !== 'Warn' || view === null || hasQuorum(view)) return false;
+  const { target, pods, obstacle: currentObstacle, handOff } = situation;
+  const list = answer?.kind === 'status' ? answer.list : null;
+  return [
+    guard.hadOneVoter === true,
+    (guard.voters ?? 1) === 1,
+    pods.every(({ name }) => name === target.name),
+    list === null || list.length === 1,
+    target.data.kind === 'stays',
+    // After an obstacle the list of pods may be incomplete.
+    currentObstacle === null && handOff.kind === 'none',
+  ].every(Boolean);
+}
 
 export const noList: Rule = {
   id: 'no-list',
@@ -114,13 +142,20 @@ export const messages: RuleMessages = {
       offersOverride: true,
     }),
   policyMessage: (context) =>
-    `${getTargetName(context)} is allowed by policy (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be judged: ${describeCause(context)}.${describeNotInForce(context)}`,
-  warnings: (context) => [
-    context.guard?.policy.unknown === 'Allow'
-      ? `etcd-guard could not judge ${formatClusterName(context)} and lets ${getTargetName(context)} go by policy (unknown: Allow).`
-      : `EtcdGuard ${formatGuardName(context)} is not in force yet: it has never reached a quorum of its etcd, so ${getTargetName(context)} goes unjudged. kubectl describe etcdguard -n ${context.guard?.namespace} ${context.guard?.name} says why.`,
-  ],
+    isHangingOnlyVoter(context)
+      ? `${getTargetName(context)} is allowed by policy (quorum: Warn) as the only voter of ${formatClusterName(context)}, although ${describeCause(context)}.`
+      : `${getTargetName(context)} is allowed by policy (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be judged: ${describeCause(context)}.${describeNotInForce(context)}`,
+  warnings: (context) => [describeUnverifiedAllow(context)],
 };
+
+function describeUnverifiedAllow(context: RuleContext): string {
+  if (isHangingOnlyVoter(context)) {
+    return `${getTargetName(context)} is the only voter of ${formatClusterName(context)}, and may be hanging: its data stays, and etcd is down until its pod is back (policy quorum: Warn).`;
+  }
+  return context.guard?.policy.unknown === 'Allow'
+    ? `etcd-guard could not judge ${formatClusterName(context)} and lets ${getTargetName(context)} go by policy (unknown: Allow).`
+    : `EtcdGuard ${formatGuardName(context)} is not in force yet: it has never reached a quorum of its etcd, so ${getTargetName(context)} goes unjudged. kubectl describe etcdguard -n ${context.guard?.namespace} ${context.guard?.name} says why.`;
+}
 
 function describeLastCopy(context: RuleContext): PodDenial | null {
   const risk = findLastCopyRisk(context);

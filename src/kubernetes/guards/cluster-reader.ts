@@ -330,7 +330,7 @@ function rejectWrite(): Promise<never> {
   return Promise.reject(new GuardSourceError('its pods were not read'));
 }
 
-function toDecisionGuard({ namespace, name, spec, hasSeenQuorum }: EtcdGuard): Guard {
+function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdGuard): Guard {
   const { voters, runOn } = spec.members;
   return {
     namespace,
@@ -339,6 +339,7 @@ function toDecisionGuard({ namespace, name, spec, hasSeenQuorum }: EtcdGuard): G
     ...(spec.suspend === true && { suspended: true }),
     ...(!hasSeenQuorum && { neverSeen: true }),
     ...(voters !== undefined && { voters }),
+    ...((status.expectedVoters ?? status.voters) === 1 && { hadOneVoter: true }),
     ...(runOn === 'Nodes' && { membersRunOnNodes: true }),
   };
 }

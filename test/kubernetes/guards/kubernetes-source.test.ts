@@ -14,12 +14,14 @@ import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-sour
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes, type FakeApiCall } from '../../fakes/fake-kubernetes.ts';
 import {
+  claimingSpec,
   claimObject,
   guardObject,
   nodeObject,
   podObject,
   secretObject,
   statefulSetObject,
+  statusWith,
   type PodOptions,
 } from '../../fakes/kubernetes-objects.ts';
 import { deletion, eviction, type RequestOptions } from '../../fakes/requests.ts';
@@ -703,6 +705,34 @@ describe('with shutdown: Allow, the leader of a StatefulSet', () => {
     api.put({ ...pod, metadata });
     expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
     expect((await read(eviction('etcd-0'))).target.shutDown).toBeUndefined();
+  });
+});
+
+describe('with quorum: Warn, a silent pod whose data is on a claim', () => {
+  const pod = { spec: claimingSpec('etcd-0') };
+
+  function setUp(status: Readonly<Record<string, unknown>>): void {
+    for (const name of PODS) etcd.stop(name);
+    api.put(podObject('etcd-0', pod));
+    api.put(claimObject('data-etcd-0'));
+    const spec = { policy: { quorum: 'Warn' } };
+    api.put(guardObject({ spec, status: { ...statusWith(['etcd-0']), ...status } }));
+    source = new KubernetesSource(reader, 'name');
+  }
+
+  test.each([
+    [{ voters: 1 }, 'allow Unverifiable'],
+    [{ voters: 3 }, 'deny Unverifiable'],
+    [{ voters: 1, expectedVoters: 3 }, 'deny Unverifiable'],
+  ])('that is the only one, with the status %o: %s', async (status, verdict) => {
+    setUp(status);
+    for (const name of PODS.slice(1)) api.remove('Pod', name);
+    expect(await verdictOn(deleting('etcd-0', pod))).toBe(verdict);
+  });
+
+  test('stays if there are pods that the status does not know yet', async () => {
+    setUp({ voters: 1 });
+    expect(await verdictOn(deleting('etcd-0', pod))).toBe('deny Unverifiable');
   });
 });
 
