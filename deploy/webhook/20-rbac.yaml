@@ -50,15 +50,16 @@ rules:
     resources: [pods]
     verbs: [get, list, watch]
   # get: whether the Node of a dead member is Ready or out of service, so that it can be told from one
-  # that can't be reached; and whether the Node of a hand-off's candidate is cordoned. Nodes have no
-  # namespace, so no narrower grant exists. Without it etcd-guard refuses more than it need, and
+  # that can't be reached; and whether the Node of a hand-off's candidate is being drained. Nodes have
+  # no namespace, so no narrower grant exists. Without it etcd-guard refuses more than it need, and
   # a drain may move leadership to a member that is drained next.
   - apiGroups: ['']
     resources: [nodes]
     verbs: [get]
   # get: how many replicas there are to be, where etcd has fewer voters than it had, and whose pods a
   # scale-down takes. Without it members that are evicted and removed one by one can wear a cluster down,
-  # and `kubectl scale` is judged at each pod only.
+  # and `kubectl scale` is judged at each pod only. Also which pods a rollout has yet to replace, so that
+  # leadership goes to another.
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [get]
@@ -74,6 +75,11 @@ rules:
   - apiGroups: ['']
     resources: [namespaces]
     verbs: [get, list, watch]
+  # create: whether a caller that would be refused is etcd's own operator, which `shutdown: Allow` only
+  # warns. This stores nothing. Without it an operator can't pause or delete its etcd.
+  - apiGroups: [authorization.k8s.io]
+    resources: [subjectaccessreviews]
+    verbs: [create]
   # create: an Event on a pod and on its EtcdGuard for each refusal, hand-off and break-glass.
   # patch: the count and the last words of an Event that is there, when the same happens again.
   # Without it answers are the same, and only the log tells of them afterwards.

@@ -5,7 +5,8 @@ import {
   losesVolume,
   type RuleContext,
 } from './rule-context.ts';
-import type { AllowOutcome, RuleResult } from './rules/rule.ts';
+import { formatOperatorWarning, isAllowedAsOperator } from './operator.ts';
+import { allow, type AllowOutcome, type RuleResult } from './rules/rule.ts';
 import { MESSAGES } from './table.ts';
 import type { Allow, Verdict } from './verdict.ts';
 import { describeLeaderWithoutPod } from './messages/missing-voters.ts';
@@ -21,7 +22,18 @@ import {
 export function buildVerdict(context: RuleContext, outcome: RuleResult): Verdict {
   if (outcome.kind === 'allow') return buildAllowVerdict(context, outcome);
   const message = MESSAGES[outcome.reason].message(context);
+  if (isAllowedAsOperator(context.situation)) return buildOperatorVerdict(context, message);
   return { ...outcome, member: context.memberId, message, warnings: buildClusterWarnings(context) };
+}
+
+/** Allows etcd's operator a request that the table denies. The reservation makes other deletions wait. */
+function buildOperatorVerdict(context: RuleContext, denial: string): Allow {
+  const message = formatOperatorWarning(denial);
+  return {
+    ...buildAllowVerdict(context, allow('ExemptCaller', 'ifPossible')),
+    message,
+    warnings: [message, ...buildClusterWarnings(context)],
+  };
 }
 
 function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {

@@ -22,11 +22,7 @@ const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
  * The Kubernetes controllers that delete a pod in order to replace it, on another node or with a
  * newer version. They either retry the same pod forever or never retry, so denying the leader's
  * deletion would block them permanently.
- *
- * Controllers for which a hand-off does not help are left out. The garbage collector and the
- * namespace controller delete all members, one after another. The pod garbage collector deletes
- * pods whose node no longer exists, and a leader that still answers there must not be started a
- * second time. The Deployment, CronJob and Job TTL controllers don't delete pods themselves.
+ * The Deployment, CronJob and Job TTL controllers don't delete pods themselves.
  */
 export const CONTROLLERS: ReadonlySet<string> = new Set([
   // Rollouts and scale-downs.
@@ -46,6 +42,27 @@ export const CONTROLLERS: ReadonlySet<string> = new Set([
   'system:kube-controller-manager',
 ]);
 
+/**
+ * The Kubernetes controllers for which a hand-off does not help. The garbage collector and the
+ * namespace controller delete all members, one after another. The pod garbage collector deletes
+ * pods whose node no longer exists, and a leader that still answers there must not be started a
+ * second time.
+ */
+const COLLECTORS: ReadonlySet<string> = new Set([
+  `${KUBE_SYSTEM_ACCOUNT_PREFIX}generic-garbage-collector`,
+  `${KUBE_SYSTEM_ACCOUNT_PREFIX}namespace-controller`,
+  `${KUBE_SYSTEM_ACCOUNT_PREFIX}pod-garbage-collector`,
+]);
+
+const ALL_SERVICE_ACCOUNTS = `${GROUP_PREFIX}system:serviceaccounts`;
+
+/** True for a service account that does not belong to one of Kubernetes' controllers that delete pods. */
+export function isThirdPartyAccount({ name }: Caller): boolean {
+  return (
+    name.startsWith('system:serviceaccount:') && !CONTROLLERS.has(name) && !COLLECTORS.has(name)
+  );
+}
+
 /** True if the policy gives this caller a hand-off instead of a denial. */
 export function isEligibleForHandOff(
   policy: Policy,
@@ -56,6 +73,7 @@ export function isEligibleForHandOff(
   return policy.handOff.some((entry) => {
     if (entry === 'Evictions') return operation === 'eviction';
     if (entry === 'Controllers') return CONTROLLERS.has(caller.name);
+    if (entry === ALL_SERVICE_ACCOUNTS && COLLECTORS.has(caller.name)) return false;
     return matchesCaller(entry, caller);
   });
 }

@@ -17,7 +17,7 @@ export function decide(situation: Situation): Decision {
 
 /**
  * True if `decide` would choose the next leader, for a hand-off or a dry run of one. The caller
- * needs to look up cordoned nodes only in that case.
+ * needs to look up nodes and StatefulSets only in that case.
  */
 export function needsSuccessor(situation: Situation): boolean {
   return buildRuleContexts(situation).some(wouldHandOff);

@@ -9,6 +9,21 @@ export interface Caller {
   readonly groups: readonly string[];
 }
 
+/** The custom resource that controls a pod or a claim. */
+export interface CustomOwner {
+  readonly group: string;
+  readonly kind: string;
+  readonly name: string;
+}
+
+/** The result of checking whether the caller is the operator of a `CustomOwner`. */
+export type OperatorCheck = { readonly owner: CustomOwner } & (
+  | { readonly kind: 'operator' | 'other' }
+  /** The caller has rights on every API group, so they don't show that it is the operator. */
+  | { readonly kind: 'administrator' }
+  | { readonly kind: 'failed'; readonly cause: string }
+);
+
 /** The parts of the request that a decision depends on. */
 export interface RequestFacts {
   readonly operation: Operation;
@@ -30,7 +45,10 @@ export interface Policy {
   readonly exempt?: readonly string[] | undefined;
   readonly quorum: 'Enforce' | 'Warn';
   readonly unknown: 'Deny' | 'Allow' | 'AllowUntilSeen';
-  /** With `Allow`, a StatefulSet may be deleted or scaled to 0, with all its pods. Defaults to `Deny`. */
+  /**
+   * With `Allow`, a StatefulSet may be deleted or scaled to 0, with all its pods, and etcd's operator is never denied.
+   * Defaults to `Deny`.
+   */
   readonly shutdown?: 'Deny' | 'Allow' | undefined;
   /** The lag, in raft entries, at which a voter no longer counts as healthy. */
   readonly maxRaftLag: number;
@@ -76,6 +94,8 @@ export interface TargetFacts {
   readonly finished: boolean;
   /** Set if the pod's StatefulSet was read and is scaled to 0 or being deleted with its pods. */
   readonly shutDown?: true;
+  /** Set if the pod's controller is a custom resource. */
+  readonly customOwner?: CustomOwner;
   readonly breakGlass: BreakGlass | null;
   /** Why the pod's member can't be running, or null if it may be running. */
   readonly down: DownCause | null;
@@ -124,8 +144,12 @@ export interface PodFacts {
   /** Other hosts that may appear in the member's URLs (pod IP, pod name), in lower case. */
   readonly hosts: readonly string[];
   readonly terminating: boolean;
-  /** True if the pod's node is cordoned. Looked up only when a successor has to be chosen. */
+  /** True if the pod's node is cordoned or being drained. Looked up only when a successor has to be chosen. */
   readonly cordoned: boolean;
+  /** Set if the pod's StatefulSet has a newer template. Looked up only when a successor has to be chosen. */
+  readonly outdated?: true;
+  /** When the pod was created, in milliseconds since the epoch. Set only when a successor has to be chosen. */
+  readonly createdAtMs?: number;
   /** Set for a stand-in that has not started yet or has stopped. */
   readonly pending?: true;
   /**
@@ -268,6 +292,8 @@ export interface Situation {
   readonly proof: ReadonlyMap<string, ProofAnswer> | null;
   readonly handOff: HandOffState;
   readonly obstacle: Obstacle | null;
+  /** Set once the review has checked whether the caller is etcd's operator, which it does only before a denial. */
+  readonly operatorCheck?: OperatorCheck;
 }
 
 /** The data that a review has gathered about a cluster, for any kind of object under review. */

@@ -8,6 +8,7 @@ export const metadata = {
   uid: 'string',
   resourceVersion: 'string',
   generation: 'number',
+  creationTimestamp: 'string',
   deletionTimestamp: 'string',
   labels: 'strings',
   annotations: 'strings',

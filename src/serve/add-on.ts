@@ -6,6 +6,7 @@ import type { KubernetesApi } from '../kubernetes/api/api.ts';
 import type { ResourceDiscovery } from '../kubernetes/api/discovery.ts';
 import type { ClusterReader } from '../kubernetes/guards/cluster-reader.ts';
 import type { RecordEvent, DecisionRecord } from '../webhook/admission/events.ts';
+import type { CheckOperator } from '../webhook/admission/operator-lookup.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { Adviser } from '../webhook/admission/advice.ts';
 import type { WriteContext, ReconcileHook } from '../status/reconcile-hook.ts';
@@ -37,6 +38,7 @@ export interface AddOnContext extends Observers {
   readonly config: ServeConfig;
   readonly api: KubernetesApi & ResourceDiscovery;
   readonly reader: ClusterReader;
+  readonly checkOperator: CheckOperator;
   readonly recordEvent: RecordEvent;
   /** The name of the ValidatingWebhookConfiguration for pods. Add-ons use it as a prefix for their own. */
   readonly webhookConfiguration: string;

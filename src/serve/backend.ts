@@ -1,5 +1,6 @@
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
+import type { CheckOperator } from '../webhook/admission/operator-lookup.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { StatusSource } from '../status/observation.ts';
 import type { CertificateStorage } from './serving-certificate.ts';
@@ -7,6 +8,8 @@ import type { CertificateStorage } from './serving-certificate.ts';
 /** The source of guards for `serve`: Kubernetes or files. */
 export interface Backend {
   readonly source: GuardSource;
+  /** Absent if guards come from files. */
+  readonly checkOperator?: CheckOperator;
   readonly recordEvent: RecordEvent;
   /** Handlers other than `/validate`, by path. */
   readonly extraHandlers?: ReadonlyMap<string, ReviewHandler>;

@@ -14,6 +14,7 @@ import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
 import { readWebhookScope } from '../kubernetes/guards/protection.ts';
 import { readProtectionGap } from '../kubernetes/guards/unprotected-pods.ts';
+import { createOperatorCheck } from '../kubernetes/members/operator-check.ts';
 import { buildGuardSnapshot } from '../status/guard-snapshot.ts';
 import { observe, type StatusSource } from '../status/observation.ts';
 import type { Logger } from '../telemetry/logger.ts';
@@ -56,6 +57,7 @@ export async function openKubernetesBackend(
     });
   const reader = createReader(api);
   const source = new KubernetesSource(reader, 'name');
+  const checkOperator = createOperatorCheck(api);
   const events = createEventRecorder(api, context.log);
   const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);
   const mayWrite = (): boolean => controllers.mayWrite();
@@ -65,6 +67,7 @@ export async function openKubernetesBackend(
     ...context,
     api,
     reader,
+    checkOperator,
     recordEvent,
     webhookConfiguration,
     mayWrite,
@@ -85,6 +88,7 @@ export async function openKubernetesBackend(
   const advice = createAdviceWebhook(running.flatMap(({ advise }) => advise ?? []));
   return {
     source,
+    checkOperator,
     extraHandlers: new Map(
       [...running, advice].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
     ),

@@ -124,13 +124,14 @@ async function listenForService(
 }
 
 function createWebhookServer(
-  { source, recordEvent, extraHandlers }: Backend,
+  { source, checkOperator, recordEvent, extraHandlers }: Backend,
   keepDecision: (record: DecisionRecord) => void,
   rejectionLog: RejectionLog,
   { metrics, log, traces, clients }: ServeContext & Pick<Access, 'clients'>,
 ): WebhookServer {
   const handle = createPodReviewHandler({
     guards: source,
+    checkOperator,
     metrics,
     log,
     recordEvent,

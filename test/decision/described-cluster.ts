@@ -6,6 +6,7 @@ import type {
   DataRecord,
   DownCause,
   ListedMember,
+  OperatorCheck,
   PodFacts,
   Policy,
   ProofAnswer,
@@ -156,7 +157,16 @@ function situationOf(
     proof: null,
     handOff: { kind: 'none' },
     obstacle: obstacleOf(words),
+    ...(words.has('caller') && { operatorCheck: buildOperatorCheck(words) }),
   };
+}
+
+const CUSTOM_OWNER = { group: 'etcd.example.com', kind: 'EtcdMember', name: 'kv' };
+
+function buildOperatorCheck(words: Words): OperatorCheck {
+  const kind = words.choice('caller', ['operator', 'administrator', 'other', 'failed'] as const);
+  const owner = CUSTOM_OWNER;
+  return kind === 'failed' ? { owner, kind, cause: 'no answer in time' } : { owner, kind };
 }
 
 function obstacleOf(words: Words): Situation['obstacle'] {
@@ -181,6 +191,7 @@ function targetOf(words: Words, name: string): Situation['target'] {
     down: downCause(words),
     data: dataOf(words),
     looksLikeEtcd: words.has('looksLikeEtcd'),
+    ...(words.has('owned') && { customOwner: CUSTOM_OWNER }),
     ...(words.has('setGoes') && { shutDown: true as const }),
     ...(words.has('noSign') && { noSignOfEtcd: true as const }),
   };
@@ -229,6 +240,8 @@ function podOf(words: Words, name: string): PodFacts {
     hosts: hosts === 'none' ? [] : hosts.split('+'),
     terminating: words.lists('terminating', name),
     cordoned: words.lists('cordoned', name),
+    ...(words.lists('outdated', name) && { outdated: true as const }),
+    ...(words.lists('newest', name) && { createdAtMs: NOW_MS }),
     ...(words.lists('pending', name) && { pending: true as const }),
     ...(words.lists('losing', name) && { dataLossReason: 'on its claim, which is being deleted' }),
     ...(words.lists('ready', name) && { ready: true as const }),

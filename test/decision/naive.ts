@@ -43,12 +43,34 @@ export interface World {
  */
 export function decideNaively(s: Situation): Core {
   const early = withoutEtcd(s);
-  if (early !== null) return early;
+  if (early !== null) return warnOperator(s, early);
   const [guard] = s.guards;
   if (guard === undefined) throw new Error('row 1 covers this');
-  if (s.answers === null) return withoutAnswers(s, guard);
+  if (s.answers === null) return warnOperator(s, withoutAnswers(s, guard));
   const world = look(s, guard, s.answers);
-  return combine(readings(world).map((id, _, all) => judge(world, id, all.length === 1)));
+  return combine(
+    readings(world).map((id, _, all) => warnOperator(s, judge(world, id, all.length === 1))),
+  );
+}
+
+function warnOperator(s: Situation, core: Core): Core {
+  if (core.kind !== 'deny' || !isOperator(s)) return core;
+  return allow(s, 'ExemptCaller', core.member, 'ifPossible');
+}
+
+/** Clause "etcd's own operator". */
+export function isOperator({ guards, request, operatorCheck }: Situation): boolean {
+  const { name } = request.user;
+  if (guards.some(({ policy }) => policy.shutdown !== 'Allow')) return false;
+  if (!/^system:serviceaccount:/.test(name) || isController(name) || isCollector(name))
+    return false;
+  return operatorCheck?.kind === 'operator';
+}
+
+function isCollector(user: string): boolean {
+  return /^system:serviceaccount:kube-system:(namespace-controller|(generic|pod)-garbage-collector)$/.test(
+    user,
+  );
 }
 
 /** Row 4 needs etcd for an ended pod; rows 5 to 7 do not, but come after it. */
@@ -561,34 +583,34 @@ function mayHandOff(w: World, id: MemberId, alone: boolean): boolean {
   );
 }
 
-/** Not cordoned before cordoned, then least behind by its worst answer, then by pod name. */
+/** Clause "The successor": each criterion keeps the best of those that are left. */
 function candidate(w: World, after: After): MemberId | null {
-  const ranked = after.members
-    .map((id) => {
-      const [pod] = podsAnsweringAs(w, id);
-      const answers = w.heard.filter(
-        ({ status }) => status.id === id && status.clusterId === w.clusterId,
-      );
-      return {
-        id,
-        pod: pod ?? '',
-        cordoned: w.s.pods.some(({ name, cordoned }) => name === pod && cordoned),
-        lag: Math.max(0, ...answers.map(({ status }) => Number(behind(w, status)))),
-      };
-    })
-    .sort(
-      (a, b) =>
-        Number(a.cordoned) - Number(b.cordoned) || a.lag - b.lag || (a.pod < b.pod ? -1 : 1),
+  const all = after.members.map((id) => {
+    const [name = ''] = podsAnsweringAs(w, id);
+    const answers = w.heard.filter(
+      ({ status }) => status.id === id && status.clusterId === w.clusterId,
     );
-  return ranked[0]?.id ?? null;
+    const lag = Math.max(0, ...answers.map(({ status }) => Number(behind(w, status))));
+    return { id, name, lag, pod: w.s.pods.find((pod) => pod.name === name) };
+  });
+  const uncordoned = keepLowest(all, ({ pod }) => Number(pod?.cordoned === true));
+  const updated = uncordoned.filter(({ pod }) => pod?.outdated !== true);
+  const newest = keepLowest(updated, ({ pod }) => -(pod?.createdAtMs ?? 0));
+  const best = updated.length === 0 ? uncordoned : keepLowest(newest, ({ lag }) => lag);
+  return keepLowest(best, ({ name }) => Number(/\d+$/.exec(name)?.[0] ?? 0))[0]?.id ?? null;
+}
+
+function keepLowest<T>(items: readonly T[], score: (item: T) => number): readonly T[] {
+  return items.filter((item) => score(item) === Math.min(...items.map(score)));
 }
 
 function getsHandOff(s: Situation, guard: Guard): boolean {
-  if (guard.policy.leader === 'HandOff') return true;
+  if (guard.policy.leader === 'HandOff' || isOperator(s)) return true;
   const { name: user, groups } = s.request.user;
   return guard.policy.handOff.some((who) => {
     if (who === 'Evictions') return s.request.operation === 'eviction';
     if (who === 'Controllers') return isController(user);
+    if (who === 'group:system:serviceaccounts' && isCollector(user)) return false;
     if (who.startsWith('group:')) return groups.includes(who.slice('group:'.length));
     return who === user;
   });

@@ -4,6 +4,7 @@ import type {
   Answer,
   Caller,
   ListedMember,
+  OperatorCheck,
   PodFacts,
   ProofAnswer,
   Reservation,
@@ -24,6 +25,8 @@ interface PodSketch {
   readonly corrupt: boolean;
   readonly terminating: boolean;
   readonly cordoned: boolean;
+  readonly outdated: boolean;
+  readonly createdAtMs: number;
   readonly pending: boolean;
   readonly losing: boolean;
   readonly ready: boolean;
@@ -62,6 +65,8 @@ const podSketch: fc.Arbitrary<PodSketch> = fc.record({
   corrupt: oneIn(30),
   terminating: oneIn(25),
   cordoned: oneIn(6),
+  outdated: oneIn(3),
+  createdAtMs: fc.nat(2),
   pending: oneIn(8),
   losing: oneIn(25),
   ready: oneIn(4),
@@ -83,6 +88,19 @@ const podSketch: fc.Arbitrary<PodSketch> = fc.record({
   ),
 });
 
+function toServiceAccount(account: string): Caller {
+  return { name: `system:serviceaccount:${account}`, groups: ['system:serviceaccounts'] };
+}
+
+const OWNER = { group: 'etcd.example.com', kind: 'EtcdMember', name: 'kv' };
+
+const operatorChecks = weighted<OperatorCheck | null>(
+  [4, null],
+  [3, { owner: OWNER, kind: 'operator' }],
+  [1, { owner: OWNER, kind: 'administrator' }],
+  [1, { owner: OWNER, kind: 'failed', cause: 'no answer in time' }],
+);
+
 const CALLERS: readonly Caller[] = [
   { name: 'alice', groups: ['ops', 'system:authenticated'] },
   ...[
@@ -91,7 +109,9 @@ const CALLERS: readonly Caller[] = [
     'replicaset-controller',
     'generic-garbage-collector',
     'pod-garbage-collector',
-  ].map((account) => ({ name: `system:serviceaccount:kube-system:${account}`, groups: [] })),
+    'namespace-controller',
+  ].map((account) => toServiceAccount(`kube-system:${account}`)),
+  ...['kv:operator', 'kube-system:karpenter', 'argocd:controller'].map(toServiceAccount),
   { name: 'system:kube-controller-manager', groups: [] },
   { name: 'system:kube-scheduler', groups: [] },
 ];
@@ -105,7 +125,13 @@ const requestSketch = fc.record({
 
 const policySketch = fc.record({
   leader: weighted([4, 'Deny' as const], [1, 'HandOff' as const]),
-  handOff: fc.constantFrom(['Evictions', 'Controllers'], [], ['alice'], ['group:ops']),
+  handOff: fc.constantFrom(
+    ['Evictions', 'Controllers'],
+    [],
+    ['alice'],
+    ['group:ops'],
+    ['group:system:serviceaccounts'],
+  ),
   exempt: weighted([30, []], [1, ['alice']], [1, ['group:ops', 'bob']]),
   quorum: weighted([3, 'Enforce' as const], [1, 'Warn' as const]),
   unknown: weighted([3, 'Deny' as const], [1, 'Allow' as const], [1, 'AllowUntilSeen' as const]),
@@ -159,6 +185,7 @@ function scenesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<Scene> {
       neverSeen: oneIn(4),
       hadOneVoter: fc.boolean(),
       shutDown: oneIn(12),
+      operatorCheck: operatorChecks,
       facts: targetSketch,
       pods: fc.array(podSketch, { minLength: 9, maxLength: 9 }),
       own: weighted([12, null], [1, 5_000], [1, 59_999], [1, 60_001], [1, 100_000]),
@@ -200,6 +227,7 @@ interface SceneSketch {
   readonly neverSeen: boolean;
   readonly hadOneVoter: boolean;
   readonly shutDown: boolean;
+  readonly operatorCheck: OperatorCheck | null;
   readonly facts: Omit<Situation['target'], 'namespace' | 'name' | 'uid' | 'noSignOfEtcd'> & {
     readonly hasSign: boolean;
   };
@@ -235,6 +263,7 @@ function buildScene(sketch: SceneSketch): Scene {
         uid: 'uid',
         ...facts,
         ...(sketch.shutDown && { shutDown: true as const }),
+        ...(sketch.operatorCheck !== null && { customOwner: OWNER }),
         ...(!hasSign && { noSignOfEtcd: true as const }),
       },
       guards: Array.from({ length: sketch.guards }, (_, i) => ({
@@ -253,6 +282,7 @@ function buildScene(sketch: SceneSketch): Scene {
       proof: null,
       handOff: handOffOf(sketch.handOff),
       obstacle: obstacleOf(sketch.obstacle),
+      ...(sketch.operatorCheck !== null && { operatorCheck: sketch.operatorCheck }),
     },
     answers: new Map(numbers.map((i) => [podName(i), answerOf(world, i)])),
     proof: new Map(
@@ -301,6 +331,8 @@ function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
     hosts: hosts === 'none' ? [] : [`10.0.0.${hosts === 'own' ? i : next}`],
     terminating,
     cordoned,
+    createdAtMs: pod(sketch, i).createdAtMs,
+    ...(pod(sketch, i).outdated && { outdated: true as const }),
     ...(sketch.standIns && pending && { pending: true as const }),
     ...(losing && { dataLossReason: 'on claim data' }),
     ...(ready && { ready: true as const }),

@@ -64,6 +64,8 @@ export interface Surroundings {
   readonly acceptsDowntime?: true;
   /** `policy.shutdown`, of a StatefulSet that is scaled to 0 now and then, and up again. */
   readonly shutdown?: 'Deny' | 'Allow';
+  /** Some requests come from etcd's own operator. */
+  readonly operator?: true;
 }
 
 /** An API request lives 60 s. */
@@ -99,6 +101,7 @@ export interface Ask {
   readonly uid: string;
   readonly operation: Operation;
   readonly startedMs: number;
+  readonly byOperator: boolean;
 }
 
 /** A request that was allowed. */
@@ -200,7 +203,10 @@ export class SimulatedGuard {
       request: {
         operation: this.#ask.operation,
         dryRun: false,
-        user: { name: 'jane', groups: [] },
+        user: {
+          name: this.#ask.byOperator ? 'system:serviceaccount:kv:operator' : 'jane',
+          groups: [],
+        },
         preconditionUid: null,
       },
       target: this.#targetFacts(target),
@@ -211,6 +217,7 @@ export class SimulatedGuard {
       proof: null,
       handOff: this.#handOff,
       obstacle: null,
+      ...(this.#ask.byOperator && { operatorCheck: OPERATOR }),
     };
   }
 
@@ -406,7 +413,10 @@ export class SimulatedGuard {
 
   #permit({ reason: given, reserve }: Allow, { answers }: Situation): Permit {
     // Under an entry that stands it keeps the reason of that one, but is judged by now.
-    const isUnjudged = given === 'Unverifiable' || given === 'Suspended';
+    const isUnjudged =
+      given === 'Unverifiable' ||
+      given === 'Suspended' ||
+      (given === 'ExemptCaller' && !this.#ask.byOperator);
     const reason = isUnjudged && reserve === 'no' && answers !== null ? 'Spared' : given;
     return { ask: this.#ask, reason, askedAt: this.#askedAt, seenAt: this.#seenAt };
   }
@@ -416,6 +426,11 @@ export class SimulatedGuard {
     if (this.#world.nowMs - this.#ask.startedMs > TIME_ALLOWED_MS) throw new OutOfTime();
   }
 }
+
+const OPERATOR = {
+  kind: 'operator',
+  owner: { group: 'etcd.example.com', kind: 'EtcdMember', name: 'kv' },
+} as const;
 
 const POLICY = {
   leader: 'Deny',

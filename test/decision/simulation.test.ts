@@ -79,6 +79,19 @@ test.each([
   600_000,
 );
 
+test.each(['Allow', 'Deny'] as const)(
+  'nor beside an operator that deletes whatever it likes, with shutdown: %s',
+  (shutdown) => {
+    const surroundings = { ...USUAL, shutdown, operator: true } as const;
+    expect(breakOf(WHOLE, RUNS / 3, surroundings)).toBeNull();
+    const isWarned = seeds(50).some((seed) =>
+      simulate(seed, WHOLE, surroundings).reasons.has('ExemptCaller'),
+    );
+    expect(isWarned).toBe(shutdown === 'Allow');
+  },
+  600_000,
+);
+
 describe('data that goes with its pod', () => {
   const surroundings = { ...USUAL, onEmptyDirs: true } as const;
 

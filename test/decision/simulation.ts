@@ -137,6 +137,7 @@ class Simulation {
       uid: member.uid ?? '',
       operation: this.#dice.pick(['delete', 'eviction']),
       startedMs: this.#world.nowMs,
+      byOperator: this.#world.surroundings.operator === true && this.#dice.oneIn(4),
     };
     this.#note(`guard ${ask.guard} is asked for an ${ask.operation} of ${ask.pod}`);
     this.#running = [...this.#running, { ask, steps: new SimulatedGuard(this.#world, ask).run() }];
@@ -179,7 +180,8 @@ class Simulation {
 
   #checkShutdown({ ask, reason }: Permit): void {
     const { nowMs, atZeroUntilMs } = this.#world;
-    if (reason === 'Suspended' || reason === 'KnownDown') this.#regardlessMs.set(ask.pod, nowMs);
+    if (['Suspended', 'KnownDown', 'ExemptCaller'].includes(reason))
+      this.#regardlessMs.set(ask.pod, nowMs);
     if (reason !== 'Suspended' || atZeroUntilMs > ask.startedMs) return;
     this.#broken(`${ask.pod} goes unchecked, though its etcd is to run`);
   }
@@ -237,7 +239,8 @@ class Simulation {
     const member = this.#cluster.of(ask.pod);
     if (this.#dice.oneIn(4)) return this.#note(`something else refuses ${ask.pod}`);
     if (member.uid !== ask.uid || member.terminating) return;
-    if (pending.permit.reason !== 'Suspended') this.#checkLeader(pending.permit, member);
+    if (!['Suspended', 'ExemptCaller'].includes(pending.permit.reason))
+      this.#checkLeader(pending.permit, member);
     this.#note(`${ask.pod} is deleted`);
     member.terminating = true;
     this.#taken.add(member.index);

@@ -13,6 +13,7 @@ it('lets pods go unchecked only with their StatefulSet, and counts them if that 
 it.each([
   ['readsLive', 'it goes unchecked, though its etcd is to run'],
   ['reserves', 'it is spared, though another one goes'],
+  ['reservesForOperator', 'it is spared, though another one goes'],
 ])('without %s %s', (part, wrong) => {
   const { counterexample } = explore(shutdown({ ...WHOLE, [part]: false }), LIMIT);
   expect(counterexample?.at(-1)).toBe(wrong);

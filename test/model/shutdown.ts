@@ -2,7 +2,8 @@ import type { Model, Step } from './explore.ts';
 
 /**
  * `policy.shutdown: Allow` on three voters, while their StatefulSet is scaled to 0 and back at any moment. Each pod has one
- * review, which reads ledger and pods, reads the StatefulSet, and writes, as steps of their own.
+ * review, which reads ledger and pods, reads the StatefulSet, and writes, as steps of their own. A review that would deny
+ * may turn out to be for etcd's operator.
  */
 
 /** Parts that can be left out, to see what each is there for. */
@@ -11,12 +12,15 @@ export interface Parts {
   readonly readsLive: boolean;
   /** A pod that goes with its StatefulSet is entered in the ledger. */
   readonly reserves: boolean;
+  /** So is a pod that only etcd's operator may delete. */
+  readonly reservesForOperator: boolean;
 }
 
-export const WHOLE: Parts = { readsLive: true, reserves: true };
+export const WHOLE: Parts = { readsLive: true, reserves: true, reservesForOperator: true };
 
 interface Pod {
-  readonly stage: 'runs' | 'readsSet' | 'unchecked' | 'spared' | 'permitted' | 'gone';
+  readonly stage:
+    'runs' | 'readsSet' | 'unchecked' | 'denied' | 'operator' | 'spared' | 'permitted' | 'gone';
   readonly reserved: boolean;
   /** By the ledger and the pods that its review read. */
   readonly canBeSpared: boolean;
@@ -51,6 +55,11 @@ export function shutdown(parts: Parts): Model<State> {
         label: `${at} ${pod.stage}`,
         next: advanced(state, pod, at, parts),
       })),
+      ...state.pods.flatMap((pod, at) => {
+        if (pod.stage !== 'denied') return [];
+        const pods = state.pods.with(at, { ...pod, stage: 'operator' });
+        return [{ label: `${at} is deleted by the operator`, next: { ...state, pods } }];
+      }),
     ],
     key: (state) => JSON.stringify(state),
     broken: ({ wrong }) => wrong,
@@ -78,8 +87,10 @@ function advanced(state: State, pod: Pod, at: number, parts: Parts): State {
     readsSet() {
       const atZero = parts.readsLive ? state.atZero : state.watchedAtZero;
       if (atZero) return to({ ...pod, stage: 'unchecked' });
-      return to(pod.canBeSpared ? { ...pod, stage: 'spared' } : RUNS);
+      return to({ ...pod, stage: pod.canBeSpared ? 'spared' : 'denied' });
     },
+    denied: () => to(RUNS),
+    operator: () => permitted(parts.reservesForOperator, null),
     unchecked: () =>
       permitted(
         parts.reserves,

@@ -75,6 +75,12 @@ rules:
       - list
       - watch
   - apiGroups:
+      - authorization.k8s.io
+    resources:
+      - subjectaccessreviews
+    verbs:
+      - create
+  - apiGroups:
       - ''
     resources:
       - events

@@ -2,6 +2,7 @@ import { isDryRun, parseCaller } from '../../webhook/admission/request.ts';
 import type { Caller } from '../../decision/situation.ts';
 import { getBreakGlass } from '../../kubernetes/members/pod-facts.ts';
 import { parseClaim, parseDeleteOptions, type PersistentVolumeClaim } from '../../objects/kinds.ts';
+import { toCustomOwner } from '../../kubernetes/members/custom-owner.ts';
 import { nonEmpty, toRecord, toText, toStringMap, type Json } from '../../text/json.ts';
 import type { ClaimFacts } from './table.ts';
 
@@ -31,6 +32,7 @@ export function parseClaimRequest(uid: string, request: Json): ClaimRequest | st
   const { name = '' } = metadata;
   const namespace = metadata.namespace || toText(request['namespace']);
   if (name === '' || namespace === '') return 'the DELETE carries no usable claim';
+  const customOwner = toCustomOwner(metadata.ownerReferences?.find(({ controller }) => controller));
   return {
     uid,
     namespace,
@@ -40,6 +42,7 @@ export function parseClaimRequest(uid: string, request: Json): ClaimRequest | st
     terminating: nonEmpty(metadata.deletionTimestamp) !== null,
     empty: hasNoVolume(claim),
     breakGlass: getBreakGlass(toStringMap(metadata.annotations)),
+    ...(customOwner !== null && { customOwner }),
     user: parseCaller(request),
     dryRun: isDryRun(request, parseDeleteOptions(request['options'])),
   };

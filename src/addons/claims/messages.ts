@@ -9,6 +9,7 @@ import {
   SNAPSHOT_ADVICE,
   describeMissingMemberList,
 } from '../../decision/messages/format.ts';
+import { describeOperatorCheck, formatOperatorWarning } from '../../decision/operator.ts';
 import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDenial, type Advice, type DenialParts } from '../../text/denial.ts';
@@ -18,15 +19,26 @@ import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation 
  * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allowed
  * deletion of a claim that holds data gets a warning about the loss.
  */
-export function formatVerdict({ kind, reason, evaluation }: ClaimDecision) {
+export function formatVerdict({ kind, reason, evaluation, overriddenReason }: ClaimDecision) {
+  if (overriddenReason !== undefined) {
+    const warning = formatOperatorWarning(
+      formatContent(MESSAGES[overriddenReason](evaluation), evaluation),
+    );
+    return { message: warning, warnings: [warning] };
+  }
   const isAllowedUnverified = kind === 'allow' && reason === 'Unverifiable';
   const content = isAllowedUnverified
     ? describeUncheckedAllow(evaluation, NOT_IN_FORCE)
     : MESSAGES[reason](evaluation);
-  const message = typeof content === 'string' ? toSingleLine(content) : formatDenial(content);
+  const message = formatContent(content, evaluation);
   const isShutDown = reason === 'NotRunningHere' && !evaluation.situation.claim.empty;
   const isLoss = kind === 'allow' && (DATA_LOSS_REASONS.has(reason) || isShutDown);
   return { message, warnings: isLoss ? [message] : [] };
+}
+
+function formatContent(content: string | DenialParts, { situation }: ClaimEvaluation): string {
+  if (typeof content === 'string') return toSingleLine(content);
+  return formatDenial({ ...content, why: [...content.why, describeOperatorCheck(situation)] });
 }
 
 const NOT_IN_FORCE = 'its EtcdGuard has never reached a quorum of this etcd';

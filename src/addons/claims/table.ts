@@ -9,9 +9,16 @@ import {
 } from '../../decision/cluster-view.ts';
 import { findNewerData, UNNAMED_CORRUPTION, type LastCopyRisk } from '../../decision/last-copy.ts';
 import type { MemberId } from '../../decision/member-id.ts';
+import { isAllowedAsOperator } from '../../decision/operator.ts';
 import { evaluateProof, buildProofStep } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
-import type { BreakGlass, DataRecord, Reason, Situation } from '../../decision/situation.ts';
+import type {
+  BreakGlass,
+  CustomOwner,
+  DataRecord,
+  Reason,
+  Situation,
+} from '../../decision/situation.ts';
 import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
 import { getFactsByName } from '../../kubernetes/members/pod-facts.ts';
 
@@ -27,6 +34,8 @@ export interface ClaimFacts {
   /** True if the claim has never had a volume, or has lost it. */
   readonly empty: boolean;
   readonly breakGlass: BreakGlass | null;
+  /** Set if the claim's controller is a custom resource. */
+  readonly customOwner?: CustomOwner;
   /** The pods that keep etcd data on the claim, including those about to be created. */
   readonly pods: readonly string[];
   /** True if these pods lose their data anyway, because another of their claims is being deleted. */
@@ -37,7 +46,7 @@ export interface ClaimFacts {
   readonly recorded?: DataRecord;
   /** Set if no pod uses the claim or is about to. Then `pods` holds the last pod that `status.volumes` recorded. */
   readonly unused?: true;
-  /** Set if the claim is unused and its etcd is scaled to 0 or deleted. */
+  /** Set if the claim is unused, no pod of its etcd runs, and no StatefulSet wants one. */
   readonly shutDown?: true;
 }
 
@@ -68,6 +77,8 @@ export interface ClaimDecision {
   /** True if a reservation has to be written before the deletion is allowed. */
   readonly reserve: boolean;
   readonly evaluation: ClaimEvaluation;
+  /** Set if only etcd's operator is allowed: the reason for which anybody else is denied. */
+  readonly overriddenReason?: ClaimReason;
 }
 
 interface Row {
@@ -100,9 +111,11 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotRunningHere',
-    when: 'it has no volume, or has lost it; or no pod uses it, and its etcd is scaled to 0 or deleted (with a warning)',
+    when: 'it has no volume, or has lost it; or no pod uses it, no operator owns it, and its etcd is scaled to 0 or deleted (with a warning)',
     kind: 'allow',
-    applies: ({ situation: { claim } }) => claim.empty || claim.shutDown === true,
+    // An operator's pods may be absent only for a moment, and the guard can't tell.
+    applies: ({ situation: { claim } }) =>
+      claim.empty || (claim.shutDown === true && claim.customOwner === undefined),
   },
   {
     reason: 'Suspended',
@@ -214,9 +227,17 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
     const match = applies(evaluation);
     if (match === false) continue;
     if (match !== true) return match;
+    if (kind === 'deny' && isAllowedAsOperator(situation)) return allowOperator(reason, evaluation);
     return { kind, reason, reserve: reserves && !situation.request.dryRun, evaluation };
   }
   throw new Error('the last row applies to everything');
+}
+
+/** Allows etcd's operator a deletion that the table denies. It is reserved if the ledger can be written. */
+function allowOperator(overriddenReason: ClaimReason, evaluation: ClaimEvaluation): ClaimDecision {
+  const { request, obstacle } = evaluation.situation;
+  const reserve = !request.dryRun && obstacle === null;
+  return { kind: 'allow', reason: 'ExemptCaller', reserve, evaluation, overriddenReason };
 }
 
 function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {

@@ -2,6 +2,7 @@ import { toSingleLine } from '../../text/sanitize.ts';
 import { EVENT_TYPES } from '../../webhook/admission/events.ts';
 import { createDeadline, withDeadline, type Deadline } from '../../webhook/admission/deadline.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
+import { OperatorLookup } from '../../webhook/admission/operator-lookup.ts';
 import { allowed, denied } from '../../webhook/admission/response.ts';
 import {
   INTERNAL_ERROR_MESSAGE,
@@ -11,7 +12,6 @@ import {
 import { ReviewLoop, type ReviewKind } from '../../webhook/admission/review-loop.ts';
 import type { Obstacle } from '../../decision/situation.ts';
 import { isLabelledAsEtcd } from '../../pods/signs.ts';
-import type { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
 import { denyOnApiError } from '../../kubernetes/guards/kubernetes-source.ts';
 import type { AddOnContext } from '../../serve/add-on.ts';
 import {
@@ -33,7 +33,10 @@ const ETCD_CLAIM_NAME = /\betcd\b.*-\d+$/;
 
 /** Creates the webhook that reviews deletions of PersistentVolumeClaims against the EtcdGuards. */
 export function serveCluster(
-  context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log' | 'isRecordedVolume'>,
+  context: Pick<
+    AddOnContext,
+    'reader' | 'checkOperator' | 'recordEvent' | 'metrics' | 'log' | 'isRecordedVolume'
+  >,
 ) {
   const reporter: ObjectReporter = {
     recordEvent: context.recordEvent,
@@ -50,7 +53,7 @@ export function serveCluster(
         performance.now(),
       );
       const verdict = await new ReviewLoop(
-        buildClaimReview(request, context.reader, deadline),
+        buildClaimReview(request, context, deadline),
         deadline,
       ).run();
       if (verdict === null) return allowed(reviewId);
@@ -73,9 +76,10 @@ export function serveCluster(
 /** Builds the review of one claim. Its result is null if the claim holds no data of a guarded etcd. */
 function buildClaimReview(
   request: ClaimRequest,
-  reader: ClusterReader,
+  { reader, checkOperator }: Pick<AddOnContext, 'reader' | 'checkOperator'>,
   deadline: Deadline,
 ): ReviewKind<ClaimReading, ClaimSituation, ObjectVerdict | null> {
+  const operator = new OperatorLookup(checkOperator, deadline, decideClaim);
   return {
     dryRun: request.dryRun,
     // A member that timed out earlier may be back, and its data must not be deleted on outdated evidence.
@@ -90,6 +94,7 @@ function buildClaimReview(
       request,
       claim: { ...request, ...facts },
     }),
+    prepare: (situation) => operator.addTo(situation, request),
     decide(situation, { clusters: [first, ...others] }) {
       if (first === undefined) return { kind: 'conclude', result: null };
       const decision = decideClaim(situation);

@@ -44,9 +44,9 @@ const DECISIONS: Explanations<Reason> = {
   ],
   ExemptCaller: [
     'allowed, with a warning and an Event',
-    'The EtcdGuard names the caller, or one of its groups, in policy.exempt. etcd was not asked. Other deletions are judged as if the pod were gone.',
+    'The EtcdGuard names the caller, or one of its groups, in policy.exempt, and etcd was not asked. Or the EtcdGuard has policy.shutdown: Allow and the caller is etcd’s own operator, which gets a warning where anybody else is refused. Other deletions are judged as if the pod were gone.',
     'Nothing, if that caller is an operator that protects the quorum itself.',
-    'Otherwise remove the caller from policy.exempt. To replace the leader, policy.handOff is enough.',
+    'Otherwise remove the caller from policy.exempt, or set policy.shutdown: Deny. To replace the leader, policy.handOff is enough.',
   ],
   AmbiguousGuard: [
     'refused',

@@ -106,7 +106,7 @@ async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedClust
 }
 
 /**
- * Plans the move again from the current guard, ledger, pods and cordons, read as for a request
+ * Plans the move again from the current guard, ledger, pods and nodes, read as for a request
  * about the leader's pod. If `to` is null, any eligible member may be chosen.
  */
 async function refreshPlan(
@@ -130,7 +130,7 @@ async function refreshPlan(
   }
   const cluster = {
     ...selectingCluster,
-    pods: (await selectingCluster.withCordons?.(READ_TIMEOUT_MS)) ?? selectingCluster.pods,
+    pods: (await selectingCluster.withSuccessorFacts?.(READ_TIMEOUT_MS)) ?? selectingCluster.pods,
   };
   const plan = await queryAndPlan({ pod: from.pod, to }, { ...selectedCluster, cluster });
   if (plan.kind === 'move' && plan.from.id === from.id) {

@@ -7,7 +7,7 @@ import {
   type MemberView,
 } from '../../decision/cluster-view.ts';
 import { UNNAMED_CORRUPTION } from '../../decision/last-copy.ts';
-import { chooseSuccessor } from '../../decision/rules/leader-protected.ts';
+import { chooseSuccessor } from '../../decision/successor.ts';
 import type { LeaderRef } from '../../decision/verdict.ts';
 import type { Answer } from '../../decision/situation.ts';
 import { describeMissingMemberList } from '../../decision/messages/format.ts';
@@ -139,9 +139,10 @@ function resolveSuccessor(
   const others = members.filter(({ id }) => id !== leader);
   const candidates = to === null ? others : others.filter(({ pods }) => pods.includes(to));
   const healthyVoters = candidates.filter(
-    ({ learner, health }) => !learner && health === 'Healthy',
+    ({ learner, health, dataLossReason }) =>
+      !learner && health === 'Healthy' && dataLossReason === null,
   );
-  const candidate = chooseSuccessor({ remainingHealthyVoters: healthyVoters, situation: cluster });
+  const candidate = chooseSuccessor(healthyVoters, cluster.pods);
   if (candidate !== null) return candidate;
   throw buildNotMovedError(
     cluster,
@@ -161,8 +162,9 @@ function describeIneligibleTarget(pod: string, [member]: readonly MemberView[]):
 
 /** `etcd-1 (connection refused)` */
 function describeIneligibleMember(member: MemberView): string {
-  const { learner, health, why } = member;
-  const reason = why === '' ? health.toLowerCase() : why;
+  const { learner, health, why, dataLossReason } = member;
+  const isLosingData = health === 'Healthy' && dataLossReason !== null;
+  const reason = isLosingData ? `its data is ${dataLossReason}` : why || health.toLowerCase();
   return `${getMemberName(member)} (${learner ? 'a learner' : reason})`;
 }
 

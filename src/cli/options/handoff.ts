@@ -17,9 +17,10 @@ const TIMEOUT_LIMIT = {
 export const HAND_OFF = {
   help: `Usage: etcd-guard handoff [POD] [options]
 
-Moves leadership off POD, or off the current leader, to the best follower: healthy, not about to be
-deleted, if possible not on a cordoned node, then with the least lag. Meanwhile neither pod may be
-deleted. Ends once a quorum of voters confirms the new leader. Does nothing if POD does not lead.
+Moves leadership off POD, or off the current leader, to the healthy follower that will stay longest:
+if possible one on a node that is not being drained, updated already, and created last. Meanwhile
+neither pod may be deleted.
+Ends once a quorum of voters confirms the new leader. Does nothing if POD does not lead.
 
 Refused while the leader is not known, no other member can lead, or another hand-off is in progress.
 If etcd can't be reached from here, it prints the command to run instead. In a cluster it needs the

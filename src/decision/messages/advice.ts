@@ -7,6 +7,7 @@ import {
   countRequiredVoters,
   type RuleContext,
 } from '../rule-context.ts';
+import { describeOperatorCheck } from '../operator.ts';
 import { formatBreakGlassCommand, describeInactiveBreakGlass } from '../rules/break-glass.ts';
 import { describeMissingVoters } from './missing-voters.ts';
 import {
@@ -38,7 +39,7 @@ export function formatPodDenial(
       ? [...parts.next, buildOverrideAdvice(context)]
       : parts.next;
   return formatDenial({
-    why: [...parts.why, breakGlassProblem],
+    why: [...parts.why, breakGlassProblem, describeOperatorCheck(context.situation)],
     next,
     numbers: parts.numbers ?? formatClusterSummary(context),
   });

@@ -8,13 +8,15 @@ import {
 } from '../rule-context.ts';
 import { isEligibleForHandOff } from '../callers.ts';
 import { UNNAMED_CORRUPTION } from '../last-copy.ts';
+import { isAllowedAsOperator } from '../operator.ts';
 import {
   dependsOnLaggingVoters,
   evaluateProof,
   buildProofStep,
   canRequestProof,
 } from '../proof.ts';
-import type { Reason, Situation } from '../situation.ts';
+import type { Reason } from '../situation.ts';
+import { chooseSuccessor } from '../successor.ts';
 import type { LeaderRef, HandOffStep, ProofStep } from '../verdict.ts';
 import {
   describeDataAtRisk,
@@ -89,15 +91,16 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
  * for one.
  */
 function canAttemptHandOff(context: RuleContext): boolean {
-  const { handOff, obstacle, request } = context.situation;
-  if (
-    context.guard === null ||
-    !isEligibleForHandOff(context.guard.policy, request.operation, request.user)
-  ) {
-    return false;
-  }
+  const { handOff, obstacle } = context.situation;
   if (handOff.kind !== 'none' || obstacle !== null || hasStaleReservation(context)) return false;
-  return canTransferLeadership(context);
+  return getsHandOff(context) && canTransferLeadership(context);
+}
+
+function getsHandOff({ guard, situation }: RuleContext): boolean {
+  if (guard === null) return false;
+  const { operation, user } = situation.request;
+  // The operator's request will be allowed anyway, so leadership should move first.
+  return isEligibleForHandOff(guard.policy, operation, user) || isAllowedAsOperator(situation);
 }
 
 function canTransferLeadership(context: RuleContext): boolean {
@@ -120,26 +123,7 @@ export function wouldHandOff(context: RuleContext): boolean {
 /** Returns the successor if the cluster could spare the leader as a follower; otherwise null. */
 function findSuccessor(context: RuleContext): LeaderRef | null {
   if (hasTooFewVoters(context) && !acceptsDowntime(context)) return null;
-  return chooseSuccessor(context);
-}
-
-/**
- * Chooses the next leader among the remaining healthy voters. Prefers an uncordoned node, then the
- * smallest lag.
- */
-export function chooseSuccessor({
-  remainingHealthyVoters,
-  situation: { pods },
-}: Pick<RuleContext, 'remainingHealthyVoters'> & {
-  readonly situation: Pick<Situation, 'pods'>;
-}): LeaderRef | null {
-  const cordoned = new Set(pods.filter((podFacts) => podFacts.cordoned).map(({ name }) => name));
-  const [best] = remainingHealthyVoters
-    .flatMap(({ id, lag, pods: [name] }) =>
-      name === undefined ? [] : [{ name, id, lag: lag ?? 0n, rank: cordoned.has(name) ? 1 : 0 }],
-    )
-    .sort((a, b) => a.rank - b.rank || Number(a.lag - b.lag) || (a.name < b.name ? -1 : 1));
-  return best === undefined ? null : { pod: best.name, id: best.id };
+  return chooseSuccessor(context.remainingHealthyVoters, context.situation.pods);
 }
 
 /** Evaluates a hand-off in a dry run. Leadership is not moved, but the allow still needs a proof. */

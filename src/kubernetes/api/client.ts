@@ -1,4 +1,5 @@
 import { parseJson } from '../../text/json.ts';
+import { reviewAccess, type AccessReviews } from './access-review.ts';
 import { buildResponseError, isObjectNotFound, type ApiReply } from './api-failure.ts';
 import type { KubernetesApi, KubernetesObject, WriteParameters } from './api.ts';
 import { CredentialSource } from './credentials.ts';
@@ -10,7 +11,7 @@ import { untypedResource } from './resources.ts';
 import { readResponse, Transport, type Call } from './transport.ts';
 import { Watch, WATCH_TIMING } from './watch.ts';
 
-export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery {
+export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery, AccessReviews {
   /** The namespace of the context or service account, or null if there is none. */
   readonly namespace: string | null;
   /**
@@ -100,6 +101,7 @@ export async function connectKubernetes(
         }),
       );
     },
+    isAuthorized: (query, timeoutMs) => reviewAccess(query, (call) => exchange(call, timeoutMs)),
     failFast: () => transport.failFast(),
     close: () => transport.close(),
   };

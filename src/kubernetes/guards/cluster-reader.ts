@@ -33,7 +33,6 @@ import { getFormerVoters } from '../members/former-voters.ts';
 import { parseGuard, type EtcdGuard, parseGuardStatus } from './guard-resource.ts';
 import {
   explainStoppedMembers,
-  isCordoned,
   toLivePod,
   getMemberPort,
   getPodFacts,
@@ -42,6 +41,7 @@ import {
 } from '../members/live-pod.ts';
 import type { ReadNodeFiles } from '../connections/connection-sources.ts';
 import { withExplanations } from '../members/stopped-member.ts';
+import { readSuccessorFacts } from '../members/successor-facts.ts';
 import { podsIn, NODES } from '../api/resources.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 import type { Node } from '../../objects/kinds.ts';
@@ -200,10 +200,10 @@ export class ClusterReader {
       uid: guard.uid,
       mayLackPods: reading.mayLackPods,
       pods,
-      withCordons: async (timeoutMs) => {
+      withSuccessorFacts: async (timeoutMs) => {
         const otherPods = livePods.filter(({ name }) => name !== target.name);
-        const cordoned = await this.#readCordonedPods(otherPods, timeoutMs);
-        return pods.map((pod) => ({ ...pod, cordoned: cordoned.has(pod.name) }));
+        const facts = await readSuccessorFacts(otherPods, this.reads, timeoutMs);
+        return pods.map((pod) => ({ ...pod, ...facts.get(pod.name) }));
       },
       ...getFormerVoters(guard, livePods, this.reads),
       endpoints: pods.map(({ name, address }, index) => ({
@@ -252,21 +252,6 @@ export class ClusterReader {
         ? await this.reads.list(pods, { labelSelector: formatSelector(spec.selector) }, timeoutMs)
         : await Promise.all([...names].map((name) => this.reads.get(pods, name, timeoutMs)));
     return objects.flatMap((object) => (object === null ? [] : (toLivePod(object) ?? [])));
-  }
-
-  /** Returns the names of the pods on cordoned nodes. Each node is read once. */
-  async #readCordonedPods(
-    pods: readonly LivePod[],
-    timeoutMs: number,
-  ): Promise<ReadonlySet<string>> {
-    const byNode = Map.groupBy(pods, ({ nodeName }) => nodeName);
-    const podsByNode = await Promise.all(
-      [...byNode].map(async ([name, nodePods]) => {
-        const node = name === null ? null : await this.readNode(name, timeoutMs);
-        return node !== null && isCordoned(node) ? nodePods : [];
-      }),
-    );
-    return new Set(podsByNode.flat().map(({ name }) => name));
   }
 }
 

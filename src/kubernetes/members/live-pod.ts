@@ -29,6 +29,8 @@ export interface LivePod extends PodSnapshot {
   readonly readinessGates?: readonly string[];
   /** Set if the pod shares the IPs of its node. */
   readonly hostNetwork?: true;
+  /** When the pod was created, in milliseconds since the epoch. */
+  readonly createdAtMs?: number;
 }
 
 /** Builds a LivePod. Returns null if the pod has no name or namespace, which a stored pod always has. */
@@ -36,6 +38,7 @@ export function toLivePod(object: Pod): LivePod | null {
   const pod = toPodSnapshot(object);
   if (pod === null) return null;
   const { spec = {}, status } = object;
+  const createdAtMs = Date.parse(object.metadata?.creationTimestamp ?? '');
   return {
     ...pod,
     podIps: listPodIps(status),
@@ -44,6 +47,7 @@ export function toLivePod(object: Pod): LivePod | null {
     status,
     readinessGates: (spec.readinessGates ?? []).map(({ conditionType }) => conditionType),
     ...(spec.hostNetwork && { hostNetwork: true }),
+    ...(!Number.isNaN(createdAtMs) && { createdAtMs }),
   };
 }
 
@@ -192,11 +196,6 @@ export function isNodeReady(node: Node): boolean {
 /** True if the node has the out-of-service taint, by which an administrator declares it shut down. */
 export function isOutOfService(node: Node): boolean {
   return (node.spec?.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/out-of-service');
-}
-
-/** True if the node is unschedulable, as after `kubectl cordon` or a drain. */
-export function isCordoned(node: Node): boolean {
-  return node.spec?.unschedulable === true;
 }
 
 /**

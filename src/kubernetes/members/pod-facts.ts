@@ -4,6 +4,7 @@ import {
   BREAK_GLASS_UNTIL_ANNOTATION,
 } from '../../decision/rules/break-glass.ts';
 import type { BreakGlass, TargetFacts } from '../../decision/situation.ts';
+import { toCustomOwner } from './custom-owner.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import { getDataLocation, UNKNOWN_DATA_LOCATION } from './data-location.ts';
 
@@ -30,6 +31,7 @@ export function getFactsByName(namespace: string, name: string): TargetFacts {
  */
 export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): TargetFacts {
   const { labels } = pod;
+  const customOwner = toCustomOwner(pod.owner);
   return {
     ...getFactsByName(pod.namespace, pod.name),
     uid: pod.uid,
@@ -38,6 +40,7 @@ export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): Tar
     ...(pod.nodeName !== null && { node: pod.nodeName }),
     unscheduled: pod.neverScheduled,
     finished: isFinished(pod),
+    ...(customOwner !== null && { customOwner }),
     breakGlass: getBreakGlass(pod.annotations),
     data: getDataLocation(pod, memberPort),
     looksLikeEtcd: isLabelledAsEtcd(labels) && !isJobPod(pod),

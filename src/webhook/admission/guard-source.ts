@@ -71,13 +71,13 @@ export interface GuardedCluster {
   readonly isTransient?: boolean;
   /** True if the pods were read by name, so that some may be missing. */
   readonly mayLackPods?: boolean;
-  /** The guard's pods. None is marked as cordoned; see `withCordons`. */
+  /** The guard's pods. None is marked as cordoned or outdated; see `withSuccessorFacts`. */
   readonly pods: readonly PodFacts[];
   /**
-   * Returns `pods` with those on cordoned nodes marked (except the target), for choosing a successor. A node that can't
-   * be read counts as not cordoned. Never rejects. Absent if the source knows no nodes.
+   * Returns `pods` with the facts by which a successor is chosen, for all but the target. Never rejects. Absent if the
+   * source has no such facts.
    */
-  readonly withCordons?: (timeoutMs: number) => Promise<readonly PodFacts[]>;
+  readonly withSuccessorFacts?: (timeoutMs: number) => Promise<readonly PodFacts[]>;
   /**
    * How many voters the cluster has had, and a function that reads the current replicas of its StatefulSets (it returns
    * null on failure and never rejects). Absent if the count is unknown or the guard specifies it.

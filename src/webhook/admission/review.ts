@@ -21,6 +21,7 @@ import {
 } from './guard-source.ts';
 import { LastKnownState } from './last-known-state.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
+import { OperatorLookup, type CheckOperator } from './operator-lookup.ts';
 import type { GuardedRequest } from './request.ts';
 import { buildReservation, persistReservation } from './reservation.ts';
 import { ReviewLoop, type ReviewKind } from './review-loop.ts';
@@ -41,6 +42,8 @@ export interface ReviewResult {
 /** The dependencies of a pod review. */
 export interface PodReviewContext {
   readonly guards: GuardSource;
+  /** Absent if the guards come from files. */
+  readonly checkOperator?: CheckOperator | undefined;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: () => number;
 }
@@ -72,6 +75,7 @@ class PodReview implements PodReviewKind {
   readonly #deadline: Deadline;
   readonly #rounds: ReviewRounds;
   readonly #transfer: LeadershipTransfer;
+  readonly #operator: OperatorLookup<Situation>;
   readonly #lastKnownState = new LastKnownState();
   /** Set to `list` once reading the pods by name has proved insufficient. */
   #readBy?: ReadBy;
@@ -82,6 +86,7 @@ class PodReview implements PodReviewKind {
     this.#context = context;
     this.#deadline = deadline;
     this.#rounds = new ReviewRounds(deadline);
+    this.#operator = new OperatorLookup(context.checkOperator, deadline, decide);
     this.#transfer = new LeadershipTransfer(deadline, async (cluster, situation) => {
       const answers = await this.#rounds.ask(cluster);
       if (answers === null) return null;
@@ -127,13 +132,17 @@ class PodReview implements PodReviewKind {
     };
   }
 
-  async prepare(situation: Situation, { clusters: [cluster] }: GuardedTarget) {
+  async prepare(initial: Situation, { target, clusters: [cluster] }: GuardedTarget) {
+    const situation = await this.#operator.addTo(initial, target);
     // A hand-off needs the full pod list: the reservation protocol is verified only for that case.
     if (cluster?.mayLackPods && needsSuccessor(situation)) {
       this.#readBy = 'list';
       return 'reread' as const;
     }
-    return this.#lastKnownState.fallback(await this.#withCordons(cluster, situation));
+    const prepared = await this.#withSuccessorFacts(cluster, situation);
+    const fallback = this.#lastKnownState.fallback(prepared);
+    // Earlier answers may deny a request that the current ones did not.
+    return fallback === prepared ? prepared : this.#operator.addTo(fallback, target);
   }
 
   decide(situation: Situation, snapshot: GuardedTarget): ReturnType<PodReviewKind['decide']> {
@@ -177,17 +186,17 @@ class PodReview implements PodReviewKind {
     return handOff.kind === 'failed' ? { ...situation, handOff } : 'reread';
   }
 
-  /** Reads which members are on cordoned nodes, once, before a successor is chosen. */
-  async #withCordons(
+  /** Reads the facts by which a successor is chosen, once, and only if one is needed. */
+  async #withSuccessorFacts(
     cluster: GuardedCluster | undefined,
     situation: Situation,
   ): Promise<Situation> {
-    // A different list of pods means that the cordons have been read already.
-    const hasCordons = situation.pods !== cluster?.pods;
-    if (hasCordons || cluster.withCordons === undefined || !needsSuccessor(situation)) {
+    // A different list of pods means that the facts have been read already.
+    const hasFacts = situation.pods !== cluster?.pods;
+    if (hasFacts || cluster.withSuccessorFacts === undefined || !needsSuccessor(situation)) {
       return situation;
     }
-    return { ...situation, pods: await cluster.withCordons(this.#deadline.callTimeoutMs()) };
+    return { ...situation, pods: await cluster.withSuccessorFacts(this.#deadline.callTimeoutMs()) };
   }
 
   #buildResult(verdict: Verdict, situation: Situation, { clusters }: GuardedTarget): ReviewResult {

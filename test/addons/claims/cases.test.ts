@@ -19,6 +19,7 @@ function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
   const byRecord = {
     ...(recorded && { recorded }),
     ...(isUnused && { unused: true as const }),
+    ...(target.customOwner && { customOwner: target.customOwner }),
     ...(target.shutDown && { shutDown: true as const }),
   };
   return {

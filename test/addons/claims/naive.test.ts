@@ -44,6 +44,7 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
       breakGlass,
       pods: isUnused ? [name] : users,
       ...(recorded && { recorded }),
+      ...(target.customOwner && { customOwner: target.customOwner }),
       ...(isUnused && { unused: true as const }),
       ...(isUnused && claim.shutDown && { shutDown: true as const }),
       noSignOfEtcd: target.noSignOfEtcd === true,

@@ -6,6 +6,7 @@ import {
   flaw,
   hasUnnamedAlarm,
   isAheadOfOthers,
+  isOperator,
   isSound,
   look,
   majority,
@@ -25,6 +26,12 @@ export type Core =
 
 /** The table of docs/claims.md once more, to be compared with. */
 export function decideClaimNaively(s: ClaimSituation): Core {
+  const core = decideForAnybody(s);
+  if (core.kind !== 'deny' || !isOperator(asPods(s, ''))) return core;
+  return may('ExemptCaller', !s.request.dryRun && s.obstacle === null);
+}
+
+function decideForAnybody(s: ClaimSituation): Core {
   const [guard, another] = s.guards;
   if (guard === undefined) return may('NotGuarded');
   const early = withoutEtcd(s);
@@ -40,7 +47,7 @@ export function decideClaimNaively(s: ClaimSituation): Core {
 function withoutEtcd(s: ClaimSituation): Core | null {
   const { claim, guards } = s;
   if (claim.terminating || claim.dataAlreadyLost) return may('AlreadyGoing');
-  if (claim.empty || claim.shutDown) return may('NotRunningHere');
+  if (claim.empty || (claim.shutDown && !claim.customOwner)) return may('NotRunningHere');
   if (!guards.some(({ suspended }) => !suspended)) return may('Suspended');
   const early = withoutEtcdOrPhase(asPods(s, ''));
   if (early?.kind !== 'allow') return null;

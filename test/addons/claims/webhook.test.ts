@@ -71,6 +71,7 @@ interface Answer {
 async function answerTo(claim: string | KubernetesObject, by = reader): Promise<Answer> {
   const { handle } = serveCluster({
     reader: by,
+    checkOperator: () => Promise.reject(new Error('no custom resource owns these claims')),
     isRecordedVolume: (_namespace, uid) => watchedVolumes.includes(uid),
     metrics: new Metrics('test'),
     recordEvent: (one) => void told.push(one),

@@ -87,7 +87,7 @@ function onNodes(source: GuardSource, cordoned: readonly string[]): GuardSource 
       const found = await source.read(subject, withinMs);
       const clusters = found.clusters.map((cluster) => ({
         ...cluster,
-        withCordons: async () =>
+        withSuccessorFacts: async () =>
           cluster.pods.map((pod) => ({ ...pod, cordoned: cordoned.includes(pod.name) })),
       }));
       return { ...found, clusters };

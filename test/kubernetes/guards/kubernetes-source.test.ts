@@ -315,8 +315,8 @@ describe('a hand-off', () => {
 
   test('by hand goes by the Nodes too, whatever the policy is', async () => {
     api.put(guardObject({ spec: { policy: { handOff: [] } } }));
-    const { withCordons } = only((await read(eviction('etcd-0'))).clusters);
-    const pods = await withCordons?.(1_000);
+    const { withSuccessorFacts } = only((await read(eviction('etcd-0'))).clusters);
+    const pods = await withSuccessorFacts?.(1_000);
     expect(pods?.map(({ cordoned }) => cordoned)).toEqual([false, true, false]);
   });
 });

@@ -3,7 +3,6 @@ import type { PodFacts } from '../../../src/decision/situation.ts';
 import { parseGuard, type GuardSpec } from '../../../src/kubernetes/guards/guard-resource.ts';
 import {
   areContainersDown,
-  isCordoned,
   isNodeReady,
   toLivePod,
   getMemberPort,
@@ -215,11 +214,7 @@ function node(options: Parameters<typeof nodeObject>[1]) {
 }
 
 test('nodes', () => {
-  expect([isNodeReady(node({})), isCordoned(node({}))]).toEqual([true, false]);
-  expect([isNodeReady(node({ ready: false })), isCordoned(node({ cordoned: true }))]).toEqual([
-    false,
-    true,
-  ]);
+  expect([isNodeReady(node({})), isNodeReady(node({ ready: false }))]).toEqual([true, false]);
 });
 
 describe('a pod that stands for a member on its node', () => {

@@ -1,0 +1,43 @@
+import { isThirdPartyAccount } from './callers.ts';
+import type { Caller, Guard, OperatorCheck } from './situation.ts';
+
+/*
+ * An operator may be shutting its etcd down on purpose, and its requests don't show that. So with
+ * `shutdown: Allow` it gets a warning where anybody else is denied.
+ */
+
+interface OperatorFacts {
+  readonly request: { readonly user: Caller };
+  readonly guards: readonly Guard[];
+  readonly operatorCheck?: OperatorCheck;
+}
+
+/** True if the caller would not be denied if it turned out to be etcd's operator. */
+export function mayBeAllowedAsOperator({ request, guards }: OperatorFacts): boolean {
+  return (
+    isThirdPartyAccount(request.user) && guards.every(({ policy }) => policy.shutdown === 'Allow')
+  );
+}
+
+/** True if the caller is known to be etcd's operator, and the policy does not deny an operator. */
+export function isAllowedAsOperator(facts: OperatorFacts): boolean {
+  return facts.operatorCheck?.kind === 'operator' && mayBeAllowedAsOperator(facts);
+}
+
+/** Returns the warning that an operator gets instead of a denial. It quotes the denial's first line. */
+export function formatOperatorWarning(denial: string): string {
+  const [why = ''] = denial.split('\n');
+  return `etcd's operator is not refused (policy.shutdown: Allow). Others would be told: ${why}`;
+}
+
+/** Returns the sentence that a denial adds if the caller may be an unrecognised operator; otherwise an empty string. */
+export function describeOperatorCheck({ request, operatorCheck }: OperatorFacts): string {
+  if (operatorCheck === undefined) return '';
+  const role = `the operator of ${operatorCheck.owner.kind} ${operatorCheck.owner.name}`;
+  if (operatorCheck.kind === 'failed') {
+    return `etcd-guard could not check whether the caller is ${role}, which would be allowed: ${operatorCheck.cause}.`;
+  }
+  return operatorCheck.kind === 'administrator'
+    ? `If ${request.user.name} is ${role}, add it to policy.exempt: with rights on all API groups it counts as an administrator.`
+    : '';
+}

@@ -1,0 +1,38 @@
+import { compareNames } from '../text/compare-names.ts';
+import type { MemberView } from './cluster-view.ts';
+import type { PodFacts } from './situation.ts';
+import type { LeaderRef } from './verdict.ts';
+
+interface Candidate extends LeaderRef {
+  readonly cordoned: boolean;
+  readonly outdated: boolean;
+  readonly createdAtMs: number;
+  readonly lag: bigint;
+}
+
+/**
+ * Chooses the next leader among healthy voters: the one whose pod will probably stay longest, because
+ * every change of leader can stall writes. Returns null if none of them has a pod.
+ */
+export function chooseSuccessor(
+  voters: readonly MemberView[],
+  pods: readonly PodFacts[],
+): LeaderRef | null {
+  const candidates = voters.flatMap(({ id, lag, pods: [pod] }): readonly Candidate[] => {
+    if (pod === undefined) return [];
+    const facts: Partial<PodFacts> = pods.find(({ name }) => name === pod) ?? {};
+    const { cordoned = false, outdated = false, createdAtMs = 0 } = facts;
+    return [{ id, pod, cordoned, outdated, createdAtMs, lag: lag ?? 0n }];
+  });
+  const [best] = candidates.toSorted(compareCandidates);
+  return best === undefined ? null : { pod: best.pod, id: best.id };
+}
+
+function compareCandidates(a: Candidate, b: Candidate): number {
+  if (a.cordoned !== b.cordoned) return a.cordoned ? 1 : -1;
+  if (a.outdated !== b.outdated) return a.outdated ? 1 : -1;
+  // A rolling update replaces the lowest ordinal last.
+  if (a.outdated) return compareNames(a.pod, b.pod);
+  // While nodes are drained in turn, the newest pod has had its turn.
+  return b.createdAtMs - a.createdAtMs || Number(a.lag - b.lag) || compareNames(a.pod, b.pod);
+}

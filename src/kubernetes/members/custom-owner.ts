@@ -1,0 +1,16 @@
+import type { CustomOwner } from '../../decision/situation.ts';
+import type { OwnerReference } from '../../objects/metadata.ts';
+
+/** Matches the API groups of Kubernetes' built-in workloads. */
+const BUILT_IN_GROUPS = /^(|apps|batch|extensions)$/;
+
+/** Returns the controller of an object if it is a custom resource, which some operator manages; otherwise null. */
+export function toCustomOwner(
+  controller: Pick<OwnerReference, 'apiVersion' | 'kind' | 'name'> | null | undefined,
+): CustomOwner | null {
+  if (controller === null || controller === undefined) return null;
+  const [, group = ''] = /^(.*)\//.exec(controller.apiVersion) ?? [];
+  return BUILT_IN_GROUPS.test(group)
+    ? null
+    : { group, kind: controller.kind, name: controller.name };
+}

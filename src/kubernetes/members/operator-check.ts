@@ -1,0 +1,45 @@
+import type { OperatorCheck } from '../../decision/situation.ts';
+import { createTimeBudget } from '../../webhook/admission/deadline.ts';
+import type { CheckOperator, OperatorQuery } from '../../webhook/admission/operator-lookup.ts';
+import type { AccessReviews } from '../api/access-review.ts';
+import { API_TIMEOUT_MS, ApiError, orApiError } from '../api/api.ts';
+import type { ResourceDiscovery } from '../api/discovery.ts';
+
+/** No API has this group, so only a wildcard grants rights on it. */
+const UNUSED_GROUP = 'unused.etcd-guard.io';
+
+/**
+ * Creates the check whether a caller is the operator of a custom resource. It is if it may update that
+ * resource's status, unless it may do so in every API group, as administrators and deployment tools may.
+ */
+export function createOperatorCheck(api: AccessReviews & ResourceDiscovery): CheckOperator {
+  return async (query, timeoutMs): Promise<OperatorCheck> => {
+    const { owner } = query;
+    const kind = await orApiError(readCallerKind(api, query, timeoutMs));
+    return kind instanceof ApiError
+      ? { owner, kind: 'failed', cause: kind.message }
+      : { owner, kind };
+  };
+}
+
+async function readCallerKind(
+  api: AccessReviews & ResourceDiscovery,
+  { caller, namespace, owner }: OperatorQuery,
+  timeoutMs: number,
+): Promise<'operator' | 'administrator' | 'other'> {
+  const remainingMs = createTimeBudget(timeoutMs, API_TIMEOUT_MS);
+  const resources = (await api.listResources(owner.group, remainingMs())) ?? [];
+  const [resource] = [...resources].find(([, { kind }]) => kind === owner.kind) ?? [];
+  if (resource === undefined) return 'other';
+  const action = { verb: 'update', resource, subresource: 'status', namespace, name: owner.name };
+  const [mayUpdateOwner, mayUpdateAnything] = await Promise.all(
+    [owner.group, UNUSED_GROUP].map((group) =>
+      api.isAuthorized(
+        { user: caller.name, groups: caller.groups, resourceAttributes: { ...action, group } },
+        remainingMs(),
+      ),
+    ),
+  );
+  if (mayUpdateOwner !== true) return 'other';
+  return mayUpdateAnything === true ? 'administrator' : 'operator';
+}

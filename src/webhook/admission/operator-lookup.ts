@@ -1,0 +1,50 @@
+import { mayBeAllowedAsOperator } from '../../decision/operator.ts';
+import type { Caller, CustomOwner, OperatorCheck, Situation } from '../../decision/situation.ts';
+import type { Deadline } from './deadline.ts';
+
+/** A caller, and the custom resource whose operator it may be. */
+export interface OperatorQuery {
+  readonly caller: Caller;
+  readonly namespace: string;
+  readonly owner: CustomOwner;
+}
+
+/** Checks whether the caller is the operator of the owner. Keeps to the timeout; a failure is part of the result. */
+export type CheckOperator = (query: OperatorQuery, timeoutMs: number) => Promise<OperatorCheck>;
+
+type OperatorSituation = Pick<Situation, 'guards' | 'operatorCheck'> & {
+  readonly request: { readonly user: Caller };
+};
+
+/** Finds out whether the caller of one review is etcd's operator: at most once, and only before a denial. */
+export class OperatorLookup<S extends OperatorSituation> {
+  readonly #checkOperator: CheckOperator | undefined;
+  readonly #deadline: Deadline;
+  readonly #decide: (situation: S) => { readonly kind: string };
+  #result: OperatorCheck | undefined;
+
+  constructor(
+    checkOperator: CheckOperator | undefined,
+    deadline: Deadline,
+    decide: (situation: S) => { readonly kind: string },
+  ) {
+    this.#checkOperator = checkOperator;
+    this.#deadline = deadline;
+    this.#decide = decide;
+  }
+
+  /** Returns the situation with the result of the check, if that could turn a denial into a warning. */
+  async addTo(
+    situation: S,
+    object: { readonly namespace: string; readonly customOwner?: CustomOwner },
+  ): Promise<S> {
+    const { namespace, customOwner: owner } = object;
+    if (this.#checkOperator === undefined || owner === undefined) return situation;
+    if (!mayBeAllowedAsOperator(situation) || this.#decide(situation).kind !== 'deny') {
+      return situation;
+    }
+    const query = { caller: situation.request.user, namespace, owner };
+    this.#result ??= await this.#checkOperator(query, this.#deadline.remainingMs());
+    return { ...situation, operatorCheck: this.#result };
+  }
+}
