@@ -2,6 +2,7 @@ import type { Advice } from '../text/denial.ts';
 import { isLeader, type ClusterView } from './cluster-view.ts';
 import type { Answer, DataRecord, Guard, StatusAnswer } from './situation.ts';
 import { formatSuspendCommand } from './messages/guard-command.ts';
+import { formatRepairLink } from './messages/repair-page.ts';
 
 /** A volume that is about to be deleted. */
 export interface Volume {
@@ -71,7 +72,9 @@ function isInStep({ clusterId, leader }: StatusAnswer, view: ClusterView): boole
 
 function buildNewerDataAdvice(guard: Guard): readonly Advice[] {
   return [
-    ['if the others came back empty, keep this data and restore etcd from it'],
+    [
+      `if the others came back empty, keep this data and restore etcd from it: see ${formatRepairLink('a-survivor-has-the-data')}`,
+    ],
     [
       'if you restored etcd or created it anew on purpose, suspend its guard, retry, then resume it',
       formatSuspendCommand(guard),
@@ -83,8 +86,6 @@ function buildNewerDataAdvice(guard: Guard): readonly Advice[] {
 export const UNNAMED_CORRUPTION: LastCopyRisk = {
   cause: 'etcd has a CORRUPT alarm that names no member, so the others may be the damaged ones',
   buildAdvice: () => [
-    ['find the member whose hash differs', 'etcdctl endpoint hashkv --cluster'],
-    ['remove it from etcd, after which its data may go', 'etcdctl member remove ID'],
-    ['once it is replaced, clear the alarm', 'etcdctl alarm disarm'],
+    [`find the damaged member, and replace it: see ${formatRepairLink('an-alarm-is-raised')}`],
   ],
 };

@@ -1,3 +1,4 @@
+import type { MemberSetup } from '../pods/member-setup.ts';
 import type { MemberId } from './member-id.ts';
 
 /** The operation that the caller requested from the API server. */
@@ -54,6 +55,12 @@ export interface Policy {
   readonly maxRaftLag: number;
 }
 
+/** A key of a Secret in the guard's namespace. */
+export interface SecretKey {
+  readonly name: string;
+  readonly key: string;
+}
+
 /** An EtcdGuard that selects the pod. */
 export interface Guard {
   readonly namespace: string;
@@ -71,6 +78,10 @@ export interface Guard {
   readonly podsFrom?: 'addresses';
   /** Set for `members.runOn: Nodes`: the pods are stand-ins for members that run directly on their nodes. */
   readonly membersRunOnNodes?: true;
+  /** Set if the members serve TLS. Used only in messages. */
+  readonly usesTls?: true;
+  /** Where the guard's user and password are, if it logs in. Used only in messages. */
+  readonly login?: { readonly user: string | SecretKey; readonly password: SecretKey };
 }
 
 /**
@@ -161,6 +172,8 @@ export interface PodFacts {
   readonly ready?: true;
   /** The last recorded state of the pod's data; absent if its volume has no record. */
   readonly recorded?: DataRecord;
+  /** Absent if no container looks like etcd. `statefulSet` is null if none owns the pod. */
+  readonly setup?: MemberSetup & { readonly statefulSet: string | null };
 }
 
 /**

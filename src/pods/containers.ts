@@ -31,3 +31,12 @@ export function runsEtcd(container: Container): boolean {
   const words = [container.name, container.image ?? '', ...getCommandLine(container)];
   return words.some((word) => MEMBER_PATTERN.test(word));
 }
+
+/** True if the container runs the etcd binary directly, not a wrapper that starts etcd in its own way. */
+export function startsEtcd(container: Container): boolean {
+  const command = getCommandLine(container).join(' ');
+  // An explicit command overrides the image's entrypoint.
+  return command === ''
+    ? /(^|\/)etcd(?![-\w])/.test(container.image ?? '')
+    : /(^|[\s/])etcd(\s|$)/.test(command);
+}

@@ -4,12 +4,18 @@ import type { Container } from '../objects/pod.ts';
 export interface ImageDefaults {
   readonly workingDir: string | null;
   readonly dataDir: string | null;
+  /** Set if the entrypoint adds a member without data to its cluster. */
+  readonly addsMember?: true;
 }
 
 const UNKNOWN: ImageDefaults = { workingDir: null, dataDir: null };
 
 /** The entrypoint of Bitnami's image exports the data directory. */
-const BITNAMI: ImageDefaults = { workingDir: '/opt/bitnami/etcd', dataDir: '/bitnami/etcd/data' };
+const BITNAMI: ImageDefaults = {
+  workingDir: '/opt/bitnami/etcd',
+  dataDir: '/bitnami/etcd/data',
+  addsMember: true,
+};
 
 /** Matches the official etcd image, also when a mirror has flattened its path into one name. */
 const OFFICIAL_IMAGE = /(^|\/)([\w-]*(coreos|etcd-development)-)?etcd$/;

@@ -246,6 +246,13 @@ function podOf(words: Words, name: string): PodFacts {
     ...(words.lists('losing', name) && { dataLossReason: 'on its claim, which is being deleted' }),
     ...(words.lists('ready', name) && { ready: true as const }),
     ...(words.lists('recorded', name) && { recorded: buildRecord(words, name) }),
+    setup: {
+      container: 'etcd',
+      statefulSet: 'etcd',
+      claims: [`data-${name}`],
+      etcdctl: { flags: [], hasUser: false },
+      rejoin: { needsMemberAdd: true, needsStateVariable: true },
+    },
   };
 }
 

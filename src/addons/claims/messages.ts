@@ -1,12 +1,11 @@
-import { isLeader, getMemberName } from '../../decision/cluster-view.ts';
+import { getMemberName } from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
-import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
+import { formatRepairLink, RESTORE_ADVICE } from '../../decision/messages/repair-page.ts';
+import { buildReplaceAdvice } from '../../decision/messages/replace-member.ts';
 import {
-  isShellSafe,
   formatHealthyVoterCount,
   formatNames,
   SINGLE_GUARD_ADVICE,
-  SNAPSHOT_ADVICE,
   describeMissingMemberList,
 } from '../../decision/messages/format.ts';
 import { describeOperatorCheck, formatOperatorWarning } from '../../decision/operator.ts';
@@ -73,7 +72,7 @@ const MESSAGES: Readonly<
   ExemptCaller: (evaluation) =>
     describeUncheckedAllow(evaluation, 'policy.exempt names the caller'),
   NothingToLose: (evaluation) =>
-    `${formatNames(evaluation.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again. The steps: ${formatGuardCommand('explain DataInUse')}`,
+    `${formatNames(evaluation.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again: see ${formatRepairLink('replace-a-member-and-its-volume')}`,
   AmbiguousGuard: (evaluation) => {
     const guardNames = formatNames(evaluation.situation.guards.map(toGuardKey));
     const why = `${describeClaimData(evaluation)}, and ${evaluation.situation.guards.length} EtcdGuards select its pod (${guardNames}).`;
@@ -90,7 +89,7 @@ const MESSAGES: Readonly<
     why: [`${describeClaimData(evaluation)}, which has no leader: this may be the last copy.`],
     next: [
       ["bring back the members that don't answer"],
-      SNAPSHOT_ADVICE,
+      RESTORE_ADVICE,
       buildOverrideAdvice(evaluation),
     ],
   }),
@@ -104,7 +103,10 @@ const MESSAGES: Readonly<
       `${describeClaimData(evaluation)}: it would be lost as soon as the pod ends.`,
       describeUnreachable(evaluation),
     ],
-    next: [buildReplaceAdvice(evaluation), buildOverrideAdvice(evaluation)],
+    next: [
+      buildReplaceAdvice('to replace the member and its volume', evaluation.members[0], evaluation),
+      buildOverrideAdvice(evaluation),
+    ],
   }),
 };
 
@@ -163,36 +165,6 @@ function buildRepairAdvice({ view, members }: ClaimEvaluation): Advice {
   });
   return [
     descriptions.length === 0 ? 'add members first' : `first repair ${formatNames(descriptions)}`,
-  ];
-}
-
-/** Builds the commands that replace a healthy member without losing a write. */
-function buildReplaceAdvice(evaluation: ClaimEvaluation): Advice {
-  const { namespace, name } = evaluation.situation.claim;
-  const [member] = evaluation.members;
-  const [pod] = member?.pods ?? [];
-  const [healthyPod] = evaluation.remainingHealthyVoters.flatMap(({ pods }) => pods);
-  if (
-    member === undefined ||
-    pod === undefined ||
-    healthyPod === undefined ||
-    !isShellSafe(member)
-  ) {
-    return [
-      'remove the member from etcd first. The steps',
-      formatGuardCommand('explain DataInUse'),
-    ];
-  }
-  const handOffPrefix = isLeader(evaluation.view, member.id)
-    ? `${formatGuardCommand(`handoff ${pod} -n ${namespace} --yes`)} && `
-    : '';
-  const etcdctl = `kubectl -n ${namespace} exec ${healthyPod} -- etcdctl`;
-  const removeCommand = `${etcdctl} member remove ${member.id}`;
-  const deleteCommand = `kubectl -n ${namespace} delete pvc/${name} pod/${pod}`;
-  const addCommand = `${etcdctl} member add ${member.name} --peer-urls=${member.peerUrls.join(',')}`;
-  return [
-    'to replace the member, first have its pod start with --initial-cluster-state=existing, or it never joins. Then run this',
-    `${handOffPrefix}${removeCommand} && ${deleteCommand} && ${addCommand}`,
   ];
 }
 

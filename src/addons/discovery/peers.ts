@@ -1,6 +1,7 @@
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { nonEmpty } from '../../text/json.ts';
-import { startsEtcd, type Member } from '../../kubernetes/members/member.ts';
+import type { Member } from '../../kubernetes/members/member.ts';
+import { startsEtcd } from '../../pods/containers.ts';
 
 /** The smallest cluster that can lose a member. For a smaller one, every drain would be denied forever. */
 export const MIN_FAULT_TOLERANT_SIZE = 3;

@@ -23,6 +23,7 @@ import { buildClusterView, type ClusterView } from '../../decision/cluster-view.
 import { findNewerData, UNNAMED_CORRUPTION } from '../../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
 import { formatNames } from '../../decision/messages/format.ts';
+import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { buildUnreadCluster, type ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { denyOnApiError } from '../../kubernetes/guards/kubernetes-source.ts';
@@ -199,7 +200,7 @@ function addDataLossWarning(
   );
   if (verdict.kind === 'deny' || podsLosingData.length === 0) return verdict;
   const podNames = formatNames(podsLosingData.map(({ name }) => name));
-  const warning = `The data of ${podNames} is lost with the pods, as its claims are being deleted: save a snapshot first (etcdctl snapshot save FILE).`;
+  const warning = `The data of ${podNames} is lost with the pods, as its claims are being deleted: save a snapshot first (${formatRepairLink('save-a-snapshot')}).`;
   return { ...verdict, warnings: [...verdict.warnings, warning] };
 }
 

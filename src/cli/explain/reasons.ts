@@ -81,7 +81,7 @@ const DECISIONS: Explanations<Reason> = {
   QuorumLost: [
     'refused',
     'Voters answer, but none reports a leader. They may hold the last copy of the data.',
-    describeOverride('data may be lost: save the snapshot first'),
+    describeOverride('data that is not on a claim may be lost: save a snapshot first'),
   ],
   NothingToLose: [
     'allowed',

@@ -10,11 +10,13 @@ import { UNNAMED_CORRUPTION } from '../../decision/last-copy.ts';
 import { chooseSuccessor } from '../../decision/successor.ts';
 import type { LeaderRef } from '../../decision/verdict.ts';
 import type { Answer } from '../../decision/situation.ts';
+import { formatEtcdctl } from '../../decision/messages/etcdctl.ts';
 import { describeMissingMemberList } from '../../decision/messages/format.ts';
 import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { hasNoAnswers } from '../../status/dry-run.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
+import { quoteForShell } from '../../text/shell.ts';
 import { CommandError } from '../command.ts';
 
 /** A planned move of leadership between two members. */
@@ -187,16 +189,18 @@ export function describeManualSteps(selectedCluster: SelectedCluster): string {
  * Returns advice with an etcdctl command to run in the leader's pod. Empty if the recorded status
  * lacks a leader or a healthy follower.
  */
-export function describeEtcdctlFallback({ cluster: { guard }, object }: SelectedCluster): string {
+export function describeEtcdctlFallback({ cluster, object }: SelectedCluster): string {
   const { members: recorded = [] } = parseGuardStatus(object);
   const leader = recorded.find(({ role }) => role === 'Leader')?.pod;
   const successor = recorded.find(
     ({ role, health, pod, id }) => role === 'Follower' && health === 'Healthy' && pod && id,
   );
   if (!leader || !successor?.id) return '';
-  return (
-    'in the pod of the leader, as the guard has recorded it ' +
-    `(with the options for TLS and users that etcd wants): kubectl exec -n ${guard.namespace} ${leader} -- ` +
-    `etcdctl move-leader ${successor.id}, which is ${successor.pod ?? successor.id}.`
+  const { guard, pods } = cluster;
+  const command = formatEtcdctl(
+    { guards: [guard], pods },
+    leader,
+    `move-leader ${quoteForShell(successor.id)}`,
   );
+  return `in the pod of the leader, as the guard has recorded it: ${command}, which is ${successor.pod ?? successor.id}.`;
 }

@@ -57,8 +57,10 @@ function buildOverrideAdvice(context: RuleContext): Advice {
 
 function describeOverrideRisk(context: RuleContext): string {
   const { view, situation } = context;
-  if (view?.leader.kind === 'leaderless' || findLastCopyRisk(context) !== null)
-    return 'data may be lost';
+  const isLeaderless = view?.leader.kind === 'leaderless';
+  if (isLeaderless && situation.target.data.kind === 'stays')
+    return 'its data stays, but it may not answer again until the quorum is back';
+  if (isLeaderless || findLastCopyRisk(context) !== null) return 'data may be lost';
   if (view?.leader.kind !== 'confirmed' || !hasTooFewVoters(context))
     return 'unchecked, etcd may stop';
   if (isBelowExpectedQuorum(context)) return 'etcd runs on with too few voters';

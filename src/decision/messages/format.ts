@@ -1,5 +1,5 @@
 import type { RuleContext } from '../rule-context.ts';
-import type { MemberListState, MemberView } from '../cluster-view.ts';
+import type { MemberListState } from '../cluster-view.ts';
 import type { PodFacts, Reservation } from '../situation.ts';
 
 /** The number of names that a message lists before it says "and N more". */
@@ -36,16 +36,6 @@ export function formatReservationAge({ ageMs }: Reservation): string {
 export function formatReservationExpiry({ expiresInMs }: Reservation): string {
   return expiresInMs === undefined ? 'later' : `in ${Math.ceil(expiresInMs / 1000)} s`;
 }
-
-/** True if the member's name and peer URLs are safe to print in a shell command. */
-export function isShellSafe({ name, peerUrls }: Pick<MemberView, 'name' | 'peerUrls'>): boolean {
-  return /^[\w.-]{1,253}$/.test(name) && peerUrls.length > 0;
-}
-
-export const SNAPSHOT_ADVICE = [
-  'before any override, save the data of a member that answers',
-  'etcdctl snapshot save FILE',
-] as const;
 
 export const SINGLE_GUARD_ADVICE = [
   'change their selectors so that only one matches, or delete the others',

@@ -6,7 +6,6 @@ import { formatGuardCommand, formatSuspendCommand } from './guard-command.ts';
 import {
   findPodAddress,
   formatReservationAge,
-  isShellSafe,
   formatGuardName,
   formatNames,
   MAX_NAMES_SHOWN,
@@ -14,6 +13,7 @@ import {
   describeSharedAddress,
   formatRetrySuffix,
 } from './format.ts';
+import { buildReplaceAdvice } from './replace-member.ts';
 
 /** A clause that explains why a voter does not count towards the quorum, and the suggested steps. */
 interface MissingVoter {
@@ -202,7 +202,7 @@ function describeDownMember(member: MemberView, context: RuleContext): MissingVo
   if (answer?.kind !== 'silent' || answer.ended === undefined) return null;
   const logs = `kubectl logs ${name} -c ${answer.ended.container} -n ${context.situation.target.namespace}`;
   const fallbackAdvice = answer.ended.isLasting
-    ? buildReplaceAdvice(member, context)
+    ? buildReplaceAdvice("only if the log says that it can't rejoin, replace it", member, context)
     : buildDeleteInsteadAdvice(name, context);
   return { cause, next: [[`see why ${name} has ended`, logs], fallbackAdvice] };
 }
@@ -231,28 +231,4 @@ function buildDeleteInsteadAdvice(pod: string, { situation: { target } }: RuleCo
 
 function formatExplainCommand({ guard }: RuleContext): string {
   return formatGuardCommand('explain QuorumAtRisk', guard);
-}
-
-/**
- * Suggests removing the member and adding it back with the same name and URLs, so that no other
- * configuration has to change.
- */
-function buildReplaceAdvice({ id, name, peerUrls }: MemberView, context: RuleContext): Advice {
-  const text = "only if the log says that it can't rejoin, replace the member";
-  const otherVoters = (context.view?.members ?? []).filter(
-    (member) => !member.learner && member.id !== id,
-  );
-  // etcd rejects `member add` while another member is down. A member that is named as leader is
-  // still running.
-  const isPossible =
-    !isLeader(context.view, id) && otherVoters.every(({ health }) => health === 'Healthy');
-  const [healthyPod] = otherVoters.flatMap(({ pods }) => pods);
-  if (!isPossible || healthyPod === undefined || !isShellSafe({ name, peerUrls })) {
-    return [`${text}. The steps`, formatExplainCommand(context)];
-  }
-  const etcdctl = `kubectl -n ${context.situation.target.namespace} exec ${healthyPod} -- etcdctl`;
-  return [
-    `${text}, then start it with an empty data directory and --initial-cluster-state=existing`,
-    `${etcdctl} member remove ${id} && ${etcdctl} member add ${name} --peer-urls=${peerUrls.join(',')}`,
-  ];
 }

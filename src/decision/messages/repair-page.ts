@@ -1,5 +1,6 @@
 /** The anchors of the sections of docs/repair.md. */
 export const REPAIRS = [
+  'save-a-snapshot',
   'the-quorum-is-lost',
   'a-survivor-has-the-data',
   'only-a-snapshot-has-the-data',
@@ -14,3 +15,8 @@ export const REPAIRS = [
 export function formatRepairLink(repair: (typeof REPAIRS)[number]): string {
   return `docs/repair.md#${repair}`;
 }
+
+/** The step after "bring back …" when etcd has no leader. */
+export const RESTORE_ADVICE = [
+  `only if they are lost for good, restore etcd from a survivor or a snapshot: see ${formatRepairLink('the-quorum-is-lost')}`,
+] as const;

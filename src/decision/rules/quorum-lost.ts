@@ -6,8 +6,8 @@ import {
   formatNames,
   formatClusterSummary,
   getTargetName,
-  SNAPSHOT_ADVICE,
 } from '../messages/format.ts';
+import { RESTORE_ADVICE } from '../messages/repair-page.ts';
 import { deny, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
@@ -28,12 +28,10 @@ export const messages: RuleMessages = {
         `${formatClusterName(context)} has no leader${missing.length === 0 ? ', although' : ': only'} ${answer}.`,
         `The last copy of the data may be in ${getTargetName(context)}. ${describeDataAtRisk(context)}`,
       ],
-      next: [
+      next:
         missing.length === 0
-          ? ['retry once the election has ended']
-          : [`bring back ${formatNames(missing)}`, listPodsCommand],
-        SNAPSHOT_ADVICE,
-      ],
+          ? [['retry once the election has ended']]
+          : [[`bring back ${formatNames(missing)}`, listPodsCommand], RESTORE_ADVICE],
       offersOverride: true,
       numbers: describeSilentPods(context) || formatClusterSummary(context),
     });

@@ -30,7 +30,7 @@ import {
 } from './resource-ledger.ts';
 import { findPodRecord, parseVolumeRecords } from './volume-records.ts';
 import { getFormerVoters } from '../members/former-voters.ts';
-import { parseGuard, type EtcdGuard, parseGuardStatus } from './guard-resource.ts';
+import { parseGuard, type EtcdGuard, type GuardSpec, parseGuardStatus } from './guard-resource.ts';
 import {
   explainStoppedMembers,
   toLivePod,
@@ -316,7 +316,7 @@ function rejectWrite(): Promise<never> {
 }
 
 function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdGuard): Guard {
-  const { voters, runOn } = spec.members;
+  const { voters, runOn, tls, auth } = spec.members;
   return {
     namespace,
     name,
@@ -326,5 +326,14 @@ function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdG
     ...(voters !== undefined && { voters }),
     ...((status.expectedVoters ?? status.voters) === 1 && { hadOneVoter: true }),
     ...(runOn === 'Nodes' && { membersRunOnNodes: true }),
+    ...(tls !== undefined && { usesTls: true }),
+    ...getLogin(auth),
   };
+}
+
+function getLogin(auth: GuardSpec['members']['auth']): Pick<Guard, 'login'> {
+  const { secretName: name, username, user = 'root', password } = auth ?? {};
+  if (name !== undefined)
+    return { login: { user: { name, key: 'username' }, password: { name, key: 'password' } } };
+  return password === undefined ? {} : { login: { user: username ?? user, password } };
 }

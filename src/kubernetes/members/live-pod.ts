@@ -7,6 +7,7 @@ import type { PodFacts } from '../../decision/situation.ts';
 import { parseHost, withDefaultPort } from '../connections/address.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { formatAddress } from '../../webhook/server/listen.ts';
+import { getEtcdContainers } from './data-location.ts';
 import { explainStoppedMember, type Explanation } from './stopped-member.ts';
 
 /** The client port if neither the guard nor the pod names one. */
@@ -106,7 +107,15 @@ export function getPodFacts(pod: LivePod, spec: GuardSpec): PodFacts {
     cordoned: false,
     ...(findCondition(pod, 'Ready')?.status === 'True' && { ready: true }),
     ...(spec.members.runOn === 'Nodes' && pod.phase !== 'Running' && { pending: true }),
+    ...getSetupFacts(pod, port),
   };
+}
+
+function getSetupFacts(pod: LivePod, port: number): Pick<PodFacts, 'setup'> {
+  const [setup] = getEtcdContainers(pod, port).flatMap((container) => container.setup ?? []);
+  const { apiVersion, kind, name = null } = pod.owner ?? {};
+  const statefulSet = apiVersion === 'apps/v1' && kind === 'StatefulSet' ? name : null;
+  return setup === undefined ? {} : { setup: { ...setup, statefulSet } };
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { AnyObject } from '../../objects/metadata.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 import { toStringMap } from '../../text/json.ts';
-import { getCommandLine, getLongRunningContainers } from '../../pods/containers.ts';
+import { getCommandLine, getLongRunningContainers, startsEtcd } from '../../pods/containers.ts';
 import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import type { Stored } from '../api/api.ts';
@@ -93,7 +93,7 @@ function isServer(container: Container, { text, unreadableConfigFile }: EtcdSett
 
 /** True for `etcd gateway` and `etcd grpc-proxy`, which forward requests and store nothing. */
 function isProxy(container: Container): boolean {
-  return /(^|[\s/])etcd\s+(gateway|grpc-proxy)\b/.test(formatCommand(container));
+  return /(^|[\s/])etcd\s+(gateway|grpc-proxy)\b/.test(getCommandLine(container).join(' '));
 }
 
 /** True if there are at least two signs of a member. Clients and backups also use etcd's image, ports or labels. */
@@ -101,17 +101,4 @@ function hasMemberSigns(container: Container, { labels }: PodSnapshot): boolean 
   const ports = new Set(container.ports?.map(({ containerPort }) => containerPort));
   const signs = [startsEtcd(container), ports.has(2379), ports.has(2380), isLabelledAsEtcd(labels)];
   return signs.filter(Boolean).length >= 2;
-}
-
-/** True if the container runs the etcd binary directly, not a wrapper that starts etcd in its own way. */
-export function startsEtcd(container: Container): boolean {
-  const command = formatCommand(container);
-  // An explicit command overrides the image's entrypoint.
-  return command === ''
-    ? /(^|\/)etcd(?![-\w])/.test(container.image ?? '')
-    : /(^|[\s/])etcd(\s|$)/.test(command);
-}
-
-function formatCommand(container: Container): string {
-  return getCommandLine(container).join(' ');
 }

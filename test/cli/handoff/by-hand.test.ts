@@ -17,7 +17,7 @@ const SILENT = { pod: 'etcd-0', id: 'a1', health: 'Unknown' };
 
 it('says what to run in the pod of the leader that the guard has recorded', () => {
   const one = found([LEADER, FOLLOWER]);
-  const command = 'kubectl exec -n default etcd-0 -- etcdctl move-leader a2, which is etcd-1.';
+  const command = 'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which is etcd-1.';
   expect(describeManualSteps(one)).toMatch(
     /^Run this where its members can be reached, or in the pod of /,
   );

@@ -281,7 +281,7 @@ describe('a cluster', () => {
     ...one,
     object: { ...one.object, status: { members } },
   });
-  const way = 'kubectl exec -n default etcd-0 -- etcdctl move-leader a2, which is etcd-1.\n';
+  const way = 'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which is etcd-1.\n';
 
   it('that can’t be asked is told with the reason, and with the way round it', async () => {
     const fault = 'Secret default/tls does not exist';

@@ -40,7 +40,7 @@ function facts(options: PodOptions, members: Readonly<Record<string, unknown>> =
 
 describe('where a member is asked', () => {
   test('at its pod’s IP', () => {
-    expect(facts({})).toEqual({
+    expect(facts({})).toMatchObject({
       name: 'etcd-1',
       address: '10.0.0.1:2379',
       hosts: ['10.0.0.1', 'etcd-1'],

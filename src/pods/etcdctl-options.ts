@@ -1,0 +1,55 @@
+import type { Container } from '../objects/pod.ts';
+import { UNKNOWN_VALUE, type OptionLookup } from './etcd-options.ts';
+
+/** What etcdctl needs to reach the member from inside its container. */
+export interface EtcdctlOptions {
+  /** The flags for the address and TLS. Null if the pod does not show etcd's settings. */
+  readonly flags: readonly string[] | null;
+  /** True if the container's environment names a user already. */
+  readonly hasUser: boolean;
+}
+
+/** Matches a URL that accepts connections on loopback. */
+const LOOPBACK_URL = /^(https?):\/\/(?:0\.0\.0\.0|127\.0\.0\.1|localhost|\[::\]):(\d+)\/?$/;
+
+const DEFAULT_ENDPOINT = 'http://127.0.0.1:2379';
+
+/** Derives the options of etcdctl from those of the etcd that runs in the container. */
+export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup): EtcdctlOptions {
+  // etcdctl exits if an option is given both as a flag and as a variable.
+  const isPreset = (flag: string): boolean => {
+    const variable = `ETCDCTL_${flag.slice(2).replace(/=.*/s, '').replaceAll('-', '_')}`;
+    return env.some(({ name }) => name === variable.toUpperCase());
+  };
+  const flags = buildFlags(etcd)?.filter((flag) => !isPreset(flag));
+  const isKnown = flags?.every((flag) => !flag.includes(UNKNOWN_VALUE)) === true;
+  const fallback = isPreset('--cacert') ? [] : null;
+  return { flags: isKnown ? flags : fallback, hasUser: isPreset('--user') };
+}
+
+function buildFlags(etcd: OptionLookup): readonly string[] | null {
+  const listenUrls = etcd.text('listen-client-urls')?.split(',');
+  if (listenUrls === undefined || etcd.text('config-file') !== null) return null;
+  const loopbackUrls = listenUrls
+    .filter((url) => LOOPBACK_URL.test(url))
+    .map((url) => url.replace(LOOPBACK_URL, '$1://127.0.0.1:$2'));
+  const plainUrl = loopbackUrls.find((url) => url.startsWith('http:'));
+  if (plainUrl !== undefined)
+    return plainUrl === DEFAULT_ENDPOINT ? [] : [`--endpoints=${plainUrl}`];
+  const ca = etcd.text('trusted-ca-file');
+  const advertisedUrls = etcd.text('advertise-client-urls')?.split(',') ?? [];
+  // The certificate has the name that clients use, but may lack the loopback address.
+  const urls = ca === null ? [loopbackUrls, advertisedUrls] : [advertisedUrls, loopbackUrls];
+  const url = urls.flat().find((candidate) => !candidate.includes(UNKNOWN_VALUE));
+  if (url === undefined) return null;
+  return [`--endpoints=${url}`, ...(url.startsWith('https:') ? buildTlsFlags(etcd, ca) : [])];
+}
+
+function buildTlsFlags({ text }: OptionLookup, ca: string | null): readonly string[] {
+  // Without a trusted CA, etcd asks for no client certificate, and the pod has nothing to check its own member by.
+  if (ca === null) return ['--insecure-skip-tls-verify'];
+  // A peer certificate is always valid for clients; a server certificate usually is.
+  const prefix = text('peer-trusted-ca-file') === ca ? 'peer-' : '';
+  const [cert, key] = ['cert', 'key'].map((part) => text(`${prefix}${part}-file`) ?? UNKNOWN_VALUE);
+  return [`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`];
+}
