@@ -151,6 +151,7 @@ export function claimingSpec(pod: string, claim = `data-${pod}`) {
     containers: [
       {
         name: 'etcd',
+        image: 'etcd:test',
         args: ['--data-dir=/data/etcd'],
         ports: [{ name: 'client', containerPort: 2379 }],
         volumeMounts: [{ name: 'data', mountPath: '/data' }],

@@ -13,6 +13,7 @@ import {
   guardObject,
   namespaceObject,
   podObject,
+  secretObject,
 } from '../../fakes/kubernetes-objects.ts';
 import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
 
@@ -117,9 +118,26 @@ describe('the claim of a healthy voter stays', () => {
       /^PersistentVolumeClaim data-etcd-2 holds the data of etcd-2 in etcd cluster default\/etcd: it would be lost/,
     );
     expect(message).toMatch(
-      /kubectl -n default exec etcd-0 -- etcdctl member remove [0-9a-f]+ && kubectl -n default delete pvc\/data-etcd-2 pod\/etcd-2 && .* member add etcd-2 --peer-urls=/,
+      /kubectl -n default exec etcd-0 -c etcd -- etcdctl member remove [0-9a-f]+ && kubectl -n default delete pvc data-etcd-2 .* member add etcd-2 --peer-urls=/,
     );
     expect(told).toMatchObject([{ reason: 'DataInUse', action: 'Refused' }]);
+  });
+
+  it.each([
+    [
+      { secretName: 'login' },
+      /--user="\$\(.+ login .+username.+\)":"\$\(.+ login .+password.+\)" member/,
+    ],
+    [
+      { password: { name: 'login', key: 'password' } },
+      /--user=root:"\$\(.+ login .+password.+\)" member/,
+    ],
+  ])('with the login %j of its guard, but not the password', async (auth, option) => {
+    api.put(secretObject('login', { username: 'admin', password: 'hunter2' }));
+    api.put(guardObject({ spec: { members: { auth } } }));
+    const { message } = await answerTo('data-etcd-2');
+    expect(message).toMatch(option);
+    expect(message).not.toContain('hunter2');
   });
 
   it('for the leader, too, which hands over first', async () => {
