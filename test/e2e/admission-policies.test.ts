@@ -192,6 +192,7 @@ describe('without a guard', () => {
       ['is the mirror of a static pod', { annotations: { 'kubernetes.io/config.mirror': 'x' } }],
       ['a rolling update replaces', { user: CONTROLLER }],
       ['has to leave a tainted node', { user: TAINTS }],
+      ['an operator replaces', { user: 'system:serviceaccount:kv:operator' }],
       [
         'a rolling update replaces, without credentials of its own',
         { user: 'system:kube-controller-manager' },

@@ -101,6 +101,8 @@ spec:
       expression: "!(has(oldObject.metadata.annotations) && 'kubernetes.io/config.mirror' in oldObject.metadata.annotations)"
     - name: not-handed-over
       expression: "!(request.userInfo.username in [ 'system:serviceaccount:kube-system:statefulset-controller', 'system:serviceaccount:kube-system:replicaset-controller', 'system:serviceaccount:kube-system:replication-controller', 'system:serviceaccount:kube-system:daemon-set-controller', 'system:serviceaccount:kube-system:job-controller', 'system:serviceaccount:kube-system:node-controller', 'system:serviceaccount:kube-system:device-taint-eviction-controller', 'system:kube-scheduler', 'system:kube-controller-manager'])"
+    - name: not-a-service-account
+      expression: "!request.userInfo.username.startsWith('system:serviceaccount:') || request.userInfo.username in [ 'system:serviceaccount:kube-system:generic-garbage-collector', 'system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:pod-garbage-collector']"
   matchConstraints:
     namespaceSelector:
       {{- toYaml .Values.namespaceSelector | nindent 6 }}

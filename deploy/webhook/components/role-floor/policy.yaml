@@ -47,6 +47,14 @@ spec:
         'system:serviceaccount:kube-system:device-taint-eviction-controller',
         'system:kube-scheduler',
         'system:kube-controller-manager'])
+    # The same for operators and autoscalers. Take this out where no EtcdGuard names
+    # group:system:serviceaccounts in spec.policy.handOff, as those of auto-protect and init do.
+    - name: not-a-service-account
+      expression: >-
+        !request.userInfo.username.startsWith('system:serviceaccount:') || request.userInfo.username in [
+        'system:serviceaccount:kube-system:generic-garbage-collector',
+        'system:serviceaccount:kube-system:namespace-controller',
+        'system:serviceaccount:kube-system:pod-garbage-collector']
   variables:
     - name: annotations
       expression: >-
