@@ -449,10 +449,11 @@ spec:
                     shutdown:
                       type: string
                       description: >-
-                        What happens when a StatefulSet of this etcd is deleted or scaled to 0. Deny, also
-                        where nothing is set, refuses what would cost the quorum; Allow lets it go with all
-                        of its pods, unchecked and with a warning. With Allow, the operator of the custom resource
-                        that owns a pod or a claim is also warned instead of refused.
+                        What happens when a StatefulSet of this etcd is deleted, scaled to 0, or updated
+                        with the strategy Recreate. Deny, also where nothing is set, refuses what would cost
+                        the quorum; Allow lets it go with all of its pods, unchecked and with a warning.
+                        With Allow, the operator of the custom resource that owns a pod or a claim is also
+                        warned instead of refused.
                       enum: [Deny, Allow]
                     maxRaftLag:
                       type: integer

@@ -43,7 +43,7 @@ webhooks:
     # An allow is written down in the EtcdGuard; a dry run writes nothing.
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # Fewer replicas of a StatefulSet, other ordinals, or none. Ignore: while no guard answers, StatefulSets can be
+  # Changes of a StatefulSet that take several pods at once. Ignore: while no guard answers, StatefulSets can be
   # changed, and each of their pods is still protected by the webhook above.
   - name: statefulsets.etcd-guard.io
     clientConfig:

@@ -18,6 +18,8 @@ export function isExempt(caller: Caller, guards: readonly Guard[]): boolean {
 
 const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
 
+export const STATEFUL_SET_CONTROLLER = `${KUBE_SYSTEM_ACCOUNT_PREFIX}statefulset-controller`;
+
 /**
  * The Kubernetes controllers that delete a pod in order to replace it, on another node or with a
  * newer version. They either retry the same pod forever or never retry, so denying the leader's
@@ -26,7 +28,7 @@ const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
  */
 export const CONTROLLERS: ReadonlySet<string> = new Set([
   // Rollouts and scale-downs.
-  `${KUBE_SYSTEM_ACCOUNT_PREFIX}statefulset-controller`,
+  STATEFUL_SET_CONTROLLER,
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}replicaset-controller`,
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}replication-controller`,
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}daemon-set-controller`,

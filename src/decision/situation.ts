@@ -47,8 +47,8 @@ export interface Policy {
   readonly quorum: 'Enforce' | 'Warn';
   readonly unknown: 'Deny' | 'Allow' | 'AllowUntilSeen';
   /**
-   * With `Allow`, a StatefulSet may be deleted or scaled to 0, with all its pods, and etcd's operator is never denied.
-   * Defaults to `Deny`.
+   * With `Allow`, a StatefulSet may be deleted, scaled to 0 or recreated, with all its pods, and etcd's operator is
+   * never denied. Defaults to `Deny`.
    */
   readonly shutdown?: 'Deny' | 'Allow' | undefined;
   /** The lag, in raft entries, at which a voter no longer counts as healthy. */
@@ -103,7 +103,7 @@ export interface TargetFacts {
   readonly unscheduled: boolean;
   /** True if the pod's phase is Succeeded or Failed. */
   readonly finished: boolean;
-  /** Set if the pod's StatefulSet was read and is scaled to 0 or being deleted with its pods. */
+  /** Set if the pod's StatefulSet was read and is scaled to 0, being deleted with its pods, or recreating them. */
   readonly shutDown?: true;
   /** Set if the pod's controller is a custom resource. */
   readonly customOwner?: CustomOwner;

@@ -34,7 +34,7 @@ const statefulSet = {
     volumeClaimTemplates: [{ metadata }],
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'string', whenScaled: 'string' },
   },
-  status: { updateRevision: 'string' },
+  status: { observedGeneration: 'number', updateRevision: 'string' },
 } as const satisfies Shape<V1StatefulSet>;
 export type StatefulSet = Checked<V1StatefulSet, typeof statefulSet>;
 export const parseStatefulSet = buildParser<StatefulSet>(statefulSet);

@@ -399,7 +399,7 @@ spec:
                         - Warn
                       type: string
                     shutdown:
-                      description: What happens when a StatefulSet of this etcd is deleted or scaled to 0. Deny, also where nothing is set, refuses what would cost the quorum; Allow lets it go with all of its pods, unchecked and with a warning. With Allow, the operator of the custom resource that owns a pod or a claim is also warned instead of refused.
+                      description: What happens when a StatefulSet of this etcd is deleted, scaled to 0, or updated with the strategy Recreate. Deny, also where nothing is set, refuses what would cost the quorum; Allow lets it go with all of its pods, unchecked and with a warning. With Allow, the operator of the custom resource that owns a pod or a claim is also warned instead of refused.
                       enum:
                         - Deny
                         - Allow

@@ -18,11 +18,11 @@ import {
 } from '../../decision/messages/format.ts';
 import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
 
-/** A request that permanently removes pods from a StatefulSet. */
+/** A request that removes pods from a StatefulSet: permanently, or all at once in order to recreate them. */
 export interface Shrink {
   /** The name of the StatefulSet. */
   readonly name: string;
-  readonly operation: 'scale' | 'delete';
+  readonly operation: 'scale' | 'delete' | 'recreate';
   /** The number of replicas before and after the request. */
   readonly from: number;
   readonly to: number;
@@ -30,6 +30,8 @@ export interface Shrink {
   readonly firstOrdinals?: readonly [before: number, after: number];
   /** True if the retention policy deletes the claims along with the pods. */
   readonly deletesClaims?: boolean;
+  /** Where etcd's data is, such as `on an emptyDir`, if all of it is lost with the removed pods. */
+  readonly lostDataLocation?: string | undefined;
   readonly user: Caller;
   /** The guards that select the pods. */
   readonly guards: readonly [Guard, ...Guard[]];
@@ -60,16 +62,25 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
       'unchecked: its EtcdGuard is suspended (spec.suspend)',
     );
   }
-  if (shrink.to === 0 && shrink.guards.every(({ policy }) => policy.shutdown === 'Allow')) {
+  const isShutdown = shrink.to === 0 || shrink.operation === 'recreate';
+  if (isShutdown && shrink.guards.every(({ policy }) => policy.shutdown === 'Allow')) {
     const dataLossNote = shrink.deletesClaims ? ', and its data is deleted with its claims' : '';
     return allowWithWarning(
       shrink,
       'Suspended',
-      `(policy.shutdown: Allow): etcd stops${dataLossNote}`,
+      `(policy.shutdown: Allow): etcd ${shrink.operation === 'recreate' ? 'may stop until the new pods run' : 'stops'}${dataLossNote}`,
     );
   }
   if (isExempt(shrink.user, shrink.guards)) {
-    return allowWithWarning(shrink, 'ExemptCaller', 'unchecked: policy.exempt names the caller');
+    const note =
+      shrink.operation === 'recreate'
+        ? ". The controller's deletions are still judged: suspend the guard, or they stop halfway"
+        : '';
+    return allowWithWarning(
+      shrink,
+      'ExemptCaller',
+      `unchecked: policy.exempt names the caller${note}`,
+    );
   }
   if (shrink.guards.length === 1) return null;
   const guardNames = formatNames(shrink.guards.map(toGuardKey));
@@ -99,7 +110,7 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
   if (lastCopyRisk !== undefined) {
     const why = `${describeShrink(shrink)} may delete the last good copy of ${cluster}: ${lastCopyRisk.cause}.`;
     return deny('Unverifiable', {
-      why: [why, describeClaimLoss(shrink)],
+      why: [why, describeDataLoss(shrink)],
       next: lastCopyRisk.buildAdvice(shrink.guards[0]),
     });
   }
@@ -135,19 +146,15 @@ function decideByVoters(
         ? ''
         : ` besides ${formatNames(votersLosingData)}, whose data is about to go`;
     const numbers = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
-    return decideTooFewVoters(
-      shrink,
-      remainingCount < view.quorum
-        ? `would stop ${cluster}`
-        : `would leave ${cluster} too few voters`,
-      numbers,
-    );
+    return decideTooFewVoters(shrink, view, remainingCount, numbers);
   }
+  const verdict = allow('Spared', `${describeShrink(shrink)} leaves ${cluster} its quorum.`);
+  if (shrink.operation === 'recreate') return verdict;
   const removedNames = formatNames(
     removedVoters.map((member) => `${getMemberName(member)} (${member.id})`),
   );
   return {
-    ...allow('Spared', `${describeShrink(shrink)} leaves ${cluster} its quorum.`),
+    ...verdict,
     warnings: [
       `${cluster} still counts ${removedNames} among its voters, so it can spare fewer. Next: etcdctl member remove ID`,
     ],
@@ -162,7 +169,7 @@ function decideUnverifiable(
   if (canAllowUnverified(shrink, observation))
     return allowWithWarning(shrink, 'Unverifiable', `by policy, although ${why}`);
   return deny('Unverifiable', {
-    why: [`${describeShrink(shrink)} is refused: ${why}.`, describeClaimLoss(shrink)],
+    why: [`${describeShrink(shrink)} is refused: ${why}.`, describeDataLoss(shrink)],
     next: [['retry once etcd can be judged'], ...buildAdvice(shrink)],
   });
 }
@@ -197,31 +204,50 @@ function describeMissingLeader({ leader }: ClusterView): string | null {
  * Denies a change that leaves too few voters. `quorum: Warn` allows it unless claims would be deleted, because that
  * policy accepts downtime but not data loss.
  */
-function decideTooFewVoters(shrink: Shrink, effect: string, numbers: string): ShrinkVerdict {
-  if (shrink.guards[0].policy.quorum === 'Warn' && !shrink.deletesClaims) {
+function decideTooFewVoters(
+  shrink: Shrink,
+  view: ClusterView,
+  remainingCount: number,
+  numbers: string,
+): ShrinkVerdict {
+  const cluster = `etcd cluster ${toGuardKey(shrink.guards[0])}`;
+  const effect =
+    remainingCount < view.quorum
+      ? `would stop ${cluster}`
+      : `would leave ${cluster} too few voters`;
+  // The last voter's pod is denied once it has no leader, and Recreate makes no new pod while that one is left.
+  const wouldStall = shrink.operation === 'recreate' && view.voters > 1;
+  if (shrink.guards[0].policy.quorum === 'Warn' && !shrink.deletesClaims && !wouldStall) {
     return allowWithWarning(
       shrink,
       'QuorumAtRisk',
       `by policy, although it ${effect} (${numbers})`,
     );
   }
-  const why = [`${describeShrink(shrink)} ${effect}.`, describeClaimLoss(shrink)];
+  const why = [`${describeShrink(shrink)} ${effect}.`, describeDataLoss(shrink)];
   return deny('QuorumAtRisk', { why, next: buildAdvice(shrink), numbers });
 }
 
-function describeClaimLoss({ deletesClaims }: Shrink): string {
+function describeDataLoss({ deletesClaims, lostDataLocation }: Shrink): string {
+  if (lostDataLocation !== undefined)
+    return `All of its data would be lost: it is ${lostDataLocation}.`;
   return deletesClaims
     ? 'The claims of its pods would go with them (persistentVolumeClaimRetentionPolicy).'
     : '';
 }
 
 /** Returns advice on how to reduce the number of members safely, or to stop etcd. */
-function buildAdvice({ operation, to, firstOrdinals, guards }: Shrink): readonly Advice[] {
+function buildAdvice(shrink: Shrink): readonly Advice[] {
+  const { operation, to, firstOrdinals, guards } = shrink;
+  const intent =
+    shrink.lostDataLocation === undefined ? 'stop etcd' : 'stop etcd and lose its data';
   const stopAdvice = [
-    'if you mean to stop etcd, suspend its guard, then retry',
+    `if you mean to ${intent}, suspend its guard, then retry`,
     formatSuspendCommand(guards[0]),
   ] as const;
   if (operation === 'delete') return [['to keep the pods, add --cascade=orphan'], stopAdvice];
+  if (operation === 'recreate')
+    return [['to replace one pod at a time, set updateStrategy to RollingUpdate'], stopAdvice];
   if (to === 0) return [stopAdvice];
   const removalStep =
     firstOrdinals === undefined
@@ -233,7 +259,9 @@ function buildAdvice({ operation, to, firstOrdinals, guards }: Shrink): readonly
 /** Builds a verdict that allows the request and shows the reason to the caller as a warning. */
 function allowWithWarning(shrink: Shrink, reason: Reason, why: string): ShrinkVerdict {
   const verdict = allow(reason, `${describeShrink(shrink)} is allowed ${why}.`);
-  return { ...verdict, warnings: [verdict.message] };
+  const { lostDataLocation: where } = shrink;
+  const dataLoss = `All data of etcd cluster ${toGuardKey(shrink.guards[0])} is lost with its pods: it is ${where}.`;
+  return { ...verdict, warnings: [verdict.message, ...(where === undefined ? [] : [dataLoss])] };
 }
 
 function allow(reason: Reason, message: string): ShrinkVerdict {
@@ -246,6 +274,7 @@ function deny(reason: Reason, denial: DenialParts): ShrinkVerdict {
 
 function describeShrink({ operation, name, from, to, firstOrdinals }: Shrink): string {
   if (operation === 'delete') return `Deleting StatefulSet ${name} with its pods`;
+  if (operation === 'recreate') return `Updating StatefulSet ${name} with updateStrategy Recreate`;
   if (firstOrdinals === undefined || to === 0) {
     return `Scaling StatefulSet ${name} from ${from} to ${to}`;
   }

@@ -10,10 +10,10 @@ export const metricDescriptions = {
     name: 'etcdguard_statefulset_reviews_total',
     type: 'counter',
     summary:
-      'Reviews of guarded StatefulSets that were to lose pods, by a scale-down or a deletion; dry runs are not counted.',
+      'Reviews of guarded StatefulSets that were to lose pods, by a scale-down, a deletion or `updateStrategy: Recreate`; dry runs are not counted.',
     absent: 'Each series is absent until its first review.',
     labels: {
-      operation: ['scale', 'delete'],
+      operation: ['scale', 'delete', 'recreate'],
       decision: DECISIONS,
       reason: [...REASONS, 'InternalError'],
       ...GUARD_LABELS,

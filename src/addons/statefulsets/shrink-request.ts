@@ -1,6 +1,14 @@
+import { isDeepStrictEqual } from 'node:util';
 import { isDryRun, parseCaller } from '../../webhook/admission/request.ts';
 import type { Shrink } from './decide-shrink.ts';
-import { toPodSnapshot } from '../../pods/pod.ts';
+import {
+  getFirstOrdinal,
+  getPodRevision,
+  getUpdateRevision,
+  usesRecreate,
+} from '../../kubernetes/members/stateful-set.ts';
+import { isNamedAfter, isOutOfRange } from '../../pods/ordinals.ts';
+import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { parseDeleteOptions, parseStatefulSet, type StatefulSet } from '../../objects/kinds.ts';
 import { nonEmpty, toRecord, toText, toStringMap, type Json } from '../../text/json.ts';
@@ -18,7 +26,12 @@ export interface StatefulSetFacts {
 }
 
 /** A request that removes pods from a StatefulSet. */
-export interface ShrinkRequest extends Omit<Shrink, 'guards' | 'deletesClaims'> {
+export interface ShrinkRequest extends Omit<
+  Shrink,
+  'guards' | 'deletesClaims' | 'lostDataLocation'
+> {
+  /** With `recreate`, the revision of the pods that stay. Absent if all pods go, or may. */
+  readonly keptRevision?: string;
   readonly uid: string;
   readonly namespace: string;
   readonly objectUid: string | null;
@@ -27,25 +40,33 @@ export interface ShrinkRequest extends Omit<Shrink, 'guards' | 'deletesClaims'> 
   readonly dryRun: boolean;
 }
 
-/** Parses the request of a review. Returns null if it removes no pod, as with most updates. Never throws. */
-export function parseShrinkRequest(uid: string, request: Json): ShrinkRequest | null {
+/**
+ * Parses the request of a review. An update that both scales down and recreates gives one entry for each. Returns null
+ * if it removes no pod, as with most updates. Never throws.
+ */
+export function parseShrinkRequests(
+  uid: string,
+  request: Json,
+): readonly [ShrinkRequest, ...ShrinkRequest[]] | null {
   const { group, resource } = toRecord(request['resource']);
   if (group !== 'apps' || resource !== 'statefulsets') return null;
   // A Scale is parsed as a StatefulSet: both have metadata and spec.replicas.
   const before = parseStatefulSet(request['oldObject']);
-  const change = parseReplicaChange(request, before);
-  if (change === null) return null;
+  const changes = [parseReplicaChange(request, before), parseRecreation(request, before)];
   const isScale = request['subResource'] === 'scale';
-  return {
-    uid,
-    ...change,
-    ...getIdentity(request, before),
-    facts: isScale
-      ? null
-      : getStatefulSetFacts(before, parseStatefulSet(request['object'] ?? before)),
-    user: parseCaller(request),
-    dryRun: isDryRun(request, parseDeleteOptions(request['options'])),
-  };
+  const [first, ...others] = changes
+    .filter((change) => change !== null)
+    .map((change) => ({
+      uid,
+      ...change,
+      ...getIdentity(request, before),
+      facts: isScale
+        ? null
+        : getStatefulSetFacts(before, parseStatefulSet(request['object'] ?? before)),
+      user: parseCaller(request),
+      dryRun: isDryRun(request, parseDeleteOptions(request['options'])),
+    }));
+  return first === undefined ? null : [first, ...others];
 }
 
 function getIdentity(request: Json, { metadata = {} }: StatefulSet) {
@@ -58,7 +79,10 @@ function getIdentity(request: Json, { metadata = {} }: StatefulSet) {
   };
 }
 
-type ReplicaChange = Pick<ShrinkRequest, 'operation' | 'from' | 'to' | 'firstOrdinals'>;
+type ReplicaChange = Pick<
+  ShrinkRequest,
+  'operation' | 'from' | 'to' | 'firstOrdinals' | 'keptRevision'
+>;
 
 function parseReplicaChange(request: Json, before: StatefulSet): ReplicaChange | null {
   const subresource = toText(request['subResource']);
@@ -82,6 +106,25 @@ function getScaleDown(
   if (newStart <= oldStart && newStart + to >= oldStart + from) return null;
   const scaling = { operation: 'scale', from, to } as const;
   return oldStart === newStart ? scaling : { ...scaling, firstOrdinals: [oldStart, newStart] };
+}
+
+/** Parses a new template under `updateStrategy: Recreate`, or a switch to that strategy, which takes the outdated pods. */
+function parseRecreation(request: Json, before: StatefulSet): ReplicaChange | null {
+  if (request['operation'] !== 'UPDATE' || toText(request['subResource']) !== '') return null;
+  const after = parseStatefulSet(request['object']);
+  const [from, to] = [getReplicas(before, 1), getReplicas(after, 1)];
+  if (!usesRecreate(after) || from === 0 || to === 0) return null;
+  const recreation = { operation: 'recreate', from, to } as const;
+  if (!isDeepStrictEqual(getRawTemplate(request['oldObject']), getRawTemplate(request['object'])))
+    return recreation;
+  if (usesRecreate(before)) return null;
+  const keptRevision = getUpdateRevision(before);
+  return keptRevision === null ? recreation : { ...recreation, keptRevision };
+}
+
+/** Returns the template with all its fields: a change of any of them makes a new revision. */
+function getRawTemplate(object: unknown): unknown {
+  return toRecord(toRecord(object)['spec'])['template'];
 }
 
 function getReplicas({ spec }: StatefulSet, defaultReplicas: number): number {
@@ -109,6 +152,7 @@ export function getStatefulSetFacts(before: StatefulSet, after = before): Statef
     deletesClaims: {
       scale: hasDeletePolicy(after, 'whenScaled'),
       delete: hasDeletePolicy(after, 'whenDeleted'),
+      recreate: false,
     },
   };
 }
@@ -118,17 +162,13 @@ function hasDeletePolicy({ spec = {} }: StatefulSet, when: 'whenScaled' | 'whenD
   return volumeClaimTemplates.length > 0 && policy?.[when] === 'Delete';
 }
 
-function getFirstOrdinal({ spec }: StatefulSet): number {
-  return spec?.ordinals?.start ?? 0;
-}
-
-/** True if the request would remove the named pod, because its ordinal is outside the remaining range. */
+/** True if the request would remove the pod: its ordinal is outside the remaining range, or it is recreated. */
 export function isPodRemoved(
-  pod: string,
-  { name, to }: Pick<ShrinkRequest, 'name' | 'to'>,
+  pod: Pick<PodSnapshot, 'name' | 'labels'>,
+  { name, operation, to, keptRevision }: ShrinkRequest,
   { firstOrdinal }: StatefulSetFacts,
 ): boolean {
-  const ordinal = pod.startsWith(`${name}-`) ? pod.slice(name.length + 1) : '';
-  if (!/^\d+$/.test(ordinal)) return false;
-  return to === 0 || Number(ordinal) < firstOrdinal || Number(ordinal) >= firstOrdinal + to;
+  if (operation !== 'recreate') return isOutOfRange(pod.name, { name, firstOrdinal, replicas: to });
+  const isUpToDate = keptRevision !== undefined && getPodRevision(pod) === keptRevision;
+  return isNamedAfter(pod.name, name) && !isUpToDate;
 }

@@ -24,7 +24,13 @@ import { findNewerData, UNNAMED_CORRUPTION } from '../../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
 import { formatNames } from '../../decision/messages/format.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
-import { buildUnreadCluster, type ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
+import { getDataLocation } from '../../kubernetes/members/data-location.ts';
+import { getMemberPort } from '../../kubernetes/members/live-pod.ts';
+import {
+  buildUnreadCluster,
+  type ClusterReader,
+  type ClusterReading,
+} from '../../kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { denyOnApiError } from '../../kubernetes/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../../kubernetes/guards/protection.ts';
@@ -33,7 +39,7 @@ import type { AddOnContext } from '../../serve/add-on.ts';
 import { metricDescriptions } from './metrics.ts';
 import {
   getStatefulSetFacts,
-  parseShrinkRequest,
+  parseShrinkRequests,
   isPodRemoved,
   type ShrinkRequest,
   type StatefulSetFacts,
@@ -46,9 +52,12 @@ interface GuardedStatefulSet {
   readonly facts: StatefulSetFacts;
   /** One for each guard that selects its pods. The pods are read only if there is exactly one guard. */
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
+  /** The names of the pods that the request would remove. Null if the pods were not read. */
+  readonly removedPods: ReadonlySet<string> | null;
+  readonly lostDataLocation?: string | undefined;
 }
 
-/** Creates the webhook that reviews scale-downs and deletions of StatefulSets against the EtcdGuards. */
+/** Creates the webhook that reviews changes of StatefulSets that take several pods at once. */
 export function serveCluster(
   context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
 ) {
@@ -59,24 +68,32 @@ export function serveCluster(
     logVerdict: (fields) => log.info(fields, 'decided on a StatefulSet'),
     logFailure: (fields) => log.error(fields, 'could not judge a StatefulSet'),
   };
-  const handle = createReviewHandler<ShrinkRequest>({
-    parse: parseShrinkRequest,
-    async evaluate({ reviewId, request, timing }) {
+  const handle = createReviewHandler<readonly [ShrinkRequest, ...ShrinkRequest[]]>({
+    parse: parseShrinkRequests,
+    async evaluate({ reviewId, request: requests, timing }) {
       const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () =>
         performance.now(),
       );
-      const read = () => {
-        const timeoutMs = Math.min(getReadTimeoutMs(timing), deadline.remainingMs());
-        return denyOnApiError(
-          readStatefulSet(request, reader, createTimeBudget(timeoutMs, API_TIMEOUT_MS)),
-        );
+      const review = async (request: ShrinkRequest) => {
+        const read = () => {
+          const timeoutMs = Math.min(getReadTimeoutMs(timing), deadline.remainingMs());
+          return denyOnApiError(
+            readStatefulSet(request, reader, createTimeBudget(timeoutMs, API_TIMEOUT_MS)),
+          );
+        };
+        const verdict = await new ReviewLoop(buildShrinkReview(request, read), deadline).run();
+        return verdict === null ? [] : [{ request, verdict }];
       };
-      const verdict = await new ReviewLoop(buildShrinkReview(request, read), deadline).run();
-      if (verdict === null) return allowed(reviewId);
-      return reportVerdict(reviewId, toObjectRequest(request), verdict, reporter);
+      const results = (await Promise.all(requests.map(review))).flat();
+      const denial = results.find(({ verdict }) => verdict.kind === 'deny');
+      const result = denial ?? results[0];
+      if (result === undefined) return allowed(reviewId);
+      const warnings = (denial ? [denial] : results).flatMap(({ verdict }) => verdict.warnings);
+      const verdict = { ...result.verdict, warnings };
+      return reportVerdict(reviewId, toObjectRequest(result.request), verdict, reporter);
     },
     // Fail open, as if the webhook were unreachable: the deletion of each pod is still reviewed.
-    onError({ reviewId, request }, error, message) {
+    onError({ reviewId, request: [request] }, error, message) {
       reportFailure(toObjectRequest(request), error, reporter);
       const warning = `etcd-guard has not checked this change: ${message ?? INTERNAL_ERROR_MESSAGE}`;
       return allowed(reviewId, { warnings: [warning] });
@@ -114,10 +131,32 @@ async function readStatefulSet(
   if (first === undefined || (await isNamespaceTerminating(reads, namespace, remainingMs())))
     return null;
   if (others.length > 0) {
-    return { facts, clusters: [buildUnreadCluster(first), ...others.map(buildUnreadCluster)] };
+    const clusters = [buildUnreadCluster(first), ...others.map(buildUnreadCluster)] as const;
+    return { facts, clusters, removedPods: null };
   }
-  const { cluster } = await reader.resolve(first.object, remainingMs);
-  return { facts, clusters: [cluster] };
+  const { cluster, reading } = await reader.resolve(first.object, remainingMs);
+  return { facts, clusters: [cluster], ...findRemovedPods(reading, request, facts) };
+}
+
+/** Finds the pods that the request would remove, and whether all of etcd's data is lost with them. */
+function findRemovedPods(
+  reading: ClusterReading | null,
+  request: ShrinkRequest,
+  facts: StatefulSetFacts,
+): Pick<GuardedStatefulSet, 'removedPods' | 'lostDataLocation'> {
+  if (reading === null) return { removedPods: null };
+  const { livePods, guard } = reading;
+  const removed = livePods.filter((pod) => isPodRemoved(pod, request, facts));
+  const lostLocations = removed.flatMap((pod) => {
+    const data = getDataLocation(pod, getMemberPort(guard.spec, pod));
+    return data.kind === 'goes' ? [data.where] : [];
+  });
+  // Stand-in pods hold no etcd data.
+  const losesAll = lostLocations.length === livePods.length && guard.spec.members.runOn !== 'Nodes';
+  return {
+    removedPods: new Set(removed.map(({ name }) => name)),
+    lostDataLocation: losesAll ? lostLocations[0] : undefined,
+  };
 }
 
 type StatefulSetReading = GuardedStatefulSet | { readonly clusters: readonly [] };
@@ -133,12 +172,14 @@ function buildShrinkReview(
     buildSituation: (_reading, evidence) => evidence,
     decide(evidence, reading) {
       if (!('facts' in reading) || runsNoEtcd(reading)) return { kind: 'conclude', result: null };
+      if (request.operation === 'recreate' && reading.removedPods?.size === 0)
+        return { kind: 'conclude', result: null };
       const verdict = decideShrink(request, reading, evidence);
       if (verdict === null) return { kind: 'ask' };
       const { clusters } = reading;
       return {
         kind: 'conclude',
-        result: { ...addDataLossWarning(verdict, request, reading), clusters },
+        result: { ...addDataLossWarning(verdict, reading), clusters },
       };
     },
   };
@@ -147,13 +188,18 @@ function buildShrinkReview(
 /** Returns the verdict, or null if etcd has to be asked first. */
 function decideShrink(
   request: ShrinkRequest,
-  { facts, clusters: [cluster] }: GuardedStatefulSet,
+  { facts, clusters: [cluster], removedPods: removedNames, lostDataLocation }: GuardedStatefulSet,
   evidence: Evidence,
 ): ShrinkVerdict | null {
   const { obstacle } = evidence;
   const [guard = cluster.guard, ...others] = evidence.guards;
   const deletesClaims = facts.deletesClaims[request.operation];
-  const shrink = { ...request, guards: [guard, ...others] as const, deletesClaims };
+  const shrink = {
+    ...request,
+    guards: [guard, ...others] as const,
+    deletesClaims,
+    lostDataLocation,
+  };
   const earlyVerdict = decideWithoutEtcd(shrink);
   if (earlyVerdict !== null) return earlyVerdict;
   if (evidence.answers === null && obstacle === null) return null;
@@ -161,7 +207,7 @@ function decideShrink(
   const view = buildClusterView({ ...evidence, guard }, answers);
   // An etcd that never started has no member list. Its stopped pods are left to their own reviews.
   const pods = view.list === 'agreed' ? evidence.pods : getRunningPods(evidence.pods, answers);
-  const removedPods = pods.filter(({ name }) => isPodRemoved(name, request, facts));
+  const removedPods = pods.filter(({ name }) => removedNames?.has(name));
   return decideWithEtcd(shrink, {
     removedPods: removedPods.map(({ name }) => name),
     view,
@@ -192,11 +238,10 @@ function findLastCopyRisk(
 /** Adds a warning if the request is allowed and removes pods whose claims are being deleted. */
 function addDataLossWarning(
   verdict: ShrinkVerdict,
-  request: ShrinkRequest,
-  { facts, clusters: [{ pods }] }: GuardedStatefulSet,
+  { removedPods, clusters: [{ pods }] }: GuardedStatefulSet,
 ): ShrinkVerdict {
   const podsLosingData = pods.filter(
-    (pod) => pod.dataLossReason !== undefined && isPodRemoved(pod.name, request, facts),
+    (pod) => pod.dataLossReason !== undefined && removedPods?.has(pod.name),
   );
   if (verdict.kind === 'deny' || podsLosingData.length === 0) return verdict;
   const podNames = formatNames(podsLosingData.map(({ name }) => name));
@@ -219,7 +264,7 @@ function toObjectRequest(request: ShrinkRequest): ObjectRequest {
   const change = firstOrdinals === undefined ? 'Scale-down' : 'Change of ordinals';
   return {
     ...request,
-    verb: operation === 'scale' ? change : 'Delete',
+    verb: { scale: change, delete: 'Delete', recreate: 'Recreation of the pods' }[operation],
     object: { apiVersion: 'apps/v1', kind: 'StatefulSet', uid: objectUid },
     logFields: { operation, statefulSet: name, replicas: { from, to } },
     metricLabels: { operation },

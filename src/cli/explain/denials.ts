@@ -87,8 +87,8 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     ],
     [
       '… StatefulSet NAME … would stop etcd cluster NAME',
-      'Or "would leave … too few voters". Scaling, renumbering or deleting it would take more pods than etcd can spare.',
-      'For fewer members, remove them from etcd first. To keep the pods of a StatefulSet that you delete, add --cascade=orphan.',
+      'Or "would leave … too few voters". Scaling, renumbering or deleting it, or a new template with updateStrategy Recreate, would take more pods than etcd can spare.',
+      'For fewer members, remove them from etcd first. To keep the pods of a StatefulSet that you delete, add --cascade=orphan. To replace them one at a time, set updateStrategy to RollingUpdate.',
       `To stop etcd, suspend its guard, then retry: \`kubectl patch etcdguard GUARD -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
     ],
   ],

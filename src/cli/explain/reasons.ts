@@ -22,7 +22,7 @@ const DECISIONS: Explanations<Reason> = {
   ],
   Suspended: [
     'allowed, with a warning and an Event',
-    'The EtcdGuard has spec.suspend: true, or it has policy.shutdown: Allow and the StatefulSet is deleted or scaled to 0: this etcd is being shut down on purpose, and each of its pods may go. etcd was not asked.',
+    'The EtcdGuard has spec.suspend: true, or it has policy.shutdown: Allow and the StatefulSet is deleted, scaled to 0 or recreates its pods (updateStrategy: Recreate): this etcd is being shut down on purpose, and each of its pods may go. etcd was not asked.',
     'Nothing, if it is to be shut down.',
     `To protect it again: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":false}}'\`.`,
   ],

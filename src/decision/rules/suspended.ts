@@ -13,7 +13,7 @@ export const rule: Rule = {
 export const withStatefulSet: Rule = {
   id: 'shut-down',
   reason: 'Suspended',
-  why: 'its StatefulSet is deleted or scaled to 0, and each EtcdGuard that selects the pod has `shutdown: Allow`',
+  why: 'its StatefulSet is deleted, scaled to 0 or recreates its pods, and each EtcdGuard that selects the pod has `shutdown: Allow`',
   applies: ({ situation: { guards, target } }) =>
     target.shutDown === true && guards.every(({ policy }) => policy.shutdown === 'Allow'),
   // The StatefulSet may be scaled up again before this pod is removed.
@@ -31,7 +31,7 @@ export const messages: RuleMessages = {
 function describeShutdown(context: Parameters<typeof formatClusterName>[0]): string {
   const { guards } = context.situation;
   if (!guards.every(({ suspended }) => suspended === true)) {
-    return 'its StatefulSet is deleted or scaled to 0 (policy.shutdown: Allow)';
+    return 'its StatefulSet is deleted, scaled to 0 or recreates its pods (policy.shutdown: Allow)';
   }
   return guards.length === 1
     ? `${formatClusterName(context)} is suspended (spec.suspend)`

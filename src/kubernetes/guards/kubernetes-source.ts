@@ -150,7 +150,7 @@ export class KubernetesSource implements GuardSource {
     );
     const [isTerminating, shutDown, result] = await Promise.all([
       isNamespaceTerminating(reads, pod.namespace, remainingMs()),
-      mayShutDown && isShutDown(pod, reads, remainingMs()),
+      mayShutDown && isShutDown(pod, params.subject.user, reads, remainingMs()),
       second !== undefined || guard === null
         ? unreadResult
         : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, params),

@@ -3,6 +3,7 @@ import type { Node } from '../../objects/kinds.ts';
 import type { ApiGetter, KubernetesObject, Resource } from '../api/api.ts';
 import { isStatefulSet, NODES, statefulSetsIn } from '../api/resources.ts';
 import type { LivePod } from './live-pod.ts';
+import { getPodRevision } from './stateful-set.ts';
 
 /** What tells how long a pod will stay. */
 type SuccessorFacts = Pick<PodFacts, 'cordoned' | 'outdated' | 'createdAtMs'>;
@@ -17,8 +18,6 @@ const DRAIN_TAINTS: ReadonlySet<string> = new Set([
   'karpenter.sh/disruption',
   'ToBeDeletedByClusterAutoscaler',
 ]);
-
-const REVISION_LABEL = 'controller-revision-hash';
 
 /**
  * Reads the pods' nodes and StatefulSets, each once, and returns the facts by pod name. Never rejects: a pod whose
@@ -46,7 +45,7 @@ export async function readSuccessorFacts(
       const node = nodes.find((candidate) => candidate?.metadata.name === nodeName);
       const set = sets.find((candidate) => owner !== null && candidate?.metadata.uid === owner.uid);
       const newestRevision = set?.status?.updateRevision;
-      const isOutdated = newestRevision !== undefined && labels[REVISION_LABEL] !== newestRevision;
+      const isOutdated = newestRevision !== undefined && getPodRevision({ labels }) !== newestRevision;
       const facts: SuccessorFacts = {
         cordoned: node !== undefined && node !== null && isBeingDrained(node),
         ...(isOutdated && { outdated: true }),

@@ -60,10 +60,13 @@ export interface TargetPod {
   readonly name: string;
   /** The pod as sent with a DELETE; null if the request only names it. */
   readonly pod: PodSnapshot | null;
+  /** Absent if the pod is read for another purpose than a review. */
+  readonly user?: Caller;
 }
 
 /** A request that would delete, evict or terminate a pod, or restart its etcd. */
 export interface GuardedRequest extends RequestFacts, TargetPod {
+  readonly user: Caller;
   readonly uid: string;
   readonly gracePeriodSeconds: number | null;
 }

@@ -1,3 +1,4 @@
+import { evaluate } from '@marcbachmann/cel-js';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
@@ -12,8 +13,10 @@ import {
   claimObject,
   guardObject,
   podObject,
+  type PodOptions,
 } from '../../fakes/kubernetes-objects.ts';
 import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
+import { matchConditions } from '../../harness/match-conditions.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
@@ -22,13 +25,23 @@ let api: FakeKubernetes;
 let metrics: Metrics;
 let told: NewEvent[];
 let log: string;
+/** The message of the last denial. */
+let denial: string | undefined;
 
 beforeEach(() => {
   etcd = new FakeEtcd(PODS);
-  api = new FakeKubernetes(guardObject(), ...PODS.map((pod) => podObject(pod)), setOf({}));
+  api = new FakeKubernetes(guardObject(), setOf({}));
+  for (const pod of PODS) putPod(pod);
   told = [];
   log = '';
 });
+
+/** Stores a pod of that revision whose data is on a claim. */
+function putPod(name: string, revision = 'old', options: PodOptions = {}): void {
+  const labels = { app: 'etcd', 'controller-revision-hash': revision };
+  api.put(podObject(name, { labels, spec: claimingSpec(name), ...options }));
+  api.put(claimObject(`data-${name}`));
+}
 
 function setOf(spec: object, labels: Readonly<Record<string, string>> = { app: 'etcd' }) {
   return {
@@ -78,6 +91,7 @@ async function answerTo(request: object): Promise<readonly string[]> {
   reader.close();
   const { response } = JSON.parse(JSON.stringify(body));
   const { status, warnings = [] } = response;
+  denial = status?.message;
   return [response.allowed ? 'allowed' : status.details.causes[0].reason, ...warnings];
 }
 
@@ -325,8 +339,156 @@ it('a review takes no more calls beside 100 other EtcdGuards', async () => {
     await recordCalls(api, () => answerTo(deleting({}, setOf({}, { app: 'db' })))),
   ];
   api.put(guardObject({ status: { voters: 3 } }));
+  for (const pod of PODS) api.put(podObject(pod));
   const alone = await review();
   expect(alone.map(({ calls }) => calls.length)).toEqual([4, 1]);
   putNeighbours(api, 100);
   expect(await review()).toEqual(alone);
+});
+
+const policyOf = (policy: object) => guardObject({ spec: { policy }, status: { voters: 3 } });
+
+/** A StatefulSet whose controller has recorded the revision `new`. */
+function setUpdatedBy(type: string, image: string, spec: object = {}) {
+  const containers = [{ name: 'etcd', image }];
+  const template = { metadata: { labels: { app: 'etcd' } }, spec: { containers } };
+  const set = setOf({ updateStrategy: { type }, template, ...spec });
+  const status = { observedGeneration: 2, updateRevision: 'new' };
+  return { ...set, metadata: { ...set.metadata, generation: 2 }, status };
+}
+
+const updating = (oldObject: object, object: object) => ({
+  operation: 'UPDATE',
+  oldObject,
+  object,
+});
+const NEW_TEMPLATE = updating(
+  setUpdatedBy('Recreate', 'etcd:1'),
+  setUpdatedBy('Recreate', 'etcd:2'),
+);
+
+describe('updateStrategy: Recreate', () => {
+  const rolling = setUpdatedBy('RollingUpdate', 'etcd:1');
+  const recreating = setUpdatedBy('Recreate', 'etcd:1');
+  const switching = updating(rolling, recreating);
+
+  it('denies a new template, which would take all pods at once', async () => {
+    expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
+    expect(denial?.split('\n')).toEqual([
+      'Updating StatefulSet etcd with updateStrategy Recreate would stop etcd cluster default/etcd.',
+      'Next: to replace one pod at a time, set updateStrategy to RollingUpdate.',
+      'If you mean to stop etcd, suspend its guard, then retry:',
+      `  kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
+      '[0 of 3 voters would stay healthy; it needs 2]',
+    ]);
+    expect(await counted()).toEqual([expect.stringContaining('operation="recreate"')]);
+  });
+
+  it('sees a change of any field of the template', async () => {
+    const template = { ...recreating.spec.template, fieldOfTomorrow: true };
+    const changed = setUpdatedBy('Recreate', 'etcd:1', { template });
+    expect(await answerTo(updating(recreating, changed))).toEqual(['QuorumAtRisk']);
+  });
+
+  it.each([
+    ['more replicas', updating(recreating, setUpdatedBy('Recreate', 'etcd:1', { replicas: 5 }))],
+    [
+      'a new template with a switch back',
+      updating(recreating, setUpdatedBy('RollingUpdate', 'etcd:2')),
+    ],
+    ['a start from 0', updating(setUpdatedBy('Recreate', 'etcd:0', { replicas: 0 }), recreating)],
+  ])('allows %s without a question', async (_, request) => {
+    expect(await answerTo(request)).toEqual(['allowed']);
+    expect(api.calls).toEqual([]);
+  });
+
+  it.each([
+    [0, 'allowed'],
+    [1, 'allowed'],
+    [2, 'QuorumAtRisk'],
+  ])('judges a switch to it while %i pods are outdated: %s', async (outdated, answer) => {
+    for (const pod of PODS.slice(outdated)) putPod(pod, 'new');
+    expect(await answerTo(switching)).toEqual([answer]);
+  });
+
+  it('takes all pods for outdated while the status is behind', async () => {
+    for (const pod of PODS) putPod(pod, 'new');
+    const behind = { ...rolling, metadata: { ...rolling.metadata, generation: 3 } };
+    expect(await answerTo(updating(behind, recreating))).toEqual(['QuorumAtRisk']);
+  });
+
+  it('is a shutdown, which shutdown: Allow allows, but not with a scale-down that costs the quorum', async () => {
+    api.put(policyOf({ shutdown: 'Allow' }));
+    expect(await answerTo(NEW_TEMPLATE)).toEqual([
+      'allowed',
+      'Updating StatefulSet etcd with updateStrategy Recreate is allowed (policy.shutdown: Allow): etcd may stop until the new pods run.',
+    ]);
+    const smaller = setUpdatedBy('Recreate', 'etcd:2', { replicas: 1 });
+    expect(await answerTo(updating(recreating, smaller))).toEqual(['QuorumAtRisk']);
+  });
+
+  it('denies a new template that comes with a scale-down which etcd could spare', async () => {
+    const smaller = setUpdatedBy('Recreate', 'etcd:2', { replicas: 2 });
+    expect(await answerTo(updating(recreating, smaller))).toEqual(['QuorumAtRisk']);
+  });
+
+  it('with quorum: Warn passes only for an only voter, whose pod may then go', async () => {
+    api.put(policyOf({ quorum: 'Warn' }));
+    expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
+    etcd = new FakeEtcd(['etcd-0']);
+    for (const pod of PODS.slice(1)) api.remove('Pod', pod);
+    expect((await answerTo(NEW_TEMPLATE))[0]).toBe('allowed');
+  });
+
+  it('lets a broken template be fixed: at once if no pod runs, else with the guard suspended', async () => {
+    api.put(policyOf({}));
+    for (const pod of PODS) etcd.stop(pod);
+    expect(await answerTo(NEW_TEMPLATE)).toEqual(['Unverifiable']);
+    expect(denial).toContain('suspend its guard, then retry');
+    for (const pod of PODS) putPod(pod, 'old', { status: { containerStatuses: WAITS } });
+    expect(await answerTo(NEW_TEMPLATE)).toEqual(['allowed']);
+    for (const pod of PODS) putPod(pod);
+    api.put(guardObject({ spec: { suspend: true } }));
+    expect((await answerTo(NEW_TEMPLATE))[0]).toBe('allowed');
+  });
+
+  it.each([
+    ['a new template', NEW_TEMPLATE, true],
+    ['a switch', switching, true],
+    ['a rolling update', updating(rolling, setUpdatedBy('RollingUpdate', 'etcd:2')), false],
+    ['a Scale with more replicas', scaling(5), false],
+  ])(
+    'the match conditions send %s to the guard, or not',
+    (_, { operation, ...objects }, isSent) => {
+      const variables = { request: { operation }, ...objects };
+      const results = matchConditions(1).map(({ expression }) => evaluate(expression, variables));
+      expect(results.every(Boolean)).toBe(isSent);
+    },
+  );
+});
+
+describe('an etcd on emptyDirs', () => {
+  const LOST = 'All data of etcd cluster default/etcd is lost with its pods: it is on an emptyDir.';
+  beforeEach(() => {
+    const volumes = [{ name: 'data', emptyDir: {} }];
+    for (const pod of PODS) putPod(pod, 'old', { spec: { ...claimingSpec(pod), volumes } });
+  });
+
+  it.each([
+    ['scaled to 0', scaling(0)],
+    ['deleted', deleting()],
+    ['recreated', NEW_TEMPLATE],
+  ])('is said to lose all of its data when it is %s', async (_, request) => {
+    expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
+    expect(denial).toContain('\nAll of its data would be lost: it is on an emptyDir.\n');
+    api.put(policyOf({ shutdown: 'Allow' }));
+    expect(await answerTo(request)).toContain(LOST);
+    api.put(guardObject({ spec: { suspend: true } }));
+    expect(await answerTo(request)).toContain(LOST);
+  });
+
+  it('keeps its data while a pod stays', async () => {
+    api.put(policyOf({ quorum: 'Warn' }));
+    expect(await answerTo(scaling(1))).toEqual(['allowed', expect.stringMatching(/^Scaling /)]);
+  });
 });

@@ -708,6 +708,54 @@ describe('with shutdown: Allow, the leader of a StatefulSet', () => {
   });
 });
 
+describe('with updateStrategy: Recreate', () => {
+  const controller = {
+    user: { name: 'system:serviceaccount:kube-system:statefulset-controller', groups: [] },
+  };
+  const podOf = (revision: string): PodOptions => ({
+    owner: 'etcd',
+    labels: { app: 'etcd', 'controller-revision-hash': revision },
+  });
+
+  function setUp(shutdown: string, observedGeneration: number, spec: object = {}): void {
+    api.put(guardObject({ spec: { policy: { shutdown, handOff: [] } } }));
+    const set = statefulSetObject('etcd', 3);
+    api.put({
+      ...set,
+      metadata: { ...set.metadata, generation: 2 },
+      spec: { ...set.spec, updateStrategy: { type: 'Recreate' }, ...spec },
+      status: { observedGeneration, updateRevision: observedGeneration === 2 ? 'new' : 'old' },
+    });
+  }
+
+  test.each([
+    ['before', 1],
+    ['after', 2],
+  ])('the controller deletes all pods at once, %s it has written its status', async (_, seen) => {
+    setUp('Allow', seen);
+    const requests = PODS.map((pod) => deleting(pod, podOf('old'), controller));
+    expect(await Promise.all(requests.map(verdictOn))).toEqual(PODS.map(() => 'allow Suspended'));
+  });
+
+  test.each([
+    ['without shutdown: Allow', () => setUp('Deny', 2), 'old', controller],
+    ['that is up to date', () => setUp('Allow', 2), 'new', controller],
+    ['for a person while the status is behind', () => setUp('Allow', 1), 'older', {}],
+    [
+      'that a scale-down takes',
+      () => setUp('Allow', 1, { ordinals: { start: 1 } }),
+      'old',
+      controller,
+    ],
+    ['after a switch back', () => setUp('Allow', 2, { updateStrategy: {} }), 'old', controller],
+  ])('a leader %s is judged as usual', async (_, arrange, revision, request) => {
+    arrange();
+    expect(await verdictOn(deleting('etcd-0', podOf(revision), request))).toBe(
+      'deny LeaderProtected',
+    );
+  });
+});
+
 describe('with quorum: Warn, a silent pod whose data is on a claim', () => {
   const pod = { spec: claimingSpec('etcd-0') };
 

@@ -3,7 +3,7 @@
   value: &pods
     - name: not-terminating-already
       expression: request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp)
-# A Scale leaves out a zero, and has no ordinals.
+# A Scale leaves out a zero, and has neither ordinals nor a strategy.
 - op: add
   path: /webhooks/1/matchConditions
   value: &statefulsets
@@ -13,7 +13,9 @@
         (has(object.spec.replicas) ? object.spec.replicas : 0) <
         (has(oldObject.spec.replicas) ? oldObject.spec.replicas : 0) ||
         (has(object.spec.ordinals) ? object.spec.ordinals.start : 0) !=
-        (has(oldObject.spec.ordinals) ? oldObject.spec.ordinals.start : 0)
+        (has(oldObject.spec.ordinals) ? oldObject.spec.ordinals.start : 0) ||
+        (has(object.spec.updateStrategy) && has(object.spec.updateStrategy.type) &&
+        object.spec.updateStrategy.type == 'Recreate')
 # In namespaces labelled protect: auto.
 - op: add
   path: /webhooks/4/matchConditions
