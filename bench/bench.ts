@@ -29,12 +29,17 @@ export class Bench {
     return this.#common;
   }
 
+  /** Returns the path of main.js, which is built at the first call. */
+  async program(): Promise<string> {
+    if (this.#built === null) this.progress('building');
+    this.#built ??= buildProgram();
+    return (await this.#built).program;
+  }
+
   /** One of a part's own, which the part should stop. */
   async newStage(members: number): Promise<Stage> {
     const { processors } = this;
-    if (this.#built === null) this.progress('building');
-    this.#built ??= buildProgram();
-    const { program: main } = await this.#built;
+    const main = await this.program();
     const progress = (line: string): void => this.progress(line);
     const stage = await setStage({ main, members, processors, progress });
     this.#started.push(stage);

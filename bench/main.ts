@@ -1,38 +1,58 @@
 import { writeFile } from 'node:fs/promises';
+import { inspect } from 'node:util';
 import { Bench } from './bench.ts';
+import { updateDocs } from './docs.ts';
 import { parseOptions, USAGE, type Options } from './options.ts';
 import type { PartName } from './part-names.ts';
 import { MEASURES } from './parts/parts.ts';
 import { Processors } from './placement.ts';
-import { jsonOf, textOf, type Measured } from './report.ts';
+import { jsonOf, textOf } from './report.ts';
 import { limitsOfTheImage } from './stage.ts';
-import { failed, type PartResult } from './result.ts';
+import { failed, type Measured, type PartResult, type Row } from './result.ts';
 
+const EXIT_MISSED = 1;
 const EXIT_USAGE = 2;
+
+/** Never throws: errors become rows, also those that nothing awaits, which would end the process. */
+async function measurePart(bench: Bench, name: PartName): Promise<PartResult> {
+  const failures: Row[] = [];
+  const fail = (error: unknown): void => {
+    bench.progress(inspect(error));
+    failures.push(failed(`part ${name}`, error));
+  };
+  process.on('uncaughtException', fail);
+  const result = await MEASURES[name](bench).catch((error: unknown) => {
+    fail(error);
+    return { rows: [], tables: [], data: null };
+  });
+  process.off('uncaughtException', fail);
+  return { ...result, rows: [...result.rows, ...failures] };
+}
 
 async function measure(bench: Bench): Promise<Measured> {
   const { options } = bench;
+  const { limits } = await limitsOfTheImage();
   const results = new Map<PartName, PartResult>();
+  const measured = { options, placement: bench.processors.words, limits, results };
   for (const name of options.parts) {
     bench.progress(`part ${name}`);
-    try {
-      results.set(name, await MEASURES[name](bench));
-    } catch (error) {
-      bench.progress(String(error));
-      results.set(name, { rows: [failed(`part ${name}`, error)], tables: [], data: null });
-    }
+    const startMs = performance.now();
+    results.set(name, await measurePart(bench, name));
+    bench.progress(`part ${name} took ${((performance.now() - startMs) / 1_000).toFixed(0)} s`);
+    if (options.json !== null && options.json !== '-')
+      await writeFile(options.json, jsonOf(measured));
   }
-  const { limits } = await limitsOfTheImage();
-  return { options, placement: bench.processors.words, limits, results };
+  return measured;
 }
 
 async function run(options: Options): Promise<void> {
   const bench = new Bench(options, await Processors.divide(options.placement));
   try {
     const measured = await measure(bench);
-    const json = jsonOf(measured);
-    process.stdout.write(options.json === '-' ? json : `\n${textOf(measured)}`);
-    if (options.json !== null && options.json !== '-') await writeFile(options.json, json);
+    process.stdout.write(options.json === '-' ? jsonOf(measured) : `\n${textOf(measured)}`);
+    if (process.env['UPDATE_DOCS'] === '1') await updateDocs(measured);
+    const rows = [...measured.results.values()].flatMap((result) => result.rows);
+    if (rows.some(({ met }) => met === false)) process.exitCode = EXIT_MISSED;
   } finally {
     await bench.stop();
   }

@@ -1,8 +1,11 @@
-import { PARTS, type PartName } from './part-names.ts';
+import { PART_NAMES, PARTS, type PartName } from './part-names.ts';
 import { PLACEMENTS, type Placement } from './placement.ts';
 
 /** How long things are measured. */
 export interface Lengths {
+  /** Of each setting of `clients`: etcds side by side, and one after the other. Their product is the number of runs. */
+  readonly etcdsAtOnce: number;
+  readonly etcdsInTurn: number;
   readonly starts: number;
   readonly warmUpMs: number;
   /** At one connection: turns of every measure, and how often it is asked in each. */
@@ -15,10 +18,12 @@ export interface Lengths {
   /** Guards in one process, from files and in a cluster. */
   readonly guards: readonly number[];
   readonly clusterGuards: readonly number[];
-  /** Before and while processor time is counted. */
+  /** How long processor time at rest is counted: guards in a cluster are checked every 30 s, those from files never. */
   readonly steadyMs: number;
-  /** Real DELETEs of each kind. */
+  readonly clusterSteadyMs: number;
+  /** Real DELETEs of each kind: one by one, and series of them in a row. */
   readonly deletes: number;
+  readonly series: number;
   readonly hangs: number;
 }
 
@@ -33,44 +38,56 @@ export interface Options {
 }
 
 const FULL: Lengths = {
-  starts: 15,
-  warmUpMs: 5_000,
-  turns: 60,
+  etcdsAtOnce: 3,
+  etcdsInTurn: 3,
+  starts: 9,
+  warmUpMs: 2_000,
+  turns: 40,
   perTurn: 25,
-  loadTurns: 9,
-  loadMs: 2_000,
-  fullLoadMs: 60_000,
-  guards: [1, 100, 1_000, 5_000],
-  clusterGuards: [1, 100, 1_000, 5_000],
-  steadyMs: 60_000,
-  deletes: 300,
-  hangs: 5,
+  loadTurns: 6,
+  loadMs: 700,
+  fullLoadMs: 5_000,
+  guards: [1, 1_000],
+  clusterGuards: [1_000],
+  steadyMs: 3_000,
+  clusterSteadyMs: 30_000,
+  deletes: 150,
+  series: 4,
+  hangs: 2,
 };
 
 const QUICK: Lengths = {
-  starts: 5,
-  warmUpMs: 2_000,
-  turns: 20,
+  etcdsAtOnce: 1,
+  etcdsInTurn: 1,
+  starts: 3,
+  warmUpMs: 1_000,
+  turns: 10,
   perTurn: 15,
   loadTurns: 3,
-  loadMs: 700,
-  fullLoadMs: 6_000,
-  guards: [1, 100, 1_000],
-  clusterGuards: [1, 50],
-  steadyMs: 10_000,
+  loadMs: 400,
+  fullLoadMs: 1_500,
+  guards: [1, 100],
+  clusterGuards: [50],
+  steadyMs: 1_000,
+  clusterSteadyMs: 10_000,
   deletes: 20,
-  hangs: 2,
+  series: 1,
+  hangs: 1,
 };
 
 export const USAGE = `Usage: npm run bench -- [--quick] [--only PART,...] [--placement WHERE] [--json [FILE]]
 
-Compares etcd-guard with a bare round of etcd requests and a bare HTTPS server. All parts together
-take an hour.
+Measures what etcd-guard costs, and what it saves etcd's clients. All parts together take up to
+20 minutes.
   --quick              shorter, and so less exact
   --only PART,...      these parts only
   --placement WHERE    apart: load on one processor, what is compared on another (the default);
                        together: all on one; free: wherever the kernel puts them
-  --json [FILE]        writes the results as JSON to FILE, or to stdout in place of the table
+  --json [FILE]        writes the results as JSON to FILE after each part, or to stdout in place
+                       of the tables
+
+With UPDATE_DOCS=1 it writes its figures into docs/performance.md and README.md.
+Exit code: 0 all aims were met, 1 an aim was missed or a part failed, 2 wrong usage.
 
 Parts:
 ${Object.entries(PARTS)
@@ -89,7 +106,7 @@ interface Draft {
 export function parseOptions(args: readonly string[]): Options | null {
   const draft: Draft = {
     quick: false,
-    parts: names(),
+    parts: PART_NAMES,
     placement: 'apart',
     json: null,
   };
@@ -108,7 +125,7 @@ const FLAGS: Readonly<Record<string, (draft: Draft, rest: string[]) => boolean>>
   },
   '--only'(draft, rest) {
     const wanted = rest.shift()?.split(',') ?? [];
-    draft.parts = names().filter((name) => wanted.includes(name));
+    draft.parts = PART_NAMES.filter((name) => wanted.includes(name));
     return wanted.length > 0 && draft.parts.length === wanted.length;
   },
   '--placement'(draft, rest) {
@@ -122,8 +139,3 @@ const FLAGS: Readonly<Record<string, (draft: Draft, rest: string[]) => boolean>>
     return true;
   },
 };
-
-function names(): readonly PartName[] {
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- its own keys
-  return Object.keys(PARTS) as PartName[];
-}

@@ -1,13 +1,17 @@
 /** The parts of the bench, in the order in which they run, and what each measures. */
 export const PARTS = {
+  clients: "what etcd's clients go through with nothing, a budget, or the guard",
   startup: 'how soon it is ready',
   one: 'latency at one connection',
   load: 'rate and latency at 1, 32 and 256 connections',
   apiserver: "a real API server's DELETE with and without the webhook",
   hang: 'reviews while one of five members hangs',
   crowd: 'reviews of hundreds of etcds at once',
-  growth: '1 to 5,000 EtcdGuards in one process, from a file',
-  'growth-cluster': '1 to 5,000 EtcdGuards from a real API server',
+  growth: '1 and 1,000 EtcdGuards in one process, from a file',
+  'growth-cluster': '1,000 EtcdGuards from a real API server',
 } as const;
 
 export type PartName = keyof typeof PARTS;
+
+// oxlint-disable-next-line typescript/no-unsafe-type-assertion -- its own keys
+export const PART_NAMES = Object.keys(PARTS) as readonly PartName[];

@@ -1,16 +1,7 @@
 import { cpus, loadavg } from 'node:os';
-import type { Options } from './options.ts';
-import type { PartName } from './part-names.ts';
+import { formatMarkdown } from './docs.ts';
 import { deletionReview } from './reviews.ts';
-import { columnsOf, type PartResult, type Row } from './result.ts';
-
-/** All that a run has measured. */
-export interface Measured {
-  readonly options: Options;
-  readonly placement: string;
-  readonly limits: string;
-  readonly results: ReadonlyMap<PartName, PartResult>;
-}
+import { columnsOf, type Measured, type Row } from './result.ts';
 
 /** For people: where it ran, every aim and how it was met, and the figures behind them. */
 export function textOf(measured: Measured): string {
@@ -21,6 +12,7 @@ export function textOf(measured: Measured): string {
     conditionsOf(measured),
     ...(rows.length > 0 ? [aimsOf(rows)] : []),
     ...tables.map(({ title, columns, lines }) => `${title}\n${columnsOf([columns, ...lines])}`),
+    `For the docs\n\n${formatMarkdown(measured)}`,
     summaryOf(rows),
     '',
   ].join('\n\n');
@@ -81,6 +73,13 @@ export function jsonOf(measured: Measured): string {
   const { options, results } = measured;
   const rows = [...results.values()].flatMap((result) => result.rows);
   const parts = Object.fromEntries(results);
-  const report = { conditions: conditionsOf(measured), lengths: options.lengths, rows, parts };
+  const markdown = formatMarkdown(measured);
+  const report = {
+    conditions: conditionsOf(measured),
+    lengths: options.lengths,
+    rows,
+    parts,
+    markdown,
+  };
   return `${JSON.stringify(report, null, 2)}\n`;
 }

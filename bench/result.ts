@@ -1,3 +1,6 @@
+import type { Options } from './options.ts';
+import type { PartName } from './part-names.ts';
+
 /** One comparison. `met` is null where nothing is aimed at. */
 export interface Row {
   readonly what: string;
@@ -15,11 +18,28 @@ export interface Table {
   readonly lines: readonly (readonly string[])[];
 }
 
+/** A row of the table "Figures" in docs/performance.md. Both cells are Markdown. */
+export interface Figure {
+  readonly what: string;
+  readonly value: string;
+}
+
 /** What one part of the bench has found; `data` is for machines. */
 export interface PartResult {
   readonly rows: readonly Row[];
   readonly tables: readonly Table[];
+  readonly figures?: readonly Figure[];
+  /** Markdown for other places in the docs, by the name in their marker (docs.ts). */
+  readonly passages?: Readonly<Record<string, string>>;
   readonly data: unknown;
+}
+
+/** All that a run has measured. */
+export interface Measured {
+  readonly options: Options;
+  readonly placement: string;
+  readonly limits: string;
+  readonly results: ReadonlyMap<PartName, PartResult>;
 }
 
 export type Comparison = Omit<Row, 'aim' | 'met'>;

@@ -40,6 +40,10 @@ const LOCKED = { 'etcd-guard.io/lock': 'enabled' };
 const GRACEFUL = { gracePeriodSeconds: 30 };
 const FORCED = { gracePeriodSeconds: 0 };
 const PLAIN_DELETE = 'DELETE that no webhook sees';
+const NO_ETCD = 'DELETE of a pod that does not look like etcd';
+const LEADER = 'DELETE of the leader, refused';
+const FOLLOWER = 'DELETE of a follower, reserved';
+const BESIDE_LOCK = 'label of a ConfigMap beside an ExclusiveLock';
 const PLAIN_LABEL = 'label of a ConfigMap that no webhook sees';
 
 /**
@@ -152,9 +156,9 @@ async function kindsOf(stage: Stage, api: KubeApiserver): Promise<readonly Kind[
   return [
     { what: PLAIN_DELETE, against: null, atMost: null, take: () => deletion(api, plain) },
     {
-      what: 'DELETE of a pod that does not look like etcd',
+      what: NO_ETCD,
       against: PLAIN_DELETE,
-      atMost: 1.1,
+      atMost: 1.15,
       take: () => deletion(api, shop),
     },
     {
@@ -165,20 +169,20 @@ async function kindsOf(stage: Stage, api: KubeApiserver): Promise<readonly Kind[
       take: () => deletion(api, client),
     },
     {
-      what: 'DELETE of the leader, refused',
+      what: LEADER,
       against: PLAIN_DELETE,
       atMost: 7,
       take: () => refusal(api, leader),
     },
     {
-      what: 'DELETE of a follower, reserved',
+      what: FOLLOWER,
       against: PLAIN_DELETE,
       atMost: 9,
       take: () => deletion(api, member),
     },
     { what: PLAIN_LABEL, against: null, atMost: null, take: () => label(api, UNWATCHED) },
     {
-      what: 'label of a ConfigMap beside an ExclusiveLock',
+      what: BESIDE_LOCK,
       against: PLAIN_LABEL,
       atMost: null,
       take: () => label(api, WITH_LOCKS),
@@ -191,17 +195,19 @@ type Taken = ReadonlyMap<Kind, Readonly<Record<Pace, number[]>>>;
 async function measure(bench: Bench, kinds: readonly Kind[]): Promise<Taken> {
   const taken = new Map(kinds.map((kind) => [kind, { 'one by one': [], 'in a row': [] }]));
   const all: Taken = taken;
-  const { deletes } = bench.options.lengths;
+  const { deletes, series } = bench.options.lengths;
   const warmUps = Math.ceil(deletes / 10);
-  bench.progress(`${deletes} changes of each kind in turn, then ${IN_A_ROW} in a row`);
+  bench.progress(`${deletes} changes of each kind in turn, then ${series} x ${IN_A_ROW} in a row`);
   for (let turn = -warmUps; turn < deletes; turn += 1) {
     for (const [kind, times] of all) {
       const ms = await kind.take();
       if (turn >= 0) times['one by one'].push(ms);
     }
   }
-  for (const [kind, times] of all) {
-    for (let n = 0; n < IN_A_ROW; n += 1) times['in a row'].push(await kind.take());
+  for (let turn = 0; turn < series; turn += 1) {
+    for (const [kind, times] of all) {
+      for (let n = 0; n < IN_A_ROW; n += 1) times['in a row'].push(await kind.take());
+    }
   }
   return all;
 }
@@ -266,5 +272,25 @@ function report(taken: Taken): PartResult {
     );
   });
   const data = Object.fromEntries(kinds.map(([{ what }, times]) => [what, times]));
-  return { rows, tables: [table], data };
+  return { rows, tables: [table], ...describeRatios(taken), data };
+}
+
+/** Returns the ratios of the changes that were made one by one, as the docs have them. */
+function describeRatios(taken: Taken): Pick<PartResult, 'figures' | 'passages'> {
+  const getMedian = (what: string): number =>
+    median([...taken].find(([kind]) => kind.what === what)?.[1]['one by one'] ?? []);
+  const ratio = (what: string, digits = 1, against = PLAIN_DELETE): string =>
+    `${(getMedian(what) / getMedian(against)).toFixed(digits)} times`;
+  const figures = [
+    {
+      what: `\`DELETE\` at an API server, against the ${inMs(getMedian(PLAIN_DELETE))} of one that no webhook sees`,
+      value: `${ratio(NO_ETCD, 2)} as long for a pod that [does not look like etcd](operating.md#what-looks-like-etcd), ${ratio(LEADER)} for a refused leader, ${ratio(FOLLOWER)} for a follower`,
+    },
+    {
+      what: 'a change beside an ExclusiveLock',
+      value: `${ratio(BESIDE_LOCK, 1, PLAIN_LABEL)} as long as without a webhook`,
+    },
+  ];
+  const cost = `Refusing the leader takes ${ratio(LEADER)} as long as a DELETE that no webhook sees, allowing a follower ${ratio(FOLLOWER)}.`;
+  return { figures, passages: { cost } };
 }

@@ -31,7 +31,11 @@ export async function crowd(bench: Bench): Promise<PartResult> {
       against: `all answered in ${inMs(ms)}`,
       figure: refused.length,
     });
-    return { rows: [row], tables: [], data: { ms, refused } };
+    const figure = {
+      what: `reviews of ${ETCDS} etcds at once, without open connections`,
+      value: `answered within ${(ms / 1_000).toFixed(1)} s; ${refused.length} refused for lack of time`,
+    };
+    return { rows: [row], tables: [], figures: [figure], data: { ms, refused } };
   } finally {
     await guard.stop();
   }

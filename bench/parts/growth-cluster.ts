@@ -3,8 +3,11 @@ import { GUARD_USER, install } from '../../test/harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
 import type { Bench } from '../bench.ts';
 import { makeGuards } from '../cluster-guards.ts';
-import { grow, growthRows, growthTables, type Growth } from '../growth.ts';
+import { grow, growthFigures, growthRows, growthTables, type Growth } from '../growth.ts';
 import { failed, type PartResult, type Row, type Table } from '../result.ts';
+
+/** After a start each guard is checked some times before it is at rest, 20 a second of all guards. */
+const SETTLE_MS_PER_GUARD = 150;
 
 /** Many EtcdGuards in a real API server, each with the pods of its members. */
 export async function growthCluster(bench: Bench): Promise<PartResult> {
@@ -19,17 +22,19 @@ export async function growthCluster(bench: Bench): Promise<PartResult> {
     const measured: Growth[] = [];
     const failures: Row[] = [];
     const requests: string[][] = [];
+    const steadyMs = bench.options.lengths.clusterSteadyMs;
     let made = 0;
     for (const guards of bench.options.lengths.clusterGuards) {
       bench.progress(`${guards} guards in a cluster`);
       await makeGuards(api, stage.etcd, { from: made, to: guards });
       made = guards;
       const atRest = async (): Promise<void> => {
-        const perMinute = await apiRequestsPerMinute(api, bench.options.lengths.steadyMs);
+        const perMinute = await apiRequestsPerMinute(api, steadyMs);
         requests.push([String(guards), perMinute.toFixed(0)]);
       };
       try {
-        measured.push(await grow(bench, stage, { guards, source, atRest }));
+        const settleMs = guards * SETTLE_MS_PER_GUARD;
+        measured.push(await grow(bench, stage, { guards, source, settleMs, steadyMs, atRest }));
       } catch (error) {
         failures.push(failed(`${guards} guards in a cluster`, error));
       }
@@ -43,6 +48,7 @@ export async function growthCluster(bench: Bench): Promise<PartResult> {
     return {
       rows: [...growthRows(measured, where), ...failures],
       tables: [...growthTables(measured, where), table],
+      figures: growthFigures(measured, where),
       data: { measured, requests },
     };
   } finally {

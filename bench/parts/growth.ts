@@ -1,5 +1,5 @@
 import type { Bench } from '../bench.ts';
-import { grow, growthRows, growthTables, type Growth } from '../growth.ts';
+import { grow, growthFigures, growthRows, growthTables, type Growth } from '../growth.ts';
 import { writeGuards } from '../guard-documents.ts';
 import { failed, type PartResult, type Row } from '../result.ts';
 
@@ -8,11 +8,13 @@ export async function growth(bench: Bench): Promise<PartResult> {
   const stage = await bench.stage();
   const measured: Growth[] = [];
   const failures: Row[] = [];
+  const { steadyMs } = bench.options.lengths;
   for (const guards of bench.options.lengths.guards) {
     bench.progress(`${guards} guards from a file`);
     const file = await writeGuards(stage.directory, stage.etcd, guards);
     try {
-      measured.push(await grow(bench, stage, { guards, source: ['--guards', file] }));
+      const source = ['--guards', file];
+      measured.push(await grow(bench, stage, { guards, source, settleMs: steadyMs, steadyMs }));
     } catch (error) {
       failures.push(failed(`${guards} guards from a file`, error));
     }
@@ -20,6 +22,7 @@ export async function growth(bench: Bench): Promise<PartResult> {
   return {
     rows: [...growthRows(measured, 'from a file'), ...failures],
     tables: growthTables(measured, 'from a file'),
+    figures: growthFigures(measured, 'from a file'),
     data: measured,
   };
 }

@@ -21,10 +21,10 @@ export async function hang(bench: Bench): Promise<PartResult> {
     etcd.pauseMember(victim);
     const crowded = await load.rate(['refused', 'spared'], { connections: 32, ms: hangs * 2_000 });
     const measured = [
-      ['refused', 2.5, await load.latencies('refused', hangs)],
-      ['spared', 2.5, await load.latencies('spared', hangs)],
-      ['32 callers', 2.5, [crowded.p99Ms]],
-      ['hand-off', 5, await load.latencies('hand-off', 1)],
+      ['leader', 2.5, await load.latencies('refused', hangs)],
+      ['follower', 2.5, await load.latencies('spared', hangs)],
+      ['among 32 callers', 2.5, [crowded.p99Ms]],
+      ['with a hand-off', 5, await load.latencies('hand-off', 1)],
     ] as const;
     etcd.resumeMember(victim);
     const rows = measured.map(([what, limit, times]) =>
@@ -35,7 +35,12 @@ export async function hang(bench: Bench): Promise<PartResult> {
         figure: Math.max(...times) / 1_000,
       }),
     );
-    return { rows, tables: [], data: measured };
+    const slowest = rows.map(({ figure }, at) => `${measured[at]?.[0]} ${figure.toFixed(1)} s`);
+    const figure = {
+      what: 'slowest review while one of five members hangs',
+      value: slowest.join(', '),
+    };
+    return { rows, tables: [], figures: [figure], data: measured };
   } finally {
     await stage.stop();
   }

@@ -51,7 +51,12 @@ export async function load(bench: Bench): Promise<PartResult> {
     for (const [name, all] of slices) measured.push(figuresOf(name, connections, all));
   }
   const tables = CONNECTIONS.map((connections) => tableOf(measured, connections));
-  return { rows: rowsOf(measured), tables, data: { measured } };
+  const ratio = getRate(measured, 'refused') / getRate(measured, 'bare with a round');
+  const figure = {
+    what: `refusals a second, ${MANY} callers at one etcd`,
+    value: `${ratio.toFixed(1)} times those of a bare Node server that asks etcd for each`,
+  };
+  return { rows: rowsOf(measured), tables, figures: [figure], data: { measured } };
 }
 
 async function slice(
@@ -94,9 +99,13 @@ function tableOf(measured: readonly Figures[], connections: number) {
   return { title, columns, lines };
 }
 
+function getRate(measured: readonly Figures[], name: ShotName): number {
+  const found = measured.find((one) => one.name === name && one.connections === MANY);
+  return found?.perSecond ?? Number.NaN;
+}
+
 function rowsOf(measured: readonly Figures[]): readonly Row[] {
-  const rate = (name: ShotName): number =>
-    measured.find((one) => one.name === name && one.connections === MANY)?.perSecond ?? Number.NaN;
+  const rate = (name: ShotName): number => getRate(measured, name);
   return [
     atLeast(3.5, {
       what: `refused, ${MANY} connections`,

@@ -6,7 +6,15 @@ import {
   type OneByOne,
   type Timed,
 } from '../one-by-one.ts';
-import { inMs, noAim, perSecond, type PartResult, type Row, type Table } from '../result.ts';
+import {
+  inMs,
+  noAim,
+  perSecond,
+  type Figure,
+  type PartResult,
+  type Row,
+  type Table,
+} from '../result.ts';
 import { SHOTS } from '../stage.ts';
 
 type Measured = ReadonlyMap<Timed, OneByOne>;
@@ -26,8 +34,21 @@ export async function one(bench: Bench): Promise<PartResult> {
       tableOf(`One connection, ${perTurn} of each in turn`, loops),
       tableOf('One connection, one of each in turn', inTurn),
     ],
+    figures: buildFigures(loops),
     data: { loops: Object.fromEntries(loops), inTurn: Object.fromEntries(inTurn) },
   };
+}
+
+function buildFigures(measured: Measured): readonly Figure[] {
+  const time = (name: Timed): string => inMs(measured.get(name)?.medianMs ?? Number.NaN);
+  return [
+    {
+      what: 'refused deletion of the leader',
+      value: `${time('refused')}; the same requests to etcd alone take ${time('round')}`,
+    },
+    { what: 'allowed deletion of a follower', value: time('spared') },
+    { what: 'deletion of a pod without an EtcdGuard', value: time('unguarded') },
+  ];
 }
 
 function tableOf(title: string, measured: Measured): Table {

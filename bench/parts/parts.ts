@@ -2,6 +2,7 @@ import type { Bench } from '../bench.ts';
 import type { PartName } from '../part-names.ts';
 import type { PartResult } from '../result.ts';
 import { apiserver } from './apiserver.ts';
+import { clients } from './clients.ts';
 import { crowd } from './crowd.ts';
 import { growthCluster } from './growth-cluster.ts';
 import { growth } from './growth.ts';
@@ -12,6 +13,7 @@ import { startup } from './startup.ts';
 
 /** How each part is measured. */
 export const MEASURES: Readonly<Record<PartName, (bench: Bench) => Promise<PartResult>>> = {
+  clients,
   startup,
   one,
   load,

@@ -40,7 +40,8 @@ export async function startup(bench: Bench): Promise<PartResult> {
       figure: withKubernetesClient.length,
     }),
   ];
-  return { rows, tables: [], data: { ready, bareNode, loaded, withKubernetesClient } };
+  const figures = [{ what: 'start until ready', value: `${(median(ready) / 1_000).toFixed(2)} s` }];
+  return { rows, tables: [], figures, data: { ready, bareNode, loaded, withKubernetesClient } };
 }
 
 /** A method of that client: names of methods survive minifying. */

@@ -173,6 +173,7 @@ export class KubeApiserver {
   /** Starts kube-controller-manager; it ends with the API server at the latest. */
   async startControllerManager(
     controllers: readonly string[] = DEFAULT_CONTROLLERS,
+    args: readonly string[] = [],
   ): Promise<ManagedProcess> {
     const { directory, authority } = this.#parts;
     const own = (name: string): string => join(directory.path, name);
@@ -207,6 +208,7 @@ export class KubeApiserver {
         `--root-ca-file=${own('ca.crt')}`,
         `--cluster-signing-cert-file=${own('ca.crt')}`,
         `--cluster-signing-key-file=${own('ca.key')}`,
+        ...args,
       ],
       {
         env: { ...process.env, ...RARE_COLLECTION },

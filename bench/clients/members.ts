@@ -1,0 +1,146 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { z } from 'zod';
+import { etcdEnvironment } from '../../test/harness/etcd-cluster.ts';
+import type { RunningPod } from '../../test/harness/kubelet.ts';
+import { ManagedProcess } from '../../test/harness/managed-process.ts';
+import { requireBinary } from '../../test/harness/require-binary.ts';
+import { until } from '../../test/harness/until.ts';
+import { callEtcd } from './gateway.ts';
+import { PODS } from './manifests.ts';
+
+/** Stands for scheduling, mounting the volume and starting the container. */
+const POD_START_MS = 2_000;
+/** Without SIGTERM a member runs on through its grace period. Its length changes nothing that is counted. */
+const GRACE_WITHOUT_SIGTERM_MS = 500;
+const PROBE = { intervalMs: 200, timeoutMs: 60_000 };
+
+const statusSchema = z.object({ header: z.object({ member_id: z.string() }), leader: z.string() });
+const rangeSchema = z.object({ kvs: z.array(z.object({ key: z.string() })).default([]) });
+
+export interface MembersOptions {
+  /** The first three bytes of their loopback addresses. */
+  readonly network: string;
+  readonly clientPort: number;
+  readonly peerPort: number;
+  /** For their volumes and their log. */
+  readonly directory: string;
+}
+
+/** The etcd processes behind the pods of one StatefulSet. */
+export class Members {
+  /** False stands for a shell as process 1, which does not pass SIGTERM on. */
+  getsSigterm = true;
+  readonly #options: MembersOptions;
+  readonly #ready = new Set<string>();
+  readonly #processes = new Map<string, ManagedProcess>();
+  readonly #stopped = new AbortController();
+
+  constructor(options: MembersOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the client URLs of the pods that are Ready and not terminating. */
+  listReadyUrls(): string[] {
+    return [...this.#ready].map((pod) => this.#getClientUrl(pod));
+  }
+
+  /** Runs a pod's member on a volume, and restarts it until it serves a linearizable read. */
+  async run(pod: string, volume: string): Promise<RunningPod> {
+    const { signal } = this.#stopped;
+    let member: ManagedProcess | undefined;
+    const probe = async (): Promise<ManagedProcess> => {
+      if (member?.running !== true) {
+        await sleep(POD_START_MS, undefined, { signal });
+        member = await this.#start(pod, volume);
+      }
+      await callEtcd(this.#getClientUrl(pod), 'kv/range', { key: btoa('health') });
+      return member;
+    };
+    const running = await until(`${pod} is ready`, probe, { ...PROBE, signal });
+    this.#ready.add(pod);
+    const stop = async (graceMs: number): Promise<unknown> => {
+      this.#ready.delete(pod);
+      if (this.getsSigterm) return running.stop(graceMs);
+      await sleep(GRACE_WITHOUT_SIGTERM_MS);
+      return running.kill();
+    };
+    return { podIP: this.#getHost(pod), stop };
+  }
+
+  /** Resolves once all members name this pod's as their leader. */
+  async makeLeader(pod: string): Promise<void> {
+    const move = async (): Promise<boolean> => {
+      const statuses = await Promise.all(PODS.map((one) => this.#readStatus(one)));
+      const targetID = statuses.find((status) => status.pod === pod)?.id;
+      const leader = statuses.find((status) => status.id === status.leader);
+      if (leader === undefined || leader.pod === pod) {
+        return statuses.every((status) => status.leader === targetID);
+      }
+      await callEtcd(this.#getClientUrl(leader.pod), 'maintenance/transfer-leadership', {
+        targetID,
+      });
+      return false;
+    };
+    await until(`${pod} leads`, move);
+  }
+
+  /** Returns the keys that begin with a prefix, by a linearizable read. */
+  async readKeys(prefix: string): Promise<Set<string>> {
+    const range = { key: btoa(prefix), range_end: btoa(`${prefix}\xff`), keys_only: true };
+    const read = () => callEtcd(this.#getClientUrl(PODS[0]), 'kv/range', range);
+    const { kvs } = rangeSchema.parse(await until('etcd lists its keys', read));
+    return new Set(kvs.map(({ key }) => atob(key)));
+  }
+
+  /** Returns the complete lines that all members have logged so far. */
+  async readLog(): Promise<string> {
+    const log = await readFile(join(this.#options.directory, 'log'), 'utf8');
+    return log.slice(0, log.lastIndexOf('\n') + 1);
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+    await Promise.all([...this.#processes.values()].map((member) => member.kill()));
+  }
+
+  async #start(pod: string, volume: string): Promise<ManagedProcess> {
+    const { directory, peerPort } = this.#options;
+    const getPeerUrl = (name: string): string => `http://${this.#getHost(name)}:${peerPort}`;
+    const args = [
+      `--name=${pod}`,
+      `--data-dir=${join(directory, volume)}`,
+      `--listen-client-urls=${this.#getClientUrl(pod)}`,
+      `--advertise-client-urls=${this.#getClientUrl(pod)}`,
+      `--listen-peer-urls=${getPeerUrl(pod)}`,
+      `--initial-advertise-peer-urls=${getPeerUrl(pod)}`,
+      `--initial-cluster=${PODS.map((name) => `${name}=${getPeerUrl(name)}`).join(',')}`,
+      // The default from 3.5 on: a member that comes back does not unseat the leader.
+      '--pre-vote',
+      // The etcds that run side by side would otherwise wait for each other at the disk.
+      '--unsafe-no-fsync',
+      '--logger=zap',
+      `--log-outputs=${join(directory, 'log')}`,
+    ];
+    const env = { ...etcdEnvironment(), GOMAXPROCS: '1' };
+    const member = await ManagedProcess.start(requireBinary('etcd'), args, { env });
+    this.#processes.set(pod, member);
+    return member;
+  }
+
+  async #readStatus(pod: string): Promise<{ pod: string; id: string; leader: string }> {
+    const status = statusSchema.parse(
+      await callEtcd(this.#getClientUrl(pod), 'maintenance/status'),
+    );
+    return { pod, id: status.header.member_id, leader: status.leader };
+  }
+
+  #getHost(pod: string): string {
+    return `${this.#options.network}.${PODS.findIndex((name) => name === pod) + 1}`;
+  }
+
+  #getClientUrl(pod: string): string {
+    return `http://${this.#getHost(pod)}:${this.#options.clientPort}`;
+  }
+}

@@ -1,0 +1,95 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Counts } from './counts.ts';
+import { PODS } from './manifests.ts';
+import type { Namespace } from './namespace.ts';
+
+/** Something that is done to a healthy etcd while its clients write. */
+export interface Scene {
+  /** Markdown. */
+  readonly title: string;
+  /** Who leads at the start. */
+  readonly leader: string;
+  readonly getsSigterm: boolean;
+  /** The aim with the guard: the fewest changes of leader there can be. Null if there is no aim. */
+  readonly leaderChanges: number | null;
+  /** The count that the README shows, if it shows this scene. */
+  readonly headline?: keyof Counts;
+  /** Resolves once each pod that it took is back. */
+  readonly play: (namespace: Namespace) => Promise<unknown>;
+}
+
+const [FIRST, SECOND, LAST] = PODS;
+const DEFAULTS = { leader: FIRST, getsSigterm: true };
+
+function replaceAtOnce(pods: readonly string[], how: 'delete' | 'evict'): Scene['play'] {
+  return (namespace) => Promise.all(pods.map((pod) => namespace.replace(pod, how)));
+}
+
+function buildRollouts(getsSigterm: boolean): Scene[] {
+  return PODS.map((leader) => ({
+    title: `rolling update, ${leader} leads${getsSigterm ? '' : ', no SIGTERM'}`,
+    leader,
+    getsSigterm,
+    // The last pod goes first, when there is no updated member to hand over to.
+    leaderChanges: leader === LAST ? 2 : 1,
+    ...(leader === SECOND && { headline: getsSigterm ? 'leaderChanges' : 'hurtWrites' }),
+    play: (namespace) => namespace.rollOut(),
+  }));
+}
+
+/** In the order in which one etcd goes through them. */
+export const SCENES: readonly Scene[] = [
+  // Shows what the etcds beside it do to the counts.
+  { ...DEFAULTS, title: 'no pod goes', leaderChanges: 0, play: () => sleep(2_000) },
+  {
+    ...DEFAULTS,
+    title: 'the leader is deleted',
+    leaderChanges: 1,
+    headline: 'hurtWrites',
+    play: replaceAtOnce([FIRST], 'delete'),
+  },
+  {
+    ...DEFAULTS,
+    title: 'the leader is deleted, no SIGTERM',
+    getsSigterm: false,
+    leaderChanges: 1,
+    headline: 'hurtWrites',
+    play: replaceAtOnce([FIRST], 'delete'),
+  },
+  {
+    ...DEFAULTS,
+    title: 'both followers are deleted at once',
+    leaderChanges: 0,
+    headline: 'secondsWithoutQuorum',
+    play: replaceAtOnce([SECOND, LAST], 'delete'),
+  },
+  {
+    ...DEFAULTS,
+    title: 'both followers are evicted at once',
+    leaderChanges: 0,
+    headline: 'secondsWithoutQuorum',
+    play: replaceAtOnce([SECOND, LAST], 'evict'),
+  },
+  {
+    ...DEFAULTS,
+    title: `all are evicted in turn, ${SECOND} leads`,
+    leader: SECOND,
+    leaderChanges: 1,
+    async play(namespace) {
+      for (const pod of PODS) await namespace.replace(pod, 'evict');
+    },
+  },
+  ...buildRollouts(true),
+  ...buildRollouts(false),
+  // Last, as it may leave another etcd than there was.
+  {
+    ...DEFAULTS,
+    title: 'all claims are deleted, then all pods',
+    leaderChanges: null,
+    headline: 'lostWrites',
+    async play(namespace) {
+      await namespace.deleteClaims();
+      await replaceAtOnce(PODS, 'delete')(namespace);
+    },
+  },
+];

@@ -1,0 +1,94 @@
+import { formatTable } from '../docs.ts';
+import { atMost, none, type Comparison, type Row } from '../result.ts';
+import type { Counts } from './counts.ts';
+import { SETTINGS, type Setting } from './manifests.ts';
+import { SCENES, type Scene } from './scenes.ts';
+
+/** One run of one scene. */
+export interface Run extends Counts {
+  /** The scene's title. */
+  readonly scene: string;
+  readonly setting: Setting;
+  readonly seconds: number;
+}
+
+const COUNTS: readonly (readonly [keyof Counts, string])[] = [
+  ['leaderChanges', 'changes of leader'],
+  ['hurtWrites', 'writes failed or slow'],
+  ['secondsWithoutQuorum', 'seconds without a quorum'],
+  ['lostWrites', 'acknowledged writes lost'],
+];
+const COLUMNS = ['scene', 'counted', ...SETTINGS];
+
+/** Returns the aims with the guard. Each has to hold in every run. */
+export function judge(runs: readonly Run[]): Row[] {
+  const changes = SCENES.flatMap((scene) => {
+    if (scene.leaderChanges === null) return [];
+    const values = select(runs, scene, 'etcd-guard', 'leaderChanges');
+    return atMost(scene.leaderChanges, compare(`changes of leader: ${scene.title}`, values));
+  });
+  const lost = SCENES.flatMap((scene) => select(runs, scene, 'etcd-guard', 'lostWrites'));
+  return [...changes, none(compare('acknowledged writes lost', lost))];
+}
+
+function compare(what: string, values: readonly number[]): Comparison {
+  return {
+    what: `with the guard, ${what}`,
+    measured: formatSpread(values),
+    against: `the worst of ${values.length} runs`,
+    // Without a run no aim is met.
+    figure: values.length === 0 ? Number.NaN : Math.max(...values),
+  };
+}
+
+/** Returns the table of docs/performance.md. It leaves out a count that is 0 in every run of a scene. */
+export function formatAllCounts(runs: readonly Run[]): string {
+  const lines = SCENES.flatMap((scene) => {
+    const counted = COUNTS.flatMap(([count, label]) => {
+      const cells = SETTINGS.map((setting) => formatSpread(select(runs, scene, setting, count)));
+      return cells.every((cell) => cell === '0') ? [] : [[label, ...cells]];
+    });
+    const shown = counted.length > 0 ? counted : [['each count', ...SETTINGS.map(() => '0')]];
+    return shown.map((cells, index) => [index === 0 ? scene.title : '', ...cells]);
+  });
+  return formatTable(COLUMNS, lines);
+}
+
+/** Returns the table of the README: the mean of one count for some scenes. */
+export function formatHeadlines(runs: readonly Run[]): string {
+  const lines = SCENES.flatMap((scene) =>
+    COUNTS.filter(([count]) => count === scene.headline).map(([count, label]) => [
+      scene.title,
+      label,
+      ...SETTINGS.map((setting) => formatMean(select(runs, scene, setting, count))),
+    ]),
+  );
+  return formatTable(COLUMNS, lines);
+}
+
+/** Returns the mean, and the least and the greatest value if they differ: "2.5 (1–4)". */
+export function formatSpread(values: readonly number[]): string {
+  const [least, most] = [Math.min(...values), Math.max(...values)].map(formatNumber);
+  const mean = formatMean(values);
+  return values.length === 0 || least === most ? mean : `${mean} (${least}–${most})`;
+}
+
+function formatMean(values: readonly number[]): string {
+  if (values.length === 0) return '-';
+  return formatNumber(values.reduce((sum, value) => sum + value, 0) / values.length);
+}
+
+function formatNumber(value: number): string {
+  return value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 1 : 0 });
+}
+
+function select(
+  runs: readonly Run[],
+  { title }: Scene,
+  setting: Setting,
+  count: keyof Counts,
+): number[] {
+  return runs
+    .filter((run) => run.scene === title && run.setting === setting)
+    .map((run) => run[count]);
+}
