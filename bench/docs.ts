@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { PART_NAMES } from './part-names.ts';
 import type { Measured } from './result.ts';
 
-export const PAGES = ['README.md', 'docs/performance.md'].map((page) =>
+const PAGES = ['README.md', 'docs/performance.md'].map((page) =>
   join(import.meta.dirname, '..', page),
 );
 /** A marker, an empty line, and the passage that it names: everything up to the next empty line. */

@@ -1,7 +1,7 @@
 import { beliefIn } from '../../test/chaos/raft-log.ts';
 
 /** A write that is not acknowledged within this time counts as hurt. */
-export const SLOW_MS = 1_000;
+const SLOW_MS = 1_000;
 /** Shorter pauses are hand-overs and scheduling. An election takes at least etcd's default timeout of a second. */
 const OUTAGE_MS = 500;
 

@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest';
+import { SETTINGS } from '../../bench/clients/manifests.ts';
+import { SCENES } from '../../bench/clients/scenes.ts';
+import {
+  formatAllCounts,
+  formatHeadlines,
+  formatSpread,
+  judge,
+  type Run,
+} from '../../bench/clients/summary.ts';
+
+const ZEROS = {
+  leaderChanges: 0,
+  hurtWrites: 0,
+  secondsWithoutQuorum: 0,
+  lostWrites: 0,
+  seconds: 1,
+};
+const CALM: readonly Run[] = SCENES.flatMap(({ title }) =>
+  SETTINGS.map((setting) => ({ ...ZEROS, scene: title, setting })),
+);
+
+function listMissed(runs: readonly Run[]): string[] {
+  return judge(runs)
+    .filter(({ met }) => met === false)
+    .map(({ what }) => what);
+}
+
+test.each([
+  [[], '-'],
+  [[2, 2], '2'],
+  [[0, 0, 1], '0.3 (0–1)'],
+  [[900, 1_411], '1,156 (900–1,411)'],
+])('the spread of %j is %s', (values, text) => {
+  expect(formatSpread(values)).toBe(text);
+});
+
+test.each([
+  ['rolling update, etcd-0 leads', 1],
+  ['rolling update, etcd-1 leads', 1],
+  ['rolling update, etcd-2 leads', 2],
+  ['all are evicted in turn, etcd-1 leads', 1],
+])('%s: one run with the guard and more than %i changes misses the aim', (scene, aim) => {
+  const run = { ...ZEROS, scene, setting: 'etcd-guard' } as const;
+  expect(listMissed([...CALM, { ...run, leaderChanges: aim }])).toEqual([]);
+  expect(listMissed([...CALM, { ...run, leaderChanges: aim + 1 }])).toEqual([
+    `with the guard, changes of leader: ${scene}`,
+  ]);
+});
+
+test('a lost write misses the aim with the guard only', () => {
+  const run = { ...ZEROS, scene: 'all claims are deleted, then all pods', lostWrites: 1 };
+  expect(listMissed([...CALM, { ...run, setting: 'PodDisruptionBudget' }])).toEqual([]);
+  expect(listMissed([...CALM, { ...run, setting: 'etcd-guard' }])).toEqual([
+    'with the guard, acknowledged writes lost',
+  ]);
+});
+
+test('without runs no aim is met', () => {
+  expect(listMissed([])).toHaveLength(judge(CALM).length);
+});
+
+test('the tables have a column for each setting, and leave out only what is 0 throughout', () => {
+  const scene = 'the leader is deleted';
+  const runs: Run[] = [
+    ...CALM,
+    { ...ZEROS, scene, setting: 'nothing', leaderChanges: 1 },
+    { ...ZEROS, scene, setting: 'etcd-guard', hurtWrites: 4 },
+  ];
+  expect(formatAllCounts(runs).split('\n').slice(0, 5)).toEqual([
+    '| scene | counted | nothing | PodDisruptionBudget | etcd-guard |',
+    '|---|---|---|---|---|',
+    '| no pod goes | each count | 0 | 0 | 0 |',
+    '| the leader is deleted | changes of leader | 0.5 (0–1) | 0 | 0 |',
+    '| | writes failed or slow | 0 | 0 | 2 (0–4) |',
+  ]);
+  expect(formatHeadlines(runs)).toContain(`| ${scene} | writes failed or slow | 0 | 0 | 2 |`);
+});
