@@ -110,7 +110,7 @@ monitoring:
   enabled: false
 
 autoProtect:
-  # Kubernetes 1.30 and newer: makes an EtcdGuard for each etcd in a StatefulSet that has none, and labels its namespace.
+  # Kubernetes 1.30 and newer: makes an EtcdGuard for each etcd of a StatefulSet or an operator that has none, and labels its namespace.
   enabled: false
   # Lets the guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.
   secrets: false

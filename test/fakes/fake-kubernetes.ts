@@ -159,7 +159,7 @@ export class FakeKubernetes implements KubernetesApi {
           .filter(([key, { metadata }]) => key.startsWith(prefix) && meets(metadata.labels ?? {}))
           .map(([, object]) => deliver(resource, object));
         const collector = new ListCollector(resource, options);
-        collector.add(listed);
+        collector.add(listed.slice(0, options.limit));
         return collector.objects;
       },
     );

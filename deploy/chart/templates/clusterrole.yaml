@@ -118,6 +118,13 @@ rules:
   - apiGroups:
       - ''
     resources:
+      - services
+    verbs:
+      - list
+      - watch
+  - apiGroups:
+      - ''
+    resources:
       - configmaps
     verbs:
       - get

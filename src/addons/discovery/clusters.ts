@@ -6,11 +6,13 @@ import {
 import { compareNames } from '../../text/compare-names.ts';
 import type { ConfigMaps } from '../../kubernetes/members/etcd-settings.ts';
 import { getLabels, findMember, type Member } from '../../kubernetes/members/member.ts';
-import { getInitialHosts, getPeerHosts } from './peers.ts';
+import { getHeadlessSelector, getServiceName } from './operators.ts';
+import { getInitialHosts, getPeerHosts, isSameHost } from './peers.ts';
+import type { Service } from '../../objects/kinds.ts';
 import type { Pod } from '../../objects/pod.ts';
 
 export interface DiscoveredCluster {
-  /** Usually the name of the pods' owner. */
+  /** Usually the name of the pods' owner; for an operator's pods, that of their headless Service. */
   readonly name: string;
   readonly namespace: string;
   /** Sorted by pod name. */
@@ -19,10 +21,11 @@ export interface DiscoveredCluster {
   readonly selector: LabelSelector | null;
 }
 
-/** Finds the etcd clusters among all pods of one namespace, sorted by name. */
+/** Finds the etcd clusters among all pods of one namespace, sorted by name. `services` are those of operators' pods. */
 export function findClusters(
   pods: readonly Pod[],
   configMaps: ConfigMaps,
+  services: readonly Service[] = [],
 ): readonly DiscoveredCluster[] {
   const allMembers = findMembers(pods, configMaps);
   // A finished pod remains for a while next to its replacement, with the same labels.
@@ -45,10 +48,25 @@ export function findClusters(
       name,
       namespace: first.pod.namespace,
       members,
-      selector: buildSelector(labels, others),
+      selector: findServiceSelector(members, others, services) ?? buildSelector(labels, others),
     };
   });
   return clusters.toSorted((a, b) => compareNames(a.name, b.name));
+}
+
+/** Returns the selector of the members' headless Service, less the pods of Jobs, if it matches them and no other pod. */
+function findServiceSelector(
+  members: DiscoveredCluster['members'],
+  others: readonly Labels[],
+  services: readonly Service[],
+): LabelSelector | null {
+  const name = getServiceName(members[0].object);
+  const service = services.find(({ metadata }) => metadata?.name === name);
+  const serviceSelector = service === undefined ? null : getHeadlessSelector(service);
+  if (serviceSelector === null) return null;
+  const selector = { ...serviceSelector, matchExpressions: [NOT_A_JOB] };
+  const selects = (labels: Labels) => matchesLabels(selector, labels);
+  return members.every(({ pod }) => selects(pod.labels)) && !others.some(selects) ? selector : null;
 }
 
 /** Returns the etcd members among the pods. */
@@ -57,8 +75,9 @@ export function findMembers(pods: readonly Pod[], configMaps: ConfigMaps): reado
 }
 
 /**
- * Groups members into clusters. Members belong together if they share an owner or list each other
- * as peers, because one cluster may have several StatefulSets, or a Deployment per member.
+ * Groups members into clusters. Members belong together if they share an owner or an operator's
+ * Service, or list each other as peers, because one cluster may have several StatefulSets, or a
+ * Deployment per member.
  */
 function groupMembers(members: readonly Member[]): readonly DiscoveredCluster['members'][] {
   const groups: [Member, ...Member[]][] = [];
@@ -72,11 +91,18 @@ function groupMembers(members: readonly Member[]): readonly DiscoveredCluster['m
 
 function belongTogether(member: Member, other: Member): boolean {
   if (hasNoWorkload(member) && hasNoWorkload(other) && haveSameLabels(member, other)) return true;
-  const haveSameOwner = member.owner !== null && member.owner === other.owner;
   return (
-    (haveSameOwner && !haveDisjointPeers(member, other)) ||
+    (shareOwnerOrService(member, other) && !haveDisjointPeers(member, other)) ||
     listsAsPeer(member, other) ||
     listsAsPeer(other, member)
+  );
+}
+
+function shareOwnerOrService(member: Member, other: Member): boolean {
+  const service = getServiceName(member.object);
+  return (
+    (member.owner !== null && member.owner === other.owner) ||
+    (service !== null && service === getServiceName(other.object))
   );
 }
 
@@ -108,12 +134,9 @@ function listsAsPeer(member: Member, other: Member): boolean {
   return getPeerHosts(other).some((host) => peers.some((peer) => isSameHost(peer, host)));
 }
 
-/** True if one host equals or extends the other: `etcd-0.etcd` matches `etcd-0.etcd.default.svc`. */
-function isSameHost(host: string, other: string): boolean {
-  return host === other || host.startsWith(`${other}.`) || other.startsWith(`${host}.`);
-}
-
-function deriveClusterName({ pod, owner }: Member): string {
+function deriveClusterName({ pod, object, owner }: Member): string {
+  const service = getServiceName(object);
+  if (service !== null) return service;
   // The kubelet appends the node name to the name of a static pod.
   if (pod.mirror) return trimSuffix(pod.name, pod.nodeName);
   if (owner === null) return pod.name.replace(/-\d+$/, '');

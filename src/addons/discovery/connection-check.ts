@@ -1,15 +1,23 @@
 import { randomUUID } from 'node:crypto';
+import { isIP } from 'node:net';
 import type { MemberEndpoint } from '../../etcd/port.ts';
-import type { ClusterView } from '../../decision/cluster-view.ts';
+import type { ClusterView, MemberView } from '../../decision/cluster-view.ts';
 import type { Answer, StatusAnswer } from '../../decision/situation.ts';
 import type { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
 import { askMembers, describeNoAnswers } from '../../status/observation.ts';
 import type { DiscoveredCluster } from './clusters.ts';
+import { isSameHost } from './peers.ts';
 import type { MembersSpec } from './spec-fragment.ts';
 
 /** The result of a test connection to the members, with the settings of a proposed EtcdGuard. */
 export type ConnectionTestResult =
-  | { readonly kind: 'reached'; readonly voters: number; readonly message: string }
+  | {
+      readonly kind: 'reached';
+      readonly voters: number;
+      /** The host names of the voters that are listed, but run nowhere if no pod of the namespace has that name. */
+      readonly absentVoters?: readonly string[];
+      readonly message: string;
+    }
   /**
    * `separate`: the pods belong to different clusters. `refused`: the members permanently reject these
    * settings. `inconclusive`: too few members answered to tell.
@@ -57,7 +65,7 @@ export function createConnectionTest(
 }
 
 export function classifyAnswers(
-  view: Pick<ClusterView, 'list' | 'voters' | 'healthyVoters'>,
+  view: Pick<ClusterView, 'list' | 'voters' | 'healthyVoters' | 'members'>,
   answers: ReadonlyMap<string, Answer>,
   endpoints: readonly MemberEndpoint[],
 ): ConnectionTestResult {
@@ -66,7 +74,8 @@ export function classifyAnswers(
   }
   if (view.list === 'agreed') {
     const message = `tried from here: ${view.healthyVoters}/${view.voters} healthy`;
-    return { kind: 'reached', voters: view.voters, message };
+    const absentVoters = findAbsentVoters(view.members);
+    return { kind: 'reached', voters: view.voters, absentVoters, message };
   }
   for (const [pod, answer] of answers) {
     if (answer.kind !== 'refused' || !PERMANENT_ERROR.test(answer.cause)) continue;
@@ -74,6 +83,30 @@ export function classifyAnswers(
   }
   const message = `${describeNoAnswers(answers)}; kubectl get etcdguards tells whether the guard reaches them`;
   return { kind: 'inconclusive', message };
+}
+
+/**
+ * Returns the host names of the voters without a pod that have never started, or whose address is under the same
+ * Service as that of a member with a pod. Any other voter without a pod may be running elsewhere.
+ */
+function findAbsentVoters(members: readonly MemberView[]): readonly string[] {
+  const domains = members.flatMap((member) =>
+    member.pods.length > 0 ? splitHost(member).domain : [],
+  );
+  return members
+    .filter(({ learner, pods }) => !learner && pods.length === 0)
+    .flatMap((member) => {
+      const { hostname, domain } = splitHost(member);
+      const isLocal = domain !== '' && domains.some((other) => isSameHost(domain, other));
+      return member.name === '' || isLocal ? [hostname] : [];
+    });
+}
+
+/** Splits the host of a member's peer URL at its first dot. An IP has no domain. */
+function splitHost({ peerUrls: [url = ''] }: MemberView) {
+  const host = URL.parse(url)?.hostname ?? '';
+  const [hostname = '', ...domain] = isIP(host) === 0 ? host.split('.') : [host];
+  return { hostname, domain: domain.join('.') };
 }
 
 /**

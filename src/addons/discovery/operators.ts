@@ -1,5 +1,6 @@
 import { labelSelector } from '../../kubernetes/guards/schema.ts';
 import type { LabelSelector } from '../../kubernetes/guards/label-selector.ts';
+import { toCustomOwner } from '../../kubernetes/members/custom-owner.ts';
 import type { Service } from '../../objects/kinds.ts';
 import type { AnyObject, OwnerReference } from '../../objects/metadata.ts';
 import type { Pod } from '../../objects/pod.ts';
@@ -11,18 +12,14 @@ import { nonEmpty } from '../../text/json.ts';
  */
 export const MACHINE_CALLERS = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
 
-/** Matches the `apiVersion` of Kubernetes' built-in workloads. */
-const BUILT_IN_VERSION = /^((apps|batch|extensions)\/)?[^/]*$/;
-
 /** Returns the owner that is the object's controller, or null if it has none. */
 export function findController({ metadata }: AnyObject): OwnerReference | null {
   return metadata?.ownerReferences?.find(({ controller }) => controller === true) ?? null;
 }
 
-/** Returns the object's controller if that is a custom resource, and null otherwise. */
-export function findOperatorOwner(object: AnyObject): OwnerReference | null {
-  const owner = findController(object);
-  return owner === null || BUILT_IN_VERSION.test(owner.apiVersion) ? null : owner;
+/** True if the object's controller is a custom resource. */
+export function isOwnedByOperator(object: AnyObject): boolean {
+  return toCustomOwner(findController(object)) !== null;
 }
 
 /**
@@ -30,7 +27,7 @@ export function findOperatorOwner(object: AnyObject): OwnerReference | null {
  * identifies the etcd. Owners and labels don't: they may differ for each member, and change while a member joins.
  */
 export function getServiceName(pod: Pod): string | null {
-  return findOperatorOwner(pod) === null ? null : nonEmpty(pod.spec?.subdomain);
+  return isOwnedByOperator(pod) ? nonEmpty(pod.spec?.subdomain) : null;
 }
 
 /** Returns the selector of a headless Service. Returns null if the Service is not headless or has no selector. */

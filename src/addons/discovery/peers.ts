@@ -26,6 +26,11 @@ export function getInitialHosts({ settings }: Member): readonly string[] {
   return parseHosts(settings.text('initial-cluster'));
 }
 
+/** True if one host equals or extends the other: `etcd-0.etcd` matches `etcd-0.etcd.default.svc`. */
+export function isSameHost(host: string, other: string): boolean {
+  return host === other || host.startsWith(`${other}.`) || other.startsWith(`${host}.`);
+}
+
 /** Returns the number of members in `initial-cluster`, including this one. */
 export function countInitialMembers({ settings }: Member): number {
   return settings.text('initial-cluster')?.split(',').length ?? 1;

@@ -14,7 +14,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   QuorumNotEnforced: [
     'protected',
-    'Its StatefulSet and its member list have both shrunk below three, so its EtcdGuard now has `policy.quorum: Warn`: a deletion that stops etcd is allowed with a warning.',
+    "Its StatefulSet and its member list have both shrunk below three, or an operator's etcd has listed fewer for ten minutes, so its EtcdGuard now has `policy.quorum: Warn`: a deletion that stops etcd is allowed with a warning.",
     'Grow it to three members. `Enforce` returns once three voters are healthy.',
   ],
   GuardRemoved: [
@@ -23,7 +23,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   OptedOut: [
     NOT_PROTECTED,
-    'Its namespace, StatefulSet or pod template has the label `etcd-guard.io/protect=disabled`.',
+    'Its namespace, StatefulSet, Service or pod template has the label `etcd-guard.io/protect=disabled`.',
   ],
   NotReady: [
     NOT_PROTECTED,
@@ -49,12 +49,12 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   HostNetwork: [NOT_PROTECTED, 'Its pods have the addresses of nodes.', PROTECT_BY_HAND_STEP],
   NoStatefulSet: [
     NOT_PROTECTED,
-    'Its pods belong to a Deployment, an operator or nobody, or are synced by vcluster.',
+    'Its pods belong to a Deployment or nobody, or are synced by vcluster; or they belong to an operator, but lack a common headless Service or owner.',
     PROTECT_BY_HAND_STEP,
   ],
   SeveralStatefulSets: [
     NOT_PROTECTED,
-    'It has members outside of this StatefulSet.',
+    'It has members outside of this StatefulSet or Service.',
     PROTECT_BY_HAND_STEP,
   ],
   SharedLabels: [
@@ -90,7 +90,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   GuardDeleted: [
     NOT_PROTECTED,
     'Its EtcdGuard was deleted, and is about to come back.',
-    'To do without, label the StatefulSet `etcd-guard.io/protect=disabled`.',
+    'To do without, label the StatefulSet or Service `etcd-guard.io/protect=disabled`.',
   ],
   GuardRefused: [
     NOT_PROTECTED,

@@ -37,6 +37,8 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
   readonly transform?: (object: T) => T;
   /** Drops the other objects as each page arrives. For lists only. */
   readonly filter?: (object: T) => boolean;
+  /** Reads only the first page, of at most this many objects. For lists that are not `cached`. */
+  readonly limit?: number;
   /** Makes a larger list fail with `too-large`, before all of it is read. For lists only. */
   readonly bound?: ListBound;
 }

@@ -95,13 +95,19 @@ export async function listAll<T extends KubernetesObject>(
     }
     const { objects, resourceVersion, next, remainingCount } = parsePage(call, response);
     collector.add(objects, remainingCount);
-    if (next === '') return { objects: collector.objects, resourceVersion };
+    if (next === '' || options.limit !== undefined)
+      return { objects: collector.objects, resourceVersion };
     query = { ...query, continue: next };
   }
 }
 
-function buildFirstPageQuery({ cached, bound }: Pick<ListOptions, 'cached' | 'bound'>): Query {
+function buildFirstPageQuery({
+  cached,
+  bound,
+  limit,
+}: Pick<ListOptions, 'cached' | 'bound' | 'limit'>): Query {
   if (cached === true) return { resourceVersion: '0' };
+  if (limit !== undefined) return { limit: String(limit) };
   return { limit: bound === undefined ? PAGE_SIZE : BOUNDED_PAGE_SIZE };
 }
 

@@ -22,7 +22,7 @@ it.each([
   ['14 UNAVAILABLE: etcdserver: no leader', 'inconclusive'],
 ])('a member that answers "%s" is %s', (message, kind) => {
   const answers = new Map([['etcd-0', refusedWith(message)]]);
-  const view = { list: 'none', voters: 0, healthyVoters: 0 } as const;
+  const view = { list: 'none', voters: 0, healthyVoters: 0, members: [] } as const;
   expect(classifyAnswers(view, answers, [{ pod: 'etcd-0', address: '10.0.0.1:2379' }]).kind).toBe(
     kind,
   );

@@ -12,6 +12,10 @@ rules:
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [list, watch]
+  # list, watch: the etcds of operators that make bare pods are found by their headless Services.
+  - apiGroups: ['']
+    resources: [services]
+    verbs: [list, watch]
   # get: the config files, scripts and variables that tell how an etcd listens.
   - apiGroups: ['']
     resources: [configmaps]

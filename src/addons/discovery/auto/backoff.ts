@@ -1,7 +1,7 @@
 const INITIAL_DELAY_MS = 10_000;
 const MAX_DELAY_MS = 3_600_000;
 
-/** The exponential backoff before a guard that a user has deleted is created again. Keys are StatefulSet uids. */
+/** The exponential backoff before a guard that a user has deleted is created again. Keys are uids of StatefulSets and Services. */
 export class Backoff {
   /** `nextMs` is the delay after the next deletion. `untilMs` ends the current delay, and is null while the guard exists. */
   readonly #delays = new Map<
@@ -9,7 +9,7 @@ export class Backoff {
     { readonly nextMs: number; readonly untilMs: number | null }
   >();
 
-  /** Records that the StatefulSet has its guard. */
+  /** Records that the etcd has its guard. */
   recordPresent(uid: string): void {
     this.#delays.set(uid, {
       nextMs: this.#delays.get(uid)?.nextMs ?? INITIAL_DELAY_MS,
@@ -17,7 +17,7 @@ export class Backoff {
     });
   }
 
-  /** Records that the StatefulSet has no guard. Returns true if it had one and the delay is not over yet. */
+  /** Records that the etcd has no guard. Returns true if it had one and the delay is not over yet. */
   recordMissing(uid: string): boolean {
     const delay = this.#delays.get(uid);
     if (delay?.untilMs === null) {

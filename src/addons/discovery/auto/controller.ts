@@ -3,13 +3,14 @@ import { WorkQueue } from '../../../concurrency/work-queue.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
 import { Backoff } from './backoff.ts';
 import { buildFindingEvent, type Finding } from './findings.ts';
+import { QuorumPolicy } from './quorum-policy.ts';
 import { reconcile, type ReconcileContext } from './reconcile.ts';
 import { watchTriggers } from './triggers.ts';
 
-type ControllerContext = Omit<ReconcileContext, 'backoff'>;
+type ControllerContext = Omit<ReconcileContext, 'backoff' | 'quorumPolicy'>;
 
 const TIMING = { debounceMs: 500, minIntervalMs: 2_000, concurrency: 4 };
-/** Secrets, ConfigMaps, quotas and member lists are not watched, so an etcd that waits for them is retried with backoff. */
+/** Secrets, ConfigMaps, quotas, member lists and operators' pods are not watched, so an etcd that waits for them is retried with backoff. */
 const FIRST_RETRY_MS = 5_000;
 const RESYNC_MS = 600_000;
 /** States that change only with a watched object, and need no retry. */
@@ -31,7 +32,7 @@ export class AutoProtectController {
   readonly #retryMs = new Map<string, number>();
 
   constructor(context: ControllerContext) {
-    this.#context = { ...context, backoff: new Backoff() };
+    this.#context = { ...context, backoff: new Backoff(), quorumPolicy: new QuorumPolicy() };
     this.#warnings = new Warnings(context.log);
     this.#triggers = watchTriggers(
       context.api,
@@ -66,6 +67,7 @@ export class AutoProtectController {
       return Math.min(
         RESYNC_MS,
         ...findings.map((finding) => this.#getRequeueDelayMs(finding, retryMs)),
+        ...findings.map(({ about }) => this.#context.quorumPolicy.getRemainingMs(about.uid ?? '')),
       );
     } catch (error) {
       this.#logFailure(error);
@@ -92,7 +94,10 @@ export class AutoProtectController {
       if (newEvent !== null && !isRepeat) this.#context.recordEvent(newEvent);
       previousFindings.delete(about.uid);
     }
-    for (const uid of previousFindings.keys()) this.#context.backoff.forget(uid ?? '');
+    for (const uid of previousFindings.keys()) {
+      this.#context.backoff.forget(uid ?? '');
+      this.#context.quorumPolicy.forget(uid ?? '');
+    }
     if (findings.length === 0) this.#findings.delete(namespace);
     else this.#findings.set(namespace, findings);
   }

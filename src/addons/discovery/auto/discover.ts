@@ -10,10 +10,10 @@ import { listReferencedObjects } from '../spec-fragment.ts';
 import { getInitialHosts } from '../peers.ts';
 import { needsSecrets, discoverConnection, type DiscoveredConnection } from '../connection.ts';
 import type { OptionalReader } from '../optional-reader.ts';
-import type { ConnectionTest } from '../connection-check.ts';
+import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
 import type { ReconcileResult } from './findings.ts';
-import { getRevision, type DiscoveredFields } from './guard-object.ts';
-import { getPodPorts, type StatefulEtcd } from './stateful-etcd.ts';
+import type { DiscoveredFields } from './guard-object.ts';
+import { getPodPorts, type FoundEtcd } from './found-etcd.ts';
 
 /** The sources that discovery uses in one namespace. */
 export interface DiscoverySources {
@@ -21,8 +21,8 @@ export interface DiscoverySources {
   readonly testConnection: ConnectionTest;
   /** Reads the Secrets of the namespace. Returns null without the right to list them. */
   readonly secrets: () => Promise<NamespaceData['secrets']>;
-  /** All StatefulSets of the namespace that may run etcd. */
-  readonly neighbours: readonly StatefulEtcd[];
+  /** All etcds that were found in the namespace. */
+  readonly neighbours: readonly FoundEtcd[];
 }
 
 interface ChosenConnection {
@@ -36,9 +36,9 @@ const NO_CONNECTION_HINTS =
 const LISTENS_LOCALLY =
   'it listens on loopback or a Unix socket alone. Have it listen on the IP of its pod.';
 
-/** Finds out how to connect to these pods of a StatefulSet, as `init` does. Otherwise returns why no guard would work. */
+/** Finds out how to connect to these pods of an etcd, as `init` does. Otherwise returns why no guard would work. */
 export async function discover(
-  etcd: StatefulEtcd,
+  etcd: FoundEtcd,
   { pods, selector }: { readonly pods: readonly Pod[]; readonly selector: LabelSelector },
   sources: DiscoverySources,
 ): Promise<ChosenConnection | ReconcileResult> {
@@ -60,23 +60,32 @@ export async function discover(
   );
   if (await lacksSecrets(discovered, membersWithoutSecrets, sources))
     return { reason: 'NeedsSecrets' };
-  if (discovered.obstacle === null) return buildConnection(etcd, discovered);
+  if (discovered.obstacle === null) return buildConnection(etcd, discovered, sources.neighbours);
   return {
     reason: 'UnknownConnection',
     why: describeWithoutSecrets(discovered.obstacle, membersWithoutSecrets, members),
   };
 }
 
-/** True if `--initial-cluster` names another StatefulSet of the namespace, or one of its pods. */
+/** True if `--initial-cluster` names another etcd of the namespace, or one of its pods. */
 function hasPeersAmong(
-  neighbours: readonly StatefulEtcd[],
-  etcd: StatefulEtcd,
+  neighbours: readonly FoundEtcd[],
+  etcd: FoundEtcd,
   members: readonly Member[],
 ): boolean {
   const peers = new Set(members.flatMap(getInitialHosts).map((host) => host.split('.')[0]));
+  return isAnyNeighbourNamed(neighbours, etcd, peers);
+}
+
+/** True if another etcd of the namespace, or one of its pods, has one of the names. */
+function isAnyNeighbourNamed(
+  neighbours: readonly FoundEtcd[],
+  etcd: FoundEtcd,
+  names: ReadonlySet<string | undefined>,
+): boolean {
   return neighbours
     .filter((other) => other !== etcd)
-    .some(({ object, pods }) => [object, ...pods].some(({ metadata }) => peers.has(metadata.name)));
+    .some(({ object, pods }) => [object, ...pods].some(({ metadata }) => names.has(metadata.name)));
 }
 
 /** True if the connection needs a Secret that can't be read. If etcd has answered, the guard already has access. */
@@ -113,17 +122,34 @@ function getQuotedSettings({ settings }: Member) {
   return [settings.unreadableConfigFile, settings.text('client-cert-allowed-hostname')];
 }
 
+/**
+ * True if etcd lists voters that may run outside of these pods. A guard would count them as down, and deny deletions
+ * that are safe. A voter that runs nowhere, as after a scale-down without `member remove`, really is down.
+ */
+function hasVotersElsewhere(
+  etcd: FoundEtcd,
+  testResult: ConnectionTestResult,
+  neighbours: readonly FoundEtcd[],
+): boolean {
+  if (testResult.kind !== 'reached') return false;
+  const { voters, absentVoters = [] } = testResult;
+  const isOfNeighbour = (host: string) =>
+    isAnyNeighbourNamed(neighbours, etcd, new Set([host, host.replace(/-\d+$/, '')]));
+  return voters - absentVoters.filter((host) => !isOfNeighbour(host)).length > etcd.replicas;
+}
+
 function buildConnection(
-  etcd: StatefulEtcd,
+  etcd: FoundEtcd,
   { connection, testResult }: DiscoveredConnection,
+  neighbours: readonly FoundEtcd[],
 ): ChosenConnection | ReconcileResult {
   const voters = testResult.kind === 'reached' ? testResult.voters : null;
-  if (voters !== null && voters > etcd.replicas) return { reason: 'SeveralStatefulSets' };
+  if (hasVotersElsewhere(etcd, testResult, neighbours)) return { reason: 'SeveralStatefulSets' };
   // The members of a new cluster join one by one.
   if (voters !== null && voters < getQuorumSize(etcd.replicas)) return { reason: 'NotReady' };
   const { port, tls, auth } = connection.spec;
   // A guard without a port takes it from each pod, so the port can change during a rollout.
   const isPodPort = getPodPorts(etcd).some((podPort) => podPort === port);
-  const revision = getRevision(etcd.object);
+  const { revision } = etcd;
   return { fields: { port: isPodPort ? undefined : port, tls, auth, revision }, voters };
 }

@@ -10,20 +10,25 @@ const SYSTEM_NAMESPACES = new Set(['kube-system', 'etcd-guard']);
  * The reasons why an etcd must have no auto-made guard, each with the text for the Event about the guard's deletion.
  */
 export const EXCLUSIONS = {
-  OptedOut: `its namespace, StatefulSet or pod template has the label ${PROTECT_LABEL}=disabled`,
+  OptedOut: `its namespace, StatefulSet, Service or pod template has the label ${PROTECT_LABEL}=disabled`,
   SystemNamespace: 'its namespace is never protected',
   HostNetwork: 'its pods are on the host network',
 } as const;
 
-/** Returns why the etcd of this pod or pod template must have no auto-made guard, or null if it may have one. */
+/**
+ * Returns why the etcd of these pods, or of this pod template, must have no auto-made guard, or null if it may have one.
+ * `object` is its StatefulSet or Service.
+ */
 export function findExclusion(
   { name, namespace }: NamespaceState,
-  pod: Pod,
-  statefulSet: AnyObject = {},
+  pods: readonly Pod[],
+  object: AnyObject = {},
 ): keyof typeof EXCLUSIONS | null {
-  if ([namespace, statefulSet, pod].some(isOptedOut)) return 'OptedOut';
+  // The label of a single pod must not end the protection of the others.
+  const arePodsOptedOut = pods.length > 0 && pods.every(isOptedOut);
+  if (arePodsOptedOut || [namespace, object].some(isOptedOut)) return 'OptedOut';
   if (SYSTEM_NAMESPACES.has(name)) return 'SystemNamespace';
-  return pod.spec?.hostNetwork === true ? 'HostNetwork' : null;
+  return pods.some(({ spec }) => spec?.hostNetwork === true) ? 'HostNetwork' : null;
 }
 
 /** True only if the label is `disabled`. An unknown value such as `true` or `yes` must not turn protection off. */

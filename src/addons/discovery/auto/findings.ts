@@ -4,13 +4,13 @@ import { formatGuardCommand } from '../../../decision/messages/guard-command.ts'
 import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 
-/** The label that turns protection on for a namespace. With `disabled`, a namespace or StatefulSet opts out. */
+/** The label that turns protection on for a namespace. With `disabled`, a namespace, StatefulSet or Service opts out. */
 export const PROTECT_LABEL = 'etcd-guard.io/protect';
 
 const formatInitCommand = ({ namespace, name }: GuardName): string =>
   `${formatGuardCommand(`init ${name} -n ${namespace}`)} | kubectl apply -f -`;
-const formatOptOutCommand = ({ namespace, name }: GuardName): string =>
-  `kubectl label statefulset ${name} -n ${namespace} ${PROTECT_LABEL}=disabled`;
+const formatOptOutCommand = ({ kind, namespace, name }: ObjectReference): string =>
+  `kubectl label ${kind.toLowerCase()} ${name} -n ${namespace} ${PROTECT_LABEL}=disabled`;
 
 /** For each reason why an etcd is unprotected, builds the Event's text with the next step. Reasons with null get no Event. */
 export const UNPROTECTED_MESSAGES = {
@@ -24,9 +24,9 @@ export const UNPROTECTED_MESSAGES = {
   HostNetwork: (etcd) =>
     `its pods are on the host network, where etcd-guard asks only when told to: ${formatInitCommand(etcd)}`,
   NoStatefulSet: (etcd) =>
-    `its pods belong to no StatefulSet. Protect it with: ${formatInitCommand(etcd)}`,
+    `its pods belong to no StatefulSet, nor to one operator's headless Service with one owner. Protect it with: ${formatInitCommand(etcd)}`,
   SeveralStatefulSets: (etcd) =>
-    `it has members outside of this StatefulSet. Protect it with: ${formatInitCommand(etcd)}`,
+    `it has members outside of this ${etcd.kind}. Protect it with: ${formatInitCommand(etcd)}`,
   SharedLabels: () =>
     'other pods of the namespace have the same labels. Give its pods a label of their own.',
   NameTaken: ({ name }) =>
@@ -44,12 +44,12 @@ export const UNPROTECTED_MESSAGES = {
   GuardDeleted: (etcd) =>
     `its EtcdGuard was deleted, and comes back after a pause. To do without: ${formatOptOutCommand(etcd)}`,
   GuardRefused: (_, why) => `the API server refuses, and is asked again later: ${why}`,
-} satisfies Record<string, null | ((etcd: GuardName, why: string) => string)>;
+} satisfies Record<string, null | ((etcd: ObjectReference, why: string) => string)>;
 
 /** The state of one etcd after a reconcile. */
 export interface ReconcileResult {
   /**
-   * `Asleep`: the etcd is scaled to 0. `Pending`: its guard has no status yet. `NotReplaced`: a user guard selects its
+   * `Asleep`: the etcd is scaled to 0 or paused. `Pending`: its guard has no status yet. `NotReplaced`: a user guard selects its
    * pods too, but can't replace the auto-made guard.
    */
   readonly reason:
@@ -63,7 +63,7 @@ export interface ReconcileResult {
 }
 
 export interface Finding extends ReconcileResult {
-  /** The etcd's StatefulSet, or one of its pods if it has none. */
+  /** The etcd's StatefulSet or Service, or one of its pods if it has neither. */
   readonly about: ObjectReference;
   /** The number of the etcd's pods. */
   readonly pods: number;

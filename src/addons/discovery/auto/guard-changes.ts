@@ -3,17 +3,12 @@ import type { KubernetesObject } from '../../../kubernetes/api/api.ts';
 import { configMapsIn } from '../../../kubernetes/api/resources.ts';
 import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
-import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
+import type { Pod } from '../../../objects/pod.ts';
 import { NOT_TESTED, type ConnectionTest } from '../connection-check.ts';
 import { discover, type DiscoverySources } from './discover.ts';
 import { isOutdated, type DiscoveredFields } from './guard-object.ts';
-import {
-  selectsExactly,
-  buildPodsAfterRollout,
-  buildGuardSelector,
-  getPodPorts,
-  type StatefulEtcd,
-} from './stateful-etcd.ts';
+import { selectsExactly, buildGuardSelector, getPodPorts, type FoundEtcd } from './found-etcd.ts';
+import type { QuorumPolicy } from './quorum-policy.ts';
 
 interface ValidGuard {
   readonly object: KubernetesObject;
@@ -22,14 +17,18 @@ interface ValidGuard {
 
 /** Returns the desired values of a guard's fields. Omits the selector and the connection if they still work. */
 export async function discoverChanges(
-  etcd: StatefulEtcd,
+  etcd: FoundEtcd,
   stored: ValidGuard,
   sources: DiscoverySources,
+  quorumPolicy: QuorumPolicy,
 ): Promise<DiscoveredFields> {
   const { guard } = stored;
-  if (etcd.replicas === 0 || guard.spec.suspend === true) return {};
+  if (etcd.replicas === 0 || guard.spec.suspend === true) {
+    quorumPolicy.forget(etcd.object.metadata.uid);
+    return {};
+  }
   const { selector } = guard.spec;
-  const quorum = chooseQuorumPolicy(etcd, guard);
+  const quorum = quorumPolicy.choose(etcd, guard);
   // The template lacks labels that the controller adds, so a selector narrowed by it alone could miss every pod.
   if (etcd.pods.length > 0 && !selectsExactly(selector, etcd)) {
     return { quorum, selector: buildGuardSelector(etcd) ?? selector };
@@ -41,29 +40,33 @@ export async function discoverChanges(
 
 /** Looks for a connection for a guard that finds no leader. Returns no fields if its connection should stay. */
 async function findNewConnection(
-  etcd: StatefulEtcd,
+  etcd: FoundEtcd,
   { object, guard }: ValidGuard,
   sources: DiscoverySources,
 ): Promise<DiscoveredFields> {
   const { selector } = guard.spec;
   const testConnection: ConnectionTest = async (cluster, members) =>
     isKnownSilent(members, guard, etcd) ? NOT_TESTED : sources.testConnection(cluster, members);
-  // The template is tried first: a guard whose Secret is gone blocks the rollout that would bring the new Secret.
-  const candidates = [
-    await discover(
-      etcd,
-      { pods: buildPodsAfterRollout(etcd), selector },
-      { ...sources, testConnection },
-    ),
-    await discover(etcd, { pods: etcd.pods, selector }, { ...sources, testConnection }),
-  ].filter((result) => 'fields' in result);
+  const results = [];
+  for (const pods of listPodVersions(etcd))
+    results.push(await discover(etcd, { pods, selector }, { ...sources, testConnection }));
+  const candidates = results.filter((result) => 'fields' in result);
   const confirmed = candidates.find(({ voters }) => voters !== null);
   if (confirmed !== undefined) return confirmed.fields;
   // Keep settings that have worked: etcd may only be down, and may reject the untested ones derived from its pods.
   const mayGuess =
-    isOutdated(object, etcd.object) &&
+    isOutdated(object, etcd) &&
     (!guard.hasSeenQuorum || (await referencesMissingObject(guard, sources)));
   return mayGuess ? { ...candidates.at(-1)?.fields } : {};
+}
+
+/**
+ * Returns the pods as they will be after a rollout, and as they are. The template comes first: a guard whose Secret is
+ * gone blocks the rollout that would bring the new Secret.
+ */
+function listPodVersions({ pods, template }: FoundEtcd): readonly (readonly Pod[])[] {
+  if (template === null) return [pods];
+  return [pods.map((pod) => ({ ...pod, spec: { ...pod.spec, ...template.spec } })), pods];
 }
 
 /** True if a Secret or ConfigMap that the guard's connection needs is known not to exist. */
@@ -88,7 +91,7 @@ async function referencesMissingObject(
 function isKnownSilent(
   candidate: MembersSpec,
   { spec, status }: EtcdGuard,
-  etcd: StatefulEtcd,
+  etcd: FoundEtcd,
 ): boolean {
   // These members answer with an error, which makes discovery try other connections.
   if (/^NotInForce(TLS|Login|NoQuorum)/.test(status.reason ?? '')) return false;
@@ -103,15 +106,4 @@ function isKnownSilent(
 /** True if the guard's status is for its current spec, and names no leader. */
 export function reportsNoLeader({ generation, status }: EtcdGuard): boolean {
   return status.observedGeneration === generation && status.leader === undefined;
-}
-
-/**
- * Returns the `policy.quorum` that the guard should have. It becomes `Warn` only if both the StatefulSet and etcd have
- * shrunk below three. Neither is enough alone: a scale-down leaves the member list as it is, and the member list is one
- * short during every replacement.
- */
-function chooseQuorumPolicy({ replicas }: StatefulEtcd, { spec, status }: EtcdGuard) {
-  const { voters = Infinity, expectedVoters = voters, healthyVoters = 0 } = status;
-  if (Math.max(replicas, expectedVoters) < MIN_FAULT_TOLERANT_SIZE) return 'Warn';
-  return healthyVoters >= MIN_FAULT_TOLERANT_SIZE ? 'Enforce' : spec.policy.quorum;
 }

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import type { KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
+import type { KubernetesObject } from '../../../kubernetes/api/api.ts';
 import { AUTO_MADE_LABELS } from '../../../kubernetes/guards/auto-made.ts';
 import { guardSpec } from '../../../kubernetes/guards/guard-resource-schema.ts';
 import type { LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
-import type { StatefulSet } from '../../../objects/kinds.ts';
+import type { OwnerReference } from '../../../objects/metadata.ts';
 import { asRecord, parseJson, type Json } from '../../../text/json.ts';
 import { parseJsonAnnotation, getLastApplied } from '../last-applied.ts';
 import { MACHINE_CALLERS } from '../operators.ts';
-import { isOwnedBy } from './stateful-etcd.ts';
+import { isOwnedBy, type FoundEtcd } from './found-etcd.ts';
 
 /** The fields of a guard's spec that auto-protect keeps up to date. */
 export interface DiscoveredFields {
@@ -18,7 +18,7 @@ export interface DiscoveredFields {
   readonly auth?: unknown;
   readonly quorum?: 'Enforce' | 'Warn';
   readonly handOff?: readonly string[];
-  /** The uid and generation of the StatefulSet when the connection was discovered. */
+  /** The revision of the etcd when the connection was discovered. */
   readonly revision?: string;
 }
 
@@ -42,11 +42,11 @@ const rawGuard = z.object({
 });
 
 /**
- * Builds the EtcdGuard for a StatefulSet. Its labels are not copied, because Argo CD and applysets would prune a guard
+ * Builds the EtcdGuard for an etcd. Its labels are not copied, because Argo CD and applysets would prune a guard
  * that carries their tracking labels.
  */
-export function buildGuard(statefulSet: Stored<StatefulSet>, discovered: DiscoveredFields): Json {
-  const { name, namespace } = statefulSet.metadata;
+export function buildGuard({ object, owner }: FoundEtcd, discovered: DiscoveredFields): Json {
+  const { name, namespace } = object.metadata;
   const fields = { ...discovered, handOff: MACHINE_CALLERS };
   const { policy, ...spec } = buildSpec(fields);
   const annotations = { [DISCOVERED_ANNOTATION]: JSON.stringify(fields) };
@@ -58,28 +58,26 @@ export function buildGuard(statefulSet: Stored<StatefulSet>, discovered: Discove
       namespace,
       labels: AUTO_MADE_LABELS,
       annotations,
-      ownerReferences: [buildOwnerReference(statefulSet)],
+      ownerReferences: buildOwnerReferences(owner),
     },
     spec: { ...spec, policy: { ...policy, ...FIXED_POLICY } },
   };
 }
 
 /** Omits blockOwnerDeletion, which OpenShift rejects unless the caller may update the owner. */
-function buildOwnerReference({ metadata: { name, uid } }: KubernetesObject): Json {
-  return { apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid };
+function buildOwnerReferences(owner: OwnerReference | null): readonly Json[] {
+  if (owner === null) return [];
+  const { apiVersion, kind, name, uid } = owner;
+  return [{ apiVersion, kind, name, uid }];
 }
 
 function buildSpec({ selector, port, tls, auth, quorum, handOff }: DiscoveredFields) {
   return { selector, members: { port, tls, auth }, policy: { quorum, handOff } };
 }
 
-export function getRevision({ metadata }: KubernetesObject): string {
-  return `${metadata.uid}/${metadata.generation}`;
-}
-
-/** True if the StatefulSet has changed since the guard's connection was written. */
-export function isOutdated(guard: KubernetesObject, statefulSet: KubernetesObject): boolean {
-  return parseJsonAnnotation(guard, DISCOVERED_ANNOTATION)['revision'] !== getRevision(statefulSet);
+/** True if the etcd has changed since the guard's connection was written. */
+export function isOutdated(guard: KubernetesObject, { revision }: FoundEtcd): boolean {
+  return parseJsonAnnotation(guard, DISCOVERED_ANNOTATION)['revision'] !== revision;
 }
 
 /**
@@ -88,7 +86,7 @@ export function isOutdated(guard: KubernetesObject, statefulSet: KubernetesObjec
  */
 export function buildUpdatePatch(
   guard: KubernetesObject,
-  statefulSet: KubernetesObject,
+  { owner }: FoundEtcd,
   { revision, ...discovered }: DiscoveredFields,
 ) {
   const written = parseJsonAnnotation(guard, DISCOVERED_ANNOTATION);
@@ -101,7 +99,7 @@ export function buildUpdatePatch(
   if (predatesHandOff(guard, written)) changes.push(['handOff', MACHINE_CALLERS]);
   // The CRD of an earlier version, as after a rollback, removes this field. A user who means to refuse sets Deny.
   const lacksShutdown = policy['shutdown'] === undefined;
-  const isOwned = isOwnedBy(guard, statefulSet.metadata.uid);
+  const isOwned = owner === null || isOwnedBy(guard, owner.uid);
   if (changes.length === 0 && isOwned && !lacksShutdown) return null;
   const record = { ...written, ...Object.fromEntries(changes), ...(revision && { revision }) };
   const patches = changes.map(([key, value]) => [key, buildMergePatch(live[key], value)]);
@@ -111,7 +109,7 @@ export function buildUpdatePatch(
     metadata: {
       resourceVersion: guard.metadata.resourceVersion,
       annotations: { [DISCOVERED_ANNOTATION]: JSON.stringify(record) },
-      ...(!isOwned && { ownerReferences: [buildOwnerReference(statefulSet)] }),
+      ...(!isOwned && { ownerReferences: buildOwnerReferences(owner) }),
     },
     spec: { ...spec, policy: { ...spec.policy, ...(lacksShutdown && { shutdown }) } },
   };

@@ -1,5 +1,16 @@
-import type { ApiError, ApiReader, KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
-import { NAMESPACES, podsIn, statefulSetsIn } from '../../../kubernetes/api/resources.ts';
+import {
+  onApiError,
+  type ApiError,
+  type ApiReader,
+  type KubernetesObject,
+  type Stored,
+} from '../../../kubernetes/api/api.ts';
+import {
+  NAMESPACES,
+  podsIn,
+  servicesIn,
+  statefulSetsIn,
+} from '../../../kubernetes/api/resources.ts';
 import { isAutoMade } from '../../../kubernetes/guards/auto-made.ts';
 import {
   parseGuard,
@@ -8,10 +19,13 @@ import {
 } from '../../../kubernetes/guards/guard-resource.ts';
 import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
 import { stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
-import type { Namespace, StatefulSet } from '../../../objects/kinds.ts';
+import type { Namespace, Service, StatefulSet } from '../../../objects/kinds.ts';
 import type { Pod } from '../../../objects/pod.ts';
+import { getServiceName } from '../operators.ts';
+import type { FoundEtcd } from './found-etcd.ts';
+import { findServiceEtcds, stripService } from './service-etcd.ts';
 import { isTooLarge, LIST_BOUND } from './list-bound.ts';
-import { findStatefulEtcds, stripSetUnlessEtcd, type StatefulEtcd } from './stateful-etcd.ts';
+import { findStatefulEtcds, stripSetUnlessEtcd } from './stateful-etcd.ts';
 
 /** The timeout of each request that auto-protect sends to the API server. */
 export const REQUEST_TIMEOUT_MS = 10_000;
@@ -25,8 +39,9 @@ export interface NamespaceState {
   readonly name: string;
   readonly namespace: Stored<Namespace>;
   readonly statefulSets: readonly Stored<StatefulSet>[];
-  /** The StatefulSets that may run etcd. */
-  readonly etcds: readonly StatefulEtcd[];
+  /** Null if they were not needed, or could not be listed. */
+  readonly services: readonly Stored<Service>[] | null;
+  readonly etcds: readonly FoundEtcd[];
   readonly pods: readonly Stored<Pod>[];
   /** Set if the pods exceed the bound. `pods` is then empty, which does not mean that there are none. */
   readonly podsError: ApiError | null;
@@ -50,19 +65,40 @@ export async function readNamespaceState(
     { transform: stripSetUnlessEtcd, bound: LIST_BOUND },
     LIST_TIMEOUT_MS,
   );
+  const guards = guardObjects.map((object) => ({ object, ...parseGuard(object) }));
+  const autoGuards = guards.filter(({ object }) => isAutoMade(object.metadata));
+  const statefulEtcds = findStatefulEtcds(statefulSets, pods);
+  // A name belongs to the StatefulSet if both have it.
+  const takenNames = getNames(statefulEtcds);
+  const otherGuardNames = getNames(autoGuards).difference(takenNames);
+  const needsServices =
+    otherGuardNames.size > 0 || pods.some((pod) => getServiceName(pod) !== null);
+  const services = needsServices ? await listServices(api, name) : null;
+  const otherServices = (services ?? []).filter(({ metadata }) => !takenNames.has(metadata.name));
   const namespace = await api.get(NAMESPACES, name, REQUEST_TIMEOUT_MS);
   if (namespace === null || isTerminating(namespace)) return null;
-  const guards = guardObjects.map((object) => ({ object, ...parseGuard(object) }));
   return {
     name,
     namespace,
     statefulSets,
-    etcds: findStatefulEtcds(statefulSets, pods),
+    services,
+    etcds: [...statefulEtcds, ...findServiceEtcds(otherServices, pods, otherGuardNames)],
     pods,
     podsError,
-    autoGuards: guards.filter(({ object }) => isAutoMade(object.metadata)),
+    autoGuards,
     userGuards: guards.filter(({ object }) => !isAutoMade(object.metadata)),
   };
+}
+
+function getNames(items: readonly { readonly object: KubernetesObject }[]): ReadonlySet<string> {
+  return new Set(items.map(({ object }) => object.metadata.name));
+}
+
+/** Returns null if the list is forbidden or too large, which must not hold up the StatefulSets of the namespace. */
+function listServices(api: ApiReader, namespace: string) {
+  return api
+    .list(servicesIn(namespace), { transform: stripService, bound: LIST_BOUND }, LIST_TIMEOUT_MS)
+    .catch(onApiError(null, 'forbidden', 'too-large'));
 }
 
 async function listPods(

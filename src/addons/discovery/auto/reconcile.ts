@@ -28,7 +28,13 @@ import {
   type NamespaceState,
   type StoredGuard,
 } from './namespace-state.ts';
-import { areAllPodsReady, buildGuardSelector, type StatefulEtcd } from './stateful-etcd.ts';
+import {
+  areAllPodsReady,
+  buildGuardSelector,
+  getPodsOrTemplate,
+  type FoundEtcd,
+} from './found-etcd.ts';
+import type { QuorumPolicy } from './quorum-policy.ts';
 import { findStrayPods } from './stray-pods.ts';
 import { getTakeover, type Takeover } from './takeover.ts';
 
@@ -39,6 +45,7 @@ export interface ReconcileContext extends WriterContext {
   /** The maximum number of auto-made EtcdGuards in one namespace. */
   readonly limit: number;
   readonly backoff: Backoff;
+  readonly quorumPolicy: QuorumPolicy;
 }
 
 /**
@@ -100,14 +107,18 @@ class Reconciliation {
   }
 
   /**
-   * Returns null if the StatefulSet runs no etcd or user guards protect it. Also returns null after deleting or
+   * Returns null if the pods run no etcd or user guards protect it. Also returns null after deleting or
    * releasing its guard, which triggers another reconcile.
    */
-  async #reconcileEtcd(etcd: StatefulEtcd): Promise<ReconcileResult | null> {
+  async #reconcileEtcd(etcd: FoundEtcd): Promise<ReconcileResult | null> {
     const { name, uid } = etcd.object.metadata;
     const { userGuards, podsError } = this.#state;
     const stored = this.#findAutoGuard(etcd);
-    const exclusion = findExclusion(this.#state, etcd.template, etcd.object);
+    const exclusion = findExclusion(
+      this.#state,
+      etcd.template === null ? etcd.pods : [etcd.template],
+      etcd.object,
+    );
     // Only an exclusion does not depend on the pods.
     if (podsError !== null && exclusion === null) throw podsError;
     if (stored === undefined) {
@@ -133,25 +144,27 @@ class Reconciliation {
     return null;
   }
 
-  #findAutoGuard({ object: { metadata } }: StatefulEtcd): StoredGuard | undefined {
+  #findAutoGuard({ object: { metadata } }: FoundEtcd): StoredGuard | undefined {
     return this.#state.autoGuards.find(({ object }) => object.metadata.name === metadata.name);
   }
 
   /** Returns the state of an etcd for which too many pods or Secrets would have to be read. Its guard stays as it is. */
-  async #getStateBeyondBound(etcd: StatefulEtcd, error: ApiError): Promise<ReconcileResult | null> {
+  async #getStateBeyondBound(etcd: FoundEtcd, error: ApiError): Promise<ReconcileResult | null> {
     const stored = this.#findAutoGuard(etcd);
     if (stored === undefined) {
-      const pods = etcd.pods.length > 0 ? etcd.pods : [etcd.template];
+      const pods = getPodsOrTemplate(etcd);
       const needsGuard = await this.#needsGuard({ pods, replicas: etcd.replicas });
       return needsGuard ? { reason: 'NamespaceTooLarge', why: error.message, error } : null;
     }
     if (stored.guard === undefined) return null;
+    // Whether an operator's etcd is paused can't be known without its pods.
+    const isAsleep = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
     const state =
-      findLabelProblem(this.#state) ?? getGuardState(etcd, stored.guard, { kind: 'none' });
+      findLabelProblem(this.#state) ?? getGuardState(isAsleep, stored.guard, { kind: 'none' });
     return { ...state, error };
   }
 
-  /** True if the StatefulSet runs etcd, is not being shut down, and has a pod that no user guard selects. */
+  /** True if the pods run etcd and are not being shut down, and one of them has no user guard. */
   async #needsGuard({
     pods,
     replicas,
@@ -166,9 +179,10 @@ class Reconciliation {
   }
 
   /** Returns why no guard can be created for the etcd now, or null. */
-  #findObstacle(etcd: StatefulEtcd): ReconcileResult['reason'] | null {
+  #findObstacle(etcd: FoundEtcd): ReconcileResult['reason'] | null {
     const { name, uid } = etcd.object.metadata;
     const { autoGuards, userGuards } = this.#state;
+    if (etcd.owner === null) return 'NoStatefulSet';
     if (this.#context.backoff.recordMissing(uid)) return 'GuardDeleted';
     if (!areAllPodsReady(etcd)) return 'NotReady';
     if (userGuards.some(({ object }) => object.metadata.name === name)) return 'NameTaken';
@@ -177,7 +191,7 @@ class Reconciliation {
     return guardCount >= this.#context.limit ? 'TooManyGuards' : null;
   }
 
-  async #createGuard(etcd: StatefulEtcd): Promise<ReconcileResult> {
+  async #createGuard(etcd: FoundEtcd): Promise<ReconcileResult> {
     const labelProblem = findLabelProblem(this.#state);
     if (labelProblem !== null) return labelProblem;
     const obstacle = this.#findObstacle(etcd);
@@ -188,7 +202,7 @@ class Reconciliation {
     if ('reason' in connection) return connection;
     const quorum =
       (connection.voters ?? etcd.replicas) < MIN_FAULT_TOLERANT_SIZE ? 'Warn' : 'Enforce';
-    const guard = buildGuard(etcd.object, { ...connection.fields, selector, quorum });
+    const guard = buildGuard(etcd, { ...connection.fields, selector, quorum });
     const { name, uid } = etcd.object.metadata;
     const error = await orApiError(this.#writer.create(name, guard));
     if (error instanceof ApiError) return toCreateFailure(error);
@@ -197,7 +211,7 @@ class Reconciliation {
   }
 
   async #updateGuard(
-    etcd: StatefulEtcd,
+    etcd: FoundEtcd,
     { object, guard }: StoredGuard,
     takeover: Takeover,
   ): Promise<ReconcileResult | null> {
@@ -206,11 +220,11 @@ class Reconciliation {
     if (guard === undefined) return null;
     const labelProblem = findLabelProblem(this.#state);
     if (labelProblem !== null) return labelProblem;
-    const result = getGuardState(etcd, guard, takeover);
+    const result = getGuardState(etcd.replicas === 0, guard, takeover);
     const update = buildUpdatePatch(
       object,
-      etcd.object,
-      await discoverChanges(etcd, { object, guard }, this.#sources),
+      etcd,
+      await discoverChanges(etcd, { object, guard }, this.#sources, this.#context.quorumPolicy),
     );
     if (update === null) return result;
     const error = await orApiError(this.#writer.patch(guard.name, update));
@@ -222,12 +236,12 @@ class Reconciliation {
     return result;
   }
 
-  async #deleteGuard(etcd: StatefulEtcd, { object }: StoredGuard, cause: string): Promise<void> {
+  async #deleteGuard(etcd: FoundEtcd, { object }: StoredGuard, cause: string): Promise<void> {
     await this.#writer.delete(object);
     this.#context.recordEvent(buildGuardRemovedEvent(toReference(etcd), cause));
   }
 
-  /** Deletes the auto-made guards that have no StatefulSet. */
+  /** Deletes the auto-made guards whose etcd was not found. */
   async #deleteOrphanedGuards(): Promise<void> {
     const names = new Set(this.#state.etcds.map(({ object }) => object.metadata.name));
     for (const { object } of this.#state.autoGuards) {
@@ -237,8 +251,8 @@ class Reconciliation {
 }
 
 /** Returns the state of an etcd that has a valid auto-made guard. */
-function getGuardState(etcd: StatefulEtcd, guard: EtcdGuard, takeover: Takeover): ReconcileResult {
-  if (etcd.replicas === 0) return { reason: 'Asleep' };
+function getGuardState(isAsleep: boolean, guard: EtcdGuard, takeover: Takeover): ReconcileResult {
+  if (isAsleep) return { reason: 'Asleep' };
   const hasNoLeader = reportsNoLeader(guard);
   if (!guard.hasSeenQuorum) return { reason: hasNoLeader ? 'NotReached' : 'Pending' };
   if (takeover.kind === 'blocked')
@@ -254,7 +268,7 @@ function toCreateFailure(error: ApiError): ReconcileResult {
     : { reason: 'GuardRefused', why: error.message };
 }
 
-function toReference({ object }: StatefulEtcd): ObjectReference {
+function toReference({ kind, object }: FoundEtcd): ObjectReference {
   const { namespace = '', name, uid } = object.metadata;
-  return { apiVersion: 'apps/v1', kind: 'StatefulSet', namespace, name, uid };
+  return { apiVersion: kind === 'Service' ? 'v1' : 'apps/v1', kind, namespace, name, uid };
 }

@@ -1,14 +1,15 @@
 import { isStatefulSet } from '../../../kubernetes/api/resources.ts';
 import type { Member } from '../../../kubernetes/members/member.ts';
 import { findMembers } from '../clusters.ts';
+import { getServiceName } from '../operators.ts';
 import { findExclusion } from './exclusions.ts';
 import type { Finding } from './findings.ts';
 import { isSelected, type NamespaceState } from './namespace-state.ts';
 
-/** Returns a finding for each owner of running etcd pods that have neither a StatefulSet nor a guard. */
+/** Returns a finding for each owner of running etcd pods that belong to no found etcd and have no guard. */
 export function findStrayPods(state: NamespaceState): readonly Finding[] {
-  const statefulPods = new Set(state.etcds.flatMap(({ pods }) => pods));
-  const otherPods = state.pods.filter((pod) => !statefulPods.has(pod));
+  const foundPods = new Set(state.etcds.flatMap(({ pods }) => pods));
+  const otherPods = state.pods.filter((pod) => !foundPods.has(pod));
   const guards = [...state.autoGuards, ...state.userGuards];
   const members = findMembers(otherPods, new Map())
     // Deleting the mirror of a static pod stops nothing.
@@ -18,18 +19,23 @@ export function findStrayPods(state: NamespaceState): readonly Finding[] {
     );
   return [...Map.groupBy(members, ({ owner }) => owner).values()].flatMap((group) =>
     group.slice(0, 1).map(({ object, pod: { namespace, name, uid } }) => ({
-      reason: findExclusion(state, object) ?? 'NoStatefulSet',
+      reason: findExclusion(state, [object]) ?? 'NoStatefulSet',
       about: { kind: 'Pod', namespace, name, uid },
       pods: group.length,
     })),
   );
 }
 
-/** True if the pod's owner is a StatefulSet that has been deleted. */
+/** True if the pod's StatefulSet has been deleted, or the Service through which an operator's pod meets its peers. */
 function awaitsGarbageCollection(
-  { pod: { owner } }: Member,
-  { statefulSets }: NamespaceState,
+  { pod: { owner }, object, settings }: Member,
+  { statefulSets, services }: NamespaceState,
 ): boolean {
+  const service = getServiceName(object);
+  if (service !== null && services !== null) {
+    const isInUse = settings.text('initial-advertise-peer-urls')?.includes(`.${service}`) === true;
+    return isInUse && !services.some(({ metadata }) => metadata.name === service);
+  }
   if (owner === null || !isStatefulSet(owner)) return false;
   return !statefulSets.some(({ metadata }) => metadata.uid === owner.uid);
 }

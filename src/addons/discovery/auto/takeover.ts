@@ -1,6 +1,6 @@
 import { reportsNoLeader } from './guard-changes.ts';
 import { isSelected, selectsPod, type StoredGuard } from './namespace-state.ts';
-import type { StatefulEtcd } from './stateful-etcd.ts';
+import { getPodsOrTemplate, type FoundEtcd } from './found-etcd.ts';
 
 /** How far user guards have replaced the auto-made guard of an etcd. */
 export type Takeover =
@@ -10,8 +10,8 @@ export type Takeover =
   | { readonly kind: 'complete'; readonly guardNames: string };
 
 /** A takeover is complete once user guards select every pod of the etcd, and each of them sees a leader. */
-export function getTakeover(etcd: StatefulEtcd, allUserGuards: readonly StoredGuard[]): Takeover {
-  const pods = etcd.pods.length > 0 ? etcd.pods : [etcd.template];
+export function getTakeover(etcd: FoundEtcd, allUserGuards: readonly StoredGuard[]): Takeover {
+  const pods = getPodsOrTemplate(etcd);
   const guards = allUserGuards.filter((guard) => pods.some((pod) => selectsPod(guard, pod)));
   if (guards.length === 0) return { kind: 'none' };
   const guardNames = guards.map(({ object }) => object.metadata.name).join(', ');

@@ -8,6 +8,7 @@ import type {
 import { Informer } from '../../../kubernetes/api/informer.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../kubernetes/api/resources.ts';
 import { guardsIn, parseGuardStatus } from '../../../kubernetes/guards/guard-resource.ts';
+import { ServiceWatch } from './service-watch.ts';
 import { mayBeEtcd, stripSetUnlessEtcd } from './stateful-etcd.ts';
 
 /**
@@ -15,7 +16,7 @@ import { mayBeEtcd, stripSetUnlessEtcd } from './stateful-etcd.ts';
  * reconciles, which read everything again.
  */
 export function watchTriggers(
-  api: Pick<KubernetesApi, 'watch'>,
+  api: Pick<KubernetesApi, 'watch' | 'list'>,
   onChanged: (namespace: string) => void,
   onFailed: (error: ApiError) => void,
 ): { stop(): void } {
@@ -48,18 +49,22 @@ export function watchTriggers(
         parseGuardStatus(guard);
       return [observedGeneration, health, expectedVoters, leader === undefined, quorumSeenTime];
     }),
-    // Finds etcds without a StatefulSet by their labels, since watching all pods would be too expensive.
+    // Finds other etcds by their labels, since watching all pods would be too expensive.
     ...['app=etcd', 'app.kubernetes.io/name=etcd'].map((label) => {
       const labelSelector = `${label},!statefulset.kubernetes.io/pod-name`;
       return watch(podsIn(null), { labelSelector }, ({ status }) => status?.phase);
     }),
   ];
   const notifyIfInUse = (name: string): void => {
-    if (contentInformers.some((informer) => informer.listInNamespace(name).length > 0))
-      onChanged(name);
+    const hasContent = contentInformers.some(
+      (informer) => informer.listInNamespace(name).length > 0,
+    );
+    if (hasContent || services.mayHaveEtcd(name)) onChanged(name);
   };
+  const services = new ServiceWatch(api, { onChanged: notifyIfInUse, onFailed });
   const informers = [
     ...contentInformers,
+    services,
     watch(NAMESPACES, { metadataOnly: true }, () => '', notifyIfInUse),
   ];
   for (const informer of informers) informer.start();

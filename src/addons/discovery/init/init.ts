@@ -10,6 +10,7 @@ import { Semaphore } from '../../../concurrency/semaphore.ts';
 import type { Json } from '../../../text/json.ts';
 import { findClientUrl, servesTls } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
+import { getServiceName } from '../operators.ts';
 import { OptionalReader } from '../optional-reader.ts';
 import { createConnectionTest, type ConnectionTest } from '../connection-check.ts';
 import { proposeControlPlaneProtection } from './control-plane.ts';
@@ -137,7 +138,11 @@ function isControlPlaneWanted(scope: string | null, names: readonly string[]): b
 }
 
 function isWanted({ name, members }: DiscoveredCluster, names: readonly string[]): boolean {
-  const aliases = members.flatMap(({ pod, owner }) => [pod.name, owner?.split('/')[1]]);
+  const aliases = members.flatMap(({ pod, object, owner }) => [
+    pod.name,
+    owner?.split('/')[1],
+    getServiceName(object),
+  ]);
   const known = new Set([name, ...aliases]);
   return names.length === 0 || names.some((wanted) => known.has(wanted));
 }

@@ -1,7 +1,7 @@
 import { statefulSetsIn } from '../../../kubernetes/api/resources.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
-import { MACHINE_CALLERS, findOperatorOwner } from '../operators.ts';
+import { MACHINE_CALLERS, isOwnedByOperator } from '../operators.ts';
 import { MIN_FAULT_TOLERANT_SIZE, countInitialMembers } from '../peers.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import { proposeShutdown } from './shutdown.ts';
@@ -50,8 +50,7 @@ function getIntendedSize(
   statefulSets: readonly StatefulSet[],
 ): number {
   // An operator keeps the member list up to date, while `--initial-cluster` is that of the day a member joined.
-  if (voters > 0 && findOperatorOwner(members[0].object) !== null)
-    return Math.max(members.length, voters);
+  if (voters > 0 && isOwnedByOperator(members[0].object)) return Math.max(members.length, voters);
   const replicas = statefulSets.reduce((sum, { spec }) => sum + (spec?.replicas ?? 0), 0);
   return Math.max(members.length, voters, replicas, ...members.map(countInitialMembers));
 }

@@ -1,5 +1,5 @@
 import type { ApiReader, KubernetesObject } from '../../../kubernetes/api/api.ts';
-import { NAMESPACES, podsIn } from '../../../kubernetes/api/resources.ts';
+import { NAMESPACES, podsIn, servicesIn } from '../../../kubernetes/api/resources.ts';
 import { parseGuard, guardsIn, type EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { mayRunEtcd, stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
 import { findClusters, findMembers, type DiscoveredCluster } from '../clusters.ts';
@@ -10,6 +10,8 @@ import {
   type NamespaceData,
 } from '../namespace-data.ts';
 import { needsSecrets } from '../connection.ts';
+import { getServiceName } from '../operators.ts';
+import type { Pod } from '../../../objects/pod.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 
 /** Long enough to list all pods of a large Kubernetes cluster. */
@@ -39,9 +41,10 @@ export async function readEtcdNamespaces(
   for (const [name, pods] of [...byNamespace].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     if (!pods.some(mayRunEtcd)) continue;
     const configMaps = await readConfigMaps(reader, name, pods);
-    const [object, guardObjects, secrets] = await Promise.all([
+    const [object, guardObjects, services, secrets] = await Promise.all([
       reader.get(NAMESPACES, name),
       reader.list(guardsIn(name)),
+      readServices(reader, name, pods),
       findMembers(pods, configMaps).some(needsSecrets) ? readSecrets(reader, name) : null,
     ]);
     const namespaceData = { configMaps, secrets };
@@ -51,10 +54,19 @@ export async function readEtcdNamespaces(
     namespaces.push({
       name,
       object,
-      clusters: findClusters(pods, getConfigSources(namespaceData)),
+      clusters: findClusters(pods, getConfigSources(namespaceData), services),
       guards,
       namespaceData,
     });
   }
   return namespaces;
+}
+
+/** Reads the Services that operators' pods name as their subdomain. Skips unreadable ones. */
+async function readServices(reader: OptionalReader, namespace: string, pods: readonly Pod[]) {
+  const names = new Set(pods.flatMap((pod) => getServiceName(pod) ?? []));
+  const services = await Promise.all(
+    [...names].map((name) => reader.get(servicesIn(namespace), name)),
+  );
+  return services.filter((service) => service !== null);
 }

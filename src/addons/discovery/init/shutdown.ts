@@ -4,7 +4,7 @@ import type { Member } from '../../../kubernetes/members/member.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import { CLIENT_PORT, findClientUrl } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
-import { findController, findOperatorOwner } from '../operators.ts';
+import { findController, isOwnedByOperator } from '../operators.ts';
 
 /** The labels and annotations with which tools mark the objects that they install and uninstall. */
 const TOOL_MARKS: readonly (readonly [key: string, tool: string])[] = [
@@ -24,7 +24,7 @@ export function proposeShutdown(
   { name, namespace, members }: DiscoveredCluster,
   statefulSets: readonly StatefulSet[],
 ): { readonly isAllowed: boolean; readonly note: string } | null {
-  if (findOperatorOwner(members[0].object) !== null) {
+  if (isOwnedByOperator(members[0].object)) {
     const note =
       'an operator makes its pods: that operator is warned, not refused (shutdown: Allow), or it could never pause or delete this etcd';
     return { isAllowed: true, note };

@@ -163,6 +163,18 @@ describe('a new etcd', () => {
     });
   });
 
+  it.each([
+    ['its own, after a scale-down', ['etcd-3', 'etcd-4'], 'Pending'],
+    ['somewhere else', ['etcd-3'], 'SeveralStatefulSets'],
+    ["another StatefulSet's", ['etcd-3', 'other-1'], 'SeveralStatefulSets'],
+  ])('lists voters without pods that are %s', async (_, absentVoters, reason) => {
+    trial = async () => ({ kind: 'reached', voters: 5, absentVoters, message: '' });
+    install();
+    install({ name: 'other', labels: { app: 'other' }, replicas: 0 });
+    await pass();
+    expect(reasons()).toEqual([reason]);
+  });
+
   it('leaves a namespace enabled', async () => {
     await relabel('enabled');
     install();

@@ -6,6 +6,7 @@ import type {
   ConnectionTest,
 } from '../../../../src/addons/discovery/connection-check.ts';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
+import { headlessService, memberPod } from '../operator-objects.ts';
 import { PLAIN_FLAGS, podsOf } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import {
@@ -310,6 +311,47 @@ containers:
   ])('prints nothing for an etcd that %s', async (_title, kubernetes, why) => {
     const err = expect.stringContaining(why);
     expect(await run(kubernetes, { allNamespaces: true })).toEqual({ exitCode: 4, out: '', err });
+  });
+
+  describe("for an operator's pods", () => {
+    const SERVICE_SELECTOR = `  name: kv
+  namespace: default
+spec:
+  selector:
+    matchLabels:
+      store: kv
+    matchExpressions:`;
+
+    it.each([[['kv-a']], [['kv-a', 'kv-b', 'kv-c']]])(
+      'takes the name and the selector of their Service, and warns the operator: %j',
+      async (names) => {
+        const kubernetes = new FakeKubernetes(
+          headlessService(),
+          ...names.map((name) => memberPod(name)),
+        );
+        const { out, err } = await run(kubernetes, { names: ['kv'] });
+        expect(out.split('kind: EtcdGuard\nmetadata:\n').slice(1)).toEqual([
+          expect.stringContaining(SERVICE_SELECTOR),
+        ]);
+        expect(out).toContain('    shutdown: Allow\n');
+        expect(err).toContain(`default/kv: etcd (${names.join(', ')})`);
+      },
+    );
+
+    it('counts the members that etcd lists, not those that it had', async () => {
+      const spec = { containers: [{ name: 'etcd', args: ['--initial-cluster=a=x,b=y,c=z'] }] };
+      const kubernetes = new FakeKubernetes(headlessService(), memberPod('kv-a', { spec }));
+      expect((await run(kubernetes, {}, reached(1))).out).toContain('quorum: Warn');
+    });
+
+    it('says that the selector is a guess if Services may not be read', async () => {
+      const kubernetes = new FakeKubernetes(headlessService(), memberPod('kv-a'));
+      kubernetes.fault = ({ plural }) =>
+        plural === 'services' ? new ApiError('forbidden', 'no') : null;
+      const { out, err } = await run(kubernetes);
+      expect(out).toContain('    shutdown: Allow\n');
+      expect(err).toContain("no right to read services, so the selector for an operator's pods");
+    });
   });
 
   describe('for a StatefulSet that a tool manages', () => {

@@ -1,0 +1,76 @@
+import type { KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
+import { matchesLabels, type LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
+import { findCondition, toLivePod, getMemberPort } from '../../../kubernetes/members/live-pod.ts';
+import { getLabels } from '../../../kubernetes/members/member.ts';
+import type { OwnerReference } from '../../../objects/metadata.ts';
+import type { Pod } from '../../../objects/pod.ts';
+import { NOT_A_JOB, buildSelector } from '../clusters.ts';
+
+/** What may be an etcd: a StatefulSet, or the headless Service of an operator's pods. */
+export interface FoundEtcd {
+  readonly kind: 'StatefulSet' | 'Service';
+  /** The StatefulSet or Service. It gives the guard its name, and gets the Events. */
+  readonly object: KubernetesObject;
+  /** The owner that its guard should have, or null if no object stands for the whole etcd. */
+  readonly owner: OwnerReference | null;
+  /** For a Service, the number of its pods that are not terminating. */
+  readonly replicas: number;
+  readonly selector: LabelSelector;
+  /** Null for a Service. */
+  readonly template: Pod | null;
+  /** The pod that a rollout changes first comes first. */
+  readonly pods: readonly Stored<Pod>[];
+  /** Changes whenever the settings of its pods may have changed. */
+  readonly revision: string;
+  /** Returns the other pods of the namespace, and the templates of other StatefulSets, that a selector matches. */
+  readonly selectOthers: (selector: LabelSelector) => readonly Pod[];
+}
+
+export function isOwnedBy({ metadata }: KubernetesObject, uid: string): boolean {
+  return (metadata.ownerReferences ?? []).some((owner) => owner.uid === uid);
+}
+
+/** True if all replicas exist and are Ready. */
+export function areAllPodsReady({ pods, replicas }: FoundEtcd): boolean {
+  const ready = pods.filter((pod) => findCondition(pod, 'Ready')?.status === 'True');
+  return pods.length === replicas && ready.length === replicas;
+}
+
+/** Returns the port of each pod that a guard without `members.port` connects to. */
+export function getPodPorts({ pods }: FoundEtcd): readonly number[] {
+  return pods
+    .flatMap((pod) => toLivePod(pod) ?? [])
+    .map((pod) => getMemberPort({ members: {} }, pod));
+}
+
+/** Returns the pods, or the template if there are none. */
+export function getPodsOrTemplate({ pods, template }: FoundEtcd): readonly Pod[] {
+  return pods.length > 0 || template === null ? pods : [template];
+}
+
+/** True if the selector matches the etcd's pods and template, and no other pods. */
+export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolean {
+  const selects = (labels: Readonly<Record<string, string>>) => matchesLabels(selector, labels);
+  return getOwnLabels(etcd).every(selects) && etcd.selectOthers(selector).length === 0;
+}
+
+/**
+ * Builds the guard's selector from that of the StatefulSet or Service. Narrows it only if it also matches other pods.
+ * Returns null if no selector tells them apart.
+ */
+export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
+  const { matchLabels, matchExpressions = [] } = etcd.selector;
+  const overlappingLabels = etcd.selectOthers(etcd.selector).map(getLabels);
+  // Without a template it is unknown which labels the next member will have.
+  const narrowing =
+    etcd.template === null ? null : buildSelector(getOwnLabels(etcd), overlappingLabels);
+  const selectors = [null, narrowing].map((addition) => ({
+    matchLabels: { ...matchLabels, ...addition?.matchLabels },
+    matchExpressions: [...matchExpressions, ...(addition?.matchExpressions ?? [NOT_A_JOB])],
+  }));
+  return selectors.find((selector) => selectsExactly(selector, etcd)) ?? null;
+}
+
+function getOwnLabels({ template, pods }: FoundEtcd) {
+  return (template === null ? pods : [template, ...pods]).map(getLabels);
+}

@@ -1,0 +1,42 @@
+import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
+import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
+import type { FoundEtcd } from './found-etcd.ts';
+
+/** How long an operator may take to replace a member. An etcd that stays small for longer is meant to be. */
+const REPLACEMENT_MS = 600_000;
+
+/** Chooses `policy.quorum`, and remembers since when operators' etcds have been small. Keys are Service uids. */
+export class QuorumPolicy {
+  readonly #smallSinceMs = new Map<string, number>();
+
+  /**
+   * Returns the `policy.quorum` that the guard should have. It becomes `Warn` only if etcd has shrunk below three and is
+   * meant to have. The member list alone does not show that, since it is one short during every replacement; nor do the
+   * replicas, since a scale-down leaves the member list as it is.
+   */
+  choose(etcd: FoundEtcd, { spec, status }: EtcdGuard): 'Enforce' | 'Warn' {
+    const { voters = Infinity, expectedVoters = voters, healthyVoters = 0 } = status;
+    const { uid } = etcd.object.metadata;
+    if (expectedVoters >= MIN_FAULT_TOLERANT_SIZE) this.forget(uid);
+    else if (this.#isMeantToBeSmall(etcd)) return 'Warn';
+    return healthyVoters >= MIN_FAULT_TOLERANT_SIZE ? 'Enforce' : spec.policy.quorum;
+  }
+
+  /** Returns the time until the choice for this etcd changes by itself, or Infinity. */
+  getRemainingMs(uid: string): number {
+    const remainingMs =
+      (this.#smallSinceMs.get(uid) ?? Infinity) + REPLACEMENT_MS - performance.now();
+    return remainingMs > 0 ? remainingMs : Infinity;
+  }
+
+  forget(uid: string): void {
+    this.#smallSinceMs.delete(uid);
+  }
+
+  #isMeantToBeSmall({ kind, object, replicas }: FoundEtcd): boolean {
+    if (kind === 'StatefulSet') return replicas < MIN_FAULT_TOLERANT_SIZE;
+    const sinceMs = this.#smallSinceMs.get(object.metadata.uid) ?? performance.now();
+    this.#smallSinceMs.set(object.metadata.uid, sinceMs);
+    return performance.now() - sinceMs >= REPLACEMENT_MS;
+  }
+}

@@ -1,0 +1,64 @@
+import { hash } from 'node:crypto';
+import type { Stored } from '../../../kubernetes/api/api.ts';
+import { LabelIndex } from '../../../kubernetes/guards/label-index.ts';
+import type { Service } from '../../../objects/kinds.ts';
+import type { OwnerReference } from '../../../objects/metadata.ts';
+import type { Pod } from '../../../objects/pod.ts';
+import { NOT_A_JOB } from '../clusters.ts';
+import { findController, getHeadlessSelector, getServiceName } from '../operators.ts';
+import type { FoundEtcd } from './found-etcd.ts';
+
+/**
+ * Returns the headless Services that have an operator's etcd pods. Also returns those that select no pod but have an
+ * auto-made guard of their name: such an etcd is paused. Pods without a sign of etcd must have no spec.
+ */
+export function findServiceEtcds(
+  services: readonly Stored<Service>[],
+  namespacePods: readonly Stored<Pod>[],
+  guardNames: ReadonlySet<string>,
+): readonly FoundEtcd[] {
+  const index = new LabelIndex(namespacePods);
+  return services.flatMap((object): readonly FoundEtcd[] => {
+    const { name } = object.metadata;
+    const selector = getHeadlessSelector(object);
+    if (selector === null) return [];
+    const selected = index.select({ ...selector, matchExpressions: [NOT_A_JOB] });
+    const pods = selected
+      .filter((pod) => getServiceName(pod) === name)
+      .toSorted(compareNewestFirst);
+    if (pods.length === 0 && (selected.length > 0 || !guardNames.has(name))) return [];
+    const own = new Set(pods);
+    const hasSeveralServices = selected.some((pod) => (getServiceName(pod) ?? name) !== name);
+    const etcd: FoundEtcd = {
+      kind: 'Service',
+      object,
+      owner: pods.length === 0 || hasSeveralServices ? null : findOwner(object, pods),
+      replicas: pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined).length,
+      selector,
+      template: null,
+      pods,
+      // The settings of a pod never change.
+      revision: hash('sha256', pods.map(({ metadata }) => metadata.uid).join()).slice(0, 16),
+      selectOthers: (other) => index.select(other).filter((pod) => !own.has(pod)),
+    };
+    return [etcd];
+  });
+}
+
+/** Strips a Service down to what auto-protect reads, to save memory while a list is paged. */
+export function stripService({ metadata, spec }: Stored<Service>): Stored<Service> {
+  const { annotations: _annotations, managedFields: _managedFields, ...identity } = metadata;
+  return { metadata: identity, ...(spec?.clusterIP === 'None' && { spec }) };
+}
+
+/** Returns the Service's controller, or else the one that all pods share, or null. */
+function findOwner(service: Service, pods: readonly Pod[]): OwnerReference | null {
+  const [first = null, ...rest] = pods.map(findController);
+  return (
+    findController(service) ?? (rest.every((owner) => owner?.uid === first?.uid) ? first : null)
+  );
+}
+
+function compareNewestFirst(a: Pod, b: Pod): number {
+  return (b.metadata?.creationTimestamp ?? '').localeCompare(a.metadata?.creationTimestamp ?? '');
+}

@@ -1,0 +1,156 @@
+import { WorkQueue } from '../../../concurrency/work-queue.ts';
+import {
+  toApiError,
+  type ApiError,
+  type KubernetesApi,
+  type Stored,
+} from '../../../kubernetes/api/api.ts';
+import { Informer } from '../../../kubernetes/api/informer.ts';
+import { podsIn, servicesIn } from '../../../kubernetes/api/resources.ts';
+import { formatSelector } from '../../../kubernetes/guards/label-selector.ts';
+import { mayRunEtcd } from '../../../kubernetes/members/member.ts';
+import type { Service } from '../../../objects/kinds.ts';
+import { NOT_A_JOB } from '../clusters.ts';
+import { isOwnedByOperator, getHeadlessSelector, getServiceName } from '../operators.ts';
+import { REQUEST_TIMEOUT_MS } from './namespace-state.ts';
+import { stripService } from './service-etcd.ts';
+
+const ETCD_PORTS: ReadonlySet<number | undefined> = new Set([2379, 2380]);
+const FIRST_RETRY_MS = 1_000;
+const MAX_RETRY_MS = 600_000;
+
+/** A headless Service that may be that of an operator's etcd. */
+interface CandidateService {
+  readonly namespace: string;
+  readonly name: string;
+  /** Selects its pods, less those of Jobs. */
+  readonly labelSelector: string;
+  readonly hasEtcdPort: boolean;
+  /** Changes whenever a reconcile is needed. */
+  readonly digest: string;
+}
+
+/** Returns null unless the Service is headless, and either has a port of etcd, or has no ports and belongs to an operator. */
+function toCandidateService(service: Stored<Service>): CandidateService | null {
+  const selector = getHeadlessSelector(service);
+  const ports = service.spec?.ports ?? [];
+  const hasEtcdPort = ports.some(({ port }) => ETCD_PORTS.has(port));
+  const isPortless = ports.length === 0 && isOwnedByOperator(service);
+  if (selector === null || !(hasEtcdPort || isPortless)) return null;
+  const {
+    namespace = '',
+    name,
+    uid,
+    labels,
+    ownerReferences,
+    deletionTimestamp,
+  } = service.metadata;
+  const labelSelector = formatSelector({ ...selector, matchExpressions: [NOT_A_JOB] });
+  const digest = JSON.stringify([uid, labels, ownerReferences, deletionTimestamp, labelSelector]);
+  return { namespace, name, labelSelector, hasEtcdPort, digest };
+}
+
+interface ServiceEvents {
+  /** Called when a candidate Service changes, or turns out to have an operator's etcd pod. */
+  readonly onChanged: (namespace: string) => void;
+  readonly onFailed: (error: ApiError) => void;
+}
+
+/**
+ * Watches the candidate Services and reads one pod of each, which spares a watch of all pods. Operators create the
+ * Service before its pods, so one without pods is retried with backoff.
+ */
+export class ServiceWatch {
+  readonly #api: Pick<KubernetesApi, 'list'>;
+  readonly #events: ServiceEvents;
+  readonly #informer: Informer<CandidateService, Stored<Service>>;
+  readonly #queue = new WorkQueue((key) => this.#probe(key), { debounceMs: 500, concurrency: 2 });
+  /** The Services of which no pod has been seen yet. */
+  readonly #waiting = new Map<string, { readonly service: CandidateService; retryMs: number }>();
+  /** The Services whose pod was one of an operator's etcd. */
+  readonly #confirmed = new Set<string>();
+
+  constructor(api: Pick<KubernetesApi, 'watch' | 'list'>, events: ServiceEvents) {
+    this.#api = api;
+    this.#events = events;
+    this.#informer = new Informer(
+      api,
+      {
+        resource: servicesIn(null),
+        options: { transform: stripService },
+        read: toCandidateService,
+      },
+      {
+        onChanged: (service, before) => {
+          if (service.digest !== before?.digest) this.#handleChange(service);
+        },
+        onDeleted: (service) => this.#handleDelete(service),
+        onFailed: events.onFailed,
+      },
+    );
+  }
+
+  start(): void {
+    this.#informer.start();
+  }
+
+  stop(): void {
+    this.#informer.stop();
+    this.#waiting.clear();
+    this.#queue.clear();
+  }
+
+  /** True if a Service of the namespace has a port of etcd, or a pod of an operator's etcd. */
+  mayHaveEtcd(namespace: string): boolean {
+    return this.#informer
+      .listInNamespace(namespace)
+      .some((service) => service.hasEtcdPort || this.#confirmed.has(getKey(service)));
+  }
+
+  #handleChange(service: CandidateService): void {
+    const key = getKey(service);
+    if (!this.#confirmed.has(key)) {
+      this.#waiting.set(key, { service, retryMs: FIRST_RETRY_MS });
+      this.#queue.markChanged(key);
+    }
+    this.#events.onChanged(service.namespace);
+  }
+
+  #handleDelete(service: CandidateService): void {
+    this.#confirmed.delete(getKey(service));
+    this.#finish(getKey(service));
+    this.#events.onChanged(service.namespace);
+  }
+
+  /** Reads a pod of the Service, and returns the delay until the next attempt if there is none. */
+  async #probe(key: string): Promise<number> {
+    const entry = this.#waiting.get(key);
+    if (entry === undefined) return MAX_RETRY_MS;
+    const { service, retryMs } = entry;
+    entry.retryMs = Math.min(2 * retryMs, MAX_RETRY_MS);
+    const { namespace, labelSelector } = service;
+    const [pod] = await this.#api
+      .list(podsIn(namespace), { labelSelector, limit: 1 }, REQUEST_TIMEOUT_MS)
+      .catch((error: unknown) => {
+        this.#events.onFailed(toApiError(error, 'a pod of a Service could not be read'));
+        return [];
+      });
+    // If the Service has changed meanwhile, the pod may not be one of its own.
+    if (pod === undefined || this.#waiting.get(key) !== entry) return retryMs;
+    this.#finish(key);
+    if (getServiceName(pod) !== null && mayRunEtcd(pod)) {
+      this.#confirmed.add(key);
+      this.#events.onChanged(namespace);
+    }
+    return retryMs;
+  }
+
+  #finish(key: string): void {
+    this.#waiting.delete(key);
+    this.#queue.forget(key);
+  }
+}
+
+function getKey({ namespace, name }: CandidateService): string {
+  return `${namespace}/${name}`;
+}
