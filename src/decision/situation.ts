@@ -245,7 +245,10 @@ export type Answer =
   | StatusAnswer
   | SilentAnswer
   /** The server responded with an error, such as a missing permission or an unknown method. */
-  | { readonly kind: 'refused'; readonly cause: string };
+  | { readonly kind: 'refused'; readonly cause: string; readonly rejected?: RejectedSetting };
+
+/** The part of the guard's connection settings that a member does not accept. A retry fails in the same way. */
+export type RejectedSetting = 'tls' | 'login' | 'protocol';
 
 /** One member's part of a proof: a linearizable read, followed by a Status call. */
 export interface ProofAnswer {

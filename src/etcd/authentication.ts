@@ -198,6 +198,7 @@ function getDisplayName({ username, shownAs = username }: Credentials): string {
  */
 function toLoginFailure(username: string, failure: Failure): Failure {
   return {
+    ...failure,
     kind: 'refused',
     message: `authentication as '${username}' failed: ${failure.message}`,
     connection: 'fine',

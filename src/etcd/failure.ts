@@ -1,4 +1,4 @@
-import { CONNECTION_REFUSED } from '../decision/situation.ts';
+import { CONNECTION_REFUSED, type RejectedSetting } from '../decision/situation.ts';
 import { truncateLine } from '../text/sanitize.ts';
 import { getErrorMessage } from '../text/error.ts';
 
@@ -13,6 +13,8 @@ export interface Failure {
   readonly message: string;
   /** The state of the connection that the request used. */
   readonly connection: 'fine' | 'lost' | 'not-tried';
+  /** Set if the request failed because of the connection settings. */
+  readonly rejected?: RejectedSetting;
 }
 
 /** The result of a request. `src/etcd` returns a member's failures instead of throwing them. */
@@ -47,14 +49,18 @@ const UNREACHABLE_CAUSES: readonly (readonly [RegExp, string])[] = [
 const NOT_TRIED =
   /^(?:Channel closed before call started|The channel has been closed|No connection established\. Last error: null)/;
 
-const PROTOCOL_CAUSES: readonly (readonly [RegExp, string])[] = [
-  [/wrong version number|packet length too long/, 'TLS: it answers without TLS'],
+/** etcd's errors about the user, the password or the role. Its gRPC codes do not tell them from others. */
+const LOGIN_ERROR = /^(?:user name |permission denied|authentication )/;
+
+const PROTOCOL_CAUSES: readonly (readonly [RegExp, string, RejectedSetting])[] = [
+  [/wrong version number|packet length too long/, 'TLS: it answers without TLS', 'tls'],
   [
     /disconnected before secure TLS/,
     'TLS: it closed the connection during the handshake (does it speak TLS?)',
+    'tls',
   ],
-  [/^Failed to connect/, 'it closed the connection at once (does it want TLS?)'],
-  [/^Protocol error/, 'it does not speak gRPC'],
+  [/^Failed to connect/, 'it closed the connection at once (does it want TLS?)', 'tls'],
+  [/^Protocol error/, 'it does not speak gRPC', 'protocol'],
 ];
 
 /**
@@ -69,6 +75,7 @@ export function classifyError(error: unknown): Failure {
       kind: 'refused',
       message: truncateLine(etcdMessage, MAX_MESSAGE_LENGTH),
       connection: 'fine',
+      ...(LOGIN_ERROR.test(etcdMessage) && { rejected: 'login' }),
     };
   if (code === '4') return TIMED_OUT;
   if (NOT_TRIED.test(details)) {
@@ -105,13 +112,21 @@ function classifyTransportError(code: string, cause: string): Failure {
       return { kind: 'unreachable', message: unreachable[1], connection };
   }
   const protocol = PROTOCOL_CAUSES.find(([pattern]) => pattern.test(cause));
-  if (protocol !== undefined) return { kind: 'refused', message: protocol[1], connection };
+  if (protocol !== undefined)
+    return { kind: 'refused', message: protocol[1], connection, rejected: protocol[2] };
   const alert = /SSL routines:.*?\balert (?<alert>[a-z ]+)/.exec(cause)?.groups?.['alert'];
   if (alert !== undefined) {
-    return { kind: 'refused', message: `TLS: it refuses our side (${alert})`, connection };
+    return {
+      kind: 'refused',
+      message: `TLS: it refuses our side (${alert})`,
+      connection,
+      rejected: 'tls',
+    };
   }
   const tls = /certificate|SSL routines|\bTLS\b|altnames|\balert\b/i.test(cause);
-  return { kind: 'refused', message: tls ? `TLS: ${cause}` : cause, connection };
+  return tls
+    ? { kind: 'refused', message: `TLS: ${cause}`, connection, rejected: 'tls' }
+    : { kind: 'refused', message: cause, connection };
 }
 
 function cleanDetails(details: string): string {

@@ -92,12 +92,16 @@ export const askStatus: MemberQuery<Answer> = async (connection, context) => {
 function buildAnswer(responses: Responses, connection: Connection, timeoutMs: number): Answer {
   const { status, list } = responses;
   if (status?.ok) return { ...status.value, list: list?.ok ? list.value : null };
-  if (status?.failure.kind === 'refused') return { kind: 'refused', cause: status.failure.message };
+  if (status?.failure.kind === 'refused') return toRefusedAnswer(status.failure);
   const silent = buildSilentAnswer(connection, status?.failure, timeoutMs);
   const otherResponse = describeOtherResponse(responses);
   return otherResponse === null
     ? silent
     : { kind: 'refused', cause: `${otherResponse}; then ${silent.cause}` };
+}
+
+export function toRefusedAnswer({ message, rejected }: Failure): Answer {
+  return { kind: 'refused', cause: message, ...(rejected !== undefined && { rejected }) };
 }
 
 function toStatusOutcome(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswer> {

@@ -5,12 +5,16 @@ import {
   type ConditionState,
 } from '../kubernetes/api/metav1.ts';
 
-/** Maps the members' error messages to a condition reason. The first match wins. */
-const REASONS_BY_CAUSE: readonly (readonly [RegExp, reason: string])[] = [
-  [/\bTLS\b|certificate/i, 'NotInForceTLS'],
-  [/\buser\b|password|permission denied|authentication/i, 'NotInForceLogin'],
-  [new RegExp(CONNECTION_REFUSED), 'NotInForceConnectionRefused'],
-  [/^no answer|timed out|no route|does not resolve/, 'NotInForceNoAnswer'],
+const NO_ANSWER = /^no answer|timed out|no route|does not resolve/;
+
+type FailedAnswer = Exclude<Answer, { readonly kind: 'status' }>;
+
+/** Maps the members' failed answers to a condition reason. The first match wins. */
+const REASONS: readonly (readonly [(answer: FailedAnswer) => boolean, reason: string])[] = [
+  [(answer) => answer.kind === 'refused' && answer.rejected === 'tls', 'NotInForceTLS'],
+  [(answer) => answer.kind === 'refused' && answer.rejected === 'login', 'NotInForceLogin'],
+  [({ cause }) => cause.includes(CONNECTION_REFUSED), 'NotInForceConnectionRefused'],
+  [({ cause }) => NO_ANSWER.test(cause), 'NotInForceNoAnswer'],
 ];
 
 const NEVER_SEEN_MESSAGE =
@@ -33,12 +37,12 @@ export function buildInForceCondition(
   if (hasSeenQuorum) return buildTrueCondition('QuorumSeen', 'a quorum of its etcd has been seen');
   if ('failure' in result)
     return buildFalseCondition('NotInForceNotAsked', `${NEVER_SEEN_MESSAGE}: ${result.failure}`);
-  const causes = [...result.answers].flatMap(([pod, answer]) =>
-    answer.kind === 'status' ? [] : [{ pod, cause: answer.cause }],
+  const failures = [...result.answers].flatMap(([pod, answer]) =>
+    answer.kind === 'status' ? [] : [{ pod, answer }],
   );
   const [, reason = 'NotInForceNoQuorum'] =
-    REASONS_BY_CAUSE.find(([pattern]) => causes.some(({ cause }) => pattern.test(cause))) ?? [];
-  const details = causes.map(({ pod, cause }) => `${pod}: ${cause}`).join('; ');
+    REASONS.find(([matches]) => failures.some(({ answer }) => matches(answer))) ?? [];
+  const details = failures.map(({ pod, answer }) => `${pod}: ${answer.cause}`).join('; ');
   return buildFalseCondition(
     reason,
     `${NEVER_SEEN_MESSAGE}: ${details || 'its members answer, and form no quorum'}`,

@@ -111,7 +111,21 @@ describe('failureOf', () => {
     ['refused', 'Call cancelled', 'lost', '1 CANCELLED: Call cancelled'],
     ['refused', 'something new', 'fine', 'something new'],
   ])('%s: %s (%s)', (kind, message, connection, thrown) => {
-    expect(classifyError(new Error(thrown))).toEqual({ kind, message, connection });
+    expect(classifyError(new Error(thrown))).toMatchObject({ kind, message, connection });
+  });
+
+  it.each([
+    ['login', '7 PERMISSION_DENIED: etcdserver: permission denied'],
+    ['login', '3 INVALID_ARGUMENT: etcdserver: user name is empty'],
+    ['login', '3 INVALID_ARGUMENT: etcdserver: authentication failed, invalid user ID or password'],
+    ['tls', `${NO_CONNECTION}Failed to connect`],
+    ['tls', `${NO_CONNECTION}Error: unable to verify the first certificate`],
+    ['tls', `${NO_CONNECTION}Error: SSL routines:ssl3_read_bytes:ssl/tls alert bad certificate`],
+    ['protocol', `${NO_CONNECTION}Protocol error`],
+    [undefined, '14 UNAVAILABLE: etcdserver: no leader'],
+    [undefined, '14 UNAVAILABLE: Connection dropped'],
+  ])('names the rejected setting %s: %s', (rejected, thrown) => {
+    expect(classifyError(new Error(thrown)).rejected).toBe(rejected);
   });
 
   it('takes whatever is thrown', () => {

@@ -166,7 +166,8 @@ export class FakeEtcd implements EtcdCluster {
     if (member === null) return { kind: 'silent', cause: 'no address' };
     if (!member.running) return { kind: 'silent', cause: 'connection refused' };
     if (member.reach === 'hangs') return { kind: 'silent', cause: 'timed out', timedOut: true };
-    if (member.reach === 'forbids') return { kind: 'refused', cause: 'permission denied' };
+    if (member.reach === 'forbids')
+      return { kind: 'refused', cause: 'permission denied', rejected: 'login' };
     return {
       kind: 'status',
       id: member.id,

@@ -35,12 +35,6 @@ export type ConnectionTest = (
 const READ_TIMEOUT_MS = 5_000;
 
 /**
- * Matches permanent errors: those of the transport, a certificate or a user. Any other may be
- * transient.
- */
-const PERMANENT_ERROR = /\b(TLS|gRPC|user)\b/;
-
-/**
  * Returns a connection test for an EtcdGuard with these labels. Members get the same timeout as in
  * a review that may take `timeoutMs`.
  */
@@ -78,7 +72,7 @@ export function classifyAnswers(
     return { kind: 'reached', voters: view.voters, absentVoters, message };
   }
   for (const [pod, answer] of answers) {
-    if (answer.kind !== 'refused' || !PERMANENT_ERROR.test(answer.cause)) continue;
+    if (answer.kind !== 'refused' || answer.rejected === undefined) continue;
     return { kind: 'refused', message: `${pod} does not tell: ${answer.cause}` };
   }
   const message = `${describeNoAnswers(answers)}; kubectl get etcdguards tells whether the guard reaches them`;

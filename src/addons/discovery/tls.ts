@@ -135,7 +135,7 @@ function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFrag
   const details = unfit.length === 0 ? '' : ` (${unfit.join(', ')})`;
   const nameClause = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
   return buildIncompleteFragment(
-    `it asks for a client certificate${nameClause}, and no Secret of the namespace has one${details}: sign one with its CA, store it by kubectl create secret tls, and run init again`,
+    `it asks for a client certificate${nameClause}, and no Secret of the namespace has one${details}: sign one with its CA, and store it by kubectl create secret tls`,
   );
 }
 
@@ -179,7 +179,7 @@ function deriveServerTrust(member: Member, namespaceData: NamespaceData): TlsFra
   const ca = findCaSource(member, serverCert, namespaceData);
   if (ca === undefined) {
     return buildIncompleteFragment(
-      "it can't be told who signed its certificate: put the certificate of that CA into a Secret of the namespace, and run init again",
+      "it can't be told who signed its certificate: put the certificate of that CA into a Secret of the namespace",
     );
   }
   const serverName = certificate && findServerName(certificate, member);

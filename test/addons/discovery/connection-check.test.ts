@@ -1,10 +1,13 @@
 import { expect, it } from 'vitest';
 import { classifyAnswers } from '../../../src/addons/discovery/connection-check.ts';
+import type { MemberView } from '../../../src/decision/cluster-view.ts';
+import { parseMemberId } from '../../../src/decision/member-id.ts';
 import type { Answer } from '../../../src/decision/situation.ts';
 import { classifyError } from '../../../src/etcd/failure.ts';
+import { toRefusedAnswer } from '../../../src/etcd/queries.ts';
 
 function refusedWith(message: string): Answer {
-  return { kind: 'refused', cause: classifyError(new Error(message)).message };
+  return toRefusedAnswer(classifyError(new Error(message)));
 }
 
 it.each([
@@ -20,10 +23,47 @@ it.each([
   ['14 UNAVAILABLE: No connection established. Last error: self-signed certificate', 'refused'],
   ['2 UNKNOWN: etcdserver: authentication failed, invalid user ID or password', 'refused'],
   ['14 UNAVAILABLE: etcdserver: no leader', 'inconclusive'],
+  ['8 RESOURCE_EXHAUSTED: too many gRPC requests of this user', 'inconclusive'],
 ])('a member that answers "%s" is %s', (message, kind) => {
   const answers = new Map([['etcd-0', refusedWith(message)]]);
   const view = { list: 'none', voters: 0, healthyVoters: 0, members: [] } as const;
   expect(classifyAnswers(view, answers, [{ pod: 'etcd-0', address: '10.0.0.1:2379' }]).kind).toBe(
     kind,
   );
+});
+
+function listMember(host: string, fields: Partial<MemberView>): MemberView {
+  return {
+    id: parseMemberId('1'),
+    name: host,
+    learner: false,
+    peerUrls: [`http://${host}:2380`],
+    pods: [],
+    health: 'Unknown',
+    why: '',
+    lag: null,
+    isOnlyLagging: false,
+    disruptionReason: null,
+    dataLossReason: null,
+    namesItselfLeader: false,
+    ...fields,
+  };
+}
+
+it.each([
+  ['etcd-3.etcd.shop.svc.cluster.local', {}, ['etcd-3']],
+  ['etcd-3.etcd', {}, ['etcd-3']],
+  ['10.0.0.9', { name: '' }, ['10.0.0.9']],
+  ['10.0.0.9', {}, []],
+  ['etcd-3.etcd.bank.svc.cluster.local', {}, []],
+  ['etcd-3.etcd.shop.svc.other.local', {}, []],
+  ['etcd-3.etcd', { learner: true }, []],
+])('a member without a pod at %s (%j) counts as absent: %j', (host, fields, absentVoters) => {
+  const members = [
+    listMember('etcd-0.etcd.shop.svc.cluster.local', { pods: ['etcd-0'] }),
+    listMember('10.0.0.1', { pods: ['etcd-1'] }),
+    listMember(host, fields),
+  ];
+  const view = { list: 'agreed', voters: 3, healthyVoters: 2, members } as const;
+  expect(classifyAnswers(view, new Map(), [])).toMatchObject({ absentVoters });
 });

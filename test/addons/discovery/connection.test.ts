@@ -292,7 +292,7 @@ describe('of several client certificates', () => {
     const expired = await ca.issue({ commonName: 'old', notBefore, notAfter });
     const stranger = await (await CertificateAuthority.create()).issue({ commonName: 'stranger' });
     expect(await chosen({ old: pair(expired), stranger: pair(stranger) })).toBe(
-      'it asks for a client certificate, and no Secret of the namespace has one (the certificate in Secret server is for servers only, the certificate in Secret old expired on 2026-01-31): sign one with its CA, store it by kubectl create secret tls, and run init again',
+      'it asks for a client certificate, and no Secret of the namespace has one (the certificate in Secret server is for servers only, the certificate in Secret old expired on 2026-01-31): sign one with its CA, and store it by kubectl create secret tls',
     );
   });
 

@@ -114,7 +114,7 @@ function describeWithoutSecrets(
   const isFreeOfSecrets =
     membersWithoutSecrets.every(({ settings }) => settings.text('listen-client-urls') !== null) &&
     isDeepStrictEqual(membersWithoutSecrets.map(getQuotedSettings), members.map(getQuotedSettings));
-  return isFreeOfSecrets ? `${problem.replace(', and run init again', '')}.` : NO_CONNECTION_HINTS;
+  return isFreeOfSecrets ? `${problem}.` : NO_CONNECTION_HINTS;
 }
 
 /** Returns the settings that a problem may quote. */

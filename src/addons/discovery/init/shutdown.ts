@@ -52,17 +52,19 @@ function findTool(statefulSet: StatefulSet): string | null {
  * True if the member's data stays when this StatefulSet is deleted or scaled to 0. A claim that is not made from one of
  * its templates does not count, since the tool may have made it, and then deletes it too.
  */
-function keepsData({ metadata, spec = {} }: StatefulSet, member: Member): boolean {
+function keepsData(statefulSet: StatefulSet, member: Member): boolean {
   const { pod } = member;
-  const { whenDeleted, whenScaled } = spec.persistentVolumeClaimRetentionPolicy ?? {};
-  if (pod.owner?.name !== metadata?.name || [whenDeleted, whenScaled].includes('Delete'))
-    return false;
+  if (pod.owner?.name !== statefulSet.metadata?.name || deletesClaims(statefulSet)) return false;
   const port = findClientUrl(member)?.port ?? CLIENT_PORT;
-  const templateClaims = (spec.volumeClaimTemplates ?? []).map(
-    (template) => `${template.metadata?.name}-${pod.name}`,
-  );
+  const templates = statefulSet.spec?.volumeClaimTemplates ?? [];
+  const templateClaims = new Set(templates.map(({ metadata }) => `${metadata?.name}-${pod.name}`));
   return (
     getDataLocation(pod, port).kind === 'stays' &&
-    getClaimNames(pod, port).every((claim) => templateClaims.includes(claim))
+    getClaimNames(pod, port).every((claim) => templateClaims.has(claim))
   );
+}
+
+function deletesClaims({ spec }: StatefulSet): boolean {
+  const { whenDeleted, whenScaled } = spec?.persistentVolumeClaimRetentionPolicy ?? {};
+  return whenDeleted === 'Delete' || whenScaled === 'Delete';
 }

@@ -48,6 +48,16 @@ async function run(
   return { exitCode, out: out(), err: err() };
 }
 
+/** Runs init on a StatefulSet of one member whose data is on a claim. */
+function runWithStatefulSet(metadata: object, spec: object, podSpec = {}) {
+  const set = statefulSetObject('etcd', 1);
+  const pod = podObject('etcd-0', {
+    owner: 'etcd',
+    spec: { ...claimingSpec('etcd-0'), ...podSpec },
+  });
+  return run(new FakeKubernetes(pod, { ...set, metadata: { ...set.metadata, ...metadata }, spec }));
+}
+
 const BUDGET = `apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -359,17 +369,6 @@ spec:
     const TEMPLATES = { volumeClaimTemplates: [{ metadata: { name: 'data' } }] };
     const owner = { apiVersion: 'example.com/v1', kind: 'Kv', name: 'kv', controller: true };
 
-    function runWith(metadata: object, spec: object, podSpec = {}) {
-      const set = statefulSetObject('etcd', 1);
-      const pod = podObject('etcd-0', {
-        owner: 'etcd',
-        spec: { ...claimingSpec('etcd-0'), ...podSpec },
-      });
-      return run(
-        new FakeKubernetes(pod, { ...set, metadata: { ...set.metadata, ...metadata }, spec }),
-      );
-    }
-
     it.each([
       ['Helm', HELM],
       ['Argo CD', { annotations: { 'argocd.argoproj.io/tracking-id': 'kv' } }],
@@ -377,7 +376,7 @@ spec:
       ['pulumi', { labels: { 'app.kubernetes.io/managed-by': 'pulumi' } }],
       ['Kv kv', { ownerReferences: [owner] }],
     ])('lets %s uninstall it if the data stays', async (tool, metadata) => {
-      const { out, err } = await runWith(metadata, TEMPLATES);
+      const { out, err } = await runWithStatefulSet(metadata, TEMPLATES);
       expect(out).toContain('    shutdown: Allow\n');
       expect(err).toContain(`${tool} manages its StatefulSet, and its data outlives that`);
     });
@@ -393,14 +392,14 @@ spec:
       ['is deleted with it', deleting('whenDeleted'), {}],
       ['is deleted by a scale-down', deleting('whenScaled'), {}],
     ])('refuses that, and says what to do first, if the data %s', async (_, spec, podSpec) => {
-      const { out, err } = await runWith(HELM, spec, podSpec);
+      const { out, err } = await runWithStatefulSet(HELM, spec, podSpec);
       expect(out).toContain('kind: EtcdGuard');
       expect(out).not.toContain('shutdown');
       expect(err).toContain('Before one, run: kubectl patch etcdguard etcd -n default');
     });
 
     it('refuses it if no tool does', async () => {
-      const { out, err } = await runWith({}, TEMPLATES);
+      const { out, err } = await runWithStatefulSet({}, TEMPLATES);
       expect(out).toContain('kind: EtcdGuard');
       expect(out + err).not.toMatch(/shutdown|uninstall/);
     });
