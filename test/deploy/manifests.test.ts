@@ -458,6 +458,11 @@ describe('the image', () => {
     expect(dockerfile).toMatch(/^ARG RUNTIME_IMAGE=\S+@sha256:[0-9a-f]{64}$/m);
   });
 
+  test('takes Node and its libraries from Debian 13', () => {
+    expect(dockerfile).toMatch(/^ARG NODE_IMAGE=\S+-trixie-slim@/m);
+    expect(dockerfile).toMatch(/^ARG RUNTIME_IMAGE=\S+\/cc-debian13:/m);
+  });
+
   test('has the Node that the tests run on, and the version of the package', () => {
     expect(dockerfile).toContain(`/node:${packageJson.devDependencies.node}-`);
     expect(dockerfile).toContain(`ARG VERSION=${packageJson.version}\n`);
