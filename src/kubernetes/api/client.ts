@@ -59,13 +59,11 @@ export async function connectKubernetes(
     },
     create: (resource, body, timeoutMs, parameters = {}) =>
       write({ verb: 'create', resource, body, ...buildWriteQuery(parameters) }, timeoutMs),
-    replace(resource, body, { subresource, timeoutMs }) {
+    replace(resource, body, { subresource, timeoutMs, ...parameters }) {
       const { name, namespace = null } = body.metadata;
       const namespacedResource = { ...resource, namespace: resource.namespace ?? namespace };
-      return write(
-        { verb: 'update', resource: namespacedResource, name, subresource, body },
-        timeoutMs,
-      );
+      const call: Call = { verb: 'update', resource: namespacedResource, name, subresource, body };
+      return write({ ...call, ...buildWriteQuery(parameters) }, timeoutMs);
     },
     patch(resource, name, body, { subresource, timeoutMs, ...parameters }) {
       const contentType = subresource && 'application/strategic-merge-patch+json';

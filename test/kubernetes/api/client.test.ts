@@ -235,9 +235,11 @@ describe('requests', () => {
     server.next(answers(201, { metadata: { name: 'a', uid: 'uid-a' } }));
     await api.create(MAPS, {}, MS, { dryRun: true, fieldManager: 'me' });
     await api.patch(MAPS, 'a', {}, { timeoutMs: MS, fieldManager: 'me' });
+    await api.replace(MAPS, object('a', 1), { timeoutMs: MS, dryRun: true, fieldManager: 'me' });
     expect(server.requests.map(({ query }) => query)).toEqual([
       { dryRun: 'All', fieldManager: 'me' },
       { fieldManager: 'me' },
+      { dryRun: 'All', fieldManager: 'me' },
     ]);
   });
 
