@@ -69,7 +69,8 @@ async function readConfigFile(
 function parsePaths(text: string): Pick<EtcdOptions, 'dataDir' | 'walDir' | 'configFile'> | Error {
   if (text.length > MAX_CONFIG_FILE_LENGTH) return new Error('it has more than 16 KiB');
   try {
-    const options = toRecord(parse(text));
+    // etcd takes the last of repeated keys. 'silent' would also hide errors, and a broken file would yield default paths.
+    const options = toRecord(parse(text, { logLevel: 'error', uniqueKeys: false }));
     const path = (name: string): string | null => nonEmpty(options[name]);
     return { dataDir: path('data-dir'), walDir: path('wal-dir'), configFile: null };
   } catch (error) {

@@ -493,6 +493,24 @@ describe('where a dead member keeps its data, by its config file', () => {
     });
   });
 
+  test('that repeats a key, of which etcd takes the last', async () => {
+    configure({ 'e.yaml': 'data-dir: /elsewhere\ndata-dir: /var/etcd/data' });
+    const mounts = ['whole:/etc/etcd', 'claim:/var/etcd/data', 'scratch:/elsewhere'];
+    expect(await place('/etc/etcd/e.yaml', ...mounts)).toEqual({ kind: 'stays' });
+  });
+
+  test('that has an unknown tag, without a warning on stderr', async () => {
+    const warnings: Error[] = [];
+    const record = (warning: Error): number => warnings.push(warning);
+    process.on('warning', record);
+    configure({ 'e.yaml': 'name: !secret one\ndata-dir: /var/etcd/data' });
+    const location = await untold();
+    // Warnings are emitted on the next tick.
+    await new Promise((resolve) => process.nextTick(resolve));
+    process.off('warning', record);
+    expect([location, warnings]).toEqual([{ kind: 'stays' }, []]);
+  });
+
   test('is named where that can not be read', async () => {
     expect(await untold('/host/e.yaml')).toBe(unread('it is on no ConfigMap', '/host/e.yaml'));
     configure({ 'e.yaml': 'data-dir: [' });
