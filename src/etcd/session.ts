@@ -117,7 +117,7 @@ export interface MemberTarget {
 }
 
 /** The TLS server name (SNI) for members that are addressed by IP. RFC 6066 allows only host names there. */
-const PLACEHOLDER_SERVER_NAME = 'etcd-guard.invalid';
+const FALLBACK_SERVER_NAME = 'etcd-guard.invalid';
 
 /** Builds the options for a client of one member. All its gRPC services share one TCP connection. */
 export function buildClientOptions(target: MemberTarget, tls: TlsSettings | null): IOptions {
@@ -139,7 +139,7 @@ export function buildClientOptions(target: MemberTarget, tls: TlsSettings | null
       ...(target.serverName !== null && { 'grpc.default_authority': target.serverName }),
       ...(tlsCredentials !== null && {
         'grpc.ssl_target_name_override':
-          names.find((name) => isIP(name) === 0) ?? PLACEHOLDER_SERVER_NAME,
+          names.find((name) => isIP(name) === 0) ?? FALLBACK_SERVER_NAME,
       }),
       // etcd3's own credentials can check the certificate only against the server name that is sent.
       channelFactoryOverride: createSharedChannelFactory(tlsCredentials),

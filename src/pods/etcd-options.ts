@@ -85,7 +85,7 @@ function findInScript(
   return nonEmpty(single ?? environment.expandShell(double ?? bare ?? ''));
 }
 
-/** A placeholder for text that the pod object does not show, such as the value of a Secret key. */
+/** Marks text that the pod object does not show, such as the value of a Secret key. */
 export const UNKNOWN_VALUE = '\0';
 
 /** The environment variables of a container. */

@@ -2,10 +2,7 @@ import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { findTlsEtcdctl } from './etcdctl.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 
-/**
- * A placeholder for a host that the pod spec does not reveal, such as the pod IP, so that the URL
- * still parses.
- */
+/** Replaces a host that the pod spec does not reveal, such as the pod IP, so that the URL still parses. */
 const UNKNOWN_HOST = 'untold';
 
 /** The default client port of etcd and of an EtcdGuard. */

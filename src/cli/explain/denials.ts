@@ -2,7 +2,7 @@ import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
 /**
- * One kind of denial: how its message starts (capitals and … are placeholders), its cause, and the
+ * One kind of denial: how its message starts (capitals and … match any text), its cause, and the
  * steps to take.
  */
 export type DenialCase = readonly [heading: string, cause: string, ...next: string[]];

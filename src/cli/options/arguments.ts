@@ -14,7 +14,7 @@ export interface Completable {
  * it.
  */
 export interface Option extends Completable {
-  /** For example `-o, --output FORMAT`. A boolean flag has no value placeholder. */
+  /** For example `-o, --output FORMAT`. A boolean flag names no value. */
   readonly flags: string;
   /** `-o`, `--output` */
   readonly names: readonly string[];

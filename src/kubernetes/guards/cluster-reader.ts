@@ -263,7 +263,7 @@ function withTarget(pods: readonly LivePod[], target: LivePod): readonly LivePod
 
 const DEFAULT_POLICY: Policy = policy.parse({});
 
-/** A placeholder for when no connection can be made. The cluster's `failure` is then set, so no decision uses it. */
+/** Used when no connection can be made. The cluster's `failure` is then set, so no decision uses it. */
 const NO_CONNECTION: EtcdCluster = {
   ask: () => Promise.resolve(new Map()),
   prove: () => Promise.resolve(new Map()),
