@@ -28,6 +28,7 @@ const CHOSEN: Readonly<Record<string, string>> = {
   'cert-manager': 'eq .Values.certificate.source "cert-manager"',
   'given-certificate': 'eq .Values.certificate.source "secret"',
   'match-conditions': 'include "etcd-guard.matchConditions" .',
+  'exclusive-locks-conditions': 'include "etcd-guard.matchConditions" .',
   'evictions-by-budget': 'eq .Values.webhook.evictionFailurePolicy "Ignore"',
   'auto-protect-secrets': '.Values.autoProtect.secrets',
   'etcd-only': 'include "etcd-guard.etcdOnly" .',

@@ -350,3 +350,16 @@ it('asks about all pods of an installation that it is rendered for unseen, unles
   expect(await unseen('--set=webhook.etcdOnly=true')).toContain('name: looks-like-etcd');
   expect(await text()).toContain('name: looks-like-etcd');
 });
+
+it('lets pass what no lock may stop, whether or not it asks about all pods', async () => {
+  const name = 'ValidatingWebhookConfiguration/etcd-guard-locks';
+  const values = set(['exclusiveLocks.enabled', true]);
+  const usual = (await chart({ values }))[name];
+  expect(JSON.stringify(usual)).toContain('"last-delete"');
+  for (const flags of [[], ['--set=webhook.etcdOnly=false']]) {
+    const rendered = await unseen('--set=exclusiveLocks.enabled=true', ...flags);
+    expect(objectsIn(rendered)[name]).toEqual(usual);
+  }
+  const old = await chart({ values, kubernetes: '1.29.0' });
+  expect(JSON.stringify(old[name])).not.toContain('matchConditions');
+});

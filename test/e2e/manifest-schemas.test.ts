@@ -16,10 +16,8 @@ const operationsSchema = z.array(z.looseObject({ op: z.string(), path: z.string(
 
 /** Components that change what others bring, with these. */
 const ADDS_TO: Readonly<Record<string, readonly string[]>> = {
-  'webhook/components/etcd-only': [
-    'webhook/components/match-conditions',
-    'webhook/components/exclusive-locks',
-  ],
+  'webhook/components/etcd-only': ['webhook/components/match-conditions'],
+  'webhook/components/exclusive-locks-conditions': ['webhook/components/exclusive-locks'],
 };
 
 /** A file below deploy with one mistake in it, and a kustomization that takes it. */

@@ -454,7 +454,7 @@ webhooks:
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
     failurePolicy: Fail
-    {{- if include "etcd-guard.etcdOnly" . }}
+    {{- if or (include "etcd-guard.matchConditions" .) (include "etcd-guard.etcdOnly" .) }}
     matchConditions:
       - name: last-delete
         expression: request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp) || !(request.userInfo.username in ['system:serviceaccount:kube-system:pod-garbage-collector', 'system:kube-controller-manager'] || (request.userInfo.username.startsWith('system:node:') && 'system:nodes' in request.userInfo.groups))

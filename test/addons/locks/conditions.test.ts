@@ -12,7 +12,14 @@ import { request } from './world.ts';
 
 const [{ value: conditions }] = z
   .tuple([z.object({ value: z.array(z.object({ name: z.string(), expression: z.string() })) })])
-  .parse(parse(readFileSync(join(DEPLOY, 'webhook/components/etcd-only/locks.yaml'), 'utf8')));
+  .parse(
+    parse(
+      readFileSync(
+        join(DEPLOY, 'webhook/components/exclusive-locks-conditions/conditions.yaml'),
+        'utf8',
+      ),
+    ),
+  );
 
 const SYSTEM = 'system:serviceaccount:kube-system:';
 const CONTROLLERS = [

@@ -5,17 +5,15 @@
 # With this component an etcd that has none of these is not protected until its pods are labelled
 # etcd-guard.io/runs: etcd. Its EtcdGuard says so.
 #
-# With exclusive-locks it also lets pass what no lock may stop.
+# It includes the component exclusive-locks-conditions.
 #
 # It adds to what match-conditions, hibernation and exclusive-locks have: list it after them, as the last one.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
+components:
+  - ../exclusive-locks-conditions
 patches:
   - path: etcd-only.yaml
     target:
       kind: ValidatingWebhookConfiguration
       name: etcd-guard
-  - path: locks.yaml
-    target:
-      kind: ValidatingWebhookConfiguration
-      name: etcd-guard-locks
