@@ -1,5 +1,6 @@
 # Without a guard that answers, pods in namespaces labelled protect: enabled can't be deleted or evicted; nothing else
-# is affected. To lift that: kubectl delete validatingwebhookconfiguration etcd-guard
+# is affected. To lift that, and all else that the guard refuses:
+# kubectl delete api-extensions etcd-guard etcd-guard-locks etcd-guard-injection leader-floor.etcd-guard.io --ignore-not-found
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:

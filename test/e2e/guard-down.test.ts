@@ -7,8 +7,9 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { objectsIn, only, render, renderTogether, ROOT } from '../deploy/manifests.ts';
 import { PROTECTED } from '../harness/admission-webhook.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
-import { earlierTree, RELEASED } from '../harness/earlier-program.ts';
+import { earlierTree, FIRST_CHART, LAST_RELEASE, RELEASED } from '../harness/earlier-program.ts';
 import { helmBinary } from '../harness/helm.ts';
+import { readOffSwitch } from '../harness/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
@@ -19,9 +20,6 @@ import { MEMBERS, OTHERS, podOf, type Shape } from '../pods/shapes.ts';
 const PODS = '/api/v1/namespaces/default/pods';
 const DOWN = 'failed calling webhook "pods.etcd-guard.io"';
 const MEMBER: Shape = { containers: [{ name: 'etcd', image: 'etcd' }] };
-
-/** The last commit whose chart had no conditions by default. */
-const EARLIER_CHART = 'fcda85231b93057e17305d283983fe96a26fcb24';
 
 /** Until the API server follows its configuration. */
 const SETTLED_MS = 1_000;
@@ -173,6 +171,58 @@ describe('in a namespace with exclusive locks, while no guard runs,', () => {
   });
 });
 
+describe('the off switch of the README, while no guard runs,', () => {
+  const KINDS = ['Validating', 'Mutating'].map((kind) => `${kind}WebhookConfiguration`);
+  const leader = { ...MEMBER, labels: { 'etcd-guard.io/role': 'leader' } };
+  let directory: TemporaryDirectory;
+
+  beforeAll(async () => {
+    directory = await temporaryDirectory('off-switch');
+    await earlierTree(LAST_RELEASE, 'deploy', directory.path);
+  });
+
+  afterAll(async () => {
+    await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock-');
+    await api.kubectl('delete', 'api-extensions', '-l', 'app.kubernetes.io/managed-by=Helm');
+    await directory?.remove();
+  });
+
+  it.each([
+    ['this version', () => ROOT],
+    ['the last release', () => directory.path],
+  ])('lets pods be made and deleted again under all components of %s', async (_name, root) => {
+    const pod = await create(leader);
+    const parts = ['exclusiveLocks', 'injection', ...(looks ? ['roleFloor', 'autoProtect'] : [])];
+    const { stdout } = await execa(await helmBinary(), [
+      'template',
+      join(root(), CHART),
+      `--kube-version=${looks ? '1.34.3' : '1.20.2'}`,
+      ...parts.map((part) => `--set=${part}.enabled=true`),
+    ]);
+    await api.apply(...objectsIn(stdout).filter(({ apiVersion }) => /^admission/.test(apiVersion)));
+    await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock=enabled');
+    const attempt = (): Promise<string> => create(MEMBER).then(() => '', String);
+    await until('no pod can be made', async () =>
+      (await attempt()).includes('locks.etcd-guard.io'),
+    );
+    await expect(api.admin.delete(`${PODS}/${pod}`, { dryRun: ['All'] })).rejects.toThrow(
+      'etcd-guard',
+    );
+
+    expect(await api.kubectl(...readOffSwitch().split(' ').slice(1))).toMatchObject({
+      exitCode: 0,
+    });
+
+    await until('pods can be made', async () => (await attempt()) === '');
+    await until('the leader can be deleted', () => canGo(pod));
+    const kinds = looks ? [...KINDS, 'ValidatingAdmissionPolicyBinding'] : KINDS;
+    const left = await api.kubectl('get', kinds.join(), '-o=jsonpath={.items[*].metadata.name}');
+    expect(left.stdout).toBe(
+      looks ? 'auto-protect-guards.etcd-guard.io auto-protect-namespaces.etcd-guard.io' : '',
+    );
+  });
+});
+
 async function status(): Promise<string> {
   const args = [inject('program'), 'status', `--kubeconfig=${api.kubeconfig}`, '-n', 'default'];
   return (await execa(process.execPath, args, { reject: false, all: true })).all;
@@ -185,7 +235,7 @@ describe('an upgrade keeps a pod protected that does not look like etcd, if an E
 
   beforeAll(async () => {
     directory = await temporaryDirectory('upgrade');
-    for (const revision of [RELEASED, EARLIER_CHART]) {
+    for (const revision of [RELEASED, FIRST_CHART]) {
       await mkdir(join(directory.path, revision));
       await earlierTree(revision, 'deploy', join(directory.path, revision));
     }
@@ -219,7 +269,7 @@ describe('an upgrade keeps a pod protected that does not look like etcd, if an E
     await helm(
       'install',
       'etcd-guard',
-      join(directory.path, EARLIER_CHART, CHART),
+      join(directory.path, FIRST_CHART, CHART),
       '--create-namespace',
     );
     await until('the guard is taken', () => guardIt().then(() => true));

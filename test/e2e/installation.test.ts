@@ -1,5 +1,5 @@
 import { execa } from 'execa';
-import { mkdir } from 'node:fs/promises';
+import { cp, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -14,8 +14,9 @@ import { currentKubectl } from '../harness/current-kubectl.ts';
 import { earlierProgram, earlierTree, RELEASED } from '../harness/earlier-program.ts';
 import { GuardedEtcd, nodeOf } from '../harness/guarded-cluster.ts';
 import { helmBinary } from '../harness/helm.ts';
+import { readOffSwitch, readUpgradeBlocks } from '../harness/installation-pages.ts';
 import { InstalledGuard } from '../harness/installed-guard.ts';
-import { casesOnce } from '../harness/once.ts';
+import { casesOnce, itOnce } from '../harness/once.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { ReviewStream } from '../harness/review-stream.ts';
 import { hasCel } from '../harness/server-abilities.ts';
@@ -47,14 +48,15 @@ describe('an installation', () => {
   let folder: string;
   /** Manifests for `kubectl apply -f`: those of the released commit, and today's. */
   let manifests: Readonly<Record<'released' | 'current', string>>;
+  /** The programs that the node has, by the tag of their image. */
+  const images: Record<string, string> = {};
 
   beforeAll(async () => {
     const released = await earlierProgram({ revision: RELEASED });
     directory = await temporaryDirectory('installation');
-    cluster = await InstalledGuard.start({
-      released,
-      [packageJson.version]: inject('program'),
-    });
+    Object.assign(images, { released, [packageJson.version]: inject('program') });
+    cluster = await InstalledGuard.start(images);
+    await cp(DEPLOY, join(directory.path, 'checkout/deploy'), { recursive: true });
     await cluster.api.admin.patch('/api/v1/namespaces/default', {
       metadata: { labels: PROTECTED },
     });
@@ -144,6 +146,40 @@ describe('an installation', () => {
     await cluster.rolledOut();
   }
 
+  /** Runs commands of docs/upgrading.md in a checkout. Docker and kind only print their arguments. */
+  async function paste(commands: string): Promise<string> {
+    const tools = `docker() { echo "docker $*"; }; kind() { echo "kind $*"; }
+      helm() { "$HELM" "$@"; }; kubectl() { "$KUBECTL" "$@"; }`;
+    const { stdout } = await execa('bash', ['-ec', `${tools}\n${commands}`], {
+      cwd: join(directory.path, 'checkout'),
+      env: {
+        KUBECONFIG: cluster.api.kubeconfig,
+        HOME: directory.path,
+        HELM: helm,
+        KUBECTL: kubectl,
+      },
+    });
+    return stdout;
+  }
+
+  /** Builds the image as docs/upgrading.md says and gives it to the node. Returns its tag. */
+  async function buildImage(): Promise<string> {
+    const printed = await paste(readUpgradeBlocks('Upgrade').join(''));
+    const [, tag = ''] = /^docker .* -t etcd-guard:(\S+)/m.exec(printed) ?? [];
+    expect(printed).toContain(`kind load docker-image etcd-guard:${tag}`);
+    // Under a tag that it has already, a node goes on with the earlier program.
+    expect(Object.keys(images)).not.toContain(tag);
+    images[tag] = inject('program');
+    return tag;
+  }
+
+  /** Returns the images of the replicas that are not terminating. */
+  async function listRunningImages(): Promise<readonly string[]> {
+    const template = `{{range .items}}{{if not .metadata.deletionTimestamp}}{{(index .spec.containers 0).image}} {{end}}{{end}}`;
+    const args = ['get', 'pods', '-n=etcd-guard', `-o=go-template=${template}`];
+    return [...new Set((await cluster.api.kubectl(...args)).stdout.trim().split(' '))];
+  }
+
   it(
     'by the released commit’s manifests becomes one by the chart, and loses nothing',
     async () => {
@@ -165,6 +201,26 @@ describe('an installation', () => {
         const notes = await runHelm('upgrade', 'etcd-guard', join(ROOT, CHART), ...how, values);
         expect(notes).toContain('protects each etcd that has an EtcdGuard');
         await cluster.rolledOut();
+      });
+      expect(faults).toEqual([]);
+    },
+    MINUTES_MS,
+  );
+
+  itOnce(
+    'by the chart runs another build of its version after the documented upgrade, and the earlier one after the rollback',
+    async () => {
+      const [upgrade = '', rollback = ''] = readUpgradeBlocks('With Helm');
+      const unchanged = 'The image is still';
+      expect(
+        await runHelm('upgrade', 'etcd-guard', join(ROOT, CHART), '--dry-run=server'),
+      ).toContain(`${unchanged} etcd-guard:${packageJson.version}`);
+      const tag = await buildImage();
+      const faults = await faultsOf(async () => {
+        expect(await paste(`tag=${tag}\n${upgrade}`)).not.toContain(unchanged);
+        expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
+        await paste(rollback);
+        expect(await listRunningImages()).toEqual([`etcd-guard:${packageJson.version}`]);
       });
       expect(faults).toEqual([]);
     },
@@ -280,11 +336,24 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
+  itOnce(
+    'by manifests runs another build of its version after the documented upgrade',
+    async () => {
+      const tag = await buildImage();
+      const [upgrade = ''] = readUpgradeBlocks('With kubectl');
+      const commands = `tag=${tag}\n${upgrade.replace('../deploy', `../deploy/${folder}`)}`;
+      expect(await faultsOf(() => paste(commands))).toEqual([]);
+      expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
+    },
+    MINUTES_MS,
+  );
+
   it(
     'by manifests goes without a refusal for want of a guard, as docs/upgrading.md says',
     async () => {
       const undecidedOnes = await undecided(async () => {
-        await cluster.api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');
+        const off = await cluster.api.kubectl(...readOffSwitch().split(' ').slice(1));
+        expect(off.stdout).toContain('"etcd-guard" deleted');
         await cluster.api.kubectlWith(manifests.current, 'delete', '--ignore-not-found', '-f', '-');
       });
       expect(undecidedOnes).toEqual([]);

@@ -18,6 +18,12 @@ export const EARLIER_REVISION = 'e4eb9003c67b3cfdbe038df4bfffcbe8685effbe';
 /** The commit whose manifests, flags and stored objects go on working. */
 export const RELEASED = '1178013353b295644fc843c8f12b081ab003c719';
 
+/** The release before auto-protect. Its chart has no conditions by default. */
+export const FIRST_CHART = 'fcda85231b93057e17305d283983fe96a26fcb24';
+
+/** The last release of version 0.1.0. */
+export const LAST_RELEASE = '407ae75a03374a6ff255115e36093657770bc96b';
+
 /** Where the program of an earlier revision is taken from and kept. */
 export interface EarlierProgramOptions {
   readonly revision?: string;
@@ -36,9 +42,9 @@ export async function earlierProgram(options: EarlierProgramOptions = {}): Promi
   return join(kept, 'main.js');
 }
 
-/** A file of that revision. */
-export async function earlierFile(path: string): Promise<string> {
-  const commit = await commitOf(ROOT, EARLIER_REVISION);
+/** A file of an earlier revision. */
+export async function earlierFile(path: string, revision = EARLIER_REVISION): Promise<string> {
+  const commit = await commitOf(ROOT, revision);
   const { stdout } = await execa('git', ['show', `${commit}:${path}`], { cwd: ROOT });
   return stdout;
 }

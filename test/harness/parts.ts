@@ -98,6 +98,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/node-releases.test.ts': ['other Nodes'],
   'test/integration/release.test.ts': ['helm'],
   'test/integration/resize.test.ts': ETCD,
+  'test/integration/rollback-page.test.ts': ['history'],
   'test/integration/serve.test.ts': [...ETCD, 'promtool'],
   'test/integration/status-page.test.ts': [...ETCD, 'chromium'],
   'test/integration/terminal.test.ts': [...ETCD, 'tmux'],

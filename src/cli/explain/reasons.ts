@@ -114,7 +114,7 @@ const OTHER_REASONS: Explanations = {
   InternalError: [
     'refused',
     'etcd-guard could not read the EtcdGuards or pods, or has a bug.',
-    'Override (no etcd is protected any more): `kubectl delete validatingwebhookconfiguration etcd-guard`. With the fallback policy also `kubectl delete validatingadmissionpolicybinding leader-floor.etcd-guard.io`.',
+    'Override (no etcd is protected any more): `kubectl delete api-extensions etcd-guard etcd-guard-locks etcd-guard-injection leader-floor.etcd-guard.io --ignore-not-found`.',
   ],
   HandOffRefused: [
     'refused (Event)',

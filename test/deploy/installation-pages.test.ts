@@ -1,0 +1,46 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { readOffSwitch, readPage } from '../harness/installation-pages.ts';
+import { kustomizations, ownObjects, ROOT } from './manifests.ts';
+
+describe('the off switch', () => {
+  test('names all that judges requests, and not the policies that limit the guard’s own rights', () => {
+    const names = kustomizations()
+      .flatMap((folder) => ownObjects(folder))
+      .filter(({ apiVersion }) => apiVersion.startsWith('admissionregistration.k8s.io/'))
+      .map(({ metadata }) => metadata.name);
+    const words = readOffSwitch().split(' ');
+    expect(new Set(names.filter((name) => !words.includes(name)))).toEqual(
+      new Set(['auto-protect-namespaces.etcd-guard.io', 'auto-protect-guards.etcd-guard.io']),
+    );
+  });
+
+  test.each(['docs/operating.md', 'docs/refused.md', 'deploy/webhook/60-webhook.yaml'])(
+    'is the same in %s',
+    (page) => {
+      expect(readPage(page)).toContain(readOffSwitch());
+    },
+  );
+
+  test('is nowhere printed as the deletion of the pods’ webhook configuration alone', () => {
+    const files = ['src', 'docs', 'deploy']
+      .flatMap((folder) =>
+        readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((file) =>
+          join(folder, file),
+        ),
+      )
+      .filter((file) => /\.(?:ts|md|ya?ml|txt)$/.test(file));
+    const partial =
+      /delete validatingwebhookconfigurations? etcd-guard(?!-locks| etcd-guard-locks)/;
+    expect(['README.md', ...files].filter((file) => partial.test(readPage(file)))).toEqual([]);
+  });
+});
+
+test.each([
+  ['Argo CD', '`webhook.etcdOnly=true`'],
+  ['Flux', '`--field-manager=flux-client-side-apply`'],
+])('the row of %s in docs/installation.md names %s', (tool, setting) => {
+  const rows = readPage('docs/installation.md').split('\n');
+  expect(rows.find((row) => row.startsWith(`| ${tool} |`))).toContain(setting);
+});

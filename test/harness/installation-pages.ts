@@ -1,0 +1,25 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ROOT } from '../deploy/manifests.ts';
+
+/** Reads a file of the repository. */
+export function readPage(path: string): string {
+  return readFileSync(join(ROOT, path), 'utf8');
+}
+
+/** Returns the command that the README gives to switch the guard off. */
+export function readOffSwitch(): string {
+  const [, command] =
+    /switch all of it off.*?(kubectl delete [^`\n]+)/s.exec(readPage('README.md')) ?? [];
+  if (command === undefined) throw new Error('README.md has no off switch');
+  return command;
+}
+
+/** Returns the fenced blocks of a section of docs/upgrading.md, without those of its subsections. */
+export function readUpgradeBlocks(heading: string): readonly string[] {
+  const sections = readPage('docs/upgrading.md').split(/^#+ /m);
+  const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
+  const blocks = section.split(/^```\n/m).filter((_, index) => index % 2 === 1);
+  if (blocks.length === 0) throw new Error(`docs/upgrading.md has no commands under "${heading}"`);
+  return blocks;
+}
