@@ -1,4 +1,5 @@
 import type { MemberSetup } from '../pods/member-setup.ts';
+import type { OrdinalRange } from '../pods/ordinals.ts';
 import type { MemberId } from './member-id.ts';
 
 /** The operation that the caller requested from the API server. */
@@ -61,6 +62,12 @@ export interface SecretKey {
   readonly key: string;
 }
 
+/** A StatefulSet of a guard's pods. One that is deleted has 0 replicas. */
+export interface StatefulSetState extends OrdinalRange {
+  /** Set if it has `updateStrategy: Recreate` and outdated pods, so that it creates no pod. */
+  readonly isRecreating?: true;
+}
+
 /** An EtcdGuard that selects the pod. */
 export interface Guard {
   readonly namespace: string;
@@ -74,6 +81,8 @@ export interface Guard {
   readonly voters?: number;
   /** Set if the cluster had, and was expected to have, a single voter when it was last seen. */
   readonly hadOneVoter?: true;
+  /** Read only while a pod is terminating or a member has no pod. Used only in messages. */
+  readonly statefulSets?: readonly StatefulSetState[];
   /** Set if the guard lists its pods by address instead of using a selector. */
   readonly podsFrom?: 'addresses';
   /** Set for `members.runOn: Nodes`: the pods are stand-ins for members that run directly on their nodes. */

@@ -1,3 +1,4 @@
+import { describeSeveralClusters } from '../decision/messages/several-clusters.ts';
 import { compareNames } from '../text/compare-names.ts';
 import {
   countAllowedDisruptions,
@@ -307,7 +308,10 @@ function buildReachableCondition(cluster: ObservedCluster): ConditionState {
   if (noListMessage === null) {
     return buildTrueCondition('QuorumAnswers', 'a quorum of voters agrees on the member list');
   }
-  if (list === 'several') return buildFalseCondition('SeveralMemberLists', noListMessage);
+  if (list === 'several') {
+    const { cause, advice } = describeSeveralClusters(cluster.answers);
+    return buildFalseCondition('SeveralMemberLists', `${cause}. Next: ${advice}`);
+  }
   if (cluster.pods.length === 0) {
     return buildFalseCondition('NoPodSelected', describeNoPodSelected(cluster.selector ?? null));
   }

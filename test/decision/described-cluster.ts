@@ -13,6 +13,7 @@ import type {
   Reason,
   Reservation,
   Situation,
+  StatefulSetState,
 } from '../../src/decision/situation.ts';
 import type { Description, Item } from './dsl.ts';
 
@@ -112,7 +113,7 @@ function listed(words: Words, letter: string, learner: boolean): ListedMember {
     id: idOf(letter),
     name: words.of('named', letter) ?? letter,
     learner,
-    peerUrls: [`http://${host}:2380`],
+    peerUrls: [`http://${words.of('peers', letter) ?? host}:2380`],
     clientAddresses: [`${host}:2379`],
     hosts: [host],
   };
@@ -149,6 +150,7 @@ function situationOf(
       ...(words.has('fromFile') && { podsFrom: 'addresses' as const }),
       ...(words.has('standIns') && { membersRunOnNodes: true as const }),
       ...(words.has('hadOneVoter') && { hadOneVoter: true as const }),
+      ...(words.has('replicas') && { statefulSets: [buildStatefulSet(words)] }),
       ...(words.has('neverSeen') && { neverSeen: true as const }),
     })),
     pods: pods.map((pod) => podOf(words, pod)),
@@ -167,6 +169,11 @@ function buildOperatorCheck(words: Words): OperatorCheck {
   const kind = words.choice('caller', ['operator', 'administrator', 'other', 'failed'] as const);
   const owner = CUSTOM_OWNER;
   return kind === 'failed' ? { owner, kind, cause: 'no answer in time' } : { owner, kind };
+}
+
+function buildStatefulSet(words: Words): StatefulSetState {
+  const range = { name: 'etcd', firstOrdinal: 0, replicas: Number(words.text('replicas')) };
+  return { ...range, ...(words.has('recreating') && { isRecreating: true }) };
 }
 
 function obstacleOf(words: Words): Situation['obstacle'] {

@@ -157,8 +157,7 @@ describe('the sentences for the main cases', () => {
         "etcd-0 can't be deleted: etcd-1 has no pod that EtcdGuard default/etcd selects.",
         'Without etcd-0, etcd cluster default/etcd would keep 1 healthy voter and needs 2.',
         "Next: wait for the pod of etcd-1 (after a scale-down, scale up again), or check the EtcdGuard's selector and the pods' labels.",
-        'Only if it is gone for good, remove it from etcd. The steps:',
-        '  kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard explain QuorumAtRisk',
+        'Only if it is gone for good, remove it from etcd: see docs/repair.md#a-member-will-never-come-back.',
         '[member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2]',
       ].join('\n'),
     );

@@ -119,8 +119,9 @@ describe('advice', { timeout: 180_000 }, () => {
     const refused = await asked('db-1');
     expect(refused).toMatchObject({ exitCode: 1 });
     expect(refused.stderr).toContain(
-      'Next: wait for the pod of db-2 (after a scale-down, scale up again)',
+      'db-2 has no pod, and StatefulSet db (replicas: 2) will make none',
     );
+    expect(refused.stderr).toMatch(/ member remove \w+\nTo keep it instead, scale up/);
     expect(await scaledTo(3)).toMatchObject({ exitCode: 0 });
     await db.rolledOut();
     await until('db-1 may go', async () => (await asked('db-1')).exitCode === 0);

@@ -56,7 +56,9 @@ test('Reachable says why there is no member list in the words that refusals have
   expect(reachableOf({ 'etcd-0': alone('a1'), 'etcd-1': alone('a2') })).toMatchObject({
     status: 'False',
     reason: 'SeveralMemberLists',
-    message: describeMissingMemberList('several'),
+    message: expect.stringContaining(
+      `${describeMissingMemberList('several')} (etcd-0 for cluster id a1; etcd-1 for cluster id a2)`,
+    ),
   });
   const silent: Answer = { kind: 'silent', cause: 'connection refused' };
   expect(reachableOf({ 'etcd-0': silent })).toMatchObject({

@@ -2,6 +2,8 @@ import { getMemberName } from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import { formatRepairLink, RESTORE_ADVICE } from '../../decision/messages/repair-page.ts';
 import { buildReplaceAdvice } from '../../decision/messages/replace-member.ts';
+import { describeSeveralClusters } from '../../decision/messages/several-clusters.ts';
+import { describeSurplusMembers } from '../../decision/messages/surplus-members.ts';
 import {
   formatHealthyVoterCount,
   formatNames,
@@ -28,7 +30,7 @@ export function formatVerdict({ kind, reason, evaluation, overriddenReason }: Cl
   const isAllowedUnverified = kind === 'allow' && reason === 'Unverifiable';
   const content = isAllowedUnverified
     ? describeUncheckedAllow(evaluation, NOT_IN_FORCE)
-    : MESSAGES[reason](evaluation);
+    : ((kind === 'deny' ? describeShutdown(evaluation) : null) ?? MESSAGES[reason](evaluation));
   const message = formatContent(content, evaluation);
   const isShutDown = reason === 'NotRunningHere' && !evaluation.situation.claim.empty;
   const isLoss = kind === 'allow' && (DATA_LOSS_REASONS.has(reason) || isShutDown);
@@ -79,7 +81,8 @@ const MESSAGES: Readonly<
     return { why: [why], next: [SINGLE_GUARD_ADVICE] };
   },
   Unverifiable: (evaluation) =>
-    describeLastCopy(evaluation) ?? {
+    describeLastCopy(evaluation) ??
+    describeSplit(evaluation) ?? {
       why: [
         `${describeClaimData(evaluation)}, and the others may not have all of it (${describeUnverifiable(evaluation)}).`,
       ],
@@ -95,7 +98,7 @@ const MESSAGES: Readonly<
   }),
   QuorumAtRisk: (evaluation) => ({
     why: [`${describeClaimData(evaluation)}, which needs it.`],
-    next: [buildRepairAdvice(evaluation), buildOverrideAdvice(evaluation)],
+    next: [...buildRepairAdvice(evaluation), buildOverrideAdvice(evaluation)],
     numbers: `${formatHealthyVoterCount(evaluation.remainingHealthyVoters.length)} would keep the data, quorum ${evaluation.view?.quorum ?? '?'}`,
   }),
   DataInUse: (evaluation) => ({
@@ -126,6 +129,34 @@ function describeUncheckedAllow(evaluation: ClaimEvaluation, why: string): strin
   return `etcd-guard lets ${formatClaim(evaluation)} go unchecked: ${why}. The data of ${formatNames(evaluation.situation.claim.pods)} goes with it.`;
 }
 
+/** Describes a denial while etcd is being shut down, when there is nothing to repair. Returns null at any other time. */
+function describeShutdown(evaluation: ClaimEvaluation): DenialParts | null {
+  const { guards, pods, claim } = evaluation.situation;
+  const sets = guards[0]?.statefulSets ?? [];
+  const isShuttingDown = sets.length > 0 && sets.every(({ replicas }) => replicas === 0);
+  if (!isShuttingDown || evaluation.lastCopyRisk !== null) return null;
+  const podNames = pods.map(({ name }) => `pod/${name}`).join(' ');
+  return {
+    why: [`${describeClaimData(evaluation)}, which is being shut down but still has pods.`],
+    next: [
+      [
+        'retry once the pods are gone',
+        `kubectl -n ${claim.namespace} wait --for=delete --timeout=5m ${podNames}`,
+      ],
+      buildOverrideAdvice(evaluation),
+    ],
+  };
+}
+
+function describeSplit(evaluation: ClaimEvaluation): DenialParts | null {
+  if (evaluation.view?.list !== 'several') return null;
+  const { cause, advice } = describeSeveralClusters(evaluation.situation.answers);
+  return {
+    why: [`${describeClaimData(evaluation)}, and the others may not have all of it: ${cause}.`],
+    next: [[advice], buildOverrideAdvice(evaluation)],
+  };
+}
+
 function describeLastCopy(evaluation: ClaimEvaluation): DenialParts | null {
   const [guard] = evaluation.situation.guards;
   if (evaluation.lastCopyRisk === null || guard === undefined) return null;
@@ -152,10 +183,13 @@ function describeUnverifiable({ view, proofFailure }: ClaimEvaluation): string {
 }
 
 /** Advises repairing the other voters that are unhealthy or about to lose their data. */
-function buildRepairAdvice({ view, members }: ClaimEvaluation): Advice {
+function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
+  const { view, members } = evaluation;
   const others = (view?.members ?? []).filter(
     (member) => !member.learner && !members.includes(member),
   );
+  const surplus = describeSurplusMembers(others, evaluation);
+  if (surplus !== null) return surplus.next;
   const descriptions = others.flatMap((member) => {
     const why =
       member.health === 'Healthy'
@@ -163,8 +197,10 @@ function buildRepairAdvice({ view, members }: ClaimEvaluation): Advice {
         : member.why;
     return why === null ? [] : `${getMemberName(member)} (${why})`;
   });
+  if (descriptions.length > 0) return [[`first repair ${formatNames(descriptions)}`]];
+  const hasLostVoters = view !== null && view.voters < view.expectedVoters;
   return [
-    descriptions.length === 0 ? 'add members first' : `first repair ${formatNames(descriptions)}`,
+    [hasLostVoters ? 'wait for the members that restart, or add members' : 'add members first'],
   ];
 }
 

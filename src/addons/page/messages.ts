@@ -1,3 +1,5 @@
+import { capitalize } from '../../text/sentence.ts';
+import { describeSeveralClusters } from '../../decision/messages/several-clusters.ts';
 import { compareNames } from '../../text/compare-names.ts';
 import { getQuorumSize } from '../../decision/cluster-view.ts';
 import { formatNames } from '../../decision/messages/format.ts';
@@ -83,11 +85,11 @@ export function buildHeadline(
   return [describeCluster(observation, rows), describeDeletablePods(observation, rows)];
 }
 
-function describeCluster({ failure, view }: Observation, rows: readonly PodRow[]): string {
+function describeCluster({ failure, view, answers }: Observation, rows: readonly PodRow[]): string {
   if (failure !== null) return `Its etcd can't be asked: ${failure}.`;
   if (view === null) return 'Its etcd was not asked.';
   if (rows.length === 0) return 'No pod matches its selector.';
-  if (view.list === 'several') return 'Its pods answer for two clusters: the selector is too wide.';
+  if (view.list === 'several') return `${capitalize(describeSeveralClusters(answers).cause)}.`;
   if (view.leader.kind === 'leaderless') return 'No leader: the members that answer report none.';
   if (view.list === 'none') return 'Too few members answer to tell how the cluster stands.';
   const counts = `${view.healthyVoters} of ${view.voters} voters are healthy, ${getQuorumSize(view.expectedVoters)} are needed.`;

@@ -52,8 +52,14 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     [
       '… MEMBER has no pod',
       'etcd still counts a member whose pod is gone, or is not selected by the EtcdGuard.',
-      'Wait for the pod, scale the StatefulSet up again, or compare spec.selector with `kubectl get pods -n NS --show-labels`.',
+      'If the message says that its StatefulSet will make none, remove the member with the command in the message, or scale up.',
+      'Otherwise wait for the pod, or compare spec.selector with `kubectl get pods -n NS --show-labels`.',
       'Only if the member is gone for good, and `etcdctl endpoint status --cluster` shows that it runs nowhere: `etcdctl member remove ID`.',
+    ],
+    [
+      '… StatefulSet NAME has updateStrategy Recreate',
+      'It makes no pod until all outdated ones are gone, and the quorum needs those.',
+      'Set its updateStrategy to RollingUpdate. Or, to stop etcd, set spec.suspend of its EtcdGuard until all pods are new.',
     ],
     [
       "… MEMBER can't be asked",
@@ -77,8 +83,8 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     ],
     [
       '… only N of M expected voters are members',
-      'Members were removed from etcd, and not replaced.',
-      "Add them again, or lower the StatefulSet's replicas or spec.members.voters.",
+      'Members were removed from etcd, and not yet replaced. Some charts do that whenever a pod restarts.',
+      "Wait for the members that restart. Otherwise add them again, or lower the StatefulSet's replicas or spec.members.voters.",
     ],
     [
       '… a PodDisruptionBudget or another webhook refused it',
@@ -139,7 +145,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       'If the message says that etcd needs this copy, or may, repair the other members first.',
       `If etcd is healthy, replace the member (${STEPS_BELOW}). The message has the commands filled in.`,
       "If the message says that the guard can't talk to a member whose pod is Ready, check its certificate, the login and the network first.",
-      'To remove the whole etcd, first set spec.suspend of its EtcdGuard.',
+      'To remove the whole etcd, first set spec.suspend of its EtcdGuard. If it is scaled to 0 already, retry once its pods are gone.',
     ],
   ],
   Locked: [

@@ -1,3 +1,4 @@
+import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import type { Explanations } from './explanations.ts';
 import { STEPS_BELOW } from './replacement.ts';
@@ -100,8 +101,9 @@ export const FAILURE_STATES: Explanations = {
   ],
   SeveralMemberLists: [
     "deletions can't be judged",
-    'The pods belong to two clusters, each with a quorum.',
-    `Narrow spec.selector to the pods of one cluster; \`${formatGuardCommand('status -n NS')}\` shows what each answers.`,
+    'The pods belong to two clusters, each with a quorum. The message says which pod answers for which.',
+    `If a member has lost its data and founded its own cluster, replace it: ${formatRepairLink('a-member-has-founded-its-own-cluster')}.`,
+    'If they are two etcds, narrow spec.selector to the pods of one.',
   ],
   NoLeader: [
     'the quorum is lost',

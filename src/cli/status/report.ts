@@ -1,3 +1,4 @@
+import { describeSeveralClusters } from '../../decision/messages/several-clusters.ts';
 import { getMemberName, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Reason } from '../../decision/situation.ts';
 import { describeMissingMemberList } from '../../decision/messages/format.ts';
@@ -104,12 +105,21 @@ export function hasVerdict({ decision, reason }: PodReport): boolean {
   return decision !== null && reason !== 'Unverifiable';
 }
 
-function listObservationNotes({ view, failure, status, pods }: Observation): readonly string[] {
+function listObservationNotes({
+  view,
+  answers,
+  failure,
+  status,
+  pods,
+}: Observation): readonly string[] {
   if (view === null) return [`It can't be asked: ${failure}.`];
   const noPodsCondition = status.conditions.find(({ reason }) => reason === 'NoPodSelected');
   if (noPodsCondition !== undefined) return [toSentence(noPodsCondition.message)];
   const noList = capitalize(describeMissingMemberList(view.list) ?? '');
-  if (view.list === 'several') return [`${noList}: the selector is too wide.`];
+  if (view.list === 'several') {
+    const { cause, advice } = describeSeveralClusters(answers);
+    return [`${capitalize(cause)}. Next: ${advice}.`];
+  }
   const leaderlessNote =
     view.leader.kind === 'leaderless' ? 'Voters answer, but none reports a leader.' : '';
   if (view.list === 'none') return [`${noList}. ${leaderlessNote}`.trim()];

@@ -13,6 +13,7 @@ import { describeMissingVoters } from './missing-voters.ts';
 import {
   formatExpectedVotersSuffix,
   formatGuardName,
+  formatNames,
   formatHealthyVoterCount,
   formatClusterSummary,
 } from './format.ts';
@@ -80,19 +81,32 @@ export function describeVoterShortage(
   context: RuleContext,
 ): Omit<PodDenial, 'why'> & { cause: string; isTransient?: boolean } {
   const { voters = 0, expectedVoters = 0 } = context.view ?? {};
-  if (voters <= 2) {
+  const hasLostVoters = voters < expectedVoters;
+  if (voters <= 2 && !hasLostVoters) {
     const cause = `a cluster of ${voters === 1 ? 'one voter' : 'two voters'} can spare none`;
     return { cause, next: [['add members until there are three']], offersOverride: true };
   }
   const missing = describeMissingVoters(context);
-  if (!isBelowExpectedQuorum(context)) return missing;
+  if (voters > 2 && !isBelowExpectedQuorum(context)) return missing;
   const tooFewMembers = `only ${voters} of ${expectedVoters} expected voters are members`;
   const lowerExpectedAdvice = `if there are to be fewer, lower the replicas of the StatefulSet or spec.members.voters of EtcdGuard ${formatGuardName(context)}`;
   return {
     cause: missing.cause === '' ? tooFewMembers : `${missing.cause}; ${tooFewMembers}`,
-    next: [...missing.next, ['add the missing voters to etcd'], [lowerExpectedAdvice]],
+    next: [...missing.next, buildRejoinAdvice(context), [lowerExpectedAdvice]],
     offersOverride: true,
   };
+}
+
+/** Some charts remove a member from etcd when its pod stops, and add it again when the next one starts. */
+function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
+  const voters = (view?.members ?? []).filter(({ learner }) => !learner);
+  const outsiders = situation.pods
+    .map(({ name }) => name)
+    .filter((name) => !voters.some(({ pods }) => pods.includes(name)));
+  const awaited = outsiders.length === 0 ? 'the members that restart' : formatNames(outsiders);
+  return [
+    `wait for ${awaited} to join again. If that does not happen, add the missing voters to etcd`,
+  ];
 }
 
 export function describeVotersKept(context: RuleContext): string {

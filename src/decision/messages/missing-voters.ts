@@ -13,7 +13,9 @@ import {
   describeSharedAddress,
   formatRetrySuffix,
 } from './format.ts';
+import { formatRepairLink } from './repair-page.ts';
 import { buildReplaceAdvice } from './replace-member.ts';
+import { describeSurplusMembers } from './surplus-members.ts';
 
 /** A clause that explains why a voter does not count towards the quorum, and the suggested steps. */
 interface MissingVoter {
@@ -25,18 +27,59 @@ interface MissingVoter {
   readonly hasGenericAdvice?: true;
 }
 
+interface MissingVoters {
+  readonly cause: string;
+  readonly next: readonly Advice[];
+  readonly isTransient: boolean;
+}
+
 /** Describes the voters, other than the target, that don't count towards the quorum. */
-export function describeMissingVoters(context: RuleContext): {
-  cause: string;
-  next: readonly Advice[];
-  isTransient: boolean;
-} {
+export function describeMissingVoters(context: RuleContext): MissingVoters {
   const members = (context.view?.members ?? []).filter(
     (item) =>
       !item.learner &&
       item.id !== context.memberId &&
       !context.remainingHealthyVoters.includes(item),
   );
+  const surplus = describeSurplusMembers(members, context);
+  if (surplus === null)
+    return describeRecreation(members, context) ?? describeVoters(members, context);
+  const others = describeVoters(
+    members.filter((member) => !surplus.members.includes(member)),
+    context,
+  );
+  return {
+    cause: [surplus.cause, others.cause].filter(Boolean).join('; '),
+    next: [...surplus.next, ...others.next.slice(0, 1)],
+    isTransient: false,
+  };
+}
+
+/** Describes a `Recreate` update that has stopped halfway, for which waiting does not help. Returns null if there is none. */
+function describeRecreation(
+  members: readonly MemberView[],
+  { guard }: RuleContext,
+): MissingVoters | null {
+  const set = guard?.statefulSets?.find(({ isRecreating }) => isRecreating);
+  if (guard === null || set === undefined || members.length === 0) return null;
+  const patch = `'{"spec":{"updateStrategy":{"type":"RollingUpdate"}}}'`;
+  return {
+    cause: `StatefulSet ${set.name} has updateStrategy Recreate, and brings no member back while an outdated pod is left`,
+    next: [
+      [
+        'replace one pod at a time',
+        `kubectl patch statefulset ${set.name} -n ${guard.namespace} -p ${patch}`,
+      ],
+      [
+        'if you mean to stop etcd, suspend its guard until all pods are new',
+        formatSuspendCommand(guard),
+      ],
+    ],
+    isTransient: false,
+  };
+}
+
+function describeVoters(members: readonly MemberView[], context: RuleContext): MissingVoters {
   const descriptions = members
     .slice(0, MAX_NAMES_SHOWN)
     .map(
@@ -137,8 +180,7 @@ function describeUnselectedMember(member: MemberView, context: RuleContext): Mis
   // Don't print `member remove ID`: running it while the pod is only being recreated would lose the
   // member.
   const removeAdvice = [
-    'only if it is gone for good, remove it from etcd. The steps',
-    formatExplainCommand(context),
+    `only if it is gone for good, remove it from etcd: see ${formatRepairLink('a-member-will-never-come-back')}`,
   ] as const;
   return {
     cause,
@@ -227,8 +269,4 @@ function buildBringBackAdvice(member: MemberView, context: RuleContext): Advice 
 function buildDeleteInsteadAdvice(pod: string, { situation: { target } }: RuleContext): Advice {
   const command = `kubectl delete pod ${pod} -n ${target.namespace} --dry-run=server`;
   return [`to see whether ${pod} may be deleted instead`, command];
-}
-
-function formatExplainCommand({ guard }: RuleContext): string {
-  return formatGuardCommand('explain QuorumAtRisk', guard);
 }

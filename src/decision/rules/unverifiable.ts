@@ -17,6 +17,8 @@ import {
   getTargetName,
   describeMissingMemberList,
 } from '../messages/format.ts';
+import { formatRepairLink } from '../messages/repair-page.ts';
+import { describeSeveralClusters } from '../messages/several-clusters.ts';
 import {
   evaluateAfterQuery,
   allow,
@@ -221,6 +223,8 @@ function describeObstacle(context: RuleContext): string | null {
 }
 
 function describeUnclearCluster(context: RuleContext): string | null {
+  if (context.view?.list === 'several')
+    return describeSeveralClusters(context.situation.answers).cause;
   const noAgreedList =
     context.view === null
       ? null
@@ -243,9 +247,9 @@ function suggestNextStep(context: RuleContext): string {
   const { obstacle: currentObstacle } = context.situation;
   if (currentObstacle !== null) return OBSTACLE_ADVICE[currentObstacle.kind];
   if (context.view?.list === 'several')
-    return "make the EtcdGuard's selector match the pods of one cluster";
+    return describeSeveralClusters(context.situation.answers).advice;
   if (answersForAnotherCluster(context))
-    return 'check what it runs, and which cluster it has joined';
+    return `check what it runs, and which cluster it has joined: see ${formatRepairLink('a-member-has-founded-its-own-cluster')}`;
   if (context.view?.leader.kind !== 'confirmed' && describeSilentPods(context) !== '')
     return 'retry once they answer';
   return 'retry in a few seconds; if that does not help, read the logs of etcd';

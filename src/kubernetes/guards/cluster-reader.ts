@@ -29,6 +29,7 @@ import {
   type ReservationTarget,
 } from './resource-ledger.ts';
 import { findPodRecord, parseVolumeRecords } from './volume-records.ts';
+import { readStatefulSetStates } from '../members/stateful-set.ts';
 import { getFormerVoters } from '../members/former-voters.ts';
 import { parseGuard, type EtcdGuard, type GuardSpec, parseGuardStatus } from './guard-resource.ts';
 import {
@@ -206,6 +207,7 @@ export class ClusterReader {
         return pods.map((pod) => ({ ...pod, ...facts.get(pod.name) }));
       },
       ...getFormerVoters(guard, livePods, this.reads),
+      readStatefulSets: (timeoutMs) => readStatefulSetStates(livePods, this.reads, timeoutMs),
       endpoints: pods.map(({ name, address }, index) => ({
         pod: name,
         address,

@@ -1,5 +1,47 @@
+import type { StatefulSetState } from '../../decision/situation.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
+import type { ApiGetter } from '../api/api.ts';
+import { isStatefulSet, statefulSetsIn } from '../api/resources.ts';
+
+/** The timeout for each read. It is short because no verdict depends on the result. */
+const READ_TIMEOUT_MS = 1_000;
+
+/** Reads the StatefulSets that own these pods, and leaves out those that can't be read. Never rejects. */
+export async function readStatefulSetStates(
+  pods: readonly PodSnapshot[],
+  reads: ApiGetter,
+  timeoutMs: number,
+): Promise<readonly StatefulSetState[]> {
+  const resource = statefulSetsIn(pods[0]?.namespace ?? '');
+  const podsByOwner = Map.groupBy(pods, ({ owner }) =>
+    owner !== null && isStatefulSet(owner) ? owner.name : null,
+  );
+  const states = [...podsByOwner].map(async ([name, ownedPods]) => {
+    if (name === null) return [];
+    return reads.get(resource, name, Math.min(READ_TIMEOUT_MS, timeoutMs)).then(
+      (set) => [toState(name, set, ownedPods)],
+      () => [],
+    );
+  });
+  return (await Promise.all(states)).flat();
+}
+
+function toState(
+  name: string,
+  set: StatefulSet | null,
+  pods: readonly PodSnapshot[],
+): StatefulSetState {
+  if (set === null || isDeletedWithPods(set)) return { name, firstOrdinal: 0, replicas: 0 };
+  const revision = getUpdateRevision(set);
+  const hasOutdatedPod = pods.some((pod) => !pod.terminating && getPodRevision(pod) !== revision);
+  return {
+    name,
+    firstOrdinal: getFirstOrdinal(set),
+    replicas: set.spec?.replicas ?? 1,
+    ...(usesRecreate(set) && hasOutdatedPod && { isRecreating: true }),
+  };
+}
 
 /** True if the controller deletes all outdated pods at once, and creates none until they are gone. */
 export function usesRecreate({ spec }: StatefulSet): boolean {

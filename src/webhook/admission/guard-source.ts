@@ -7,6 +7,7 @@ import type {
   PodFacts,
   Reason,
   Reservation,
+  StatefulSetState,
   TargetFacts,
 } from '../../decision/situation.ts';
 import type { EtcdCluster, MemberEndpoint } from '../../etcd/port.ts';
@@ -86,6 +87,8 @@ export interface GuardedCluster {
     readonly count: number;
     readonly readReplicas: (timeoutMs: number) => Promise<number | null>;
   };
+  /** Reads the StatefulSets of the pods, and leaves out those that can't be read. Never rejects. */
+  readonly readStatefulSets?: (timeoutMs: number) => Promise<readonly StatefulSetState[]>;
   readonly endpoints: readonly MemberEndpoint[];
   readonly etcd: EtcdCluster;
   /** The ledger as it was before pods and etcd were read. */

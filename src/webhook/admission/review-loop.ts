@@ -154,7 +154,19 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
     if (queriesAllMembers && cluster.endReservations(answers, view)) return 'reread';
     return this.#kind.needsReread?.(situationWithAnswers, cluster, view) === true
       ? 'reread'
-      : situationWithAnswers;
+      : this.#withStatefulSets(cluster, situationWithAnswers, view);
+  }
+
+  /** Adds the StatefulSets if a pod is missing or terminating. They tell a denial whether it will come back. */
+  async #withStatefulSets(cluster: GuardedCluster, situation: S, view: ClusterView): Promise<S> {
+    const [guard] = situation.guards;
+    const isPodLeaving =
+      situation.pods.some(({ terminating }) => terminating) ||
+      view.members.some(({ pods }) => pods.length === 0);
+    if (!isPodLeaving || guard === undefined || cluster.readStatefulSets === undefined)
+      return situation;
+    const statefulSets = await cluster.readStatefulSets(this.#deadline.callTimeoutMs());
+    return { ...situation, guards: situation.guards.with(0, { ...guard, statefulSets }) };
   }
 
   async #withExpectedVoters(cluster: GuardedCluster, situation: S): Promise<S> {

@@ -726,6 +726,36 @@ describe('with shutdown: Allow, the leader of a StatefulSet', () => {
   });
 });
 
+describe('a voter without a pod', () => {
+  const owned = { owner: 'etcd' };
+  beforeEach(() => {
+    api.remove('Pod', 'etcd-2');
+    for (const pod of ['etcd-0', 'etcd-1']) api.put(podObject(pod, owned));
+  });
+
+  test('is to be removed if its ordinal is at or above the replicas', async () => {
+    api.put(statefulSetObject('etcd', 2));
+    expect(await refusalOf(deleting('etcd-1', owned))).toMatch(
+      /\nNext: remove etcd-2 from etcd:\n {2}kubectl .* etcdctl .*member remove a3\n/,
+    );
+  });
+
+  test('is waited for if its StatefulSet will make a pod, or can’t be read', async () => {
+    const advice = 'Next: wait for the pod of etcd-2';
+    api.put(statefulSetObject('etcd', 3));
+    expect(await refusalOf(deleting('etcd-1', owned))).toContain(advice);
+    api.put(statefulSetObject('etcd', 2));
+    failing('statefulsets', 'get', forbidden);
+    expect(await refusalOf(deleting('etcd-1', owned))).toContain(advice);
+  });
+
+  test('is not waited for if its StatefulSet recreates all pods', async () => {
+    const spec = { replicas: 3, updateStrategy: { type: 'Recreate' } };
+    api.put({ ...statefulSetObject('etcd', 3), spec });
+    expect(await refusalOf(deleting('etcd-1', owned))).toContain('Next: replace one pod at a time');
+  });
+});
+
 describe('with updateStrategy: Recreate', () => {
   const controller = {
     user: { name: 'system:serviceaccount:kube-system:statefulset-controller', groups: [] },

@@ -1,0 +1,58 @@
+import { compareNames } from '../../text/compare-names.ts';
+import type { Answer, StatusAnswer } from '../situation.ts';
+import { formatNames } from './format.ts';
+import { formatRepairLink } from './repair-page.ts';
+
+/** The pods that answer for one cluster, and one of their answers. */
+interface Group {
+  readonly pods: readonly string[];
+  readonly answer: StatusAnswer;
+}
+
+/** Says which pod answers for which cluster, and what to do about it. */
+export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | null): {
+  readonly cause: string;
+  readonly advice: string;
+} {
+  const groups = groupByCluster(answers ?? new Map());
+  const parts = groups.map(
+    ({ pods, answer }) => `${formatNames(pods)} for cluster id ${answer.clusterId}`,
+  );
+  const cause = `its pods answer for two clusters, each with a quorum (${parts.join('; ')})`;
+  const link = formatRepairLink('a-member-has-founded-its-own-cluster');
+  const strays = groups.flatMap((group) =>
+    groups.some((other) => isStray(group, other)) ? group.pods : [],
+  );
+  // A member that was removed before it lost its data is no longer listed, so it looks like a separate etcd.
+  const advice =
+    strays.length > 0
+      ? `check that the others have the data, then replace ${formatNames(strays)}, which has founded its own cluster: see ${link}`
+      : `if they are two etcds, make the EtcdGuard's selector match the pods of one. If a member has founded its own cluster, see ${link}`;
+  return { cause, advice };
+}
+
+/** Groups by the member list, too: `--force-new-cluster` keeps the cluster id. */
+function groupByCluster(answers: ReadonlyMap<string, Answer>): readonly Group[] {
+  const groups = new Map<string, Group>();
+  for (const [pod, answer] of [...answers].toSorted(([a], [b]) => compareNames(a, b))) {
+    if (answer.kind !== 'status' || answer.list === null) continue;
+    const key = [answer.clusterId, ...answer.list.map(({ id }) => id).toSorted()].join();
+    groups.set(key, { pods: [...(groups.get(key)?.pods ?? []), pod], answer });
+  }
+  return [...groups.values()];
+}
+
+/** A member that has kept the cluster id was started with `--force-new-cluster`, and may have the best data. */
+function isStray(group: Group, other: Group): boolean {
+  const hasOwnId = group.answer.clusterId !== other.answer.clusterId;
+  return hasOwnId && listsAll(other, group) && !listsAll(group, other);
+}
+
+/** True if the first group's member list has a member for each pod of the second, by name or host. */
+function listsAll({ answer: { list } }: Group, { pods }: Group): boolean {
+  return pods.every((pod) =>
+    (list ?? []).some(
+      ({ name, hosts }) => name === pod || hosts.some((host) => host.split('.')[0] === pod),
+    ),
+  );
+}

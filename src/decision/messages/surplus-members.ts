@@ -1,0 +1,86 @@
+import { isOutOfRange } from '../../pods/ordinals.ts';
+import type { Advice } from '../../text/denial.ts';
+import { getMemberName, isLeader, type ClusterView, type MemberView } from '../cluster-view.ts';
+import type { Evidence } from '../situation.ts';
+import { formatEtcdctl } from './etcdctl.ts';
+import { formatNames, MAX_NAMES_SHOWN } from './format.ts';
+import { formatRepairLink } from './repair-page.ts';
+
+type Cluster = Pick<Evidence, 'guards' | 'pods'>;
+
+/** Voters that etcd still lists, although their StatefulSet will make no pod for them. */
+export interface SurplusMembers {
+  readonly members: readonly MemberView[];
+  readonly cause: string;
+  readonly next: readonly Advice[];
+}
+
+/** Describes the candidates whose ordinals are outside the range of their StatefulSet. Returns null if there are none. */
+export function describeSurplusMembers(
+  candidates: readonly MemberView[],
+  { situation, view }: { readonly situation: Cluster; readonly view: ClusterView | null },
+): SurplusMembers | null {
+  if (view === null) return null;
+  // At 0 replicas etcd is shut down, and needs all its members when it starts again.
+  const sets = (situation.guards[0]?.statefulSets ?? []).filter(({ replicas }) => replicas > 0);
+  const withoutPod = candidates.filter((member) => hasNoPod(member, view, situation));
+  for (const set of sets) {
+    const members = withoutPod.filter((member) => isOutOfRange(guessPodName(member, view), set));
+    if (members.length === 0) continue;
+    const names = formatNames(members.map((member) => guessPodName(member, view)));
+    const [verb, pronoun] = members.length === 1 ? ['has', 'it'] : ['have', 'them'];
+    return {
+      members,
+      cause: `${names} ${verb} no pod, and StatefulSet ${set.name} (replicas: ${set.replicas}) will make none`,
+      next: [
+        [`remove ${names} from etcd`, formatRemoval(members, view, situation)],
+        [
+          `to keep ${pronoun} instead, scale up. See ${formatRepairLink('a-member-will-never-come-back')}`,
+        ],
+      ],
+    };
+  }
+  return null;
+}
+
+/** True if only terminating pods, if any, may run the member. A leader runs somewhere. */
+function hasNoPod({ id }: MemberView, view: ClusterView, { pods }: Cluster): boolean {
+  const mayHavePod = pods.some(
+    ({ name, terminating }) => !terminating && view.candidateMemberIds(name).includes(id),
+  );
+  return !mayHavePod && !isLeader(view, id);
+}
+
+/**
+ * Returns the name that the member's pod would have. A member that never started has no name, so its peer URL comes
+ * first. Returns an empty string if that is in a domain of its own: the member may run in another namespace.
+ */
+function guessPodName(member: MemberView, view: ClusterView): string {
+  const [label, domain] = splitPeerHost(member);
+  if (!/-\d+$/.test(label)) return getMemberName(member);
+  const domains = view.members
+    .filter(({ pods }) => pods.length > 0)
+    .map((other) => splitPeerHost(other)[1]);
+  // `etcd` and `etcd.default.svc` are the same domain.
+  const isSameDomain = domains.some(
+    (other) => `${other}.`.startsWith(`${domain}.`) || `${domain}.`.startsWith(`${other}.`),
+  );
+  return isSameDomain ? label : '';
+}
+
+function splitPeerHost({ peerUrls: [url = ''] }: MemberView): readonly [string, string] {
+  const [label = '', ...domain] = (URL.parse(url)?.hostname ?? '').split('.');
+  return [label, domain.join('.')];
+}
+
+function formatRemoval(
+  members: readonly MemberView[],
+  view: ClusterView,
+  cluster: Cluster,
+): string {
+  const healthyVoter = view.members.find(({ learner, health }) => !learner && health === 'Healthy');
+  return members
+    .slice(0, MAX_NAMES_SHOWN)
+    .map(({ id }) => formatEtcdctl(cluster, healthyVoter?.pods[0], `member remove ${id}`))
+    .join(' && ');
+}
