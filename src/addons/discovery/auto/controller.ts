@@ -94,12 +94,14 @@ export class AutoProtectController {
       if (newEvent !== null && !isRepeat) this.#context.recordEvent(newEvent);
       previousFindings.delete(about.uid);
     }
-    for (const uid of previousFindings.keys()) {
-      this.#context.backoff.forget(uid ?? '');
-      this.#context.quorumPolicy.forget(uid ?? '');
-    }
+    for (const uid of previousFindings.keys()) this.#forgetEtcd(uid ?? '');
     if (findings.length === 0) this.#findings.delete(namespace);
     else this.#findings.set(namespace, findings);
+  }
+
+  #forgetEtcd(uid: string): void {
+    this.#context.backoff.forget(uid);
+    this.#context.quorumPolicy.forget(uid);
   }
 
   #logFailure(cause: unknown): void {

@@ -70,7 +70,9 @@ export async function readNamespaceState(
   const statefulEtcds = findStatefulEtcds(statefulSets, pods);
   // A name belongs to the StatefulSet if both have it.
   const takenNames = getNames(statefulEtcds);
-  const otherGuardNames = getNames(autoGuards).difference(takenNames);
+  const otherGuardNames = getNames(
+    autoGuards.filter(({ object }) => !takenNames.has(object.metadata.name)),
+  );
   const needsServices =
     otherGuardNames.size > 0 || pods.some((pod) => getServiceName(pod) !== null);
   const services = needsServices ? await listServices(api, name) : null;

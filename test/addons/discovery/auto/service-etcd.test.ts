@@ -69,6 +69,11 @@ function putMembers(options: MemberPodOptions = {}, names = MEMBERS): void {
   for (const name of names) api.put(memberPod(name, options));
 }
 
+function putOtherService(): void {
+  api.put(headlessService({ name: 'old' }));
+  putMembers({ service: 'old', labels: { store: 'kv' } }, ['old-a']);
+}
+
 /** Writes the status of a guard that sees this many healthy voters. */
 async function seeVoters(voters: number, more: Json = {}): Promise<void> {
   const counts = { voters, healthyVoters: voters, health: `${voters}/${voters}` };
@@ -156,11 +161,6 @@ describe("an operator's etcd", () => {
     expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
-  const putOtherService = () => {
-    api.put(headlessService({ name: 'old' }));
-    putMembers({ service: 'old', labels: { store: 'kv' } }, ['old-a']);
-  };
-
   it.each<[string, string, () => void]>([
     [
       'NoStatefulSet',
@@ -243,7 +243,11 @@ describe('a Service of something else', () => {
     api.put(namespaceObject('default', { team: 'a' }));
     await pass();
     expect(api.calls).toEqual(
-      Array(reads).fill({ verb: 'list', plural: 'pods', name: 'store=kv,!job-name' }),
+      Array.from({ length: reads }, () => ({
+        verb: 'list',
+        plural: 'pods',
+        name: 'store=kv,!job-name',
+      })),
     );
   });
 
