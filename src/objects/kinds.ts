@@ -30,7 +30,7 @@ const statefulSet = {
     selector: labelSelector,
     serviceName: 'string',
     template,
-    updateStrategy: { type: 'string' },
+    updateStrategy: { type: 'string', rollingUpdate: { partition: 'number' } },
     volumeClaimTemplates: [{ metadata }],
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'string', whenScaled: 'string' },
   },

@@ -258,7 +258,7 @@ function podOf(words: Words, name: string): PodFacts {
       statefulSet: 'etcd',
       claims: [`data-${name}`],
       etcdctl: { flags: [], hasUser: false },
-      rejoin: { needsMemberAdd: true, needsStateVariable: true },
+      rejoin: { needsMemberAdd: true, needsStateVariable: false },
     },
   };
 }

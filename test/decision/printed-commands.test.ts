@@ -8,6 +8,7 @@ import { buildReplaceAdvice } from '../../src/decision/messages/replace-member.t
 import type { Guard } from '../../src/decision/situation.ts';
 import { guardSpec } from '../../src/kubernetes/guards/guard-resource-schema.ts';
 import { getPodFacts, toLivePod } from '../../src/kubernetes/members/live-pod.ts';
+import { parseStatefulSet } from '../../src/objects/kinds.ts';
 import { parsePod } from '../../src/objects/pod.ts';
 import { podObject } from '../fakes/kubernetes-objects.ts';
 import { clusterOf } from './described-cluster.ts';
@@ -30,6 +31,7 @@ interface Setup {
   readonly container?: object;
   readonly guard?: Partial<Guard>;
   readonly ownerKind?: string;
+  readonly statefulSet?: object | null;
   /** The claim of every pod, instead of one for each. */
   readonly claim?: string;
   /** The state of etcd, in the words of dsl.ts. */
@@ -74,11 +76,23 @@ function buildSituation(setup: Setup) {
   };
 }
 
+function withStrategy(updateStrategy: object) {
+  return { spec: { updateStrategy } };
+}
+
 function adviseReplacing(setup: Setup) {
   const situation = buildSituation(setup);
   const view = getClusterView(situation);
   const member = view?.members.find(({ name }) => name === 'c');
-  return buildReplaceAdvice('replace it', member, { situation, view });
+  const statefulSet =
+    setup.statefulSet === null
+      ? null
+      : parseStatefulSet({
+          metadata: { name: 'db' },
+          ...withStrategy({ rollingUpdate: { partition: 0 } }),
+          ...setup.statefulSet,
+        });
+  return buildReplaceAdvice('replace it', member, { situation, view, statefulSet });
 }
 
 /** Prints each call with `|` between its arguments. A Secret's key holds its own address, and a blank. */
@@ -189,6 +203,8 @@ describe('the replacement of a member', () => {
   const ADD = '-n|default|exec|a|-c|server|--|etcdctl|member|add|c|--peer-urls=http://c:2380';
   const STATE = '-n|default|set|env|statefulset/db|-c|server|ETCD_INITIAL_CLUSTER_STATE=existing';
   const POD = '-n|default|delete|pod|c|--ignore-not-found';
+  const PARTITION =
+    '-n|default|patch|statefulset/db|-p|{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}';
   const BITNAMI = { image: 'bitnami/etcd:3.6.4', command: [] };
   const NEW = { ETCD_INITIAL_CLUSTER_STATE: 'new' };
 
@@ -198,6 +214,16 @@ describe('the replacement of a member', () => {
       'leaves a template alone that has the state',
       { container: { command: ['etcd', '--initial-cluster-state=existing'] } },
       [REMOVE, CLAIM, ADD, POD],
+    ],
+    [
+      'has the new pod made from the new template',
+      { statefulSet: withStrategy({ type: 'RollingUpdate' }) },
+      [REMOVE, CLAIM, ADD, PARTITION, STATE, POD],
+    ],
+    [
+      'which it is under OnDelete',
+      { statefulSet: withStrategy({ type: 'OnDelete' }) },
+      [REMOVE, CLAIM, ADD, STATE, POD],
     ],
     [
       'takes the claim of the WAL, too',
@@ -227,6 +253,23 @@ describe('the replacement of a member', () => {
       { container: { command: ['sh', '-c', 'etcdctl member add $POD; exec etcd'] } },
     ],
     ['an unknown program starts etcd', { container: { command: ['/start.sh'] } }],
+    ['its StatefulSet was not read', { statefulSet: null }],
+    [
+      'a partition keeps the old template',
+      { statefulSet: withStrategy({ rollingUpdate: { partition: 3 } }) },
+    ],
+    ['all pods would be recreated', { statefulSet: withStrategy({ type: 'Recreate' }) }],
+    [
+      'an operator owns the StatefulSet',
+      {
+        statefulSet: {
+          metadata: {
+            name: 'db',
+            ownerReferences: [{ apiVersion: 'example.com/v1', kind: 'Etcd', name: 'db', uid: '1' }],
+          },
+        },
+      },
+    ],
     ['an operator owns the pod', { ownerKind: 'EtcdMember' }],
     ['the data is on no claim', { env: { ETCD_DATA_DIR: '/tmp/etcd' } }],
     ['all members share the claim', { claim: 'shared' }],

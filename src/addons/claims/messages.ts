@@ -107,7 +107,10 @@ const MESSAGES: Readonly<
       describeUnreachable(evaluation),
     ],
     next: [
-      buildReplaceAdvice('to replace the member and its volume', evaluation.members[0], evaluation),
+      buildReplaceAdvice('to replace the member and its volume', evaluation.members[0], {
+        ...evaluation,
+        statefulSet: evaluation.situation.claim.statefulSet,
+      }),
       buildOverrideAdvice(evaluation),
     ],
   }),

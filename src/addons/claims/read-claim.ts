@@ -1,5 +1,6 @@
-import { API_TIMEOUT_MS, type KubernetesObject } from '../../kubernetes/api/api.ts';
-import { podsIn } from '../../kubernetes/api/resources.ts';
+import type { PodFacts } from '../../decision/situation.ts';
+import { API_TIMEOUT_MS, onApiError, type KubernetesObject } from '../../kubernetes/api/api.ts';
+import { podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
 import { applyPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import {
   buildUnreadCluster,
@@ -33,7 +34,7 @@ export interface ClaimReading {
   readonly clusters: readonly GuardedCluster[];
   readonly facts: Pick<
     ClaimFacts,
-    'pods' | 'dataAlreadyLost' | 'noSignOfEtcd' | 'recorded' | 'unused' | 'shutDown'
+    'pods' | 'dataAlreadyLost' | 'noSignOfEtcd' | 'recorded' | 'unused' | 'shutDown' | 'statefulSet'
   >;
 }
 
@@ -125,8 +126,21 @@ async function readUsedClaim(
       ...facts,
       dataAlreadyLost: absentPods.length === 0 && losses.every(Boolean),
       ...(record !== undefined && { recorded: toDataRecord(record) }),
+      statefulSet: await readTemplateOwner(getPodFacts(pod, spec), context),
     },
   };
+}
+
+/** Returns the pod's StatefulSet if replacing the member takes a change of its template. Returns null on failure. */
+async function readTemplateOwner(
+  { setup }: PodFacts,
+  { request, reader, remainingMs }: ReadContext,
+) {
+  if (!setup?.statefulSet || setup.rejoin?.needsStateVariable !== true) return null;
+  // Only a message needs it, so most of the time is left for the decision.
+  return reader.reads
+    .get(statefulSetsIn(request.namespace), setup.statefulSet, remainingMs() / 4)
+    .catch(onApiError(null));
 }
 
 /** Returns the guards that select the pod and according to whose spec the pod keeps etcd data on the claim. */

@@ -21,6 +21,7 @@ import type {
 } from '../../decision/situation.ts';
 import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
 import { getFactsByName } from '../../kubernetes/members/pod-facts.ts';
+import type { StatefulSet } from '../../objects/kinds.ts';
 
 /** The reasons of the decision table for pods that apply to claims, plus `DataInUse`. */
 export type ClaimReason =
@@ -48,6 +49,8 @@ export interface ClaimFacts {
   readonly unused?: true;
   /** Set if the claim is unused, no pod of its etcd runs, and no StatefulSet wants one. */
   readonly shutDown?: true;
+  /** The StatefulSet of its pod, if it was read. Used only in messages. */
+  readonly statefulSet?: StatefulSet | null;
 }
 
 /** All inputs of a decision about a claim. */

@@ -1,3 +1,4 @@
+import type { StatefulSet } from '../../objects/kinds.ts';
 import type { Advice } from '../../text/denial.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import { isLeader, type ClusterView, type MemberView } from '../cluster-view.ts';
@@ -6,7 +7,15 @@ import { formatEtcdctl } from './etcdctl.ts';
 import { formatGuardCommand } from './guard-command.ts';
 import { formatRepairLink } from './repair-page.ts';
 
-type Cluster = Pick<Evidence, 'guards' | 'pods'>;
+interface ReplaceContext {
+  readonly situation: Pick<Evidence, 'guards' | 'pods'>;
+  readonly view: ClusterView | null;
+  /** The StatefulSet of the member's pod, if it was read. */
+  readonly statefulSet?: StatefulSet | null | undefined;
+}
+
+/** The arguments of kubectl, without the namespace. */
+type KubectlArgs = readonly string[];
 
 /**
  * Returns `text` with the command that replaces the member and its volume. If the command might not work for this etcd,
@@ -15,28 +24,46 @@ type Cluster = Pick<Evidence, 'guards' | 'pods'>;
 export function buildReplaceAdvice(
   text: string,
   member: MemberView | undefined,
-  { situation, view }: { readonly situation: Cluster; readonly view: ClusterView | null },
+  context: ReplaceContext,
 ): Advice {
-  const command = member && view && formatReplacement(member, view, situation);
+  const command = member && formatReplacement(member, context);
   return command
     ? [text, command]
     : [`${text}: see ${formatRepairLink('replace-a-member-and-its-volume')}`];
 }
 
-function formatReplacement(member: MemberView, view: ClusterView, cluster: Cluster): string | null {
-  const [guard] = cluster.guards;
-  const pod = cluster.pods.find(({ name }) => name === member.pods[0]);
-  const healthyPod = findPodForEtcdctl(member, view);
-  if (guard === undefined || pod === undefined || healthyPod === undefined) return null;
-  const etcdctl = (args: string): string => formatEtcdctl(cluster, healthyPod, args);
-  const steps = buildRejoinSteps(member, pod, { etcdctl, namespace: guard.namespace });
-  if (steps === null || sharesClaim(pod, cluster)) return null;
-  const handOff = formatGuardCommand(`handoff ${pod.name} -n ${guard.namespace} --yes`, guard);
+function formatReplacement(member: MemberView, context: ReplaceContext): string | null {
+  const { situation, view } = context;
+  const [guard] = situation.guards;
+  const plan = planReplacement(member, context);
+  if (guard === undefined || plan === null) return null;
+  const { pod, claims, healthyPod, needsMemberAdd, templateChanges } = plan;
+  const etcdctl = (args: string): string => formatEtcdctl(situation, healthyPod, args);
+  const kubectl = (args: KubectlArgs): string =>
+    ['kubectl', '-n', guard.namespace, ...args].map(quoteForShell).join(' ');
+  const handOff = formatGuardCommand(`handoff ${pod} -n ${guard.namespace} --yes`, guard);
+  const add = `member add ${member.name} --peer-urls=${quoteForShell(member.peerUrls.join(','))}`;
+  // The template changes after the last etcdctl, so its rollout can't restart a member that etcdctl needs. The pod
+  // goes last, so the new one has the new template, and finds itself listed.
   return [
     ...(isLeader(view, member.id) ? [handOff] : []),
     etcdctl(`member remove ${member.id}`),
-    ...steps,
+    kubectl(['delete', 'pvc', ...claims, '--wait=false']),
+    ...(needsMemberAdd ? [etcdctl(add)] : []),
+    ...templateChanges.map(kubectl),
+    kubectl(['delete', 'pod', pod, '--ignore-not-found']),
   ].join(' && ');
+}
+
+/** Returns what the commands are made of, or null if a part is unknown. */
+function planReplacement(member: MemberView, { situation, view, statefulSet }: ReplaceContext) {
+  const pod = situation.pods.find(({ name }) => name === member.pods[0]);
+  const healthyPod = view && findPodForEtcdctl(member, view);
+  if (!pod?.setup?.rejoin || !healthyPod) return null;
+  if (!isAddable(member) || !getsNewClaims(pod, situation.pods)) return null;
+  const { container, claims, rejoin } = pod.setup;
+  const templateChanges = rejoin.needsStateVariable ? planStateChange(statefulSet, container) : [];
+  return templateChanges && { ...rejoin, pod: pod.name, claims, healthyPod, templateChanges };
 }
 
 /**
@@ -53,35 +80,44 @@ function findPodForEtcdctl(member: MemberView, view: ClusterView): string | unde
   return isSettled && !isStuck ? others.flatMap(({ pods }) => pods)[0] : undefined;
 }
 
-/** Returns the commands that follow `member remove`, or null if the pod does not show what they are. */
-function buildRejoinSteps(
-  { name, peerUrls }: MemberView,
-  { name: pod, setup }: PodFacts,
-  { etcdctl, namespace }: { etcdctl: (args: string) => string; namespace: string },
-): readonly string[] | null {
-  const { statefulSet, rejoin, claims = [], container = '' } = setup ?? {};
-  if (!statefulSet || !rejoin || claims.length === 0 || !isAddable(name, peerUrls)) return null;
-  const kubectl = (...args: readonly string[]): string =>
-    ['kubectl', '-n', namespace, ...args].map(quoteForShell).join(' ');
-  const add = etcdctl(`member add ${name} --peer-urls=${quoteForShell(peerUrls.join(','))}`);
-  const state = 'ETCD_INITIAL_CLUSTER_STATE=existing';
-  const setState = kubectl('set', 'env', `statefulset/${statefulSet}`, '-c', container, state);
-  // The template changes last, so its rollout can't restart a member that etcdctl needs. The pod goes after that, so
-  // the new one has the state, and finds itself listed.
-  return [
-    kubectl('delete', 'pvc', ...claims, '--wait=false'),
-    ...(rejoin.needsMemberAdd ? [add] : []),
-    ...(rejoin.needsStateVariable ? [setState] : []),
-    kubectl('delete', 'pod', pod, '--ignore-not-found'),
-  ];
-}
-
-/** True if the name and the URLs can be passed to `member add`. */
-function isAddable(name: string, peerUrls: readonly string[]): boolean {
+/** True if the member's name and URLs can be passed to `member add`. */
+function isAddable({ name, peerUrls }: MemberView): boolean {
   return /^\w[\w.-]{0,252}$/.test(name) && peerUrls.length > 0;
 }
 
-function sharesClaim(pod: PodFacts, { pods }: Cluster): boolean {
-  const otherClaims = pods.flatMap((other) => (other === pod ? [] : (other.setup?.claims ?? [])));
-  return otherClaims.some((claim) => pod.setup?.claims.includes(claim));
+/** True if a StatefulSet owns the pod, and its data is on claims that no other member uses. */
+function getsNewClaims({ name, setup }: PodFacts, pods: readonly PodFacts[]): boolean {
+  if (!setup?.statefulSet || setup.claims.length === 0) return false;
+  const otherClaims = pods.flatMap((pod) => (pod.name === name ? [] : (pod.setup?.claims ?? [])));
+  return !otherClaims.some((claim) => setup.claims.includes(claim));
+}
+
+/** Returns the changes after which the next pod starts with the state `existing`, or null if there are none. */
+function planStateChange(
+  statefulSet: ReplaceContext['statefulSet'],
+  container: string,
+): readonly KubectlArgs[] | null {
+  const { name, ownerReferences = [] } = statefulSet?.metadata ?? {};
+  // An operator would revert the change.
+  if (name === undefined || ownerReferences.length > 0) return null;
+  const target = `statefulset/${name}`;
+  const patches = planStrategyPatches(statefulSet?.spec?.updateStrategy);
+  return (
+    patches && [
+      ...patches.map((patch) => ['patch', target, '-p', patch]),
+      ['set', 'env', target, '-c', container, 'ETCD_INITIAL_CLUSTER_STATE=existing'],
+    ]
+  );
+}
+
+/** Returns the patches after which any deleted pod gets the newest template, or null if a strategy is in the way. */
+function planStrategyPatches({
+  type = 'RollingUpdate',
+  rollingUpdate,
+}: NonNullable<StatefulSet['spec']>['updateStrategy'] = {}): readonly string[] | null {
+  if (type === 'OnDelete') return [];
+  if (type !== 'RollingUpdate' || (rollingUpdate?.partition ?? 0) > 0) return null;
+  // Without `rollingUpdate`, the controller recreates a pod from the old template until the rollout has reached it.
+  const patch = '{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}';
+  return rollingUpdate === undefined ? [patch] : [];
 }

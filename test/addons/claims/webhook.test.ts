@@ -548,13 +548,13 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
     });
   });
 
-  it('the claim of an etcd takes eight, and lists no claims of the others', async () => {
+  it('the claim of an etcd takes nine, and lists no claims of the others', async () => {
     api.put(guardObject({ status: { voters: 3 } }));
     for (const pod of PODS) api.put(claimObject(`data-${pod}`, { labels: { app: 'etcd' } }));
     const claimCalls = ['get persistentvolumeclaims', 'list persistentvolumeclaims'];
     expect(await recordCalls(api, () => isFor('data-etcd-2'))).toEqual({
       result: 'DataInUse',
-      calls: [...FIND_PODS, 'list pods', ...claimCalls].toSorted(),
+      calls: [...FIND_PODS, 'list pods', 'get statefulsets', ...claimCalls].toSorted(),
     });
     expect(api.calls).toContainEqual({
       verb: 'list',
