@@ -36,6 +36,14 @@ function buildFlags(etcd: OptionLookup): readonly string[] | null {
   const plainUrl = loopbackUrls.find((url) => url.startsWith('http:'));
   if (plainUrl !== undefined)
     return plainUrl === DEFAULT_ENDPOINT ? [] : [`--endpoints=${plainUrl}`];
+  return buildFlagsForUrls(etcd, loopbackUrls);
+}
+
+/** Returns the flags for a member that has no plain listener on loopback. */
+function buildFlagsForUrls(
+  etcd: OptionLookup,
+  loopbackUrls: readonly string[],
+): readonly string[] | null {
   const ca = etcd.text('trusted-ca-file');
   const advertisedUrls = etcd.text('advertise-client-urls')?.split(',') ?? [];
   // The certificate has the name that clients use, but may lack the loopback address.

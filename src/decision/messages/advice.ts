@@ -9,6 +9,7 @@ import {
 } from '../rule-context.ts';
 import { describeOperatorCheck } from '../operator.ts';
 import { formatBreakGlassCommand, describeInactiveBreakGlass } from '../rules/break-glass.ts';
+import type { TargetFacts } from '../situation.ts';
 import { describeMissingVoters } from './missing-voters.ts';
 import {
   formatExpectedVotersSuffix,
@@ -56,12 +57,16 @@ function buildOverrideAdvice(context: RuleContext): Advice {
   return [text, formatBreakGlassCommand(context.situation)];
 }
 
+function describeRiskWithoutLeader({ data }: TargetFacts): string {
+  return data.kind === 'stays'
+    ? 'its data stays, but it may not answer again until the quorum is back'
+    : 'data may be lost';
+}
+
 function describeOverrideRisk(context: RuleContext): string {
   const { view, situation } = context;
-  const isLeaderless = view?.leader.kind === 'leaderless';
-  if (isLeaderless && situation.target.data.kind === 'stays')
-    return 'its data stays, but it may not answer again until the quorum is back';
-  if (isLeaderless || findLastCopyRisk(context) !== null) return 'data may be lost';
+  if (view?.leader.kind === 'leaderless') return describeRiskWithoutLeader(situation.target);
+  if (findLastCopyRisk(context) !== null) return 'data may be lost';
   if (view?.leader.kind !== 'confirmed' || !hasTooFewVoters(context))
     return 'unchecked, etcd may stop';
   if (isBelowExpectedQuorum(context)) return 'etcd runs on with too few voters';

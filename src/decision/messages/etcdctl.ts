@@ -1,3 +1,4 @@
+import type { EtcdctlOptions } from '../../pods/etcdctl-options.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import type { Evidence, Guard, SecretKey } from '../situation.ts';
 
@@ -16,21 +17,18 @@ export function formatEtcdctl(
   // A stand-in has neither etcdctl nor certificates.
   if (guard === undefined || pod === undefined || guard.membersRunOnNodes === true)
     return `etcdctl ${args}`;
-  const { container, etcdctl } = pods.find(({ name }) => name === pod)?.setup ?? {};
-  const exec = ['kubectl', '-n', guard.namespace, 'exec', pod];
-  const words = [
-    ...exec,
-    ...(container === undefined ? [] : ['-c', container]),
-    '--',
-    'etcdctl',
-    ...(etcdctl?.flags ?? getPlaceholders(guard)),
-  ];
-  const login = etcdctl?.hasUser === true ? [] : buildLoginFlags(guard);
-  return [...words.map(quoteForShell), ...login, args].join(' ');
+  const setup = pods.find(({ name }) => name === pod)?.setup;
+  const container = setup === undefined ? [] : ['-c', setup.container];
+  const exec = ['kubectl', '-n', guard.namespace, 'exec', pod, ...container].map(quoteForShell);
+  return [...exec, '--', 'etcdctl', ...buildOptions(guard, setup?.etcdctl), args].join(' ');
 }
 
-function getPlaceholders({ usesTls }: Guard): readonly string[] {
-  return usesTls === true ? TLS_PLACEHOLDERS : [];
+function buildOptions(guard: Guard, etcdctl: EtcdctlOptions | undefined): readonly string[] {
+  const flags = etcdctl?.flags ?? (guard.usesTls === true ? TLS_PLACEHOLDERS : []);
+  return [
+    ...flags.map(quoteForShell),
+    ...(etcdctl?.hasUser === true ? [] : buildLoginFlags(guard)),
+  ];
 }
 
 /** The password is not printed: whoever runs the command reads it, with their own rights. */

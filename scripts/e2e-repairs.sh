@@ -1,0 +1,283 @@
+#!/usr/bin/env bash
+# Breaks deploy/etcd in each way that docs/repair.md describes, repairs it by the commands of that page or
+# of the guard's refusal, and checks that no write is lost. Without TLS and with it, side by side.
+#
+#   scripts/e2e-repairs.sh [NAMESPACE]...
+#
+#   NAMESPACE   PREFIX-plain-members, PREFIX-tls-members, PREFIX-plain-quorum or PREFIX-tls-quorum: the
+#               repairs of members or of a lost quorum, in a namespace that is made and deleted again.
+#               By default all four, with the prefix e2e
+#   --help      this text
+#
+#   KUBECTL       which kubectl, with arguments if need be (default kubectl); 1.27 or newer
+#   ETCD_IMAGE    in place of the one that deploy/etcd names; it needs etcd, etcdctl and etcdutl
+#   REPAIRS       the repairs to run, in place of all: names of the functions in this script
+#
+# For a throw-away cluster that has the guard, and the image busybox:1.37. scripts/e2e-cluster.sh runs it.
+# Exit code: 0 if all repairs worked, 1 if one did not, 2 for wrong usage.
+# shellcheck disable=SC2317  # repairs are called by name
+set -euo pipefail
+
+root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
+
+usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
+say() { printf '# %4d s  %s\n' "$SECONDS" "$*"; }
+die() { say "FAIL $*"; exit 1; }
+
+[ $# -gt 0 ] || set -- e2e-{plain,tls}-{members,quorum}
+for namespace in "$@"; do
+  case "$namespace" in
+    -h | --help) usage; exit 0 ;;
+    *-plain-members | *-tls-members | *-plain-quorum | *-tls-quorum) ;;
+    *) usage >&2; exit 2 ;;
+  esac
+done
+
+read -ra program <<<"${KUBECTL:-kubectl}"
+kubectl() { command "${program[@]}" "$@"; }
+
+# --- the page ------------------------------------------------------------------------------
+
+# follow NAME: runs the block of that name in this shell, as if it had been pasted.
+follow() {
+  local block
+  block="$(sed -n "/^\`\`\`sh $1\$/,/^\`\`\`\$/{/^\`\`\`/!p;}" "$root/docs/repair.md")"
+  [ -n "$block" ] || die "docs/repair.md has no block $1"
+  say "docs/repair.md: $1"
+  eval "$block" || die "the block $1"
+}
+
+# paste_replacement POD: runs the command with which the guard refuses to delete the pod's claim.
+paste_replacement() {
+  local refusal pasted
+  refusal="$(! kubectl -n "$NS" delete pvc "data-$1" --dry-run=server 2>&1)" || die "the claim of $1 may go"
+  pasted="$(sed -n '/^Next: to replace/{n;p;}' <<<"$refusal")"
+  say "$refusal"
+  eval "${pasted:-false}" || die 'the command of the refusal'
+}
+
+# --- how things stand ----------------------------------------------------------------------
+
+# is_answered TEXT KIND NAME: whether the answer to a dry run of the deletion has that text.
+is_answered() {
+  answer="$(kubectl -n "$NS" delete "$2" "$3" --dry-run=server 2>&1)" || true
+  [[ "$answer" = *"$1"* ]]
+}
+
+expect_answer() { retry is_answered "$@" || die "not \"$1\", but: $answer"; say "$answer"; }
+
+find_leader() {
+  local pod
+  for pod in etcd-0 etcd-1 etcd-2; do
+    if is_answered "$pod leads" pod "$pod"; then leader=$pod; return; fi
+  done
+  return 1
+}
+
+# The rollout has ended, the guard protects the leader, and it could spare a follower.
+settle() {
+  kubectl -n "$NS" rollout status statefulset/etcd --timeout=10m >/dev/null || die 'the rollout does not end'
+  wait_ready etcd-0 etcd-1 etcd-2 >/dev/null
+  retry find_leader || die "the guard protects no leader: $answer"
+  if [ "$leader" = etcd-1 ]; then follower=etcd-2; else follower=etcd-1; fi
+  retry is_answered 'deleted' pod "$follower" || die "the guard spares no follower: $answer"
+}
+
+write_key() {
+  retry ctl etcd-0 put "kept/$1" yes >/dev/null || die 'etcd takes no writes'
+  written+=("kept/$1")
+}
+
+# Each member has all that was written, and there are three.
+check_writes() {
+  local pod stored
+  for pod in etcd-0 etcd-1 etcd-2; do
+    stored="$(retry ctl "$pod" get kept/ --prefix --keys-only | grep . | LC_ALL=C sort)"
+    [ "$stored" = "$(printf '%s\n' "${written[@]}" | LC_ALL=C sort)" ] || die "$pod has only: $stored"
+  done
+  [ "$(ctl etcd-0 member list | grep -c ', started, ')" -eq 3 ] || die 'there are not three members'
+}
+
+# --- ways to break it ------------------------------------------------------------------------
+
+install() {
+  local folder=deploy/etcd
+  if [[ "$NS" = *-tls-* ]]; then
+    folder=deploy/overlays/etcd/tls
+    NAMESPACE="$NS" deploy/etcd/components/tls/make-certificates.sh
+    follow tls
+  fi
+  # With a quota of 8 MiB, which is quickly filled.
+  kubectl kustomize "$root/$folder" |
+    sed -e "s/^  namespace: etcd\$/  namespace: $NS/; s/\.etcd\.etcd\.svc/.etcd.$NS.svc/; s/1073741824/8388608/" \
+      -e "1,/^---/s/^  name: etcd\$/  name: $NS/" -e "${ETCD_IMAGE:+s|image: .*|image: $ETCD_IMAGE|}" |
+    kubectl apply -f -
+}
+
+# wipe POD...: they come back with empty volumes.
+wipe() {
+  suspend_guard true
+  kubectl -n "$NS" delete "${@/#/pvc/data-}" "${@/#/pod/}"
+  suspend_guard false
+}
+
+set_strategy() { kubectl -n "$NS" patch statefulset etcd --type=merge -p "{\"spec\":{\"updateStrategy\":$1}}"; }
+
+# raise_corrupt_alarm POD: by etcd's HTTP gateway, as etcdctl has no command for it.
+raise_corrupt_alarm() {
+  local forward port tls=(--cacert ca.crt --cert etcd-client.crt --key etcd-client.key)
+  local alarm="{\"action\":\"ACTIVATE\",\"alarm\":\"CORRUPT\",\"memberID\":\"$(printf %u "0x$(member_id etcd-0 "$1")")\"}"
+  "${program[@]}" -n "$NS" port-forward etcd-0 :2379 >forward.log &
+  forward=$!
+  retry grep -q 127.0.0.1 forward.log
+  port="$(sed -n 's/.*127\.0\.0\.1:\([0-9]*\).*/\1/p' forward.log)"
+  if [ "$SCHEME" = https ]; then
+    (cd etcd-certificates && curl -fsS "${tls[@]}" "https://127.0.0.1:$port/v3/maintenance/alarm" -d "$alarm")
+  else
+    curl -fsS "http://127.0.0.1:$port/v3/maintenance/alarm" -d "$alarm"
+  fi
+  kill "$forward"
+}
+
+# --- the repairs -----------------------------------------------------------------------------
+
+# With the strategy as Helm charts write it, and the pod that a rollout reaches last.
+leader_is_replaced() {
+  set_strategy '{"rollingUpdate":null}'
+  kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard handoff --to etcd-0 -n "$NS" --yes
+  paste_replacement etcd-0
+}
+
+stray_member_is_replaced() {
+  set_strategy '{"type":"OnDelete","rollingUpdate":null}'
+  kubectl -n "$NS" set env statefulset/etcd ETCD_INITIAL_CLUSTER_STATE=new "ETCD_INITIAL_CLUSTER=etcd-2=$(peer_url etcd-2)"
+  wipe etcd-2
+  wait_ready etcd-2
+  kubectl -n "$NS" rollout undo statefulset/etcd
+  set_strategy null
+  expect_answer 'denied the request' pvc data-etcd-2
+  follow stray
+  follow replace
+}
+
+nospace_alarm_ends() {
+  local _
+  for _ in {1..20}; do
+    head -c 1000000 /dev/zero | tr '\0' x |
+      kubectl -n "$NS" exec -i etcd-0 -c etcd -- etcdctl "${TLS[@]}" "${LOGIN[@]}" put large >/dev/null || break
+  done
+  [[ "$(ctl etcd-0 alarm list)" = *NOSPACE* ]] || die 'there is no alarm'
+  follow nospace
+}
+
+corrupt_alarm_ends() {
+  raise_corrupt_alarm etcd-2
+  [[ "$(ctl etcd-0 alarm list)" = *CORRUPT* ]] || die 'there is no alarm'
+  follow hashes
+  follow corrupt
+  follow replace
+}
+
+member_without_pod_is_removed() {
+  retry ctl etcd-0 member add etcd-3 --peer-urls="$(peer_url etcd-3)"
+  expect_answer 'denied the request' pod "$follower"
+  follow gone
+}
+
+# The Secrets are replaced under the running members first, as by a renewal that went wrong.
+authority_changes() {
+  NAMESPACE="$NS" deploy/etcd/components/tls/make-certificates.sh other-authority
+  expect_answer 'denied the request' pod "$follower"
+  follow authority
+}
+
+password_changes() {
+  ctl etcd-0 user add root:first
+  ctl etcd-0 user grant-role root root
+  kubectl -n "$NS" create secret generic etcd-login --from-literal=username=root --from-literal=password=first
+  kubectl -n "$NS" create role login --verb=get --resource=secrets --resource-name=etcd-login
+  kubectl -n "$NS" create rolebinding login --role=login --serviceaccount=etcd-guard:etcd-guard
+  ctl etcd-0 auth enable
+  kubectl -n "$NS" patch etcdguard etcd --type=merge -p '{"spec":{"members":{"auth":{"secretName":"etcd-login"}}}}'
+  follow login
+  settle
+  follow password
+  settle
+  paste_replacement "$follower"
+}
+
+survivor_restores_the_quorum() {
+  wipe etcd-1 etcd-2
+  expect_answer 'docs/repair.md#the-quorum-is-lost' pod etcd-0
+  follow snapshot
+  follow survivor
+  write_key 'while the survivor is alone'
+  follow rejoin
+}
+
+snapshot_restores_the_quorum() {
+  follow snapshot
+  ctl etcd-0 put kept/after-the-snapshot lost
+  wipe etcd-0 etcd-1 etcd-2
+  follow restore
+}
+
+list_repairs() {
+  case "$NS" in
+    *-members) echo leader_is_replaced member_without_pod_is_removed nospace_alarm_ends corrupt_alarm_ends stray_member_is_replaced ;;
+    *-tls-quorum) echo survivor_restores_the_quorum snapshot_restores_the_quorum authority_changes password_changes ;;
+    *) echo survivor_restores_the_quorum snapshot_restores_the_quorum password_changes ;;
+  esac
+}
+
+# --- all of it -------------------------------------------------------------------------------
+
+run_in_namespace() {
+  local repair written=()
+  mkdir "$scratch/$1"
+  cd "$scratch/$1"
+  ln -s "$root/deploy" deploy
+  follow setup
+  NS="$1"
+  install
+  settle
+  write_key first
+  for repair in ${REPAIRS:-$(list_repairs)}; do
+    say "$repair"
+    "$repair"
+    settle
+    write_key "after $repair"
+    check_writes
+    say "ok $NS: $repair"
+  done
+}
+
+scratch="$(mktemp -d "${TMPDIR:-/tmp}/etcd-guard-repairs.XXXXXX")"
+namespaces=() pids=() code=0
+finish() {
+  [ "${#pids[@]}" -eq 0 ] || kill "${pids[@]}" 2>/dev/null || true
+  [ "${#namespaces[@]}" -eq 0 ] || kubectl delete namespace "${namespaces[@]}" >/dev/null
+  rm -rf "$scratch"
+}
+trap finish EXIT
+
+for namespace in "$@"; do
+  # This fails if it exists, so that only what was made here is deleted.
+  kubectl create namespace "$namespace" --save-config >/dev/null
+  namespaces+=("$namespace")
+  run_in_namespace "$namespace" </dev/null >"$scratch/$namespace.log" 2>&1 &
+  pids+=($!)
+done
+for index in "${!pids[@]}"; do
+  namespace="${namespaces[index]}"
+  if wait "${pids[index]}"; then
+    grep '^#.* ok ' "$scratch/$namespace.log"
+  else
+    code=1
+    printf 'FAIL %s:\n' "$namespace"
+    tail -n 60 "$scratch/$namespace.log"
+    kubectl -n "$namespace" get pods,pvc,etcdguards || true
+  fi
+done
+pids=()
+exit "$code"
