@@ -532,9 +532,9 @@ spec:
                   type: string
                   description: >-
                     The reason of the gravest condition that is not True, or absent: first DataKept, then
-                    Accepted, then InForce, then Reachable, then Healthy, then Resilient, then Injects. That
-                    comes before Reachable as long as no quorum was seen: the guard may be there only to
-                    inject.
+                    Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader,
+                    ServiceFound, Healthy, Resilient and Injects. That comes after InForce as long as no
+                    quorum was seen: the guard may be there only to inject.
                   minLength: 1
                   maxLength: 1024
                   pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
@@ -708,6 +708,8 @@ spec:
                     seen, so what can't be judged is refused. Injects, only where it is False: spec.inject
                     has no effect, as the component injection is not installed. DataKept, only where it is
                     False: some members lose their data with their pods, as its claim is being deleted.
+                    Likewise only where they are False, Writable: etcd has an alarm. Progressing: etcd-guard
+                    holds up a rollout. ServiceFound: the headless Service of the pods does not exist.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:
@@ -716,7 +718,9 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: Reachable, Healthy, Accepted, Resilient, InForce, Injects or DataKept.
+                        description: >-
+                          Reachable, Healthy, Accepted, Resilient, InForce, Injects, DataKept, Writable,
+                          Progressing or ServiceFound.
                         minLength: 1
                         maxLength: 316
                       status:

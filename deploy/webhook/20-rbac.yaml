@@ -59,9 +59,14 @@ rules:
   # get: how many replicas there are to be, where etcd has fewer voters than it had, and whose pods a
   # scale-down takes. Without it members that are evicted and removed one by one can wear a cluster down,
   # and `kubectl scale` is judged at each pod only. Also which pods a rollout has yet to replace, so that
-  # leadership goes to another.
+  # leadership goes to another, and a rollout that is held up is reported.
   - apiGroups: [apps]
     resources: [statefulsets]
+    verbs: [get]
+  # get: whether the Service that gives the members their DNS names exists. Without it the loss of that
+  # Service is not reported.
+  - apiGroups: ['']
+    resources: [services]
     verbs: [get]
   # get, list: whether the claims that members keep their data on are being deleted, since that data then
   # goes with their pods. Without it volumes are taken to outlive their pods.

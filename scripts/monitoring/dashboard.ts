@@ -65,11 +65,24 @@ const ROWS: readonly Row[] = [
         goodFrom: 1,
       },
       {
+        title: 'Alarms',
+        description: '1: etcd has this alarm, and refuses writes until it is disarmed.',
+        kind: 'timeseries',
+        unit: 'none',
+        width: 6,
+        queries: [
+          {
+            expr: `max by (namespace, guard, alarm) (last_over_time(etcdguard_cluster_alarm${GUARD}[3m]))`,
+            legend: `${GUARD_NAME} {{alarm}}`,
+          },
+        ],
+      },
+      {
         title: 'Voters by health',
         description: 'Unknown does not answer; unhealthy answers, but lags or names no leader.',
         kind: 'timeseries',
         unit: 'none',
-        width: 12,
+        width: 6,
         queries: [
           {
             expr: `max by (namespace, guard, health) (last_over_time(etcdguard_cluster_voters${GUARD}[3m]))`,

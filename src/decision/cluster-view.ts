@@ -79,6 +79,8 @@ export interface ClusterView {
   readonly healthyVoters: number;
   /** Members with a NOSPACE alarm. The alarm blocks writes but does not affect the quorum. */
   readonly noSpace: readonly MemberId[];
+  /** The members that a CORRUPT alarm names, including removed ones. */
+  readonly corrupt: readonly MemberId[];
   /** Set if a CORRUPT alarm names no member: any member's data may be the damaged copy. */
   readonly corruptUnnamed?: true;
   /** Returns the members that the pod could be (null for a non-member). Empty without an agreed list. */
@@ -96,6 +98,14 @@ export function getQuorumSize(voters: number): number {
 /** True if a quorum of voters agrees on the member list and on the leader. */
 export function hasQuorum({ list, leader }: ClusterView): boolean {
   return list === 'agreed' && leader.kind === 'confirmed';
+}
+
+/** Returns the kinds of alarm that are active. Each makes etcd refuse writes. */
+export function listAlarms(view: ClusterView): readonly ('NOSPACE' | 'CORRUPT')[] {
+  return [
+    ...(view.noSpace.length > 0 ? ['NOSPACE' as const] : []),
+    ...(view.corrupt.length > 0 || view.corruptUnnamed ? ['CORRUPT' as const] : []),
+  ];
 }
 
 /**
@@ -207,6 +217,7 @@ function buildViewWithoutList(
     quorum: 0,
     healthyVoters: 0,
     noSpace: [],
+    corrupt: [],
     candidateMemberIds: () => [],
   };
 }
@@ -249,6 +260,7 @@ function buildViewFromList(
     healthyVoters: members.filter((member) => !member.learner && member.health === 'Healthy')
       .length,
     noSpace: [...new Set(voterStatuses.flatMap(({ noSpace }) => noSpace))],
+    corrupt: [...context.corrupt],
     ...(clusterStatuses.some(({ corruptUnnamed }) => corruptUnnamed) && { corruptUnnamed: true }),
     candidateMemberIds: (pod) => identities.candidateMemberIds(pod),
   };

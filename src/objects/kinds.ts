@@ -30,6 +30,8 @@ const statefulSet = {
     selector: labelSelector,
     serviceName: 'string',
     template,
+    podManagementPolicy: 'string',
+    minReadySeconds: 'number',
     updateStrategy: { type: 'string', rollingUpdate: { partition: 'number' } },
     volumeClaimTemplates: [{ metadata }],
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'string', whenScaled: 'string' },

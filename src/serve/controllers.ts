@@ -57,6 +57,7 @@ export function createControllers(context: ControllersContext) {
     webhookConfiguration,
     mayWrite,
     roleLabels,
+    recordEvent: context.recordEvent,
     isInjectionInstalled: capabilities.includes('injection'),
     hooks: running.flatMap(
       (addOn) => addOn.createReconcileHook?.({ api, mayWrite, onFailed }) ?? [],

@@ -17,6 +17,7 @@ import {
 } from '../kubernetes/api/metav1.ts';
 import type { EtcdGuard, MemberStatus } from '../kubernetes/guards/guard-resource.ts';
 import { STATUS_COLUMNS } from '../kubernetes/guards/guard-resource-schema.ts';
+import { buildWritableCondition, describeAlarm } from './alarms.ts';
 import { buildDataKeptCondition } from './data-kept.ts';
 import { describeNoPodSelected, type AcceptedCondition } from './accepted-condition.ts';
 import { findWeaknesses } from './weaknesses.ts';
@@ -43,6 +44,9 @@ const CONDITION_TYPES = [
   'InForce',
   'Injects',
   'DataKept',
+  'Writable',
+  'Progressing',
+  'ServiceFound',
 ] as const;
 
 /** metav1.Condition. */
@@ -96,8 +100,14 @@ interface ObservedCluster extends RoundResult {
   readonly selector?: string | null;
 }
 
+/** The conditions that only the Lease holder determines. Each is null unless it is False. */
+export interface WorkloadConditions {
+  readonly Progressing: ConditionState | null;
+  readonly ServiceFound: ConditionState | null;
+}
+
 /** Conditions that apply only to some guards, and are null for the others. */
-interface ExtraConditions {
+interface ExtraConditions extends WorkloadConditions {
   readonly InForce: ConditionState | null;
   readonly Injects: ConditionState | null;
   /** True if a quorum of the cluster has ever been seen. */
@@ -121,6 +131,8 @@ export function buildClusterStatus(
   { hasSeenQuorum, ...extraConditions }: ExtraConditions = {
     InForce: null,
     Injects: null,
+    Progressing: null,
+    ServiceFound: null,
     hasSeenQuorum: true,
   },
 ): ClusterStatus {
@@ -162,11 +174,13 @@ function buildConditions(
           Reachable: buildFalseCondition('NotAsked', cluster.failure),
           Healthy: UNKNOWN_CONDITION,
           Resilient: UNKNOWN_CONDITION,
+          Writable: null,
         }
       : {
           Reachable: buildReachableCondition(cluster),
           Healthy: buildHealthyCondition(cluster.view),
           Resilient: buildResilientCondition(cluster),
+          Writable: buildWritableCondition(cluster.view),
         }),
   };
   return CONDITION_TYPES.flatMap((type) => {
@@ -201,14 +215,21 @@ export function withTransitionTimes(
 }
 
 /**
- * Condition types, most severe first. Imminent data loss is the worst. A guard that is not accepted
- * or not in force may protect nothing, and the health of an unreachable cluster is unknown.
+ * Condition types and two reasons of Healthy, most severe first. Imminent data loss is the worst. A
+ * guard that is not accepted or not in force may protect nothing. A rollout is held up because of
+ * a problem further down, which its reason names. The health of an unreachable cluster is unknown.
+ * A missing Service makes voters unhealthy, but must not hide a lost quorum.
  */
-const SEVERITY_ORDER: readonly ObservedCondition['type'][] = [
+const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'LeaderUnclear')[] = [
   'DataKept',
   'Accepted',
   'InForce',
+  'Writable',
+  'Progressing',
   'Reachable',
+  'NoLeader',
+  'LeaderUnclear',
+  'ServiceFound',
   'Healthy',
   'Resilient',
   'Injects',
@@ -222,7 +243,9 @@ function findMostSevereReason(
 ): string | null {
   const failing = conditions.filter(({ status }) => status !== 'True');
   const order = hasSeenQuorum ? SEVERITY_ORDER : SEVERITY_ORDER_BEFORE_QUORUM;
-  const [first] = order.flatMap((type) => failing.filter((candidate) => candidate.type === type));
+  const [first] = order.flatMap((name) =>
+    failing.filter(({ type, reason }) => type === name || reason === name),
+  );
   return first?.reason ?? null;
 }
 
@@ -348,7 +371,10 @@ function buildHealthyCondition(view: ClusterView): ConditionState {
   const unhealthyVoters = view.members.filter(
     ({ learner, health }) => !learner && health !== 'Healthy',
   );
-  const noSpaceMessages = describeNoSpaceAlarms(view);
+  // A NOSPACE alarm blocks writes but not the quorum, so it does not affect health.
+  const noSpaceMessages = view.noSpace.map(
+    (id) => `${describeAlarm(view, id, 'NOSPACE')}, so that writes are refused`,
+  );
   if (leaderProblem === null && unhealthyVoters.length === 0) {
     const healthyMessage = 'a leader is confirmed and all voters are healthy';
     return buildTrueCondition('AllVotersHealthy', [healthyMessage, ...noSpaceMessages].join('; '));
@@ -360,13 +386,4 @@ function buildHealthyCondition(view: ClusterView): ConditionState {
     ...noSpaceMessages,
   ].join('; ');
   return buildFalseCondition(leaderProblem?.reason ?? 'NotAllVotersHealthy', message);
-}
-
-/** Describes NOSPACE alarms. They block writes but not the quorum, so they don't affect health. */
-function describeNoSpaceAlarms({ members, noSpace }: ClusterView): readonly string[] {
-  return noSpace.map((id) => {
-    const member = members.find((candidate) => candidate.id === id);
-    const name = member === undefined ? `member ${id}, which was removed,` : getMemberName(member);
-    return `${name} has a NOSPACE alarm, so that writes are refused`;
-  });
 }

@@ -3,7 +3,7 @@ import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import { reviewPodRequest } from '../webhook/admission/review.ts';
 import { parsePodSnapshot, type PodSnapshot } from '../pods/pod.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
-import type { Guard, Reason, Operation } from '../decision/situation.ts';
+import type { Caller, Guard, Reason, Operation } from '../decision/situation.ts';
 import type { DryRunAnswer } from '../kubernetes/api/dry-run.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import { toSentence } from '../text/sentence.ts';
@@ -96,7 +96,7 @@ export function overrideIfUnprotected(
   unprotected: ProtectionGap | null,
 ): DryRunResult {
   const { guard, via, reason, decision, message } = result;
-  if (unprotected === null || guard === null || !isAffected(pod, unprotected)) return result;
+  if (unprotected === null || guard === null || !isUnprotected(pod, unprotected)) return result;
   if (via === 'webhook' && reason !== null && reason !== 'Unverifiable') return result;
   const explanation = toSentence(unprotected.message);
   // Something else denies the request, or the pod is already terminating: the guard has no effect.
@@ -116,8 +116,9 @@ export function overrideIfUnprotected(
   };
 }
 
-function isAffected(pod: string, { pods }: ProtectionGap): boolean {
-  return pods === undefined || pods.includes(pod);
+/** True if the API server does not call the webhook when this pod is deleted. */
+export function isUnprotected(pod: string, gap: ProtectionGap | null): boolean {
+  return gap !== null && (gap.pods === undefined || gap.pods.includes(pod));
 }
 
 /** The API server's default timeout for a webhook call. */
@@ -127,13 +128,19 @@ export const DEFAULT_REVIEW_TIMEOUT_MS = 10_000;
 export interface DryRunOptions {
   readonly source: GuardSource;
   readonly timeoutMs?: number | undefined;
+  /** Who makes the request. The default is a user that no policy names. */
+  readonly user?: Caller;
 }
 
-/** Runs the webhook's review of a delete or eviction locally, as a dry run without a user. */
+/** Runs the webhook's review of a delete or eviction locally, as a dry run. */
 export async function reviewLocally(
   pod: PodSnapshot,
   operation: Operation,
-  { source: guards, timeoutMs = DEFAULT_REVIEW_TIMEOUT_MS }: DryRunOptions,
+  {
+    source: guards,
+    timeoutMs = DEFAULT_REVIEW_TIMEOUT_MS,
+    user = { name: '', groups: [] },
+  }: DryRunOptions,
 ): Promise<DryRunResult & { readonly reason: Reason }> {
   const { namespace, name } = pod;
   const request = {
@@ -143,7 +150,7 @@ export async function reviewLocally(
     name,
     pod: operation === 'delete' ? pod : null,
     dryRun: true,
-    user: { name: '', groups: [] },
+    user,
     preconditionUid: null,
     gracePeriodSeconds: null,
   };

@@ -11,6 +11,7 @@ import {
   UNKNOWN_MEMBER,
   type ClusterStatus,
   type ObservedMember,
+  type WorkloadConditions,
 } from './cluster-status.ts';
 import { buildInForceCondition } from './in-force.ts';
 import type { GuardSnapshot } from './observation.ts';
@@ -32,12 +33,13 @@ export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
 
 /**
  * Builds the status of an EtcdGuard from etcd's answers (null if etcd was not asked) and the stored
- * status.
+ * status. `workload` defaults to what the Lease holder has stored.
  */
 export function buildGuardStatus(
   resolved: GuardWithContext,
   roundResult: RoundResult | null,
   now: string,
+  workload = getStoredWorkloadConditions(resolved),
 ): ClusterStatus {
   const { guard, pods, failure = 'its pods are not known' } = resolved.cluster;
   const selector = resolved.reading && formatSelector(resolved.reading.guard.spec.selector);
@@ -49,12 +51,26 @@ export function buildGuardStatus(
   );
   const hasSeenQuorum = quorumSeenTime !== null;
   const InForce = buildInForceCondition(guard.policy, hasSeenQuorum, cluster);
-  const extraConditions = { InForce, Injects: buildInjectsCondition(resolved), hasSeenQuorum };
+  const extraConditions = {
+    ...workload,
+    InForce,
+    Injects: buildInjectsCondition(resolved),
+    hasSeenQuorum,
+  };
   const status = withLastKnown(
     buildClusterStatus(cluster, buildAcceptedCondition(resolved), now, extraConditions),
     resolved,
   );
   return { ...withTransitionTimes(status, resolved.recorded.conditions ?? []), quorumSeenTime };
+}
+
+/** Returns the conditions about rollouts and Services from the stored status. */
+export function getStoredWorkloadConditions({ recorded }: ResolvedGuard): WorkloadConditions {
+  const find = (type: keyof WorkloadConditions) => {
+    const stored = recorded.conditions?.find((condition) => condition.type === type);
+    return stored?.status === 'False' ? buildFalseCondition(stored.reason, stored.message) : null;
+  };
+  return { Progressing: find('Progressing'), ServiceFound: find('ServiceFound') };
 }
 
 /**

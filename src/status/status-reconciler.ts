@@ -4,13 +4,23 @@ import type { Guard } from '../decision/situation.ts';
 import { UNTIL_NEXT_POLL_MS } from '../etcd/port.ts';
 import { toGuardKey, parseGuardKey, type GuardName } from '../kubernetes/guards/guard-name.ts';
 import { matchesLabels, mayOverlap } from '../kubernetes/guards/label-selector.ts';
-import { toApiError, type KubernetesObject, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
+import {
+  onApiError,
+  toApiError,
+  type KubernetesObject,
+  API_TIMEOUT_MS,
+} from '../kubernetes/api/api.ts';
 import type { ClusterReader, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import { parseVolumeRecords, updateVolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { GuardRow } from '../telemetry/metrics.ts';
-import { buildGuardStatus } from './guard-snapshot.ts';
-import type { ClusterStatus } from './cluster-status.ts';
+import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
+import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
+import type { RecordEvent } from '../webhook/admission/events.ts';
+import { buildGuardStatus, getStoredWorkloadConditions } from './guard-snapshot.ts';
+import type { ClusterStatus, WorkloadConditions } from './cluster-status.ts';
+import { RolloutMonitor } from './held-rollout.ts';
+import { readServiceFoundCondition } from './missing-service.ts';
 import type { ReconcileHook, WriteContext } from './reconcile-hook.ts';
 import { askMembers } from './observation.ts';
 import type { RoundResult } from './cluster-status.ts';
@@ -43,6 +53,7 @@ interface ReconcilerContext extends WriteContext {
   /** True if the injection component is installed. */
   readonly isInjectionInstalled: boolean;
   readonly hooks: readonly ReconcileHook[];
+  readonly recordEvent: RecordEvent;
   readonly onObserved: (guard: GuardName, metrics: ClusterMetrics) => void;
 }
 
@@ -55,6 +66,7 @@ interface GuardState extends ReconcileSchedule {
   /** Resolves to the resourceVersion from this replica's last write, or null if there is none. */
   lastWrittenVersion: Promise<string | null>;
   writtenAt: number;
+  readonly rollouts: RolloutMonitor;
 }
 
 /** An annotation with a time. Until then, the guard is reconciled every second. */
@@ -180,12 +192,18 @@ export class StatusReconciler {
   }
 
   #getOrCreateState(key: string): GuardState {
+    const { reader, recordEvent } = this.#context;
     const state = this.#states.get(key) ?? {
       changedAt: -Infinity,
       jitter: Math.random(),
       unprotectedPodCount: 0,
       lastWrittenVersion: Promise.resolve(null),
       writtenAt: -Infinity,
+      rollouts: new RolloutMonitor({
+        reads: reader.reads,
+        source: new KubernetesSource(reader),
+        recordEvent,
+      }),
     };
     this.#states.set(key, state);
     return state;
@@ -268,13 +286,16 @@ export class StatusReconciler {
     );
     const { guard, failure } = resolved.cluster;
     const keepMs = this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
-    const roundResult = await askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepMs });
-    // Stop if the guard was deleted meanwhile, or its metrics would be recreated.
-    if (this.#states.get(key) !== state) return;
     const unprotected = this.#namespaces.findProtectionGap(
       guard.namespace,
       resolved.reading?.livePods ?? [],
     );
+    const [roundResult, workload] = await Promise.all([
+      askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepMs }),
+      this.#readWorkloadConditions(resolved, unprotected, state),
+    ]);
+    // Stop if the guard was deleted meanwhile, or its metrics would be recreated.
+    if (this.#states.get(key) !== state) return;
     const status = buildGuardStatus(
       {
         ...resolved,
@@ -284,6 +305,7 @@ export class StatusReconciler {
       },
       failure === undefined ? roundResult : null,
       new Date().toISOString(),
+      workload,
     );
     state.lastViewSummary = summarizeView(roundResult.view);
     state.unprotectedPodCount = guard.suspended === true ? 0 : (unprotected?.pods?.length ?? 0);
@@ -292,9 +314,31 @@ export class StatusReconciler {
     await this.#writeToPods(resolved, roundResult, state);
   }
 
+  /** Checks the pods' StatefulSets and Services. A failed read leaves the stored condition as it is. */
+  async #readWorkloadConditions(
+    resolved: ResolvedGuard,
+    unprotected: ProtectionGap | null,
+    { rollouts }: GuardState,
+  ): Promise<WorkloadConditions> {
+    const stored = getStoredWorkloadConditions(resolved);
+    const { reading } = resolved;
+    if (reading === null) return stored;
+    const [Progressing, ServiceFound] = await Promise.all([
+      rollouts
+        .check(reading, unprotected, stored.Progressing !== null)
+        .catch(onApiError(stored.Progressing)),
+      readServiceFoundCondition(reading, this.#context.reader.reads).catch(
+        onApiError(stored.ServiceFound),
+      ),
+    ]);
+    return { Progressing, ServiceFound };
+  }
+
   #getDelayMs({ metadata }: KubernetesObject, state: GuardState): number {
     const isWatched = Date.now() < Date.parse(metadata.annotations?.[WATCH_UNTIL_ANNOTATION] ?? '');
-    return isWatched ? MIN_RECONCILE_INTERVAL_MS : getReconcileDelayMs(state, this.#states);
+    if (isWatched) return MIN_RECONCILE_INTERVAL_MS;
+    const untilHeldMs = Math.max(MIN_RECONCILE_INTERVAL_MS, state.rollouts.nextCheckInMs);
+    return Math.min(getReconcileDelayMs(state, this.#states), untilHeldMs);
   }
 
   /** Writes the status, unless nothing significant has changed. */

@@ -1,3 +1,4 @@
+import { describeProblems } from './problems.ts';
 import type { OverallHealth } from './weaknesses.ts';
 import type { GuardName } from '../kubernetes/guards/guard-name.ts';
 import { isAutoMade, isEstablished } from '../kubernetes/guards/auto-made.ts';
@@ -66,14 +67,15 @@ export function maySelect(
   return selector === null || matchesLabels(selector, labels);
 }
 
-const SAFETY_CONDITIONS: ReadonlySet<string> = new Set(['Accepted', 'Resilient', 'DataKept']);
+const SAFETY_CONDITIONS: ReadonlySet<string> = new Set(['Accepted', 'Resilient']);
 
 /** Derives the overall health from a stored status. Healthy=Unknown counts as `trouble`. */
-function getStoredHealth({ conditions = [] }: GuardStatus): OverallHealth {
+function getStoredHealth(stored: GuardStatus): OverallHealth {
+  const { conditions = [] } = stored;
   const isUnsafe = conditions.some(
     ({ type, status }) => status === 'False' && SAFETY_CONDITIONS.has(type),
   );
-  if (isUnsafe) return 'trouble';
+  if (isUnsafe || describeProblems(stored).length > 0) return 'trouble';
   const healthy = conditions.find(({ type }) => type === 'Healthy');
   if (healthy === undefined) return 'unknown';
   return healthy.status === 'True' ? 'fine' : 'trouble';

@@ -1,4 +1,9 @@
-import { getMemberName, type ClusterView, type MemberView } from '../decision/cluster-view.ts';
+import {
+  getMemberName,
+  listAlarms,
+  type ClusterView,
+  type MemberView,
+} from '../decision/cluster-view.ts';
 import { formatNames } from '../decision/messages/format.ts';
 
 /**
@@ -56,7 +61,7 @@ function toLearnerWeakness(learner: MemberView): Weakness {
 
 /**
  * The overall health of a cluster when it was last observed. `fine` means that a leader is
- * confirmed, all voters are healthy and one could be lost. `unknown` means not observed yet.
+ * confirmed, all voters are healthy, one could be lost, and no alarm is active. `unknown` means not observed yet.
  */
 export type OverallHealth = 'trouble' | 'unknown' | 'fine';
 
@@ -64,5 +69,5 @@ export type OverallHealth = 'trouble' | 'unknown' | 'fine';
 export function getOverallHealth(view: ClusterView | null): OverallHealth {
   if (view === null || view.leader.kind !== 'confirmed') return 'trouble';
   const isHealthy = view.healthyVoters === view.voters && findWeaknesses(view, []).length === 0;
-  return isHealthy ? 'fine' : 'trouble';
+  return isHealthy && listAlarms(view).length === 0 ? 'fine' : 'trouble';
 }

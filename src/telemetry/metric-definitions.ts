@@ -178,6 +178,16 @@ export const METRICS = {
     labels: GUARD_LABELS,
     from: STATUS_REPLICA,
   },
+  alarm: {
+    name: 'etcdguard_cluster_alarm',
+    type: 'gauge',
+    summary:
+      '1 if etcd had this alarm when last asked, for whichever member, also a removed one, else 0. etcd refuses writes until it is disarmed.',
+    absent:
+      'Absent while no quorum gives a member list, until the cluster was checked, and on other replicas.',
+    labels: { ...GUARD_LABELS, alarm: ['NOSPACE', 'CORRUPT'] },
+    from: STATUS_REPLICA,
+  },
   leaderChanges: {
     name: 'etcdguard_cluster_leader_changes_total',
     type: 'counter',

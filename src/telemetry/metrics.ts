@@ -1,5 +1,5 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
-import { countAllowedDisruptions, type ClusterView } from '../decision/cluster-view.ts';
+import { countAllowedDisruptions, listAlarms, type ClusterView } from '../decision/cluster-view.ts';
 import { REASONS, type Guard, type Operation, type Reason } from '../decision/situation.ts';
 import type { EtcdMethod, EtcdRequestObserver } from '../etcd/port.ts';
 import { measureEventLoopLag } from './event-loop-lag.ts';
@@ -56,6 +56,8 @@ interface ClusterGauges extends Pick<ClusterView, 'members'> {
   readonly formerVoters: number;
   readonly disruptionsAllowed: number;
   readonly hasLeader: boolean;
+  /** The active alarms, or null if they are unknown because no member list is agreed on. */
+  readonly alarms: readonly string[] | null;
   /** The id of the last confirmed leader, or null if there has been none. */
   readonly leader: string | null;
   /** The number of voters in the last agreed member list, or null if there has been none. */
@@ -88,6 +90,7 @@ export class Metrics implements EtcdRequestObserver {
       measureEventLoopLag(this.#registry),
       () => this.#forgetRemoved(),
       () => this.#updateClusterGauges(),
+      () => this.#updateAlarmGauge(),
     );
     this.#metrics.buildInfo.set({ version, node: process.version }, 1);
     // A value of zero would look like a certificate that expired in 1970.
@@ -240,6 +243,7 @@ export class Metrics implements EtcdRequestObserver {
       formerVoters: isAgreed ? 0 : ((lastKnown === undefined ? lastAgreedVoters : lastKnown) ?? 0),
       disruptionsAllowed: countAllowedDisruptions(view),
       hasLeader: leader !== null,
+      alarms: isAgreed ? listAlarms(view) : null,
       leader: leader ?? before.leader,
       lastAgreedVoters,
     });
@@ -259,6 +263,17 @@ export class Metrics implements EtcdRequestObserver {
       }
       hasLeader.set(labels, gauges.hasLeader ? 1 : 0);
       allowed.set(labels, gauges.disruptionsAllowed);
+    }
+  }
+
+  #updateAlarmGauge(): void {
+    const { alarm: gauge } = this.#metrics;
+    gauge.reset();
+    for (const { labels, alarms } of this.#clusters.values()) {
+      if (alarms === null) continue;
+      for (const alarm of METRICS.alarm.labels.alarm) {
+        gauge.set({ ...labels, alarm }, alarms.includes(alarm) ? 1 : 0);
+      }
     }
   }
 

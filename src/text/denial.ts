@@ -1,4 +1,4 @@
-import { toSingleLine } from './sanitize.ts';
+import { toSingleLine, truncateLine } from './sanitize.ts';
 import { capitalize } from './sentence.ts';
 
 /**
@@ -31,4 +31,23 @@ export function formatDenial({ why, next, numbers = '' }: DenialParts): string {
 /** Converts a denial message to a single line, with each command in backticks. */
 export function flattenDenial(denial: string): string {
   return toSingleLine(denial.replaceAll(/\n {2}(.+)/g, ' `$1`.'));
+}
+
+/**
+ * Converts a denial to a single line of at most `maxBytes`, without the step that has `omittedCommand`.
+ * Steps are dropped whole, from the end, because half a command may do harm.
+ */
+export function shortenDenial(denial: string, maxBytes: number, omittedCommand: string): string {
+  const [first = '', ...parts] = denial
+    .split(/\n(?! {2})/)
+    .filter((part) => !part.endsWith(`\n  ${omittedCommand}`))
+    .map(flattenDenial);
+  // A UTF-16 unit takes at most three bytes.
+  if (Buffer.byteLength(first) > maxBytes) return truncateLine(first, Math.floor(maxBytes / 3));
+  let line = first;
+  for (const part of parts) {
+    if (Buffer.byteLength(`${line} ${part}`) > maxBytes) break;
+    line = `${line} ${part}`;
+  }
+  return line;
 }

@@ -349,6 +349,9 @@ describe('alarms', () => {
     await expect
       .poll(() => readHealth('full'), PATIENT)
       .toMatchObject({ message: expect.stringContaining(alarm) });
+    expect((await api.admin.get(`${GUARDS}/full`)).status).toMatchObject({
+      reason: 'NoSpaceAlarm',
+    });
   });
 });
 

@@ -532,6 +532,7 @@ describe('on a real API server', () => {
     ['get pods -n etcd'],
     ['list pods -n etcd'],
     ['get nodes'],
+    ['get services -n etcd'],
     ['create events -n etcd'],
     ['patch events -n etcd'],
     ['get secrets/etcd-guard-tls -n etcd-guard'],

@@ -1,6 +1,11 @@
 import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import { getQuorumSize } from '../../src/decision/cluster-view.ts';
-import type { Answer, ListedMember, ProofAnswer } from '../../src/decision/situation.ts';
+import type {
+  Answer,
+  ListedMember,
+  ProofAnswer,
+  StatusAnswer,
+} from '../../src/decision/situation.ts';
 import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/port.ts';
 
 /** One call of the port, as far as a test may want to look at it or hold it back. */
@@ -48,6 +53,8 @@ export class FakeEtcd implements EtcdCluster {
   /** Its member list has peer URLs, which commands can repeat. */
   listsPeerUrls = false;
   whenMoved: MoveBehaviour = 'moves';
+  /** The alarms that every member reports. */
+  alarms: Partial<Pick<StatusAnswer, 'corrupt' | 'corruptUnnamed' | 'noSpace'>> = {};
   /** Awaited before a call looks at the cluster, and again before its answer is delivered. */
   hold: (call: FakeCall, at: 'start' | 'end') => Promise<void> | void = () => undefined;
   #leader: MemberId | null;
@@ -179,6 +186,7 @@ export class FakeEtcd implements EtcdCluster {
       appliedIndex: RAFT_INDEX - BigInt(member.lagEntries),
       corrupt: [],
       noSpace: [],
+      ...this.alarms,
     };
   }
 

@@ -56,6 +56,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/flow-control.test.ts': KUBERNETES,
   'test/e2e/guard-down.test.ts': [...KUBERNETES, 'current kubectl', 'helm', 'history'],
   'test/e2e/harness.test.ts': CONTROLLERS,
+  'test/e2e/held-rollout.test.ts': CONTROLLERS,
   'test/e2e/init.test.ts': [...CONTROLLERS, 'linux'],
   'test/e2e/injection.test.ts': CONTROLLERS,
   'test/e2e/installation.test.ts': [...CONTROLLERS, 'current kubectl', 'helm', 'history'],

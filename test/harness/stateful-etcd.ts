@@ -81,6 +81,7 @@ export class StatefulEtcd {
     const { members } = this.etcd;
     const pods = { replicas: members.length, port: members[0]?.port };
     await this.#api.apply(
+      headlessService(this.#options.name),
       statefulSet(this.#options, { ...pods, spec: this.#options.spec?.(this.etcd) }),
     );
     await this.rolledOut();
@@ -136,6 +137,16 @@ export class StatefulEtcd {
       spec: { selector: { matchLabels: { app: name } }, ...guard },
     };
   }
+}
+
+/** The manifest of the Service that the StatefulSet of this name names. */
+export function headlessService(name: string): unknown {
+  return {
+    apiVersion: 'v1',
+    kind: 'Service',
+    metadata: { name, namespace: 'default' },
+    spec: { clusterIP: 'None', selector: { app: name }, ports: [{ name: 'peer', port: 2380 }] },
+  };
 }
 
 /** The manifest of a StatefulSet whose pods are etcd members. */

@@ -92,6 +92,7 @@ async function start({
     roleLabels,
     isInjectionInstalled: injects,
     hooks: followers,
+    recordEvent: () => undefined,
     onObserved: (_guard, what) => looked.push(what),
     onFailed,
   });

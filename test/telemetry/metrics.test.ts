@@ -36,6 +36,7 @@ function viewLedBy(leader: string | null): ClusterView {
     quorum: 2,
     healthyVoters: 3,
     noSpace: [],
+    corrupt: [],
     candidateMemberIds: () => [],
   };
 }

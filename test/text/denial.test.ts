@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatDenial, flattenDenial } from '../../src/text/denial.ts';
+import { formatDenial, flattenDenial, shortenDenial } from '../../src/text/denial.ts';
 
 const TEXT = formatDenial({
   why: ['a leads.', ''],
@@ -20,4 +20,14 @@ test.each(['\n', '\r', '\u0085', '\u2028'])('no part can forge a line with %j', 
   expect(formatDenial({ why: [forged], next: [[forged, forged]], numbers: forged })).toBe(
     'x y\nNext: x y:\n  x y\n[x y]',
   );
+});
+
+test.each([
+  [100, '', 'a leads. Next: evict it: `evict a -`. Or wait. [term 2]'],
+  [100, 'evict a -', 'a leads. Or wait. [term 2]'],
+  [37, '', 'a leads. Next: evict it: `evict a -`.'],
+  [36, '', 'a leads.'],
+  [6, '', 'a…'],
+])('shortened to %i bytes without %j it has only whole commands', (maxBytes, omitted, line) => {
+  expect(shortenDenial(TEXT, maxBytes, omitted)).toBe(line);
 });

@@ -62,6 +62,12 @@ rules:
   - apiGroups:
       - ''
     resources:
+      - services
+    verbs:
+      - get
+  - apiGroups:
+      - ''
+    resources:
       - persistentvolumeclaims
     verbs:
       - get

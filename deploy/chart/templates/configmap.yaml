@@ -237,6 +237,52 @@ data:
         {
           "id": 4,
           "type": "timeseries",
+          "title": "Alarms",
+          "description": "1: etcd has this alarm, and refuses writes until it is disarmed.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none",
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom",
+              "showLegend": true
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "max by (namespace, guard, alarm) (last_over_time(etcdguard_cluster_alarm{namespace=~\"$namespace\", guard=~\"$guard\"}[3m]))",
+              "legendFormat": "{{ "{{" }}namespace}}/{{ "{{" }}guard}} {{ "{{" }}alarm}}",
+              "range": true
+            }
+          ],
+          "gridPos": {
+            "x": 12,
+            "y": 1,
+            "w": 6,
+            "h": 8
+          }
+        },
+        {
+          "id": 5,
+          "type": "timeseries",
           "title": "Voters by health",
           "description": "Unknown does not answer; unhealthy answers, but lags or names no leader.",
           "datasource": {
@@ -274,14 +320,14 @@ data:
             }
           ],
           "gridPos": {
-            "x": 12,
+            "x": 18,
             "y": 1,
-            "w": 12,
+            "w": 6,
             "h": 8
           }
         },
         {
-          "id": 5,
+          "id": 6,
           "type": "timeseries",
           "title": "Leader changes",
           "description": "Each interval; changes between two looks count as one.",
@@ -327,7 +373,7 @@ data:
           }
         },
         {
-          "id": 6,
+          "id": 7,
           "type": "timeseries",
           "title": "Reservations",
           "description": "Pods that were allowed to go and have not been seen to go.",
@@ -373,7 +419,7 @@ data:
           }
         },
         {
-          "id": 7,
+          "id": 8,
           "type": "timeseries",
           "title": "Pods: guarded, and like etcd without a guard",
           "description": "Unguarded are those labelled as etcd that no EtcdGuard selects.",
@@ -429,7 +475,7 @@ data:
           }
         },
         {
-          "id": 8,
+          "id": 9,
           "type": "row",
           "title": "Decisions",
           "collapsed": false,
@@ -442,7 +488,7 @@ data:
           }
         },
         {
-          "id": 9,
+          "id": 10,
           "type": "timeseries",
           "title": "Denials by reason",
           "description": "Dry runs are left out. docs/reasons.md explains the reasons.",
@@ -488,7 +534,7 @@ data:
           }
         },
         {
-          "id": 10,
+          "id": 11,
           "type": "timeseries",
           "title": "Reviews by answer",
           "description": "Deletions and evictions of guarded pods, dry runs left out.",
@@ -534,7 +580,7 @@ data:
           }
         },
         {
-          "id": 11,
+          "id": 12,
           "type": "timeseries",
           "title": "Hand-offs of leadership",
           "description": "Refused: the leader could not be spared as a follower either.",
@@ -580,7 +626,7 @@ data:
           }
         },
         {
-          "id": 12,
+          "id": 13,
           "type": "timeseries",
           "title": "Break-glass",
           "description": "Pods that were allowed without a check.",
@@ -626,7 +672,7 @@ data:
           }
         },
         {
-          "id": 13,
+          "id": 14,
           "type": "timeseries",
           "title": "Errors, and what was no review",
           "description": "InternalError refuses requests because etcd-guard failed itself.",
@@ -672,7 +718,7 @@ data:
           }
         },
         {
-          "id": 14,
+          "id": 15,
           "type": "row",
           "title": "Time",
           "collapsed": false,
@@ -685,7 +731,7 @@ data:
           }
         },
         {
-          "id": 15,
+          "id": 16,
           "type": "timeseries",
           "title": "Reviews: time to the answer",
           "description": "The API server waits as long as the webhook's timeout says, 10 s as shipped.",
@@ -751,7 +797,7 @@ data:
           }
         },
         {
-          "id": 16,
+          "id": 17,
           "type": "timeseries",
           "title": "Reviews in flight",
           "description": "Being judged at the moment of the scrape.",
@@ -797,7 +843,7 @@ data:
           }
         },
         {
-          "id": 17,
+          "id": 18,
           "type": "timeseries",
           "title": "etcd: requests a second by method and outcome",
           "description": "All clusters together.",
@@ -843,7 +889,7 @@ data:
           }
         },
         {
-          "id": 18,
+          "id": 19,
           "type": "timeseries",
           "title": "etcd: time of a request",
           "description": "All outcomes, so that requests without an answer show too.",
@@ -909,7 +955,7 @@ data:
           }
         },
         {
-          "id": 19,
+          "id": 20,
           "type": "row",
           "title": "etcd-guard itself",
           "collapsed": false,
@@ -922,7 +968,7 @@ data:
           }
         },
         {
-          "id": 20,
+          "id": 21,
           "type": "stat",
           "title": "Replicas ready",
           "description": "Replicas that take reviews.",
@@ -983,7 +1029,7 @@ data:
           }
         },
         {
-          "id": 21,
+          "id": 22,
           "type": "stat",
           "title": "Replicas that keep the status",
           "description": "1; 0 means that nobody looks at the clusters.",
@@ -1044,7 +1090,7 @@ data:
           }
         },
         {
-          "id": 22,
+          "id": 23,
           "type": "stat",
           "title": "Certificate expires in",
           "description": "The certificate that each replica serves.",
@@ -1105,7 +1151,7 @@ data:
           }
         },
         {
-          "id": 23,
+          "id": 24,
           "type": "table",
           "title": "Versions",
           "description": "Of etcd-guard and Node, and how many replicas have them.",
@@ -1144,7 +1190,7 @@ data:
           }
         },
         {
-          "id": 24,
+          "id": 25,
           "type": "timeseries",
           "title": "Memory",
           "description": "Resident, of each replica.",
@@ -1190,7 +1236,7 @@ data:
           }
         },
         {
-          "id": 25,
+          "id": 26,
           "type": "timeseries",
           "title": "Event loop: 99 % of timers are late by at most",
           "description": "What every review waits besides the network.",
@@ -1236,7 +1282,7 @@ data:
           }
         },
         {
-          "id": 26,
+          "id": 27,
           "type": "timeseries",
           "title": "Files that could not be reloaded",
           "description": "The old version stays in force.",

@@ -478,7 +478,7 @@ spec:
               description: "The cluster as etcd-guard last saw it. Decisions don't rest on it, disruptedPods excepted: they ask etcd anew."
               properties:
                 conditions:
-                  description: "Reachable: enough members answer to judge the cluster. Healthy: there is a leader and all voters are healthy. Accepted: the spec is valid, its pods are no other guard's, and the webhook is asked about them. Resilient: there are enough voters to lose one, and no learner is behind. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen, so what can't be judged is refused. Injects, only where it is False: spec.inject has no effect, as the component injection is not installed. DataKept, only where it is False: some members lose their data with their pods, as its claim is being deleted."
+                  description: "Reachable: enough members answer to judge the cluster. Healthy: there is a leader and all voters are healthy. Accepted: the spec is valid, its pods are no other guard's, and the webhook is asked about them. Resilient: there are enough voters to lose one, and no learner is behind. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen, so what can't be judged is refused. Injects, only where it is False: spec.inject has no effect, as the component injection is not installed. DataKept, only where it is False: some members lose their data with their pods, as its claim is being deleted. Likewise only where they are False, Writable: etcd has an alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of the pods does not exist."
                   items:
                     properties:
                       lastTransitionTime:
@@ -508,7 +508,7 @@ spec:
                           - Unknown
                         type: string
                       type:
-                        description: Reachable, Healthy, Accepted, Resilient, InForce, Injects or DataKept.
+                        description: Reachable, Healthy, Accepted, Resilient, InForce, Injects, DataKept, Writable, Progressing or ServiceFound.
                         maxLength: 316
                         minLength: 1
                         type: string
@@ -637,7 +637,7 @@ spec:
                   format: date-time
                   type: string
                 reason:
-                  description: 'The reason of the gravest condition that is not True, or absent: first DataKept, then Accepted, then InForce, then Reachable, then Healthy, then Resilient, then Injects. That comes before Reachable as long as no quorum was seen: the guard may be there only to inject.'
+                  description: 'The reason of the gravest condition that is not True, or absent: first DataKept, then Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader, ServiceFound, Healthy, Resilient and Injects. That comes after InForce as long as no quorum was seen: the guard may be there only to inject.'
                   maxLength: 1024
                   minLength: 1
                   pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$

@@ -58,6 +58,15 @@ spec:
           for: 1m
           labels:
             severity: critical
+        - alert: EtcdGuardAlarmRaised
+          annotations:
+            description: etcd refuses writes, although its members may look healthy. The alarm stays until it is disarmed, also after its member was replaced.
+            runbook: docs/runbooks/EtcdGuardAlarmRaised.md
+            summary: etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} has a {{ "{{" }} $labels.alarm }} alarm.
+          expr: max by (namespace, guard, alarm) (last_over_time(etcdguard_cluster_alarm[3m])) == 1
+          for: 1m
+          labels:
+            severity: critical
         - alert: EtcdGuardNoDisruptionAllowed
           annotations:
             description: 'It has a leader, but for 30 minutes there was no healthy voter beyond the quorum: the loss of one more member stops etcd. Drains of its nodes wait.'

@@ -2,6 +2,7 @@ import type { Reason } from '../../decision/situation.ts';
 import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
 import { formatStatusColumns } from '../../status/cluster-status.ts';
 import type { Observation, ListedGuard } from '../../status/observation.ts';
+import { describeProblems } from '../../status/problems.ts';
 import { getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
 import { capitalize } from '../../text/sentence.ts';
 import { html, type Html, renderTable } from './html.ts';
@@ -108,8 +109,9 @@ function buildObservedContent(observation: Observation): CardContent {
   // A cluster that appears healthy but cannot be verified also needs attention.
   const needsAttention =
     observation.status.conditions.some(
-      ({ type, status }) => SAFETY_CONDITIONS.has(type) && status === 'False',
+      ({ type, status }) => type === 'Accepted' && status === 'False',
     ) ||
+    describeProblems(observation.status).length > 0 ||
     observation.unprotected !== null ||
     observation.pods.some(({ reason }) => UNVERIFIED_REASONS.has(reason));
   return {
@@ -120,23 +122,16 @@ function buildObservedContent(observation: Observation): CardContent {
   };
 }
 
-const SAFETY_CONDITIONS: ReadonlySet<string> = new Set(['Accepted', 'DataKept']);
 const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Unverifiable', 'AmbiguousGuard']);
 
-function listNotes({ view, unprotected, status }: Observation): readonly string[] {
+function listNotes({ unprotected, status }: Observation): readonly string[] {
   const overlap = status.conditions.find(({ reason }) => reason === 'OverlapsAnotherGuard');
   const resilient = status.conditions.find(({ type }) => type === 'Resilient');
-  const dataKept = status.conditions.find(({ type }) => type === 'DataKept');
-  const outOfSpace = (view?.members ?? []).filter(({ id }) => view?.noSpace.includes(id));
   return [
-    ...(dataKept === undefined ? [] : [`${capitalize(dataKept.message)}.`]),
+    ...describeProblems(status),
     ...(unprotected === null ? [] : [`Any of them can be deleted: ${unprotected.message}`]),
     ...(overlap === undefined ? [] : [`${overlap.message}.`]),
     ...(resilient?.status === 'False' ? [`${capitalize(resilient.message)}.`] : []),
-    ...outOfSpace.map(
-      ({ name, pods }) =>
-        `${pods[0] ?? name} is out of space (NOSPACE alarm): the cluster refuses writes until that is fixed.`,
-    ),
   ];
 }
 

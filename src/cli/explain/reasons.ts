@@ -141,6 +141,11 @@ const OTHER_REASONS: Explanations = {
     'The quorum needs the pod, but policy.quorum is Warn: the deletion was allowed.',
     `Look now: \`${formatGuardCommand('status -A')}\`. Set policy.quorum to Enforce if that is not what you want.`,
   ],
+  RolloutHeld: [
+    'a rollout or a scale-down does not go on (Event)',
+    'The StatefulSet has waited for over 30 s to delete its next pod, because the guard refuses that, or has refused it. The message has the cause.',
+    'Remove the cause, then run the last command of the message, which makes the controller retry at once (docs/operating.md#a-rollout-is-held-up).',
+  ],
   Locked: [
     'refused',
     'An ExclusiveLock covers the object, and the user is not among its exclusive actors. If several locks cover it, each has to allow the user.',

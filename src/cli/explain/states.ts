@@ -1,11 +1,24 @@
+import { formatGuardCommand, formatRetryCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
-import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import type { Explanations } from './explanations.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
 /** The outcome when policy.unknown is AllowUntilSeen. */
 const NOT_IN_FORCE =
   "not in force yet: deletions that can't be judged are allowed, with a warning, until a quorum was seen once";
+
+const ROLLOUT_HELD = 'a rollout or a scale-down does not go on';
+const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 minutes: \`${formatRetryCommand({ namespace: 'NS', name: 'POD' })}\`.`;
+
+/** Explains a rollout that is held up by a denial with this reason. */
+function explainHeldRollout(reason: string, cause: string): Explanations[string] {
+  return [
+    ROLLOUT_HELD,
+    `A StatefulSet has waited for over 30 s to delete its next pod, and the guard refuses that: ${cause}. The condition Progressing and an Event on the StatefulSet name the pod, and quote the refusal.`,
+    `Remove the cause: see ${reason}.`,
+    RETRY_STEP,
+  ];
+}
 
 /** The values of the REASON column of `kubectl get etcdguards`, most severe first. */
 export const FAILURE_STATES: Explanations = {
@@ -87,6 +100,34 @@ export const FAILURE_STATES: Explanations = {
     'If each pod runs an etcd of its own, delete the EtcdGuard: there is no quorum to protect.',
     'Else see whether etcd itself has a leader, and bring back the members that the message names.',
   ],
+  CorruptAlarm: [
+    'etcd refuses writes',
+    "etcd has found that the data of its members differs, and has raised a CORRUPT alarm. It stays until it is disarmed, also after its member was replaced. While it names no member, no voter's data may go, and leadership is not handed off.",
+    'Find the member whose hash differs from the others: `etcdctl endpoint hashkv --cluster`. On etcd 3.6 the alarm may name a healthy follower.',
+    `Replace that member, then run \`etcdctl alarm disarm\`: ${formatRepairLink('an-alarm-is-raised')}.`,
+  ],
+  NoSpaceAlarm: [
+    'etcd refuses writes',
+    "A member's database has reached its quota, and etcd has raised a NOSPACE alarm. It stays until it is disarmed, also after its member was replaced. Reads and deletions of keys still work, and pods are judged as usual.",
+    `Compact and defragment, or raise the quota, then run \`etcdctl alarm disarm\`: ${formatRepairLink('an-alarm-is-raised')}.`,
+  ],
+  RolloutHeldUnverifiable: explainHeldRollout(
+    'Unverifiable',
+    "it can't judge etcd, for example after a change of its certificate authority",
+  ),
+  RolloutHeldQuorumLost: explainHeldRollout('QuorumLost', 'etcd has no leader'),
+  RolloutHeldQuorumAtRisk: explainHeldRollout('QuorumAtRisk', "etcd can't spare that member"),
+  RolloutHeldLeaderProtected: explainHeldRollout(
+    'LeaderProtected',
+    'the pod leads, and leadership is not handed off',
+  ),
+  RolloutHeldAmbiguousGuard: explainHeldRollout('AmbiguousGuard', 'two EtcdGuards select the pod'),
+  RolloutNotRetried: [
+    ROLLOUT_HELD,
+    'The guard has held up a StatefulSet, and would now allow the deletion of its next pod. The controller doubles its wait after each refusal, and has not tried again yet.',
+    RETRY_STEP,
+    'If the pod still stays, something else refuses its deletion: `kubectl describe statefulset NAME -n NS`.',
+  ],
   NotAsked: [
     "deletions can't be judged",
     "The guard can't log in to etcd: a Secret is missing, wrong, or may not be read. etcd itself may be well.",
@@ -115,17 +156,17 @@ export const FAILURE_STATES: Explanations = {
     'No quorum of voters agrees on a leader, as during an election.',
     'If it lasts, check the members that the message names.',
   ],
+  ServiceMissing: [
+    'clients may fail, and a member that restarts may not rejoin',
+    'The headless Service that gives the pods their DNS names does not exist: the serviceName of their StatefulSet, or their spec.subdomain. Open connections go on working, and the guard asks members at their IPs, so the other columns may look well.',
+    'Apply the manifests of this etcd again. After a failed `helm uninstall`: `helm rollback RELEASE REVISION -n NS`, with the last revision of `helm history RELEASE -n NS`.',
+    'If this etcd has never had that Service, create it with `clusterIP: None` and the selector of the pods.',
+  ],
   NotAllVotersHealthy: [
     'fewer may be deleted, or none',
     'A leader is confirmed, but not every voter is healthy.',
     'Check the members that the message names, with the cause for each.',
     `Replace one that can't rejoin (${STEPS_BELOW}).`,
-  ],
-  CorruptAlarm: [
-    "no voter's data may go, and leadership is not handed off",
-    'etcd has found that the data of its members differs, and has raised a CORRUPT alarm that names none of them. It refuses writes.',
-    'Find the member whose hash differs from the others: `etcdctl endpoint hashkv --cluster`.',
-    `Replace it (${STEPS_BELOW}), then clear the alarm: \`etcdctl alarm disarm\`.`,
   ],
   TooFewVoters: [
     'none may be deleted',

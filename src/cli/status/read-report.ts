@@ -10,6 +10,7 @@ import {
   type GuardSnapshot,
   type Observation,
 } from '../../status/observation.ts';
+import { describeProblems } from '../../status/problems.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
 import { toSentence } from '../../text/sentence.ts';
 import { dryRunViaApiServer } from '../check/dry-run.ts';
@@ -82,6 +83,7 @@ async function readGuardReport(
     ...(isGuarding(snapshot) ? [] : [deletionNote]),
     ...describeStaleStatus(snapshot.object, Date.now()),
     ...report.notes,
+    ...describeProblems(report.item.status),
     ...listSpecNotes(snapshot),
   ];
   return { ...report, notes };

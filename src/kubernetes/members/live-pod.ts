@@ -22,6 +22,8 @@ export interface LivePod extends PodSnapshot {
   readonly podIps: readonly string[];
   /** The pod's names under a headless Service, longest first. Empty without `hostname` and `subdomain`. */
   readonly dnsNames: readonly string[];
+  /** The name of the headless Service that gives the pod those names, if it names one. */
+  readonly subdomain?: string;
   /** The container port named `client`, or null. */
   readonly namedPort: number | null;
   /** The pod's status as the API server returned it. */
@@ -45,6 +47,7 @@ export function toLivePod(object: Pod): LivePod | null {
     podIps: listPodIps(status),
     namedPort: findNamedPort(spec),
     dnsNames: buildDnsNames(spec, pod.namespace),
+    ...(spec.subdomain && { subdomain: spec.subdomain }),
     status,
     readinessGates: (spec.readinessGates ?? []).map(({ conditionType }) => conditionType),
     ...(spec.hostNetwork && { hostNetwork: true }),

@@ -52,6 +52,7 @@ export const EVENT_TYPES: Readonly<Record<string, NewEvent['type']>> = {
   QuorumAtRiskAllowed: 'Warning',
   KnownDown: 'Normal',
   InternalError: 'Warning',
+  RolloutHeld: 'Warning',
   Locked: 'Warning',
   LockedAllowed: 'Warning',
 };

@@ -32,6 +32,9 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
     'status/in-force',
     'status/guard-snapshot',
     'status/data-kept',
+    'status/alarms',
+    'status/held-rollout',
+    'status/missing-service',
     'status/weaknesses',
     'status/accepted-condition',
     'kubernetes/guards/protection',
@@ -43,7 +46,7 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
   const found = texts
     .join('\n')
     .matchAll(
-      /(?:reason: (?:whole \? )?|build(?:True|False|Unknown)Condition\(\s*|reason \?\? |reason = |[/)]i?, )'(?<reason>[A-Z]\w+)'/g,
+      /(?:reason: (?:whole \? )?|build(?:True|False|Unknown)Condition\(\s*|reason \?\? |reason = |[/)]i?, )'(?<reason>[A-Z]\w+)'(?!,\s+action:)/g,
     );
   const reasons = new Set(Array.from(found, ({ groups }) => groups?.['reason']));
   expect(reasons).toEqual(new Set(Object.keys(STATES)));
@@ -151,7 +154,7 @@ describe('the steps that replace a member', () => {
 describe('what is no reason', () => {
   it.each([
     ['QuorumRisk', ' did you mean QuorumAtRisk or QuorumLost?'],
-    ['leader', ' did you mean LeaderProtected or LeadershipMoved or NoLeader?'],
+    ['leader', ' did you mean LeaderProtected or LeadershipMoved or RolloutHeldLeaderProtected?'],
     ['Spard', ' did you mean Spared?'],
   ])('%s: the near ones are named', (reason, hint) => {
     const { streams, out, err } = said();

@@ -64,6 +64,17 @@ spec:
               Either etcd has lost its quorum and takes no writes, or etcd-guard can't reach its
               members. Deletions and evictions of its pods are refused meanwhile.
             runbook: docs/runbooks/EtcdGuardNoLeader.md
+        - alert: EtcdGuardAlarmRaised
+          expr: max by (namespace, guard, alarm) (last_over_time(etcdguard_cluster_alarm[3m])) == 1
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has a {{ $labels.alarm }} alarm.
+            description:
+              etcd refuses writes, although its members may look healthy. The alarm stays until it is
+              disarmed, also after its member was replaced.
+            runbook: docs/runbooks/EtcdGuardAlarmRaised.md
         - alert: EtcdGuardNoDisruptionAllowed
           expr: >-
             max by (namespace, guard) (last_over_time(etcdguard_cluster_disruptions_allowed[3m])) ==

@@ -1,0 +1,157 @@
+import { formatRetryCommand } from '../decision/messages/guard-command.ts';
+import type { Caller, Reason } from '../decision/situation.ts';
+import { API_TIMEOUT_MS, nullIfUnreadable, type ApiGetter } from '../kubernetes/api/api.ts';
+import { buildFalseCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
+import { isStatefulSet, statefulSetsIn } from '../kubernetes/api/resources.ts';
+import type { ClusterReading } from '../kubernetes/guards/cluster-reader.ts';
+import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
+import type { LivePod } from '../kubernetes/members/live-pod.ts';
+import { shortenDenial } from '../text/denial.ts';
+import type { RecordEvent } from '../webhook/admission/events.ts';
+import type { GuardSource, ObjectReference } from '../webhook/admission/guard-source.ts';
+import { isUnprotected, reviewLocally, type DryRunResult } from './dry-run.ts';
+import { findNextDeletion } from './next-deletion.ts';
+
+/** How long the controller must have wanted to delete the same pod. Until then it is an ordinary wait. */
+const HELD_AFTER_MS = 30_000;
+/** The limit of an Event's message, and of a condition's. */
+const MAX_MESSAGE_BYTES = 1_024;
+
+const STATEFUL_SET_CONTROLLER: Caller = {
+  name: 'system:serviceaccount:kube-system:statefulset-controller',
+  groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'],
+};
+
+interface RolloutContext {
+  readonly reads: ApiGetter;
+  readonly source: GuardSource;
+  readonly recordEvent: RecordEvent;
+}
+
+/** A pod that its StatefulSet's controller is trying to delete. */
+interface PendingDeletion {
+  readonly statefulSet: ObjectReference;
+  readonly pod: LivePod;
+  /** When it counts as held up, as a `performance.now()` value. */
+  readonly dueAt: number;
+}
+
+/**
+ * Finds the rollouts of one guard's StatefulSets that etcd-guard holds up. Any replica may have denied
+ * the controller, and its retries can be minutes apart, so this does not count denials. It works out
+ * which pod the controller wants to delete, and repeats that request as a dry run.
+ */
+export class RolloutMonitor {
+  readonly #context: RolloutContext;
+  /** Null before the first check. */
+  #pending: readonly PendingDeletion[] | null = null;
+
+  constructor(context: RolloutContext) {
+    this.#context = context;
+  }
+
+  /** The milliseconds until a pending deletion would count as held up, or Infinity if none will. */
+  get nextCheckInMs(): number {
+    const delays = (this.#pending ?? []).map(({ dueAt }) => dueAt - performance.now());
+    return Math.min(...delays.filter((delay) => delay > 0));
+  }
+
+  /**
+   * Returns the Progressing=False condition if a rollout is held up, and records an Event on its
+   * StatefulSet. Returns null otherwise, and rejects with an ApiError if a read fails. `wasHeld` is true
+   * if the stored status has the condition.
+   */
+  async check(
+    reading: ClusterReading,
+    unprotected: ProtectionGap | null,
+    wasHeld: boolean,
+  ): Promise<ConditionState | null> {
+    this.#pending = await this.#readPending(reading, wasHeld);
+    const overdue = this.#pending.filter(({ dueAt }) => dueAt <= performance.now());
+    const conditions = await Promise.all(
+      overdue.map(async (deletion) => {
+        const { pod, statefulSet } = deletion;
+        const options = { source: this.#context.source, user: STATEFUL_SET_CONTROLLER };
+        const result = isUnprotected(pod.name, unprotected)
+          ? null
+          : await reviewLocally(pod, 'delete', options);
+        const condition = buildProgressingCondition(deletion, result, wasHeld);
+        if (condition !== null) this.#recordEvent(statefulSet, condition);
+        return condition;
+      }),
+    );
+    return conditions.find((condition) => condition !== null) ?? null;
+  }
+
+  async #readPending(
+    { guard: { namespace }, livePods }: ClusterReading,
+    wasHeld: boolean,
+  ): Promise<readonly PendingDeletion[]> {
+    const names = new Set(
+      livePods.flatMap(({ owner }) => (owner && isStatefulSet(owner) ? owner.name : [])),
+    );
+    const sets = await Promise.all(
+      Array.from(names, (name) =>
+        nullIfUnreadable(this.#context.reads.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
+      ),
+    );
+    // The previous Lease holder has done the waiting.
+    const isTakenOver = this.#pending === null && wasHeld;
+    return sets.flatMap((set) => {
+      const pod = set && findNextDeletion(set, livePods);
+      if (set === null || pod === null) return [];
+      const { name, uid } = set.metadata;
+      const statefulSet = { apiVersion: 'apps/v1', kind: 'StatefulSet', namespace, name, uid };
+      const waitMs = isTakenOver ? 0 : HELD_AFTER_MS + (set.spec?.minReadySeconds ?? 0) * 1_000;
+      const previous = this.#pending?.find((deletion) => deletion.pod.uid === pod.uid);
+      return { statefulSet, pod, dueAt: previous?.dueAt ?? performance.now() + waitMs };
+    });
+  }
+
+  #recordEvent(statefulSet: ObjectReference, { message }: ConditionState): void {
+    this.#context.recordEvent({
+      about: [statefulSet],
+      type: 'Warning',
+      reason: 'RolloutHeld',
+      action: 'Refused',
+      message,
+    });
+  }
+}
+
+/** The reason of the condition for each reason of a denial. */
+const HELD_STATES: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason'>>>> = {
+  AmbiguousGuard: { reason: 'RolloutHeldAmbiguousGuard' },
+  LeaderProtected: { reason: 'RolloutHeldLeaderProtected' },
+  QuorumAtRisk: { reason: 'RolloutHeldQuorumAtRisk' },
+  QuorumLost: { reason: 'RolloutHeldQuorumLost' },
+};
+
+/**
+ * Returns null if the guard allows the deletion and has not held it up before: then something else
+ * does. `result` is null if the API server does not ask the guard about the pod.
+ */
+function buildProgressingCondition(
+  { statefulSet, pod }: PendingDeletion,
+  result: (DryRunResult & { readonly reason: Reason }) | null,
+  wasHeld: boolean,
+): ConditionState | null {
+  const subject = `the rollout of StatefulSet ${statefulSet.name} is held up at ${pod.name}`;
+  const command = formatRetryCommand(pod);
+  const retry = `make the controller retry at once: \`${command}\``;
+  if (result?.decision === 'deny') {
+    const [head, tail] = [`${subject}: `, ` Once the cause is gone, ${retry}`];
+    const maxBytes = MAX_MESSAGE_BYTES - Buffer.byteLength(head + tail);
+    const message = `${head}${shortenDenial(result.message, maxBytes, command)}${tail}`;
+    const state = HELD_STATES[result.reason];
+    return { ...buildFalseCondition('RolloutHeldUnverifiable', message), ...state };
+  }
+  // A dry run does not move leadership, so it can't tell whether that works.
+  if (result?.successor !== undefined) {
+    const message = `${subject}, which still leads. If a hand-off has failed, \`kubectl describe pod ${pod.name} -n ${pod.namespace}\` has the cause. Then ${retry}`;
+    return buildFalseCondition('RolloutHeldLeaderProtected', message);
+  }
+  if (!wasHeld) return null;
+  const message = `${subject}, which may be deleted now. After refusals its controller waits for up to 17 minutes, so ${retry}`;
+  return buildFalseCondition('RolloutNotRetried', message);
+}

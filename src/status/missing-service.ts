@@ -1,0 +1,29 @@
+import { formatNames } from '../decision/messages/format.ts';
+import { API_TIMEOUT_MS, onApiError, type ApiGetter } from '../kubernetes/api/api.ts';
+import { buildFalseCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
+import { servicesIn } from '../kubernetes/api/resources.ts';
+import type { ClusterReading } from '../kubernetes/guards/cluster-reader.ts';
+
+/**
+ * Returns the ServiceFound=False condition if a Service that gives the pods their DNS names does not
+ * exist. Returns null if all exist or may not be read, and rejects with any other ApiError.
+ */
+export async function readServiceFoundCondition(
+  { guard, livePods }: Pick<ClusterReading, 'guard' | 'livePods'>,
+  reads: ApiGetter,
+): Promise<ConditionState | null> {
+  // A StatefulSet sets the subdomain of its pods to its serviceName.
+  const names = [...new Set(livePods.flatMap(({ subdomain }) => subdomain ?? []))];
+  const services = await Promise.all(
+    names.map((name) =>
+      reads
+        .get(servicesIn(guard.namespace), name, API_TIMEOUT_MS)
+        .catch(onApiError('unknown', 'forbidden')),
+    ),
+  );
+  const missing = names.filter((_name, index) => services[index] === null);
+  if (missing.length === 0) return null;
+  const subject = missing.length === 1 ? 'Service' : 'Services';
+  const message = `the DNS names of its pods don't resolve without the missing ${subject} ${formatNames(missing)}: clients that use them fail, and a member that restarts may not rejoin. Apply the manifests of this etcd again, or run \`helm rollback\` after a failed \`helm uninstall\``;
+  return buildFalseCondition('ServiceMissing', message);
+}

@@ -1,0 +1,74 @@
+import { findCondition, type LivePod } from '../kubernetes/members/live-pod.ts';
+import type { StatefulSet } from '../objects/kinds.ts';
+
+type Spec = NonNullable<StatefulSet['spec']>;
+
+/**
+ * Returns the pod that the StatefulSet controller is trying to delete, to update it or to scale down.
+ * Returns null if it has nothing to delete, or waits for a pod to start or to end. This follows
+ * `updateStatefulSet` in Kubernetes' pkg/controller/statefulset.
+ */
+export function findNextDeletion(set: StatefulSet, pods: readonly LivePod[]): LivePod | null {
+  const { metadata = {}, spec = {} } = set;
+  if (metadata.deletionTimestamp !== undefined) return null;
+  const ownPods = pods.filter(({ owner }) => owner?.uid === metadata.uid);
+  if (spec.updateStrategy?.type === 'Recreate')
+    return ownPods.findLast((pod) => !pod.terminating && isOutdated(pod, set)) ?? null;
+  return findNextInOrder(set, ownPods);
+}
+
+function findNextInOrder(set: StatefulSet, pods: readonly LivePod[]): LivePod | null {
+  const { spec = {} } = set;
+  const { replicas, surplus } = splitByOrdinal(pods, spec);
+  if (spec.podManagementPolicy !== 'Parallel' && !replicas.every(isReady)) return null;
+  if (surplus.some(({ terminating }) => terminating)) return null;
+  return surplus[0] ?? findNextUpdate(set, replicas);
+}
+
+/**
+ * Returns the pod for each wanted ordinal (undefined if it is missing), and the pods with other
+ * ordinals. Both begin with the highest.
+ */
+function splitByOrdinal(pods: readonly LivePod[], { replicas: count = 1, ordinals }: Spec) {
+  const start = ordinals?.start ?? 0;
+  const byOrdinal = new Map(pods.map((pod) => [getOrdinal(pod), pod]));
+  // Only the last ordinals matter once one is missing, and `replicas` may be huge.
+  const skipped = Math.max(0, count - pods.length - 1);
+  const replicas = Array.from({ length: count - skipped }, (_, index) =>
+    byOrdinal.get(start + count - 1 - index),
+  );
+  const surplus = pods
+    .filter((pod) => getOrdinal(pod) < start || getOrdinal(pod) >= start + count)
+    .sort((a, b) => getOrdinal(b) - getOrdinal(a));
+  return { replicas, surplus };
+}
+
+/** `replicas` begins with the highest ordinal, as an update does. */
+function findNextUpdate(
+  set: StatefulSet,
+  replicas: readonly (LivePod | undefined)[],
+): LivePod | null {
+  const { updateStrategy: { type, rollingUpdate } = {}, replicas: count = 1 } = set.spec ?? {};
+  if (type === 'OnDelete') return null;
+  const updatable = replicas.slice(0, Math.max(0, count - (rollingUpdate?.partition ?? 0)));
+  const needsUpdate = (pod: LivePod | undefined): pod is LivePod =>
+    pod?.terminating === false && isOutdated(pod, set);
+  const next = updatable.find((pod) => needsUpdate(pod) || !isReady(pod));
+  return needsUpdate(next) ? next : null;
+}
+
+function isOutdated({ labels }: LivePod, { metadata, status = {} }: StatefulSet): boolean {
+  const { updateRevision, observedGeneration = 0 } = status;
+  if (updateRevision === undefined) return false;
+  // Older controllers write no status after a failed deletion, so the new revision is not known.
+  if (observedGeneration < (metadata?.generation ?? 0)) return true;
+  return labels['controller-revision-hash'] !== updateRevision;
+}
+
+function isReady(pod: LivePod | undefined): boolean {
+  return pod?.terminating === false && findCondition(pod, 'Ready')?.status === 'True';
+}
+
+function getOrdinal({ name }: LivePod): number {
+  return Number(name.slice(name.lastIndexOf('-') + 1));
+}

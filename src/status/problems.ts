@@ -1,0 +1,17 @@
+import { toSentence } from '../text/sentence.ts';
+import type { DisplayedStatus } from './cluster-status.ts';
+
+/** The conditions that exist only while they are False, and that no column or member's health shows. */
+const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set([
+  'DataKept',
+  'Writable',
+  'Progressing',
+  'ServiceFound',
+]);
+
+/** Returns a sentence for each problem of an etcd that may have a leader and only healthy voters. */
+export function describeProblems({ conditions = [] }: DisplayedStatus): readonly string[] {
+  return conditions.flatMap(({ type, message }) =>
+    PROBLEM_CONDITIONS.has(type) ? toSentence(message) : [],
+  );
+}

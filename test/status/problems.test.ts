@@ -1,0 +1,337 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { renderGuardCard } from '../../src/addons/page/guard-card.ts';
+import { readStatusReport } from '../../src/cli/status/read-report.ts';
+import { parseMemberId } from '../../src/decision/member-id.ts';
+import { ApiError } from '../../src/kubernetes/api/api.ts';
+import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
+import { parseGuardStatus } from '../../src/kubernetes/guards/guard-resource.ts';
+import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
+import { buildGuardSnapshot } from '../../src/status/guard-snapshot.ts';
+import { observe } from '../../src/status/observation.ts';
+import { StatusReconciler } from '../../src/status/status-reconciler.ts';
+import { toCachedGuard, watchGuards } from '../../src/status/watched-guards.ts';
+import { Metrics } from '../../src/telemetry/metrics.ts';
+import type { NewEvent } from '../../src/webhook/admission/events.ts';
+import { FakeEtcd } from '../fakes/etcd.ts';
+import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
+import {
+  guardObject,
+  namespaceObject,
+  podObject,
+  statefulSetObject,
+  webhookObject,
+} from '../fakes/kubernetes-objects.ts';
+
+const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
+const SERVICE = { kind: 'Service', metadata: { name: 'peers', namespace: 'default' } };
+/** Long enough for the periodic reconcile. */
+const INTERVAL_MS = 32_000;
+const RETRY =
+  '`kubectl annotate pod etcd-2 -n default --overwrite etcd-guard.io/retry="$(date +%s)"`';
+
+let etcd: FakeEtcd;
+let api: FakeKubernetes;
+let reader: ClusterReader;
+let reconciler: StatusReconciler;
+let events: NewEvent[];
+let metrics: Metrics;
+
+beforeEach(async () => {
+  vi.useFakeTimers({ now: Date.parse('2026-03-04T05:06:07Z') });
+  etcd = new FakeEtcd(PODS);
+  api = new FakeKubernetes(namespaceObject('default'), webhookObject(), guardObject(), SERVICE);
+  for (const pod of PODS) putPod(pod, 'old');
+  putStatefulSet('old');
+  events = [];
+  metrics = new Metrics('1.2.3');
+  reader = new ClusterReader({
+    api,
+    connect: () => etcd,
+    nowMs: Date.now,
+    onView: () => undefined,
+  });
+  const guards = watchGuards(api, {
+    onChanged: (guard, before) => reconciler.onGuardChanged(guard, before),
+    onDeleted: (guard) => reconciler.onGuardDeleted(guard),
+    onFailed: () => undefined,
+  });
+  reconciler = new StatusReconciler({
+    api,
+    reader,
+    guards,
+    webhookConfiguration: 'etcd-guard',
+    mayWrite: () => true,
+    roleLabels: false,
+    isInjectionInstalled: false,
+    hooks: [],
+    recordEvent: (event) => events.push(event),
+    onObserved: (guard, { view }) => metrics.recordCluster(guard, view),
+    onFailed: () => undefined,
+  });
+  guards.start();
+  reconciler.start();
+  await advance(2 * INTERVAL_MS);
+});
+
+afterEach(() => {
+  reconciler.stop();
+  reader.close();
+  vi.useRealTimers();
+});
+
+function advance(ms: number): Promise<unknown> {
+  return vi.advanceTimersByTimeAsync(ms);
+}
+
+function putPod(name: string, revision: string, ready = 'True'): void {
+  api.put(
+    podObject(name, {
+      uid: `${name}-${revision}`,
+      owner: 'etcd',
+      labels: { app: 'etcd', 'controller-revision-hash': revision },
+      spec: { hostname: name, subdomain: 'peers' },
+      status: { conditions: [{ type: 'Ready', status: ready }] },
+    }),
+  );
+}
+
+function putStatefulSet(updateRevision: string, spec: object = {}): void {
+  const set = statefulSetObject('etcd', 3);
+  api.put({ ...set, spec: { ...set.spec, ...spec }, status: { updateRevision } });
+}
+
+function changeSpec(spec: Readonly<Record<string, unknown>>): void {
+  api.change('EtcdGuard', 'etcd', (guard) => ({
+    ...guard,
+    metadata: { ...guard.metadata, generation: (guard.metadata.generation ?? 0) + 1 },
+    spec: guardObject({ spec }).spec,
+  }));
+}
+
+function failReads(plural: string, code: ApiError['code']): void {
+  api.fault = (call) => (call.plural === plural ? new ApiError(code, 'it failed') : null);
+}
+
+const getStatus = () => parseGuardStatus(api.at('EtcdGuard', 'etcd'));
+const findCondition = (name: string) => getStatus().conditions?.find(({ type }) => type === name);
+
+/** Expects the condition's message in `etcd-guard status` and on the status page, which asks for attention. */
+async function expectShownEverywhere(type: string, text: string): Promise<void> {
+  expect(findCondition(type)).toMatchObject({
+    status: 'False',
+    message: expect.stringContaining(text),
+  });
+  const object = api.at('EtcdGuard', 'etcd');
+  const cached = toCachedGuard(object);
+  expect(cached.overallHealth).toBe('trouble');
+  const resolved = await reader.resolve(object, () => 1_000);
+  const snapshot = buildGuardSnapshot({ ...resolved, namespaceGuards: [], unprotected: null });
+  const source = new KubernetesSource(reader);
+  const observation = await observe(snapshot, { source });
+  expect(observation.status.reason).toBe(getStatus().reason);
+  const card = renderGuardCard(cached, { observation, failure: null, atMs: 0 }).toString();
+  expect(card).toContain('Needs attention');
+  expect(card).toContain(text);
+  const access = {
+    namespace: 'default',
+    api: null,
+    source,
+    find: () => Promise.resolve([snapshot]),
+    readPod: () => Promise.resolve(null),
+    recordEvent: () => Promise.resolve(null),
+    close: () => undefined,
+  };
+  const { guards } = await readStatusReport(access, { name: 'etcd', namespace: null, via: 'auto' });
+  expect(guards[0]?.notes.join('\n')).toContain(text);
+}
+
+describe('a rollout', () => {
+  async function holdRollout(): Promise<void> {
+    etcd.stop('etcd-1');
+    putStatefulSet('new');
+    await advance(2 * INTERVAL_MS);
+    expect(getStatus().reason).toBe('RolloutHeldQuorumAtRisk');
+  }
+
+  test('that is refused shows within a minute, with its cause and what wakes the controller', async () => {
+    await holdRollout();
+    await expectShownEverywhere('Progressing', 'StatefulSet etcd is held up at etcd-2');
+    const { message = '' } = findCondition('Progressing') ?? {};
+    expect(message).toMatch(/etcd-1.*Next: /);
+    expect(message.endsWith(RETRY)).toBe(true);
+    expect(findCondition('Healthy')?.reason).toBe('NotAllVotersHealthy');
+    const statefulSet = { kind: 'StatefulSet', apiVersion: 'apps/v1', uid: 'uid-of-set-etcd' };
+    expect(events.at(-1)).toMatchObject({
+      about: [{ ...statefulSet, name: 'etcd', namespace: 'default' }],
+      type: 'Warning',
+      reason: 'RolloutHeld',
+      message: expect.stringContaining(RETRY),
+    });
+    expect(api.at('EtcdGuard', 'etcd').status).not.toHaveProperty('disruptedPods');
+  });
+
+  test.each<[string, () => void]>([
+    ['RolloutHeldUnverifiable', () => PODS.forEach((pod) => (etcd.member(pod).reach = 'forbids'))],
+    ['RolloutHeldUnverifiable', () => changeSpec({ members: { auth: { secretName: 'gone' } } })],
+    ['RolloutHeldQuorumLost', () => ['etcd-0', 'etcd-1'].forEach((pod) => etcd.stop(pod))],
+    // The controller is entitled to a hand-off, which evidently fails.
+    ['RolloutHeldLeaderProtected', () => etcd.lead('etcd-2')],
+  ])('shows as %s, whatever else is wrong', async (reason, breakEtcd) => {
+    breakEtcd();
+    putStatefulSet('new');
+    await advance(2 * INTERVAL_MS);
+    expect(getStatus().reason).toBe(reason);
+    expect(findCondition('Progressing')?.message.endsWith(RETRY)).toBe(true);
+    expect(etcd.moves).toEqual([]);
+  });
+
+  test('is judged in the name of the controller', async () => {
+    changeSpec({ policy: { exempt: ['group:system:serviceaccounts:kube-system'] } });
+    etcd.stop('etcd-1');
+    putStatefulSet('new');
+    await advance(3 * INTERVAL_MS);
+    expect(events).toEqual([]);
+  });
+
+  test('that waits 25 s for each member is not held up', async () => {
+    putStatefulSet('new');
+    for (const pod of PODS.toReversed()) {
+      etcd.stop(pod);
+      putPod(pod, 'new');
+      await advance(25_000);
+      etcd.start(pod);
+    }
+    await advance(2 * INTERVAL_MS);
+    expect(events).toEqual([]);
+    expect(getStatus().reason).toBeUndefined();
+  });
+
+  test.each<[string, () => void]>([
+    ['waits for a pod to become Ready', () => putPod('etcd-1', 'old', 'False')],
+    ['waits for minReadySeconds', () => putStatefulSet('new', { minReadySeconds: 300 })],
+    ['the guard allows', () => etcd.start('etcd-1')],
+    ['the guard is not asked about', () => void api.put(namespaceObject('default', {}))],
+    ['the guard has no right to read', () => failReads('statefulsets', 'forbidden')],
+  ])('that %s is not blamed on the guard', async (_what, change) => {
+    etcd.stop('etcd-1');
+    putStatefulSet('new');
+    change();
+    await advance(4 * INTERVAL_MS);
+    expect(events).toEqual([]);
+    expect(findCondition('Progressing')).toBeUndefined();
+  });
+
+  test.each<[string, () => void]>([
+    ['the member is back', () => etcd.start('etcd-1')],
+    ['the guard is suspended', () => changeSpec({ suspend: true })],
+    ['the namespace loses its label', () => void api.put(namespaceObject('default', {}))],
+  ])('still says what wakes the controller after %s, until the pod goes', async (_what, mend) => {
+    await holdRollout();
+    mend();
+    await advance(3 * INTERVAL_MS);
+    expect(findCondition('Progressing')?.reason).toBe('RolloutNotRetried');
+    expect(events.at(-1)?.message).toMatch(/may be deleted now.*kubectl annotate pod etcd-2/);
+    putPod('etcd-2', 'new');
+    await advance(2_000);
+    expect(findCondition('Progressing')).toBeUndefined();
+  });
+
+  test('stays held up when the Lease changes hands, or a read fails', async () => {
+    await holdRollout();
+    const before = findCondition('Progressing')?.lastTransitionTime;
+    reconciler.stop();
+    reconciler.start();
+    await advance(2_000);
+    expect(findCondition('Progressing')?.lastTransitionTime).toBe(before);
+    failReads('statefulsets', 'refused');
+    await advance(2 * INTERVAL_MS);
+    expect(findCondition('Progressing')?.lastTransitionTime).toBe(before);
+  });
+});
+
+describe('an alarm', () => {
+  const [SECOND, REMOVED] = [parseMemberId('a2'), parseMemberId('ff')];
+
+  async function listAlarmSamples(): Promise<readonly string[]> {
+    const { body } = await metrics.exposition('');
+    const samples = body.matchAll(/^etcdguard_cluster_alarm\{.*alarm="(\w+)".* (\d)$/gm);
+    return Array.from(samples, ([, alarm, value]) => `${alarm} ${value}`);
+  }
+
+  test.each<[string, string, FakeEtcd['alarms']]>([
+    ['etcd-1 has a NOSPACE alarm', 'NoSpaceAlarm', { noSpace: [SECOND] }],
+    ['member ff, which was removed, has a NOSPACE alarm', 'NoSpaceAlarm', { noSpace: [REMOVED] }],
+    ['etcd-1 has a CORRUPT alarm', 'CorruptAlarm', { corrupt: [SECOND] }],
+    ['member ff, which was removed, has a CORRUPT alarm', 'CorruptAlarm', { corrupt: [REMOVED] }],
+    ['a CORRUPT alarm names no member', 'CorruptAlarm', { corruptUnnamed: true }],
+  ])('is shown until it is disarmed: %s', async (text, reason, alarms) => {
+    etcd.alarms = alarms;
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBe(reason);
+    await expectShownEverywhere('Writable', `refuses writes: ${text}`);
+    const isFull = Number(reason === 'NoSpaceAlarm');
+    expect(await listAlarmSamples()).toEqual([`NOSPACE ${isFull}`, `CORRUPT ${1 - isFull}`]);
+    etcd.alarms = {};
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBeUndefined();
+    expect(await listAlarmSamples()).toEqual(['NOSPACE 0', 'CORRUPT 0']);
+  });
+
+  test('for space leaves Healthy and the columns as they are, and comes before an unhealthy voter', async () => {
+    etcd.alarms = { noSpace: [SECOND] };
+    await advance(INTERVAL_MS);
+    expect(getStatus()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
+    expect(findCondition('Healthy')?.status).toBe('True');
+    etcd.stop('etcd-2');
+    await advance(INTERVAL_MS);
+    expect(getStatus()).toMatchObject({ health: '2/3', reason: 'NoSpaceAlarm' });
+  });
+
+  test('does not hide a lost leader, and is unknown while nobody answers', async () => {
+    etcd.alarms = { noSpace: [SECOND] };
+    for (const member of etcd.members) member.names = null;
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBe('NoLeader');
+    for (const pod of PODS) etcd.stop(pod);
+    await advance(INTERVAL_MS);
+    expect(await listAlarmSamples()).toEqual([]);
+  });
+});
+
+describe('a missing Service', () => {
+  beforeEach(async () => {
+    expect(getStatus().reason).toBeUndefined();
+    api.remove('Service', 'peers');
+    await advance(INTERVAL_MS);
+  });
+
+  test('is shown until it is back', async () => {
+    expect(getStatus()).toMatchObject({ reason: 'ServiceMissing', health: '3/3' });
+    await expectShownEverywhere('ServiceFound', 'missing Service peers');
+    api.put(SERVICE);
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBeUndefined();
+  });
+
+  test('comes before the voter that it keeps from rejoining, and after a lost leader', async () => {
+    etcd.stop('etcd-2');
+    await advance(INTERVAL_MS);
+    expect(getStatus()).toMatchObject({ reason: 'ServiceMissing', health: '2/3' });
+    for (const member of etcd.members) member.names = null;
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBe('NoLeader');
+  });
+
+  test('stays while reads fail, and is not claimed without the right to read it', async () => {
+    failReads('services', 'refused');
+    etcd.lead('etcd-1');
+    await advance(INTERVAL_MS);
+    expect(getStatus()).toMatchObject({ reason: 'ServiceMissing', leader: 'etcd-1' });
+    failReads('services', 'forbidden');
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBeUndefined();
+    failReads('services', 'refused');
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBeUndefined();
+  });
+});
