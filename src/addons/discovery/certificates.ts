@@ -1,9 +1,25 @@
 import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { isIP } from 'node:net';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import type { KeySource } from '../../pods/mounted-file.ts';
-import { getObjectData, listAllKeys, type NamespaceData } from './namespace-data.ts';
+import { getOwn } from '../../text/json.ts';
+import {
+  getObjectData,
+  listAllKeys,
+  type NamespaceData,
+  type ObjectData,
+} from './namespace-data.ts';
 
 type Certificates = readonly X509Certificate[];
+
+/**
+ * The certificates of each Secret or ConfigMap by key, for as long as its data is in use. Parsing one takes about a
+ * third of a millisecond, and discovery searches all certificates of a namespace for each of its etcds.
+ */
+const parsedCertificates = new WeakMap<ObjectData, Map<string, Certificates>>();
+
+/** How long `preloadCertificates` keeps the event loop at a time. */
+const PRELOAD_STEP_MS = 10;
 
 /**
  * Parses all PEM certificates in a Secret or ConfigMap key. Other blocks and invalid ones are
@@ -13,9 +29,28 @@ export function parseStoredCertificates(
   source: KeySource | null,
   namespaceData: NamespaceData,
 ): Certificates {
-  const text = source && getObjectData(source, namespaceData)?.[source.key];
-  const blocks = text?.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+  const data = source === null ? undefined : getObjectData(source, namespaceData);
+  if (source === null || data === undefined) return [];
+  const byKey = parsedCertificates.get(data) ?? new Map<string, Certificates>();
+  const certificates = byKey.get(source.key) ?? parseCertificates(getOwn(data, source.key) ?? '');
+  parsedCertificates.set(data, byKey.set(source.key, certificates));
+  return certificates;
+}
+
+function parseCertificates(text: string): Certificates {
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
   return blocks.flatMap((block) => tryParse(() => new X509Certificate(block)) ?? []);
+}
+
+/** Parses the certificates of a namespace in steps, so that a search of them does not hold up reviews. */
+export async function preloadCertificates(namespaceData: NamespaceData): Promise<void> {
+  let stepStartMs = performance.now();
+  for (const source of listAllKeys(namespaceData)) {
+    parseStoredCertificates(source, namespaceData);
+    if (performance.now() - stepStartMs < PRELOAD_STEP_MS) continue;
+    await yieldToEventLoop();
+    stepStartMs = performance.now();
+  }
 }
 
 /**
@@ -89,27 +124,33 @@ interface ClientCertRequirements {
 }
 
 /**
- * Finds the least privileged client certificate in the Secrets that the members would accept. Also
- * returns why others are unusable, such as `the certificate in Secret old expired on 2026-01-31`.
+ * Finds the least privileged client certificate in the Secrets that the members would accept. If there is
+ * none, returns why others are unusable, such as `the certificate in Secret old expired on 2026-01-31`.
  */
 export function findClientCertificate(
   namespaceData: NamespaceData,
   requirements: ClientCertRequirements,
-) {
-  const usable: KeyPair[] = [];
-  const rejections: string[] = [];
-  for (const cert of listAllKeys(namespaceData)) {
+): { readonly best: KeyPair | undefined; readonly unfit: readonly string[] } {
+  const { authorities } = requirements;
+  const candidates = listAllKeys(namespaceData).flatMap((cert) => {
     const chain = parseStoredCertificates(cert, namespaceData);
     const [certificate] = chain;
-    if (certificate === undefined || certificate.ca) continue;
-    const key = findPrivateKey(cert, certificate, namespaceData);
-    if (key === null || !isSignedBy(chain, requirements.authorities)) continue;
+    if (certificate === undefined || certificate.ca) return [];
+    return [{ cert, certificate, chain, score: scorePrivilege(cert, certificate, requirements) }];
+  });
+  const rejections = new Map<KeySource, string>();
+  let fallback: KeyPair | undefined;
+  // Signatures and private keys are slow to check, so the search ends at the first certificate that is good enough.
+  for (const { cert, certificate, chain } of candidates.toSorted((a, b) => a.score - b.score)) {
+    const key = isSignedBy(chain, authorities) && findPrivateKey(cert, certificate, namespaceData);
+    if (!key) continue;
     const problem = findCertificateProblem(certificate, requirements);
-    if (problem === null) usable.push({ cert, key, certificate });
-    else rejections.push(`the certificate in Secret ${cert.name} ${problem}`);
+    if (problem !== null) rejections.set(cert, `the certificate in Secret ${cert.name} ${problem}`);
+    // A Secret that has the CA's private key gives the most access of all.
+    else if (canSign(cert, namespaceData, authorities)) fallback ??= { cert, key, certificate };
+    else return { best: { cert, key, certificate }, unfit: [] };
   }
-  const score = (pair: KeyPair) => scorePrivilege(pair, namespaceData, requirements);
-  return { best: usable.toSorted((a, b) => score(a) - score(b))[0], unfit: rejections };
+  return { best: fallback, unfit: candidates.flatMap(({ cert }) => rejections.get(cert) ?? []) };
 }
 
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
@@ -139,8 +180,8 @@ function isForHost(certificate: X509Certificate, host: string): boolean {
  * comparison.
  */
 function scorePrivilege(
-  { cert, certificate }: KeyPair,
-  namespaceData: NamespaceData,
+  cert: KeySource,
+  certificate: X509Certificate,
   requirements: ClientCertRequirements,
 ): number {
   return [
@@ -151,7 +192,6 @@ function scorePrivilege(
     ),
     // A peer certificate could be used to join as a member.
     /peer/.test(`${cert.name} ${cert.key}`),
-    canSign(cert, namespaceData, requirements.authorities),
   ].reduce((score, applies, index) => score + (applies === true ? 2 ** index : 0), 0);
 }
 

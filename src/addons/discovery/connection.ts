@@ -1,5 +1,6 @@
 import type { Member } from '../../kubernetes/members/member.ts';
 import { deriveAuth } from './authentication.ts';
+import { preloadCertificates } from './certificates.ts';
 import { CLIENT_PORT, findClientUrl, servesTls } from './client-url.ts';
 import type { DiscoveredCluster } from './clusters.ts';
 import type { NamespaceData } from './namespace-data.ts';
@@ -41,6 +42,7 @@ export async function discoverConnection(
   };
   // Assume that all members are configured alike.
   const [member] = etcd.members;
+  await preloadCertificates(namespaceData);
   const firstAttempt = await attempt(deriveConnection(member, namespaceData));
   if (firstAttempt.testResult.kind !== 'refused') return firstAttempt;
   // The members rejected the derived settings. Try plain HTTP, then the mounted certificates.

@@ -207,10 +207,13 @@ function findCaSource(member: Member, serverCert: KeySource | null, namespaceDat
     .filter((source) => source !== null)
     .filter((source) => mayExist(source, namespaceData));
   if (chain.length === 0) return likelySources[0];
-  const signing = [...likelySources, ...listAllKeys(namespaceData)].filter((source) =>
-    isSignedBy(chain, parseStoredCertificates(source, namespaceData)),
+  const sources = [...likelySources, ...listAllKeys(namespaceData)];
+  const hasSigned = (source: KeySource): boolean =>
+    isSignedBy(chain, parseStoredCertificates(source, namespaceData));
+  return (
+    sources.find((source) => hasSigned(source) && !canSign(source, namespaceData)) ??
+    sources.find(hasSigned)
   );
-  return signing.find((source) => !canSign(source, namespaceData)) ?? signing[0];
 }
 
 /**

@@ -384,3 +384,22 @@ volumes: [{name: auth, projected: {sources: [{secret: {name: auth}}]}}]`,
     expect(missing).not.toContain('hunter2');
   });
 });
+
+it('a second etcd of a namespace parses no certificate again, and only the private key that it uses', () => {
+  const readKeys: string[] = [];
+  const clients = Array.from({ length: 20 }, (_, at) => {
+    const data = new Proxy(pair(client), {
+      get(target, key: string) {
+        readKeys.push(`client-${at}`);
+        return target[key];
+      },
+    });
+    return [`client-${at}`, data] as const;
+  });
+  const authority = { 'tls.crt': ca.cert };
+  const secrets = { authority, server: pair(server), ...Object.fromEntries(clients) };
+  const first = connection(TWO_SECRETS, secrets);
+  readKeys.length = 0;
+  expect(connection(TWO_SECRETS, secrets)).toEqual(first);
+  expect(new Set(readKeys)).toEqual(new Set(['client-0']));
+});

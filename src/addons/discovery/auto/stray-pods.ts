@@ -9,7 +9,8 @@ import { isSelected, type NamespaceState } from './namespace-state.ts';
 /** Returns a finding for each owner of running etcd pods that belong to no found etcd and have no guard. */
 export function findStrayPods(state: NamespaceState): readonly Finding[] {
   const foundPods = new Set(state.etcds.flatMap(({ pods }) => pods));
-  const otherPods = state.pods.filter((pod) => !foundPods.has(pod));
+  // Pods that run no etcd have been stripped of their spec.
+  const otherPods = state.pods.filter((pod) => pod.spec !== undefined && !foundPods.has(pod));
   const guards = [...state.autoGuards, ...state.userGuards];
   const members = findMembers(otherPods, new Map())
     // Deleting the mirror of a static pod stops nothing.
