@@ -24,3 +24,9 @@ export async function residentMiB(pid: number): Promise<number> {
   const { stdout } = await execa('ps', ['-o', 'rss=', '-p', String(pid)], { reject: false });
   return stdout === '' ? Number.NaN : Number(stdout) / 1024;
 }
+
+/** The most that a process has had in memory so far. NaN where the kernel doesn't tell (Linux does). */
+export async function peakResidentMiB(pid: number): Promise<number> {
+  const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '');
+  return Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]) / 1024;
+}

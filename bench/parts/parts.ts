@@ -2,6 +2,7 @@ import type { Bench } from '../bench.ts';
 import type { PartName } from '../part-names.ts';
 import type { PartResult } from '../result.ts';
 import { apiserver } from './apiserver.ts';
+import { autoProtect } from './auto-protect.ts';
 import { clients } from './clients.ts';
 import { crowd } from './crowd.ts';
 import { growthCluster } from './growth-cluster.ts';
@@ -22,4 +23,5 @@ export const MEASURES: Readonly<Record<PartName, (bench: Bench) => Promise<PartR
   crowd,
   growth,
   'growth-cluster': growthCluster,
+  'auto-protect': autoProtect,
 };

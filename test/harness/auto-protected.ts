@@ -42,6 +42,8 @@ export async function startChartReplica(options: {
   readonly program: string;
   readonly kubeconfig: string;
   readonly logLevel: 'debug' | 'info';
+  /** Arguments for Node itself. */
+  readonly execArgv?: readonly string[];
 }): Promise<{ process: ManagedProcess; reviews: string; metrics: string }> {
   const { template } = workloadSchema.parse((await options.api.admin.get(DEPLOYMENT)).spec);
   const chartArgs = template.spec.containers.flatMap(({ args }) => args);
@@ -54,7 +56,8 @@ export async function startChartReplica(options: {
     '--shutdown-delay=0s',
     `--log-level=${options.logLevel}`,
   ];
-  const replica = await ManagedProcess.start(process.execPath, [options.program, ...args], {
+  const command = [...(options.execArgv ?? []), options.program, ...args];
+  const replica = await ManagedProcess.start(process.execPath, command, {
     env: { ...process.env, ...containerEnvironment(), POD_NAMESPACE: 'etcd-guard' },
     ready: async () => (await fetch(`http://${metrics}/readyz`)).ok,
     readyTimeoutMs: 60_000,

@@ -22,7 +22,8 @@ export function containerEnvironment(): Readonly<Record<string, string>> {
   };
 }
 
-function memoryLimitMiB(): number {
+/** Returns the memory limit of the shipped Deployment. */
+export function memoryLimitMiB(): number {
   const { container } = workload(only(ownObjects(kustomization('webhook')), 'Deployment'));
   return bytes(container.resources.limits.memory) / 2 ** 20;
 }

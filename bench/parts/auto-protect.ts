@@ -1,0 +1,231 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { installChart, startChartReplica } from '../../test/harness/auto-protected.ts';
+import { memoryLimitMiB } from '../../test/harness/container-environment.ts';
+import type { EtcdCluster } from '../../test/harness/etcd-cluster.ts';
+import { GUARD_USER } from '../../test/harness/guarded-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
+import { serviceNetwork } from '../../test/harness/service-network.ts';
+import { until } from '../../test/harness/until.ts';
+import type { Bench } from '../bench.ts';
+import { peakResidentMiB } from '../process-figures.ts';
+import { atMost, inMiB, type PartResult } from '../result.ts';
+import { limitsOfTheImage } from '../stage.ts';
+import { createEtcd, createOtherPod, forEachNumber, startTenantEtcd } from '../tenants.ts';
+
+const SIZES = {
+  full: { crowdedEtcds: 100, otherPods: 3_000, allEtcds: 500 },
+  quick: { crowdedEtcds: 20, otherPods: 600, allEtcds: 50 },
+};
+type Sizes = typeof SIZES.full;
+
+const AIMS = { crowdedMiB: 256, stallMs: 200, claimCalls: 10 };
+
+/** The namespace with many etcds and pods. Each of the other etcds has a namespace of its own. */
+const CROWDED = 'crowded';
+const LEASE = '/apis/coordination.k8s.io/v1/namespaces/etcd-guard/leases/etcd-guard-status';
+const PROBE_INTERVAL_MS = 10;
+const WAIT = { timeoutMs: 600_000, intervalMs: 1_000 };
+
+type Replica = Awaited<ReturnType<typeof startChartReplica>>;
+
+/** An API server with the chart installed, and the etcd that answers for all pods. */
+interface Scene {
+  readonly api: KubeApiserver;
+  readonly etcd: EtcdCluster;
+  readonly sizes: Sizes;
+  /** Starts a replica with the chart's arguments and the image's flags, in place of the previous one. */
+  readonly restartReplica: () => Promise<Replica>;
+}
+
+/** Auto-protect at ten times the usual size: memory, the longest stall, and the API calls for a claim. */
+export async function autoProtect(bench: Bench): Promise<PartResult> {
+  const stops: (() => Promise<unknown>)[] = [];
+  try {
+    const scene = await setScene(bench, stops);
+    return report(scene.sizes, await measure(bench, scene));
+  } finally {
+    for (const stop of stops.toReversed()) await stop();
+  }
+}
+
+/** Starts all but the guard. Adds to `stops` what has to be called afterwards, even if it rejects. */
+async function setScene(bench: Bench, stops: (() => Promise<unknown>)[]): Promise<Scene> {
+  const program = await bench.program();
+  const { execArgv } = await limitsOfTheImage();
+  const network = await serviceNetwork();
+  stops.push(() => network.close());
+  const api = await startKubeApiserver({ args: network.args });
+  stops.push(() => api.stop());
+  const etcd = await startTenantEtcd();
+  stops.push(() => etcd.stop());
+  await installChart(api, ['autoProtect.secrets=true']);
+  const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
+  let replica: Replica | null = null;
+  const stopReplica = async (): Promise<void> => {
+    network.endpoints.clear();
+    await replica?.process.stop();
+  };
+  stops.push(stopReplica);
+  const restartReplica = async (): Promise<Replica> => {
+    await stopReplica();
+    replica = await startChartReplica({ api, program, kubeconfig, execArgv, logLevel: 'info' });
+    network.endpoints.add(replica.reviews);
+    return replica;
+  };
+  return { api, etcd, sizes: bench.options.quick ? SIZES.quick : SIZES.full, restartReplica };
+}
+
+async function measure(bench: Bench, scene: Scene) {
+  const { api, etcd, sizes, restartReplica } = scene;
+  const { admin } = api;
+  const { crowdedEtcds, otherPods, allEtcds } = sizes;
+  const createNamespace = (name: string) =>
+    admin.create('/api/v1/namespaces', { metadata: { name } });
+  const createCrowdedEtcd = (index: number) =>
+    createEtcd(admin, etcd, { namespace: CROWDED, name: `store${index}` });
+
+  bench.progress(`${crowdedEtcds} etcds beside ${otherPods} pods`);
+  await createNamespace(CROWDED);
+  await forEachNumber(0, crowdedEtcds, createCrowdedEtcd);
+  await forEachNumber(0, otherPods, (index) =>
+    createOtherPod(admin, { namespace: CROWDED, name: `shop-${index}` }),
+  );
+  await createOtherPod(admin, { namespace: CROWDED, name: 'postgres-0', claim: 'data-postgres-0' });
+  const replica = await restartReplica();
+  const stallMs = await measureLongestStall(replica, waitUntilProtected(replica, crowdedEtcds));
+  const crowdedMiB = await peakResidentMiB(replica.process.pid);
+
+  bench.progress(`${allEtcds} etcds`);
+  await forEachNumber(crowdedEtcds, allEtcds, async (index) => {
+    await createNamespace(`team-${index}`);
+    await createEtcd(admin, etcd, { namespace: `team-${index}`, name: 'etcd' });
+  });
+  await waitUntilProtected(replica, allEtcds);
+  const grownMiB = await peakResidentMiB(replica.process.pid);
+  // A replica that takes over lists everything, and checks all etcds at once.
+  const successor = await restartReplica();
+  await waitUntilProtected(successor, allEtcds);
+  const restartedMiB = await peakResidentMiB(successor.process.pid);
+
+  const claimCalls = await countCallsForClaim(api, successor, 'data-postgres-0');
+  return { stallMs, crowdedMiB, grownMiB, restartedMiB, claimCalls };
+}
+
+/** Waits until this many guards have found their etcd's leader. Rejects if the replica ends. */
+async function waitUntilProtected(replica: Replica, count: number): Promise<void> {
+  const isDone = async () =>
+    !replica.process.running ||
+    (await sumMetric(replica, 'etcdguard_cluster_has_leader')) === count;
+  await until(`${count} etcds are protected`, isDone, WAIT);
+  if (!replica.process.running) throw new Error(`the guard ended:\n${replica.process.output}`);
+}
+
+/** Returns the longest time that the replica took for a health check while `work` ran. A review waits as long. */
+async function measureLongestStall({ metrics }: Replica, work: Promise<void>): Promise<number> {
+  const state = { isDone: false, longestMs: 0 };
+  const probe = async (): Promise<void> => {
+    while (!state.isDone) {
+      const startMs = performance.now();
+      await (await fetch(`http://${metrics}/readyz`)).arrayBuffer();
+      state.longestMs = Math.max(state.longestMs, performance.now() - startMs);
+      await delay(PROBE_INTERVAL_MS);
+    }
+  };
+  await Promise.all([probe(), work.finally(() => void (state.isDone = true))]);
+  return state.longestMs;
+}
+
+/** Returns how many reads the API server gets during one deletion of the claim. */
+async function countCallsForClaim(api: KubeApiserver, replica: Replica, claim: string) {
+  // Without the Lease, the replica reads only for reviews.
+  await api.admin.patch(LEASE, { spec: { holderIdentity: 'bench', leaseDurationSeconds: 3_600 } });
+  await until(
+    'the replica has stopped its background work',
+    async () => {
+      const reads = await countReads(api);
+      await delay(1_000);
+      const keepsStatus = await sumMetric(replica, 'etcdguard_keeps_status');
+      return keepsStatus === 0 && reads === (await countReads(api));
+    },
+    WAIT,
+  );
+  const before = await countReads(api);
+  await api.admin.delete(`/api/v1/namespaces/${CROWDED}/persistentvolumeclaims/${claim}`);
+  const calls = (await countReads(api)) - before;
+  if (calls === 0) throw new Error('the guard was not asked about the claim');
+  return calls;
+}
+
+const READ =
+  /resource="(pods|etcdguards|namespaces|statefulsets|persistentvolumeclaims)".*verb="(GET|LIST)"/;
+
+async function countReads({ admin }: KubeApiserver): Promise<number> {
+  const lines = (await admin.text('GET', '/metrics')).split('\n');
+  return sumSamples(
+    lines.filter((line) => READ.test(line)),
+    'apiserver_request_total',
+  );
+}
+
+async function sumMetric({ metrics }: Replica, name: string): Promise<number> {
+  const response = await fetch(`http://${metrics}/metrics`);
+  return sumSamples((await response.text()).split('\n'), name);
+}
+
+function sumSamples(lines: readonly string[], name: string): number {
+  return lines
+    .filter((line) => line.startsWith(`${name} `) || line.startsWith(`${name}{`))
+    .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+}
+
+function report(
+  { crowdedEtcds, otherPods, allEtcds }: Sizes,
+  data: Awaited<ReturnType<typeof measure>>,
+): PartResult {
+  const { stallMs, crowdedMiB, grownMiB, restartedMiB, claimCalls } = data;
+  const crowded = `${crowdedEtcds} etcds beside ${otherPods.toLocaleString('en')} other pods`;
+  const peakMiB = Math.max(grownMiB, restartedMiB);
+  const limitMiB = memoryLimitMiB();
+  const stall = `${stallMs.toFixed(0)} ms`;
+  const rows = [
+    atMost(limitMiB, {
+      what: `peak memory, ${allEtcds} etcds under auto-protect`,
+      measured: inMiB(peakMiB),
+      against: `the limit; ${inMiB(restartedMiB)} after a restart`,
+      figure: peakMiB,
+    }),
+    atMost(AIMS.crowdedMiB, {
+      what: `peak memory, ${crowded}`,
+      measured: inMiB(crowdedMiB),
+      against: 'while their guards are made',
+      figure: crowdedMiB,
+    }),
+    atMost(AIMS.stallMs, {
+      what: `longest stall, ${crowded}`,
+      measured: stall,
+      against: 'of a health check',
+      figure: stallMs,
+    }),
+    atMost(AIMS.claimCalls, {
+      what: `API calls for the claim of a Postgres beside ${crowdedEtcds} EtcdGuards`,
+      measured: String(claimCalls),
+      against: 'for one DELETE',
+      figure: claimCalls,
+    }),
+  ];
+  const figures = [
+    {
+      what: `auto-protect, ${allEtcds} etcds of three members with TLS`,
+      value: `${inMiB(peakMiB)} at the peak, of a limit of ${inMiB(limitMiB)}`,
+    },
+    {
+      what: `auto-protect, ${crowded} in one namespace`,
+      value: `${inMiB(crowdedMiB)} at the peak; reviews are held up for ${stall} at most`,
+    },
+    {
+      what: `\`DELETE\` of another database's claim beside ${crowdedEtcds} EtcdGuards`,
+      value: `${claimCalls} calls to the API server`,
+    },
+  ];
+  return { rows, tables: [], figures, data };
+}
