@@ -238,6 +238,14 @@ function whole({ name, value }: Item): string {
   return value === null ? name : `${name}:${value}`;
 }
 
+function getSuccessorFacts(words: Words, name: string) {
+  return {
+    cordoned: words.lists('cordoned', name),
+    ...(words.lists('outdated', name) && { outdated: true as const }),
+    ...(words.lists('newest', name) && { createdAtMs: NOW_MS }),
+  };
+}
+
 function podOf(words: Words, name: string): PodFacts {
   const at = words.of('address', name) ?? name;
   const hosts = words.of('hosts', name) ?? name;
@@ -246,9 +254,7 @@ function podOf(words: Words, name: string): PodFacts {
     address: at === 'none' ? null : `${at}:2379`,
     hosts: hosts === 'none' ? [] : hosts.split('+'),
     terminating: words.lists('terminating', name),
-    cordoned: words.lists('cordoned', name),
-    ...(words.lists('outdated', name) && { outdated: true as const }),
-    ...(words.lists('newest', name) && { createdAtMs: NOW_MS }),
+    ...getSuccessorFacts(words, name),
     ...(words.lists('pending', name) && { pending: true as const }),
     ...(words.lists('losing', name) && { dataLossReason: 'on its claim, which is being deleted' }),
     ...(words.lists('ready', name) && { ready: true as const }),

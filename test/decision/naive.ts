@@ -62,7 +62,7 @@ function warnOperator(s: Situation, core: Core): Core {
 export function isOperator({ guards, request, operatorCheck }: Situation): boolean {
   const { name } = request.user;
   if (guards.some(({ policy }) => policy.shutdown !== 'Allow')) return false;
-  if (!/^system:serviceaccount:/.test(name) || isController(name) || isCollector(name))
+  if (!name.startsWith('system:serviceaccount:') || isController(name) || isCollector(name))
     return false;
   return operatorCheck?.kind === 'operator';
 }

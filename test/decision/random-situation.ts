@@ -321,8 +321,12 @@ function listed(sketch: SceneSketch, i: number, size: number): ListedMember {
   };
 }
 
+function getSuccessorFacts({ cordoned, createdAtMs, outdated }: PodSketch) {
+  return { cordoned, createdAtMs, ...(outdated && { outdated: true as const }) };
+}
+
 function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
-  const { address, hosts, terminating, cordoned, pending, losing, ready, record } = pod(sketch, i);
+  const { address, hosts, terminating, pending, losing, ready, record } = pod(sketch, i);
   const next = (i + 1) % size;
   const own = address === 'own' ? i : next;
   return {
@@ -330,9 +334,7 @@ function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
     address: address === 'none' ? null : `10.0.0.${own}:2379`,
     hosts: hosts === 'none' ? [] : [`10.0.0.${hosts === 'own' ? i : next}`],
     terminating,
-    cordoned,
-    createdAtMs: pod(sketch, i).createdAtMs,
-    ...(pod(sketch, i).outdated && { outdated: true as const }),
+    ...getSuccessorFacts(pod(sketch, i)),
     ...(sketch.standIns && pending && { pending: true as const }),
     ...(losing && { dataLossReason: 'on claim data' }),
     ...(ready && { ready: true as const }),

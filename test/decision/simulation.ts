@@ -137,10 +137,14 @@ class Simulation {
       uid: member.uid ?? '',
       operation: this.#dice.pick(['delete', 'eviction']),
       startedMs: this.#world.nowMs,
-      byOperator: this.#world.surroundings.operator === true && this.#dice.oneIn(4),
+      byOperator: this.#isFromOperator(),
     };
     this.#note(`guard ${ask.guard} is asked for an ${ask.operation} of ${ask.pod}`);
     this.#running = [...this.#running, { ask, steps: new SimulatedGuard(this.#world, ask).run() }];
+  }
+
+  #isFromOperator(): boolean {
+    return this.#world.surroundings.operator === true && this.#dice.oneIn(4);
   }
 
   #step(): void {

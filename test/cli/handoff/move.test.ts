@@ -114,6 +114,19 @@ describe('the plan', () => {
     );
   });
 
+  it('does not choose a member whose claim is being deleted', async () => {
+    const { read, plan } = setUp();
+    const dataLossReason = 'on its claim, which is being deleted';
+    const pods = read().pods.map((pod) =>
+      pod.name === 'etcd-1' ? { ...pod, dataLossReason } : pod,
+    );
+    const cluster = { ...read(), pods };
+    expect(await plan(ANYBODY, cluster)).toMatchObject({ to: { pod: 'etcd-2' } });
+    await expect(plan({ pod: null, to: 'etcd-1' }, cluster)).rejects.toMatchObject(
+      refusal(1, `${STAYS}: etcd-1 (its data is ${dataLossReason}) is not fit to lead`),
+    );
+  });
+
   it('is none beside another hand-off', async () => {
     const { etcd, plan, read } = setUp();
     const handOffTo = etcd.members[1]?.id ?? null;

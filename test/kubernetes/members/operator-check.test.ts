@@ -136,8 +136,9 @@ describe.each([
   });
 
   it('also if the ledger can’t be written', async () => {
-    api.fault = ({ verb }) => (verb === 'update' ? new ApiError('refused', 'HTTP 500') : null);
+    api.fault = ({ verb }) => (verb === 'replace' ? new ApiError('refused', 'HTTP 500') : null);
     expect(await review(kind, name, OPERATOR)).toMatchObject({ allowed: true });
+    expect(listReservedPods()).toEqual([]);
   });
 
   it('is denied to an administrator’s account, which is told about policy.exempt', async () => {

@@ -46,7 +46,7 @@ function setUp(size: number, leader: number) {
       { guards, nowMs: Date.now },
       deadline,
     );
-    expect(verdict.kind, verdict.message).toBe('allow');
+    expect(verdict).toMatchObject({ kind: 'allow' });
     createPod(name);
   };
   setTemplate('old');
@@ -74,7 +74,8 @@ describe.each(
     for (const order of listOrders(setUp(size, leader).pods)) {
       const { etcd, replacePod } = setUp(size, leader);
       for (const pod of order) await replacePod(pod);
-      expect(etcd.moves.length, order.join()).toBe(order[0] === `etcd-${leader}` ? 2 : 1);
+      const changes = order[0] === `etcd-${leader}` ? 2 : 1;
+      expect({ order, changes: etcd.moves.length }).toEqual({ order, changes });
     }
   }, 60_000);
 });
