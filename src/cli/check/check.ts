@@ -85,11 +85,17 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
   const unhealthy = voters
     .filter(({ health }) => health !== 'Healthy')
     .map((member) => `${formatMemberName(member)} (${toSingleLine(member.why)})`);
+  // As in the decision, members whose volume is being deleted don't count towards the quorum.
+  const losingData = healthy.filter(({ dataLossReason }) => dataLossReason !== null);
+  const losingDataNames = formatNames(losingData.map(formatMemberName), MAX_NAMES);
   return [
     `leader: ${describeLeader(view)}`,
     `voters: ${view.voters}, so the quorum is ${view.quorum}${describeExpectedVoters(view)}`,
     `healthy now: ${healthy.length}${healthy.length === 0 ? '' : ` (${formatNames(healthy.map(formatMemberName), MAX_NAMES)})`}`,
     ...(unhealthy.length === 0 ? [] : [`not healthy: ${formatNames(unhealthy, MAX_NAMES)}`]),
+    ...(losingData.length === 0
+      ? []
+      : [`not counted, as their claims are being deleted: ${losingDataNames}`]),
     describeRemoval(pod, view, healthy),
   ];
 }
@@ -113,10 +119,11 @@ function describeExpectedVoters({ voters, expectedVoters }: ClusterView): string
  */
 function describeRemoval(pod: string, view: ClusterView, healthy: readonly MemberView[]): string {
   const candidateIds = view.candidateMemberIds(pod);
-  const [{ remaining, needed } = { remaining: healthy.length, needed: view.quorum }] = candidateIds
+  const counted = healthy.filter(({ dataLossReason }) => dataLossReason === null);
+  const [{ remaining, needed } = { remaining: counted.length, needed: view.quorum }] = candidateIds
     .map((candidateId) => {
       const removedMember = healthy.find(({ id }) => id === candidateId) ?? null;
-      const remainingCount = healthy.length - (removedMember === null ? 0 : 1);
+      const remainingCount = counted.filter((member) => member !== removedMember).length;
       return { remaining: remainingCount, needed: countVotersToKeep(view, removedMember) };
     })
     .toSorted((a, b) => a.remaining - a.needed - (b.remaining - b.needed));

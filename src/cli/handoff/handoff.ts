@@ -1,10 +1,17 @@
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import { toGuardReference, type ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { ConfigOf } from '../options.ts';
+import { isAutoMade } from '../../kubernetes/guards/auto-made.ts';
+import type { GuardSnapshot } from '../../status/observation.ts';
 import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { defineCommand, CommandError, describeError } from '../command.ts';
-import { filterEffectiveGuards, openGuards, READ_TIMEOUT_MS } from '../guards/guards.ts';
+import {
+  filterEffectiveGuards,
+  isGuarding,
+  openGuards,
+  READ_TIMEOUT_MS,
+} from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
 import type { Streams } from '../streams.ts';
 import { MEMBER_TIMEOUT_MS, executeMove } from './move.ts';
@@ -69,7 +76,7 @@ async function selectGuard(
   guards: GuardAccess,
 ): Promise<SelectedCluster> {
   const { namespace } = guards;
-  const snapshots = filterEffectiveGuards(await guards.find(namespace));
+  const snapshots = listEffectiveGuards(await guards.find(namespace), guard);
   const named = snapshots.filter(({ cluster }) => guard === null || cluster.guard.name === guard);
   const candidates = named.filter(
     // A guard that cannot be read might select any pod.
@@ -87,6 +94,23 @@ async function selectGuard(
     throw new CommandError([`which EtcdGuard? --guard takes one of ${names}`]);
   }
   return selected;
+}
+
+/** Returns the guards that apply to their pods. Throws a CommandError if the named one exists, but yields to another. */
+function listEffectiveGuards(
+  snapshots: readonly GuardSnapshot[],
+  name: string | null,
+): readonly GuardSnapshot[] {
+  const effective = filterEffectiveGuards(snapshots);
+  const named = snapshots.filter(isGuarding).find(({ cluster }) => cluster.guard.name === name);
+  if (named === undefined || effective.includes(named)) return effective;
+  const podNames = new Set(named.pods.map((pod) => pod.name));
+  const others = effective
+    .filter(({ pods }) => pods.some((pod) => podNames.has(pod.name)))
+    .map(({ cluster }) => cluster.guard.name);
+  const until = isAutoMade(named.object.metadata) ? '' : ' until it has seen a quorum';
+  const message = `EtcdGuard '${name}' does not apply${until}: its pods are guarded by ${others.join(', ')}. Give that to --guard`;
+  throw new CommandError([message], 4);
 }
 
 /** Asks etcd and plans the move. Rejects with a CommandError if leadership cannot be moved. */

@@ -20,6 +20,17 @@ describe('the arithmetic of a verdict', () => {
     ]);
   });
 
+  it('leaves out members that are losing their data, as the verdict does', () => {
+    expect(linesFor('delete voters=(a*,b,c) losing=(c) target=b', 'b').slice(2)).toEqual([
+      'healthy now: 3 (a, b, c)',
+      'not counted, as their claims are being deleted: c',
+      'without b: 1 < 2, so the quorum is lost',
+    ]);
+    expect(linesFor('delete voters=(a*,b,c) losing=(c) target=c', 'c').at(-1)).toBe(
+      'without c: 2 >= 2, so the quorum stays',
+    );
+  });
+
   it('of one that is needed', () => {
     expect(linesFor('delete voters=(a*,b,c) silent=(c) target=b', 'b')).toEqual([
       'leader: a, named by a quorum',

@@ -6,6 +6,8 @@ import type { GuardAccess } from '../../../src/cli/guards/access.ts';
 import { moveLeadership } from '../../../src/cli/handoff/handoff.ts';
 import type { ConfigOf } from '../../../src/cli/options.ts';
 import type { GuardSnapshot } from '../../../src/status/observation.ts';
+import { AUTO_MADE_LABELS } from '../../../src/kubernetes/guards/auto-made.ts';
+import { guardObject } from '../../fakes/kubernetes-objects.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 import { said } from '../said.ts';
@@ -240,6 +242,23 @@ describe('which guard is meant', () => {
       code: 2,
       out: '',
       err: 'etcd-guard: which EtcdGuard? --guard takes one of main, events\n',
+    });
+  });
+
+  it('says that a guard which awaits its first quorum yields to the auto-made one', async () => {
+    const metadata = { name: 'auto', namespace: 'default', uid: 'a', resourceVersion: '1' };
+    const object = {
+      ...guardObject({ status: { voters: 3 } }),
+      metadata: { ...metadata, labels: AUTO_MADE_LABELS },
+    };
+    const { run } = setUp({
+      guards: ['mine', 'auto'],
+      found: (one) => (one.cluster.guard.name === 'auto' ? { ...one, object } : one),
+    });
+    expect(await run({ guard: 'mine' })).toEqual({
+      code: 4,
+      out: '',
+      err: "etcd-guard: EtcdGuard 'mine' does not apply until it has seen a quorum: its pods are guarded by auto. Give that to --guard\n",
     });
   });
 
