@@ -3,7 +3,7 @@
 #
 # Rules under x-kubernetes-validations are CEL, for Kubernetes 1.25 and newer. An older server drops
 # them, but kubectl refuses to send it what it does not know: overlays/webhook/legacy takes them out.
-# What they would have refused, etcd-guard then reports itself.
+# What they would have refused, etcd-guard's webhook then refuses, or its status reports.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -107,8 +107,8 @@ webhooks:
     # An allow is written down in the EtcdGuard; a dry run writes nothing.
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # Warns those who write an EtcdGuard or an ExclusiveLock that asks for a component which is not installed.
-  # Refuses nothing, and so is asked everywhere.
+  # Warns those who write an EtcdGuard or an ExclusiveLock that asks for a component which is not installed, and refuses
+  # a change that makes an EtcdGuard invalid. It sees no other kind, and so is asked everywhere.
   - name: advice.etcd-guard.io
     clientConfig:
       service:

@@ -2,6 +2,7 @@ import { createTimeBudget } from '../webhook/admission/deadline.ts';
 import { createAdviceWebhook } from '../webhook/admission/advice.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import { connectOrThrow, NO_CONFIG_HINT } from '../cli/guards/from-kubernetes.ts';
+import { validateGuard } from '../kubernetes/guards/validate-guard.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import type { CachedGuard } from '../status/watched-guards.ts';
 import { type KubernetesApi, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
@@ -85,7 +86,10 @@ export async function openKubernetesBackend(
     controllers.listGuards,
     webhookConfiguration,
   );
-  const advice = createAdviceWebhook(running.flatMap(({ advise }) => advise ?? []));
+  const advice = createAdviceWebhook(
+    running.flatMap(({ advise }) => advise ?? []),
+    validateGuard,
+  );
   return {
     source,
     checkOperator,

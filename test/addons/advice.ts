@@ -40,7 +40,7 @@ export async function adviceOn(
   await running.close?.();
   const request = { uid: 'one', operation: 'CREATE', object };
   const review = { apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', request };
-  const { handle } = createAdviceWebhook(running.advise ? [running.advise] : []);
+  const { handle } = createAdviceWebhook(running.advise ? [running.advise] : [], () => []);
   const { body } = await handle(review, { timeoutMs: 2_000, arrivedAtMs: 0 });
   expect(body).toMatchObject({ response: { uid: 'one', allowed: true } });
   return Object(body).response.warnings;

@@ -314,7 +314,7 @@ describe('the webhook configuration', () => {
     expect(found?.message.split(': ').at(-1) ?? null).toBe(command);
   });
 
-  test('of advice is asked about EtcdGuards and ExclusiveLocks, and stands in the way of none', () => {
+  test('of advice is asked about EtcdGuards and ExclusiveLocks, and stands in nobody’s way while no guard answers', () => {
     expect(advice).toMatchObject({
       clientConfig: { service: { path: PATHS.advice } },
       rules: [{ resources: ['etcdguards', 'exclusivelocks'] }],

@@ -98,6 +98,14 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect(await db.pods()).toHaveLength(3);
   });
 
+  it('does not get a guard that would be invalid, and so refuse everything', async () => {
+    const patch = JSON.stringify({
+      spec: { policy: { exempt: ['“system:serviceaccount:op:op”'] } },
+    });
+    const { stderr } = await api.kubectl('patch', 'etcdguard', 'db', '--type=merge', '-p', patch);
+    expect(stderr).toContain('spec.policy.exempt[0]: has a typographic quote');
+  });
+
   it('may be deleted without its pods', async () => {
     const args = ['delete', 'statefulset', 'db', '--cascade=orphan', '--dry-run=server'];
     expect(await api.kubectl(...args)).toMatchObject({ exitCode: 0, stderr: '' });

@@ -49,7 +49,7 @@ export const FAILURE_STATES: Explanations = {
   ],
   Invalid: [
     'deletions of its pods are refused',
-    'The spec is invalid, for example handOff: [Eviction] or a selector that no pod can match. An API server before 1.25, or with an older CRD, does not refuse that at once.',
+    'The spec is invalid, for example handOff: [Eviction] or a selector that no pod can match. It was written while no guard answered, or before this version: otherwise it is refused at once.',
     'Correct the field that the message names.',
     'To name a user in handOff who is called like Evictions or Controllers, use one of their groups: group:NAME.',
   ],

@@ -25,7 +25,15 @@ interface PooledConnection {
   readonly timer: NodeJS.Timeout;
 }
 
-const FROM_NODE_NOT_ALLOWED = `spec.members.tls.fromNode is for EtcdGuards of the namespace ${CONTROL_PLANE_NAMESPACE} alone`;
+/** Returns why the guard may not use the node's certificates, or null if it may or does not ask for them. */
+export function findMisplacedNodeFiles({
+  namespace,
+  spec,
+}: Pick<EtcdGuard, 'namespace' | 'spec'>): string | null {
+  return spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE
+    ? `spec.members.tls.fromNode is for EtcdGuards of the namespace ${CONTROL_PLANE_NAMESPACE} alone`
+    : null;
+}
 
 /**
  * Without this restriction, anyone who can write an EtcdGuard could have any Secret of its namespace sent to any
@@ -61,9 +69,8 @@ export class Connections {
   /** Returns the guard's client. A missing, invalid or unreadable object is reported in the result, not thrown. */
   async connectTo(guard: EtcdGuard, timeoutMs: number): Promise<EtcdConnection> {
     const { namespace, spec } = guard;
-    if (spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE) {
-      return { failure: FROM_NODE_NOT_ALLOWED, isTransient: false };
-    }
+    const failure = findMisplacedNodeFiles({ namespace, spec });
+    if (failure !== null) return { failure, isTransient: false };
     if (this.#readsAllSecrets && spec.members.auth && spec.members.addresses) {
       return { failure: PASSWORD_NOT_ALLOWED, isTransient: false };
     }

@@ -1,19 +1,49 @@
 import { parseAnyObject, type AnyObject } from '../../objects/metadata.ts';
-import { allowed } from './response.ts';
+import { formatDenial } from '../../text/denial.ts';
+import { allowed, denied } from './response.ts';
 import { PATHS, createReviewHandler } from './review-handler.ts';
 
 /** Returns a warning about settings in the object that have no effect, or null if there are none. */
 export type Adviser = (object: AnyObject) => string | null;
 
-/** Creates the webhook that returns warnings when one of etcd-guard's resources is written. It never denies. */
-export function createAdviceWebhook(advisers: readonly Adviser[]) {
-  const handle = createReviewHandler<readonly string[]>({
+/** Returns the problems that would make the object unusable, each as `path: message`. */
+export type Validator = (object: AnyObject) => readonly string[];
+
+/** The number of problems that a response names. */
+const MAX_PROBLEMS = 5;
+
+interface Findings {
+  readonly newProblems: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Creates the webhook that checks etcd-guard's own resources when they are written. It denies an invalid object,
+ * unless the stored one is invalid too: that can still be labelled, deleted and corrected step by step. Rules in the CRD
+ * could not do that: older API servers ignore them, or apply them to stored objects and block writes of their status.
+ */
+export function createAdviceWebhook(advisers: readonly Adviser[], validate: Validator) {
+  const handle = createReviewHandler<Findings>({
     parse(_uid, request) {
       const object = parseAnyObject(request['object']);
-      const warnings = advisers.flatMap((advise) => advise(object) ?? []);
-      return warnings.length === 0 ? null : warnings;
+      const problems = validate(object).slice(0, MAX_PROBLEMS);
+      const wasInvalid = validate(parseAnyObject(request['oldObject'])).length > 0;
+      return {
+        newProblems: wasInvalid ? [] : problems,
+        warnings: [
+          ...(wasInvalid ? problems : []).map((problem) => `still not valid: ${problem}`),
+          ...advisers.flatMap((advise) => advise(object) ?? []),
+        ],
+      };
     },
-    evaluate: async ({ reviewId, request }) => allowed(reviewId, { warnings: request }),
+    async evaluate({ reviewId, request: { newProblems, warnings } }) {
+      if (newProblems.length === 0) return allowed(reviewId, { warnings });
+      const message = formatDenial({
+        why: ["etcd-guard can't use this spec:", ...newProblems],
+        next: [['correct that, and apply it again']],
+      });
+      return denied(reviewId, { operation: 'delete', message, warnings });
+    },
     onError: ({ reviewId }) => allowed(reviewId),
     onMalformed: () => undefined,
   });

@@ -756,49 +756,54 @@ describe('a voter without a pod', () => {
   });
 });
 
-describe('with updateStrategy: Recreate', () => {
-  const controller = {
-    user: { name: 'system:serviceaccount:kube-system:statefulset-controller', groups: [] },
-  };
-  const podOf = (revision: string): PodOptions => ({
-    owner: 'etcd',
-    labels: { app: 'etcd', 'controller-revision-hash': revision },
+const CONTROLLER = {
+  user: { name: 'system:serviceaccount:kube-system:statefulset-controller', groups: [] },
+};
+const podOfRevision = (revision: string): PodOptions => ({
+  owner: 'etcd',
+  labels: { app: 'etcd', 'controller-revision-hash': revision },
+});
+
+function putRecreatingSet(shutdown: string, observedGeneration: number, spec: object = {}): void {
+  api.put(guardObject({ spec: { policy: { shutdown, handOff: [] } } }));
+  const set = statefulSetObject('etcd', 3);
+  api.put({
+    ...set,
+    metadata: { ...set.metadata, generation: 2 },
+    spec: { ...set.spec, updateStrategy: { type: 'Recreate' }, ...spec },
+    status: { observedGeneration, updateRevision: observedGeneration === 2 ? 'new' : 'old' },
   });
+}
 
-  function setUp(shutdown: string, observedGeneration: number, spec: object = {}): void {
-    api.put(guardObject({ spec: { policy: { shutdown, handOff: [] } } }));
-    const set = statefulSetObject('etcd', 3);
-    api.put({
-      ...set,
-      metadata: { ...set.metadata, generation: 2 },
-      spec: { ...set.spec, updateStrategy: { type: 'Recreate' }, ...spec },
-      status: { observedGeneration, updateRevision: observedGeneration === 2 ? 'new' : 'old' },
-    });
-  }
-
+describe('with updateStrategy: Recreate', () => {
   test.each([
     ['before', 1],
     ['after', 2],
   ])('the controller deletes all pods at once, %s it has written its status', async (_, seen) => {
-    setUp('Allow', seen);
-    const requests = PODS.map((pod) => deleting(pod, podOf('old'), controller));
+    putRecreatingSet('Allow', seen);
+    const requests = PODS.map((pod) => deleting(pod, podOfRevision('old'), CONTROLLER));
     expect(await Promise.all(requests.map(verdictOn))).toEqual(PODS.map(() => 'allow Suspended'));
   });
 
   test.each([
-    ['without shutdown: Allow', () => setUp('Deny', 2), 'old', controller],
-    ['that is up to date', () => setUp('Allow', 2), 'new', controller],
-    ['for a person while the status is behind', () => setUp('Allow', 1), 'older', {}],
+    ['without shutdown: Allow', () => putRecreatingSet('Deny', 2), 'old', CONTROLLER],
+    ['that is up to date', () => putRecreatingSet('Allow', 2), 'new', CONTROLLER],
+    ['for a person while the status is behind', () => putRecreatingSet('Allow', 1), 'older', {}],
     [
       'that a scale-down takes',
-      () => setUp('Allow', 1, { ordinals: { start: 1 } }),
+      () => putRecreatingSet('Allow', 1, { ordinals: { start: 1 } }),
       'old',
-      controller,
+      CONTROLLER,
     ],
-    ['after a switch back', () => setUp('Allow', 2, { updateStrategy: {} }), 'old', controller],
+    [
+      'after a switch back',
+      () => putRecreatingSet('Allow', 2, { updateStrategy: {} }),
+      'old',
+      CONTROLLER,
+    ],
   ])('a leader %s is judged as usual', async (_, arrange, revision, request) => {
     arrange();
-    expect(await verdictOn(deleting('etcd-0', podOf(revision), request))).toBe(
+    expect(await verdictOn(deleting('etcd-0', podOfRevision(revision), request))).toBe(
       'deny LeaderProtected',
     );
   });
