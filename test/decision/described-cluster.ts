@@ -328,8 +328,16 @@ function untold(words: Words, pod: string): Answer | null {
   return null;
 }
 
+function buildRejection(words: Words, pod: string): Answer | null {
+  const rejected = words.of('rejects', pod);
+  if (rejected === 'tls') return { kind: 'refused', cause: 'TLS: unknown ca', rejected };
+  return rejected === 'login'
+    ? { kind: 'refused', cause: 'authentication failed', rejected }
+    : null;
+}
+
 function answerOf(words: Words, pod: string, { members, now }: Now): Answer {
-  const other = untold(words, pod);
+  const other = buildRejection(words, pod) ?? untold(words, pod);
   if (other !== null) return other;
   const lag = BigInt(words.of('lag', pod) ?? '0');
   const tells = !words.has('corruptBy') || words.lists('corruptBy', pod);

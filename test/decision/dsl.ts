@@ -27,6 +27,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   silent: 'pods that do not answer, with a cause',
   ended: 'pods that do not answer as their container has ended, lately or (lasting) for minutes',
   refusing: 'pods that refuse Status, with a cause',
+  rejects: 'pods that reject the tls or the login of the guard',
   names: 'pods that name another leader, or none; * for all',
   lists: 'pods that give another list: a+b+~c with ~ for a learner, or none',
   cluster: 'pods that answer with another cluster id',

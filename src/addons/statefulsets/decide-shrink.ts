@@ -8,6 +8,7 @@ import {
   type MemberView,
 } from '../../decision/cluster-view.ts';
 import { formatSuspendCommand } from '../../decision/messages/guard-command.ts';
+import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { LastCopyRisk } from '../../decision/last-copy.ts';
 import type { Caller, Guard, Reason } from '../../decision/situation.ts';
 import type { Verdict } from '../../decision/verdict.ts';
@@ -17,6 +18,8 @@ import {
   describeMissingMemberList,
 } from '../../decision/messages/format.ts';
 import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+
+const REMOVAL_LINK = formatRepairLink('a-member-will-never-come-back');
 
 /** A request that removes pods from a StatefulSet: permanently, or all at once in order to recreate them. */
 export interface Shrink {
@@ -156,7 +159,7 @@ function decideByVoters(
   return {
     ...verdict,
     warnings: [
-      `${cluster} still counts ${removedNames} among its voters, so it can spare fewer. Next: etcdctl member remove ID`,
+      `${cluster} still counts ${removedNames} among its voters, so it can spare fewer. Next: etcdctl member remove ID (${REMOVAL_LINK})`,
     ],
   };
 }
@@ -253,7 +256,7 @@ function buildAdvice(shrink: Shrink): readonly Advice[] {
     firstOrdinals === undefined
       ? 'for fewer members, remove them'
       : 'take one pod at a time, and remove its member';
-  return [[`${removalStep} from etcd first`, 'etcdctl member remove ID'], stopAdvice];
+  return [[`${removalStep} from etcd first: see ${REMOVAL_LINK}`], stopAdvice];
 }
 
 /** Builds a verdict that allows the request and shows the reason to the caller as a warning. */

@@ -1,4 +1,5 @@
 import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
+import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
 /**
@@ -112,6 +113,12 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       'No member answers: etcd is down, or the guard asks the wrong way.',
       'See whether the pods run: `kubectl get pods -n NS`.',
       `If they do, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints.`,
+    ],
+    [
+      '… worked before …',
+      "Members reject the guard's certificate or login: the certificates have expired, or the authority or the password has changed.",
+      `Follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. If etcd has to restart, set spec.suspend of its EtcdGuard until it has.`,
+      'A controller that was refused waits up to 17 minutes. The message has the command that makes it retry at once.',
     ],
     [
       "Can't tell whether etcd cluster NAME can spare POD",

@@ -13,6 +13,7 @@ import {
   describeSharedAddress,
   formatRetrySuffix,
 } from './format.ts';
+import { buildCertificateAdvice } from './rejections.ts';
 import { formatRepairLink } from './repair-page.ts';
 import { buildReplaceAdvice } from './replace-member.ts';
 import { describeSurplusMembers } from './surplus-members.ts';
@@ -214,8 +215,10 @@ function describeUnhealthyMember(member: MemberView, context: RuleContext): Miss
   if (member.health === 'Unknown')
     return describeDownMember(member, context) ?? describeSilentMember(member, context);
   if (member.health === 'Unhealthy') {
-    const next = [[`retry once ${name} is healthy again`]] as const;
-    return { cause: `${name} is not healthy (${member.why})`, next, hasGenericAdvice: true };
+    const cause = `${name} is not healthy (${member.why})`;
+    const advice = buildCertificateAdvice(name, context.situation.answers?.get(name));
+    if (advice !== null) return { cause, next: [advice] };
+    return { cause, next: [[`retry once ${name} is healthy again`]], hasGenericAdvice: true };
   }
   return {
     cause: `${name} would lose its data with its pod (${member.dataLossReason})`,

@@ -17,6 +17,7 @@ import {
   getTargetName,
   describeMissingMemberList,
 } from '../messages/format.ts';
+import { describeChangedCredentials } from '../messages/rejections.ts';
 import { formatRepairLink } from '../messages/repair-page.ts';
 import { describeSeveralClusters } from '../messages/several-clusters.ts';
 import {
@@ -140,7 +141,8 @@ export function applyUnknownPolicy(context: RuleContext): RuleResult {
 export const messages: RuleMessages = {
   message: (context) =>
     formatPodDenial(context, {
-      ...(describeLastCopy(context) ?? describeUnreachable(context) ?? describeUnclear(context)),
+      ...(describeLastCopy(context) ??
+        withChangedCredentials(describeUnreachable(context) ?? describeUnclear(context), context)),
       offersOverride: true,
     }),
   policyMessage: (context) =>
@@ -194,6 +196,15 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
     next: [[check]],
     numbers: hasSingleCause ? formatNames(queriedPods) : describeSilentPods(context),
   };
+}
+
+/** Replaces the advice if there is no member list because members reject the guard's certificate or login. */
+function withChangedCredentials(denial: PodDenial, context: RuleContext): PodDenial {
+  const isListMissing = context.view?.list === 'none' && context.situation.obstacle === null;
+  const change = isListMissing ? describeChangedCredentials(context) : null;
+  return change === null
+    ? denial
+    : { ...denial, why: [...denial.why, change.why], next: change.next };
 }
 
 function describeUnclear(context: RuleContext): PodDenial {

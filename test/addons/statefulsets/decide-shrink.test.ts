@@ -90,7 +90,7 @@ describe('fewer replicas', () => {
       ].join('\n'),
     );
     expect(scaled('delete target=a voters=(a*,b,c)', 1).message).toMatch(
-      /\nNext: for fewer members, remove them from etcd first:\n {2}etcdctl member remove ID\nIf you mean/,
+      /\nNext: for fewer members, remove them from etcd first: see docs\/repair.md#\S+\nIf you mean/,
     );
     expect(scaled('delete target=a voters=(a*,b,c) losing=(a)', 2).message).toContain(
       '[1 of 3 voters would stay healthy besides a, whose data is about to go; it needs 2]',
@@ -121,7 +121,7 @@ describe('fewer replicas', () => {
 
   it('warns of voters that etcd goes on counting', () => {
     expect(scaled('delete target=a voters=(a*,b,c)', 2).warnings).toEqual([
-      'etcd cluster default/etcd still counts c (c0) among its voters, so it can spare fewer. Next: etcdctl member remove ID',
+      'etcd cluster default/etcd still counts c (c0) among its voters, so it can spare fewer. Next: etcdctl member remove ID (docs/repair.md#a-member-will-never-come-back)',
     ]);
   });
 

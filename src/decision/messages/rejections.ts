@@ -1,0 +1,63 @@
+import type { Advice } from '../../text/denial.ts';
+import type { RuleContext } from '../rule-context.ts';
+import type { Answer } from '../situation.ts';
+import { formatGuardName } from './format.ts';
+import { formatRetryCommand, formatSuspendCommand } from './guard-command.ts';
+import { formatRepairLink } from './repair-page.ts';
+
+const LINK = formatRepairLink('the-certificate-authority-or-the-password-changes');
+
+/**
+ * Explains why members that the guard once reached now reject its certificate or its login. Returns null if none does,
+ * or if the settings may never have been right.
+ */
+export function describeChangedCredentials(
+  context: RuleContext,
+): { readonly why: string; readonly next: readonly Advice[] } | null {
+  const { guard, situation } = context;
+  // Guards from files don't record whether they have seen a quorum, and can't be suspended with kubectl.
+  if (guard === null || guard.neverSeen === true || guard.podsFrom === 'addresses') return null;
+  const rejected = new Set([...(situation.answers?.values() ?? [])].map(getRejectedSetting));
+  const retry = [
+    'then make its controller retry at once',
+    formatRetryCommand(situation.target),
+  ] as const;
+  if (rejected.has('tls')) {
+    return {
+      why: 'TLS worked before, so the certificate authority has changed, a certificate has expired, or spec.members.tls was edited.',
+      next: [
+        [
+          `to restart etcd with new ones, suspend its guard until that is done (see ${LINK})`,
+          formatSuspendCommand(guard),
+        ],
+        retry,
+      ],
+    };
+  }
+  if (!rejected.has('login')) return null;
+  return {
+    why: 'The login worked before, so the user or the password has changed, in etcd or in the Secret.',
+    next: [
+      [
+        `make spec.members.auth of EtcdGuard ${formatGuardName(context)} and etcd agree (see ${LINK})`,
+      ],
+      [
+        'if that takes a restart of etcd, suspend its guard until that is done',
+        formatSuspendCommand(guard),
+      ],
+      retry,
+    ],
+  };
+}
+
+/** Returns the step for one member that rejects a certificate that the others accept. Returns null for any other answer. */
+export function buildCertificateAdvice(pod: string, answer: Answer | undefined): Advice | null {
+  if (getRejectedSetting(answer) !== 'tls') return null;
+  return [
+    `renew the certificates of ${pod}, or restart it if it has the old authority: see ${LINK}`,
+  ];
+}
+
+function getRejectedSetting(answer: Answer | undefined) {
+  return answer?.kind === 'refused' ? answer.rejected : undefined;
+}
