@@ -1,7 +1,9 @@
+import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { AutoProtected } from '../harness/auto-protected.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
+import { GUARD_USER } from '../harness/guarded-cluster.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { freePort } from '../harness/loopback.ts';
 
@@ -73,6 +75,11 @@ function buildStatefulSet(etcd: EtcdCluster) {
 
 const CLAIM_SPEC = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
 
+/** The garbage collector leaves objects alone whose owner is of a kind that it does not know. */
+function buildCustomOwner(kind: string, name: string) {
+  return { apiVersion: 'example.com/v1', kind, name, uid: `uid-of-${name}`, controller: true };
+}
+
 async function waitForMatch(read: () => Promise<object>, expected: object): Promise<void> {
   await expect.poll(read, POLL).toMatchObject(expected);
 }
@@ -119,6 +126,35 @@ class Installation {
   async install(etcd: EtcdCluster): Promise<void> {
     await cluster.run(this.#namespace, buildStatefulSet(etcd), etcd);
     await this.waitForGuard({ status: { health: '3/3' } });
+  }
+
+  /** Creates what an operator does: a Service without ports, then a bare pod with an owner of its own for each member. */
+  async installBarePods(etcd: EtcdCluster): Promise<void> {
+    const labels = { store: 'kv' };
+    await admin.create(`${this.core}/services`, {
+      metadata: { name: 'kv', ownerReferences: [buildCustomOwner('KvCluster', 'kv')] },
+      spec: { clusterIP: 'None', selector: labels },
+    });
+    const { spec } = buildStatefulSet(etcd).spec.template;
+    for (const { name, host } of etcd.members) {
+      const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: `data-${name}` } }];
+      await admin.create(`${this.core}/pods`, {
+        metadata: { name, labels, ownerReferences: [buildCustomOwner('KvMember', name)] },
+        spec: { ...spec, volumes, hostname: name, subdomain: 'kv', nodeName: `node-of-${name}` },
+      });
+      const conditions = [{ type: 'Ready', status: 'True' }];
+      const status = { phase: 'Running', podIP: host, conditions };
+      await admin.patch(`${this.core}/pods/${name}/status`, { status });
+    }
+  }
+
+  /** Runs `etcd-guard init | kubectl apply -f -`, and returns the report of init. */
+  async applyInit(): Promise<string> {
+    const { api } = cluster;
+    const args = ['init', '-n', this.#namespace, '--kubeconfig', api.kubeconfig];
+    const { stdout, stderr } = await execa(process.execPath, [inject('program'), ...args]);
+    expect(await api.kubectlWith(stdout, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
+    return stderr;
   }
 
   /** Deletes the StatefulSet, and plays the kubelet for the pods that the garbage collector deletes. */
@@ -272,6 +308,30 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     expect(await site.readEvents()).not.toContain('not protected');
   });
 
+  it('is made although etcd lists a member that has no pod', async () => {
+    const etcd = await startOwnEtcd();
+    const add = () => etcd.etcdctl('member', 'add', 'gone', '--peer-urls=http://127.0.0.234:2380');
+    // etcd refuses a new voter until its members have been connected for five seconds.
+    await waitForMatch(add, { exitCode: 0 });
+    const site = await Installation.prepare('left-over', etcd);
+    await cluster.run('left-over', buildStatefulSet(etcd), etcd);
+    await site.waitForGuard({ ...ENFORCE, status: { health: '3/4' } });
+    expect(await site.tryDelete('pods/etcd-1')).toMatch('needs 3');
+  });
+
+  it('is mended after the CRD and the auto-protect of earlier versions have had it', async () => {
+    const site = await Installation.create('rolled-back', sharedEtcd);
+    const key = 'etcd-guard.io/discovered';
+    const { metadata, spec } = await admin.get(`${site.guards}/etcd`);
+    const written = { ...JSON.parse(metadata.annotations?.[key] ?? ''), handOff: undefined };
+    const earlier = await admin.patch(`${site.guards}/etcd`, {
+      metadata: { annotations: { [key]: JSON.stringify(written) } },
+      spec: { policy: { handOff: null, shutdown: null } },
+    });
+    expect(earlier.spec).not.toEqual(spec);
+    await site.waitForGuard({ spec });
+  });
+
   it('does not block the uninstall of an etcd that never came up', async () => {
     const etcd = await startOwnEtcd();
     const site = await Installation.prepare('never-up', etcd);
@@ -284,5 +344,47 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     await site.uninstall();
     for (const { name } of etcd.members) await admin.delete(`${claims}/data-${name}`);
     expect(await admin.list(`${site.core}/pods`)).toEqual([]);
+  });
+});
+
+describe("an operator's bare pods", { timeout: 180_000 }, () => {
+  it('are guarded by their Service, with their unlabelled claims, until that says no', async () => {
+    const site = await Installation.prepare('operated', sharedEtcd);
+    await site.installBarePods(sharedEtcd);
+    await site.waitForEvent('AutoProtected');
+    await site.waitForGuard({ metadata: { ownerReferences: [{ kind: 'KvCluster' }] } }, 'kv');
+    expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
+    expect(await site.tryDelete('persistentvolumeclaims/data-etcd-1')).toMatch('denied');
+
+    const service = `${site.core}/services/kv`;
+    const optOut = { metadata: { labels: { [PROTECT]: 'disabled' } } };
+    const own = await cluster.api.client({ user: GUARD_USER });
+    onTestFinished(() => own.close());
+    await expect(own.patch(service, optOut)).rejects.toThrow('forbidden');
+    await admin.patch(service, optOut);
+    await site.waitForEvent('GuardRemoved');
+    expect(await site.tryDelete('pods/etcd-0')).toBe('allowed');
+
+    expect(await site.applyInit()).toContain('operated/kv: etcd (etcd-0, etcd-1, etcd-2)');
+    const spec = { selector: { matchLabels: { store: 'kv' } }, policy: { shutdown: 'Allow' } };
+    await site.waitForGuard({ spec, status: { health: '3/3' } }, 'kv');
+  });
+});
+
+describe('the guard that init prints', { timeout: 180_000 }, () => {
+  it("lets a StatefulSet be deleted if it is Helm's and its data stays", async () => {
+    const site = await Installation.create('released', sharedEtcd);
+    const tryUninstall = () =>
+      admin.delete(site.set, { dryRun: ['All'] }).then(() => 'allowed', String);
+    await admin.patch(site.set, { metadata: { labels: { [PROTECT]: 'disabled' } } });
+    await site.waitForEvent('GuardRemoved');
+    await site.applyInit();
+    await waitForText(tryUninstall, 'would stop etcd cluster released/etcd');
+
+    const annotations = { 'meta.helm.sh/release-name': 'etcd' };
+    await admin.patch(site.set, { metadata: { annotations } });
+    expect(await site.applyInit()).toContain('Helm manages its StatefulSet');
+    expect(await tryUninstall()).toBe('allowed');
+    expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
   });
 });
