@@ -10,7 +10,7 @@ describe('the off switch', () => {
       .flatMap((folder) => ownObjects(folder))
       .filter(({ apiVersion }) => apiVersion.startsWith('admissionregistration.k8s.io/'))
       .map(({ metadata }) => metadata.name);
-    const words = readOffSwitch().split(' ');
+    const words = readOffSwitch().split(/[ /]/);
     expect(new Set(names.filter((name) => !words.includes(name)))).toEqual(
       new Set(['auto-protect-namespaces.etcd-guard.io', 'auto-protect-guards.etcd-guard.io']),
     );

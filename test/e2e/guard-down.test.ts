@@ -9,7 +9,7 @@ import { PROTECTED } from '../harness/admission-webhook.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
 import { earlierTree, FIRST_CHART, LAST_RELEASE, RELEASED } from '../harness/earlier-program.ts';
 import { helmBinary } from '../harness/helm.ts';
-import { readOffSwitch } from '../harness/installation-pages.ts';
+import { readOffSwitchArguments } from '../harness/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
@@ -182,8 +182,13 @@ describe('the off switch of the README, while no guard runs,', () => {
   });
 
   afterAll(async () => {
-    await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock-');
-    await api.kubectl('delete', 'api-extensions', '-l', 'app.kubernetes.io/managed-by=Helm');
+    if (looks) {
+      await api.kubectl(
+        'delete',
+        'validatingadmissionpolicies,validatingadmissionpolicybindings',
+        '--all',
+      );
+    }
     await directory?.remove();
   });
 
@@ -199,7 +204,9 @@ describe('the off switch of the README, while no guard runs,', () => {
       `--kube-version=${looks ? '1.34.3' : '1.20.2'}`,
       ...parts.map((part) => `--set=${part}.enabled=true`),
     ]);
-    await api.apply(...objectsIn(stdout).filter(({ apiVersion }) => /^admission/.test(apiVersion)));
+    await api.apply(
+      ...objectsIn(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission')),
+    );
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock=enabled');
     const attempt = (): Promise<string> => create(MEMBER).then(() => '', String);
     await until('no pod can be made', async () =>
@@ -209,13 +216,15 @@ describe('the off switch of the README, while no guard runs,', () => {
       'etcd-guard',
     );
 
-    expect(await api.kubectl(...readOffSwitch().split(' ').slice(1))).toMatchObject({
+    expect(await api.kubectl(...readOffSwitchArguments(looks))).toMatchObject({
       exitCode: 0,
+      stderr: '',
     });
 
     await until('pods can be made', async () => (await attempt()) === '');
     await until('the leader can be deleted', () => canGo(pod));
     const kinds = looks ? [...KINDS, 'ValidatingAdmissionPolicyBinding'] : KINDS;
+    await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock-');
     const left = await api.kubectl('get', kinds.join(), '-o=jsonpath={.items[*].metadata.name}');
     expect(left.stdout).toBe(
       looks ? 'auto-protect-guards.etcd-guard.io auto-protect-namespaces.etcd-guard.io' : '',

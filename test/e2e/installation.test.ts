@@ -14,12 +14,12 @@ import { currentKubectl } from '../harness/current-kubectl.ts';
 import { earlierProgram, earlierTree, RELEASED } from '../harness/earlier-program.ts';
 import { GuardedEtcd, nodeOf } from '../harness/guarded-cluster.ts';
 import { helmBinary } from '../harness/helm.ts';
-import { readOffSwitch, readUpgradeBlocks } from '../harness/installation-pages.ts';
+import { readOffSwitchArguments, readUpgradeBlocks } from '../harness/installation-pages.ts';
 import { InstalledGuard } from '../harness/installed-guard.ts';
 import { casesOnce, itOnce } from '../harness/once.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { ReviewStream } from '../harness/review-stream.ts';
-import { hasCel } from '../harness/server-abilities.ts';
+import { hasCel, hasMatchConditions } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const [kubectl, helm] = await Promise.all([currentKubectl(), helmBinary()]);
@@ -352,7 +352,8 @@ describe('an installation', () => {
     'by manifests goes without a refusal for want of a guard, as docs/upgrading.md says',
     async () => {
       const undecidedOnes = await undecided(async () => {
-        const off = await cluster.api.kubectl(...readOffSwitch().split(' ').slice(1));
+        const args = readOffSwitchArguments(await hasMatchConditions(cluster.api));
+        const off = await cluster.api.kubectl(...args);
         expect(off.stdout).toContain('"etcd-guard" deleted');
         await cluster.api.kubectlWith(manifests.current, 'delete', '--ignore-not-found', '-f', '-');
       });

@@ -15,6 +15,13 @@ export function readOffSwitch(): string {
   return command;
 }
 
+/** Returns kubectl's arguments for the off switch. A server without admission policies gets all but the last. */
+export function readOffSwitchArguments(hasPolicies: boolean): readonly string[] {
+  return readOffSwitch()
+    .split(' ')
+    .slice(1, hasPolicies ? undefined : -1);
+}
+
 /** Returns the fenced blocks of a section of docs/upgrading.md, without those of its subsections. */
 export function readUpgradeBlocks(heading: string): readonly string[] {
   const sections = readPage('docs/upgrading.md').split(/^#+ /m);

@@ -114,7 +114,7 @@ const OTHER_REASONS: Explanations = {
   InternalError: [
     'refused',
     'etcd-guard could not read the EtcdGuards or pods, or has a bug.',
-    'Override (no etcd is protected any more): `kubectl delete api-extensions etcd-guard etcd-guard-locks etcd-guard-injection leader-floor.etcd-guard.io --ignore-not-found`.',
+    'Override (no etcd is protected any more): `kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io`. Before Kubernetes 1.30 leave out the last argument.',
   ],
   HandOffRefused: [
     'refused (Event)',
