@@ -62,8 +62,8 @@ export async function connectKubernetes(
     replace(resource, body, { subresource, timeoutMs, ...parameters }) {
       const { name, namespace = null } = body.metadata;
       const namespacedResource = { ...resource, namespace: resource.namespace ?? namespace };
-      const call: Call = { verb: 'update', resource: namespacedResource, name, subresource, body };
-      return write({ ...call, ...buildWriteQuery(parameters) }, timeoutMs);
+      const call = { verb: 'update', resource: namespacedResource, name, subresource } as const;
+      return write({ ...call, body, ...buildWriteQuery(parameters) }, timeoutMs);
     },
     patch(resource, name, body, { subresource, timeoutMs, ...parameters }) {
       const contentType = subresource && 'application/strategic-merge-patch+json';
