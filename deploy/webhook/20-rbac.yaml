@@ -64,7 +64,7 @@ rules:
     resources: [statefulsets]
     verbs: [get]
   # get: whether the Service that gives the members their DNS names exists. Without it the loss of that
-  # Service is not reported.
+  # Service is not reported. Also the selector that `init` prints for an operator's pods.
   - apiGroups: ['']
     resources: [services]
     verbs: [get]

@@ -1,4 +1,9 @@
-import { CONNECTION_REFUSED, type Answer, type Policy } from '../decision/situation.ts';
+import {
+  CONNECTION_REFUSED,
+  type Answer,
+  type Policy,
+  type RejectedSetting,
+} from '../decision/situation.ts';
 import {
   buildFalseCondition,
   buildTrueCondition,
@@ -11,11 +16,15 @@ type FailedAnswer = Exclude<Answer, { readonly kind: 'status' }>;
 
 /** Maps the members' failed answers to a condition reason. The first match wins. */
 const REASONS: readonly (readonly [(answer: FailedAnswer) => boolean, reason: string])[] = [
-  [(answer) => answer.kind === 'refused' && answer.rejected === 'tls', 'NotInForceTLS'],
-  [(answer) => answer.kind === 'refused' && answer.rejected === 'login', 'NotInForceLogin'],
+  [(answer) => rejects(answer, 'tls'), 'NotInForceTLS'],
+  [(answer) => rejects(answer, 'login'), 'NotInForceLogin'],
   [({ cause }) => cause.includes(CONNECTION_REFUSED), 'NotInForceConnectionRefused'],
   [({ cause }) => NO_ANSWER.test(cause), 'NotInForceNoAnswer'],
 ];
+
+function rejects(answer: FailedAnswer, setting: RejectedSetting): boolean {
+  return answer.kind === 'refused' && answer.rejected === setting;
+}
 
 const NEVER_SEEN_MESSAGE =
   "no quorum of its etcd has ever been seen, so pods that can't be judged may go";

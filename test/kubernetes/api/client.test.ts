@@ -116,6 +116,13 @@ describe('requests', () => {
     expect(server.requests[0]?.query).toEqual(selected);
   });
 
+  it('reads only the first page of a list with a limit', async () => {
+    const first = { ...Object(listOf(9, object('a', 5))) };
+    server.next(answers(200, { ...first, metadata: { resourceVersion: '9', continue: 'more' } }));
+    expect(await (await open()).list(MAPS, { limit: 1 }, MS)).toHaveLength(1);
+    expect(server.requests).toMatchObject([{ query: { limit: '1' } }]);
+  });
+
   it('begins a list anew, in one piece, when its snapshot has expired', async () => {
     server.next(
       answers(200, {
