@@ -153,7 +153,8 @@ class Installation {
     const { api } = cluster;
     const args = ['init', '-n', this.#namespace, '--kubeconfig', api.kubeconfig];
     const { stdout, stderr } = await execa(process.execPath, [inject('program'), ...args]);
-    expect(await api.kubectlWith(stdout, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
+    const applied = await api.kubectlWith(stdout, 'apply', '-f', '-');
+    if (applied.exitCode !== 0) throw new Error(applied.stderr);
     return stderr;
   }
 

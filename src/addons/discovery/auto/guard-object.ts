@@ -122,7 +122,13 @@ function predatesHandOff(guard: KubernetesObject, written: Json): boolean {
   const { policy, ...spec } = buildSpec(written);
   // Earlier versions chose either value of `leader`.
   const { leader, shutdown = FIXED_POLICY.shutdown } = live.policy;
-  const original = guardSpec.safeParse({ ...spec, policy: { ...policy, ...FIXED_POLICY, leader } });
+  // A suspension that has ended leaves `suspend: false` behind, which changes nothing.
+  const suspend = live.suspend === false ? false : undefined;
+  const original = guardSpec.safeParse({
+    ...spec,
+    suspend,
+    policy: { ...policy, ...FIXED_POLICY, leader },
+  });
   return isDeepStrictEqual(
     { ...live, policy: { ...live.policy, shutdown } },
     parseJson(JSON.stringify(original.data ?? null)),

@@ -499,17 +499,19 @@ describe('a guard of an earlier version', () => {
     await pass();
   }
 
-  it.each([{}, { leader: 'HandOff' }, { shutdown: null }])(
-    'gets the hand-off for service accounts, once: %j',
-    async (policy) => {
-      await upgradeWith({ policy });
-      expect(guard()).toHaveProperty('spec.policy.handOff', MACHINES);
-      await edit({ spec: { policy: { handOff: DEFAULT_CALLERS } } });
-      start();
-      await pass(3_600);
-      expect(guard()).toHaveProperty('spec.policy.handOff', DEFAULT_CALLERS);
-    },
-  );
+  it.each([
+    {},
+    { policy: { leader: 'HandOff' } },
+    { policy: { shutdown: null } },
+    { suspend: false },
+  ])('gets the hand-off for service accounts, once: %j', async (spec) => {
+    await upgradeWith(spec);
+    expect(guard()).toHaveProperty('spec.policy.handOff', MACHINES);
+    await edit({ spec: { policy: { handOff: DEFAULT_CALLERS } } });
+    start();
+    await pass(3_600);
+    expect(guard()).toHaveProperty('spec.policy.handOff', DEFAULT_CALLERS);
+  });
 
   it.each([
     { policy: { handOff: ['Evictions'] } },
