@@ -123,7 +123,7 @@ step() {
 
 local="${LOCAL_KUBERNETES:-$root/../shared/kubernetes}"
 guard_image="etcd-guard:$(sed -n 's/^ *newTag: //p' "$root/deploy/webhook/kustomization.yaml")"
-# With sleep and cat in it.
+# With a shell and a few tools in it.
 hello_image='docker.io/library/busybox:1.37'
 etcd_image="gcr.io/etcd-development/etcd:$(sed -n 's/^ *newTag: //p' "$root/deploy/etcd/kustomization.yaml")"
 
@@ -143,7 +143,7 @@ load_local_images() {
   "$local/image-from-host" --user 65532:65532 --copy "$(command -v etcd):/usr/local/bin/etcd" \
     --copy "$(command -v etcdctl):/usr/local/bin/etcdctl" "$etcd_image" "$scratch/etcd.tar" etcd etcdctl >"$scratch/log" 2>&1 ||
     { cat "$scratch/log" >&2; die 'the image of etcd could not be made'; }
-  "$local/image-from-host" "$hello_image" "$scratch/hello.tar" sleep cat >"$scratch/log" 2>&1 ||
+  "$local/image-from-host" "$hello_image" "$scratch/hello.tar" sleep cat sh true gzip rm mv date >"$scratch/log" 2>&1 ||
     { cat "$scratch/log" >&2; die 'the image of what is injected into could not be made'; }
   build_guard_image
   "$local/cluster" load-image "$scratch/etcd.tar" "$scratch/guard.tar" "$scratch/hello.tar" >"$scratch/log" 2>&1 ||
@@ -704,6 +704,24 @@ goes_as_a_whole() {
   is_protected_again
 }
 
+# --- repairs -------------------------------------------------------------------------------------------
+
+repairs_work() {
+  local program tools etcd=''
+  story_heading 'Each repair of docs/repair.md, by its commands'
+  program="$("$root/scripts/kubectl.sh")" || die 'no kubectl here knows components of kustomize'
+  if [ -z "$context" ]; then
+    # A restore needs etcdutl, which came with etcd 3.5.
+    tools="$(dirname "$(realpath "$(command -v etcd)")")"
+    [ -x "$tools/etcdutl" ] || tools="$(dirname "$(realpath "$("$root/scripts/newer-etcd.sh")/etcd")")"
+    etcd=localhost/etcd:repairs
+    "$local/image-from-host" --copy "$tools/etcd:/usr/local/bin/etcd" --copy "$tools/etcdctl:/usr/local/bin/etcdctl" \
+      --copy "$tools/etcdutl:/usr/local/bin/etcdutl" "$etcd" "$scratch/repairs.tar" "$tools"/etcd{,ctl,utl}
+    "$local/cluster" load-image "$scratch/repairs.tar"
+  fi
+  KUBECTL="$program ${kubectl[*]:1}" ETCD_IMAGE="$etcd" "$root/scripts/e2e-repairs.sh" || story_fail 'a repair failed'
+}
+
 # --- and away ------------------------------------------------------------------------------------------
 
 removed() {
@@ -776,10 +794,11 @@ step 'an injected file, read in its container' injected_file_is_read
 step 'a rolling update with the readiness gate' rolls_with_the_gate
 step 'etcd with TLS, in its namespace made anew' etcd_with_tls
 if story_ask get validatingadmissionpolicies.v1.admissionregistration.k8s.io >/dev/null 2>&1; then
+  step 'the repairs, with TLS and without' repairs_work
   step 'auto-protect, without Secrets and with them' protected_by_itself
   step 'auto-protect takes no for an answer' says_no
   step 'auto-protect lets the whole go, and protects the next' goes_as_a_whole
 else
-  results+=('left out     auto-protect, which needs Kubernetes 1.30')
+  results+=('left out     the repairs and auto-protect, which are tried from Kubernetes 1.30 on')
 fi
 step 'removed, with nothing left' removed

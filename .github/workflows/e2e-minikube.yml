@@ -12,8 +12,10 @@ on:
       - .github/workflows/e2e-minikube.yml
       - Dockerfile
       - deploy/**
+      - docs/repair.md
       - package-lock.json
       - scripts/e2e-cluster.sh
+      - scripts/e2e-repairs.sh
       - scripts/lib/cluster-story.sh
       - scripts/minikube-demo.sh
       - scripts/uninstall.sh

@@ -15,7 +15,7 @@ const KUBECTL = `#!/usr/bin/env bash
 case " $* " in
   ' exec -n etcd-guard deploy/etcd-guard -- etcd-guard '*) shift 6; exec "$NODE" "$PROGRAM" "$@" ;;
   *' exec '*)
-    address=MEMBER_$(grep -oE '[a-z]+-[0-9]+ -- ' <<<"$*" | tr -cd 0-9)
+    address=MEMBER_$(grep -oE '[a-z]+-[0-9]+ (-c [a-z]+ )?-- ' <<<"$*" | tr -cd 0-9)
     while [ "$1" != -- ]; do shift; done
     shift
     ETCDCTL_API=3 ETCDCTL_ENDPOINTS=\${!address} exec "$@"

@@ -104,7 +104,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       'etcd cluster NAME has no leader',
       'An election takes seconds. If it lasts, too few members run, and etcd takes no writes.',
       "Bring back the members that don't answer. Their pods can be deleted once they are known to be down.",
-      "If they are lost for good, save the survivor's data, which takes no quorum: `etcdctl snapshot save FILE`. Then restore that, or start the survivor once with --force-new-cluster.",
+      `If they are lost for good, restore etcd from a survivor or a snapshot: ${formatRepairLink('the-quorum-is-lost')}.`,
     ],
   ],
   Unverifiable: [
@@ -133,7 +133,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     [
       '… the last good copy …',
       'The request would delete data that the other voters may not have: they have a lower raft index or another cluster id. No policy allows that.',
-      'If the others came back empty, keep this data and restore etcd from it.',
+      `If the others came back empty, keep this data and restore etcd from it: ${formatRepairLink('a-survivor-has-the-data')}.`,
       'If you restored etcd or created it anew on purpose, set spec.suspend of its EtcdGuard, retry, then set it back.',
       'If the message names a CORRUPT alarm instead, see CorruptAlarm.',
     ],
@@ -150,7 +150,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       'PersistentVolumeClaim CLAIM holds the data of POD',
       'A member that comes back empty under its old id ends at once, or votes and can lose acknowledged writes.',
       'If the message says that etcd needs this copy, or may, repair the other members first.',
-      `If etcd is healthy, replace the member (${STEPS_BELOW}). The message has the commands filled in.`,
+      `If etcd is healthy, replace the member (${STEPS_BELOW}). The message has the commands filled in, if the pod shows how it starts.`,
       "If the message says that the guard can't talk to a member whose pod is Ready, check its certificate, the login and the network first.",
       'To remove the whole etcd, first set spec.suspend of its EtcdGuard. If it is scaled to 0 already, retry once its pods are gone.',
     ],

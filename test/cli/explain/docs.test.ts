@@ -31,7 +31,7 @@ function bullets(steps: readonly string[]): string {
 function linked(text: string): string {
   return text
     .replaceAll(/docs\/(([\w-]+\.md)[#\w-]*)/g, '[$2]($1)')
-    .replaceAll(STEPS_BELOW, '[steps](claims.md#to-replace-a-member-with-its-volume)')
+    .replaceAll(STEPS_BELOW, '[steps](repair.md#replace-a-member-and-its-volume)')
     .replaceAll(
       /see ([A-Z]\w+)/g,
       (_, reason: string) =>
@@ -99,9 +99,9 @@ it('docs/auto-protect.md says the same of what is left out', async () => {
   expect(await partOf('auto-protect.md', rows, made)).toBe(made);
 });
 
-it('docs/claims.md replaces a member by the same commands, in the same order', async () => {
-  const commands = /snapshot save|member remove|set env|delete pvc|member add/g;
-  const [, block = ''] = (await read('claims.md')).split('```');
+it('docs/repair.md replaces a member by the same commands, in the same order', async () => {
+  const commands = /handoff|member remove|set env|delete pvc|member add/g;
+  const [block = ''] = /(?<=```sh replace\n)[^`]+/.exec(await read('repair.md')) ?? [];
   expect(block.match(commands)).toHaveLength(5);
   expect(block.match(commands)).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));
 });
