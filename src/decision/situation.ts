@@ -1,6 +1,6 @@
-import type { MemberSetup } from '../pods/member-setup.ts';
 import type { OrdinalRange } from '../pods/ordinals.ts';
 import type { MemberId } from './member-id.ts';
+import type { MemberSetup } from './member-setup.ts';
 
 /** The operation that the caller requested from the API server. */
 export type Operation = 'delete' | 'eviction';
@@ -181,8 +181,8 @@ export interface PodFacts {
   readonly ready?: true;
   /** The last recorded state of the pod's data; absent if its volume has no record. */
   readonly recorded?: DataRecord;
-  /** Absent if no container looks like etcd. `statefulSet` is null if none owns the pod. */
-  readonly setup?: MemberSetup & { readonly statefulSet: string | null };
+  /** Absent if no container looks like etcd. */
+  readonly setup?: MemberSetup;
 }
 
 /**

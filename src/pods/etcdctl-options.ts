@@ -1,21 +1,13 @@
 import type { Container } from '../objects/pod.ts';
 import { UNKNOWN_VALUE, type OptionLookup } from './etcd-options.ts';
 
-/** What etcdctl needs to reach the member from inside its container. */
-export interface EtcdctlOptions {
-  /** The flags for the address and TLS. Null if the pod does not show etcd's settings. */
-  readonly flags: readonly string[] | null;
-  /** True if the container's environment names a user already. */
-  readonly hasUser: boolean;
-}
-
 /** Matches a URL that accepts connections on loopback. */
 const LOOPBACK_URL = /^(https?):\/\/(?:0\.0\.0\.0|127\.0\.0\.1|localhost|\[::\]):(\d+)\/?$/;
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:2379';
 
-/** Derives the options of etcdctl from those of the etcd that runs in the container. */
-export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup): EtcdctlOptions {
+/** Derives etcdctl's flags from the options of the etcd in the container. They are null if the pod does not show these. */
+export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup) {
   // etcdctl exits if an option is given both as a flag and as a variable.
   const isPreset = (flag: string): boolean => {
     const variable = `ETCDCTL_${flag.slice(2).replace(/=.*/s, '').replaceAll('-', '_')}`;

@@ -1,25 +1,12 @@
 import type { Container } from '../objects/pod.ts';
 import type { OptionLookup } from './etcd-options.ts';
-import { getEtcdctlOptions, type EtcdctlOptions } from './etcdctl-options.ts';
+import { getEtcdctlOptions } from './etcdctl-options.ts';
 import { getImageDefaults } from './image-defaults.ts';
-import { getRejoin, type Rejoin } from './rejoin.ts';
+import { getRejoin } from './rejoin.ts';
 import { findContainingMount, type Mount } from './volumes.ts';
 
-/** How a member is set up, as far as the commands in messages depend on it. No decision uses it. */
-export interface MemberSetup {
-  readonly container: string;
-  readonly etcdctl: EtcdctlOptions;
-  readonly rejoin: Rejoin | null;
-  /** The claims that hold its data and WAL. Empty unless each of them is known to be on a claim. */
-  readonly claims: readonly string[];
-}
-
-/** Returns the setup of the member that runs in this container. */
-export function getMemberSetup(
-  container: Container,
-  etcd: OptionLookup,
-  mounts: readonly Mount[],
-): MemberSetup {
+/** Returns what the commands in messages need to know of the member that runs in this container. */
+export function getMemberSetup(container: Container, etcd: OptionLookup, mounts: readonly Mount[]) {
   const dataDir = etcd.text('data-dir') ?? getImageDefaults(container).dataDir ?? '.';
   const claims = [dataDir, etcd.text('wal-dir') ?? dataDir].map(
     (path) => findContainingMount(path, mounts)?.volume.definition.persistentVolumeClaim?.claimName,

@@ -4,7 +4,7 @@ import { nonEmpty, toStringMap } from '../text/json.ts';
 import { getLongRunningContainers, listContainerStatuses } from './containers.ts';
 import { getEtcdOptions } from './etcd-options.ts';
 import { getImageDefaults } from './image-defaults.ts';
-import { getMemberSetup, type MemberSetup } from './member-setup.ts';
+import { getMemberSetup } from './member-setup.ts';
 import { hasSignOfEtcd } from './signs.ts';
 import { getMounts, type Mount } from './volumes.ts';
 
@@ -17,7 +17,7 @@ export interface ContainerSnapshot {
   readonly looksLikeEtcd: boolean;
   readonly mounts: readonly Mount[];
   /** Absent if the container does not look like etcd. */
-  readonly setup?: MemberSetup;
+  readonly setup?: ReturnType<typeof getMemberSetup>;
 }
 
 /** The etcd options of a container, as written in the pod. Null means not set. */

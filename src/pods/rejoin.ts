@@ -3,21 +3,13 @@ import { getCommandLine, startsEtcd } from './containers.ts';
 import type { OptionLookup } from './etcd-options.ts';
 import { getImageDefaults } from './image-defaults.ts';
 
-/** What a member needs in order to join its cluster again with an empty data directory. */
-export interface Rejoin {
-  /** False if the start script of its image runs `member add`. */
-  readonly needsMemberAdd: boolean;
-  /** True if `ETCD_INITIAL_CLUSTER_STATE=existing` has to be set, and has an effect. */
-  readonly needsStateVariable: boolean;
-}
-
 const STATE_SETTING = /-initial-cluster-state\b|\bETCD_INITIAL_CLUSTER_STATE=/g;
 
 /**
  * Returns what the member in this container needs to rejoin. Returns null if that is unknown, or takes an edit of its
  * command line or config file.
  */
-export function getRejoin(container: Container, { text }: OptionLookup): Rejoin | null {
+export function getRejoin(container: Container, { text }: OptionLookup) {
   const state = text('initial-cluster-state');
   const needsStateVariable = state !== 'existing';
   if (hasBitnamiScript(container)) {

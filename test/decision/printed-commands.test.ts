@@ -8,6 +8,7 @@ import { buildReplaceAdvice } from '../../src/decision/messages/replace-member.t
 import type { Guard } from '../../src/decision/situation.ts';
 import { guardSpec } from '../../src/kubernetes/guards/guard-resource-schema.ts';
 import { getPodFacts, toLivePod } from '../../src/kubernetes/members/live-pod.ts';
+import { getTemplateUpdate } from '../../src/kubernetes/members/stateful-set.ts';
 import { parseStatefulSet } from '../../src/objects/kinds.ts';
 import { parsePod } from '../../src/objects/pod.ts';
 import { podObject } from '../fakes/kubernetes-objects.ts';
@@ -92,7 +93,8 @@ function adviseReplacing(setup: Setup) {
           ...withStrategy({ rollingUpdate: { partition: 0 } }),
           ...setup.statefulSet,
         });
-  return buildReplaceAdvice('replace it', member, { situation, view, statefulSet });
+  const templateUpdate = statefulSet === null ? undefined : getTemplateUpdate(statefulSet);
+  return buildReplaceAdvice('replace it', member, { situation, view, templateUpdate });
 }
 
 /** Prints each call with `|` between its arguments. A Secret's key holds its own address, and a blank. */

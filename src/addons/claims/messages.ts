@@ -109,7 +109,7 @@ const MESSAGES: Readonly<
     next: [
       buildReplaceAdvice('to replace the member and its volume', evaluation.members[0], {
         ...evaluation,
-        statefulSet: evaluation.situation.claim.statefulSet,
+        templateUpdate: evaluation.situation.claim.templateUpdate,
       }),
       buildOverrideAdvice(evaluation),
     ],

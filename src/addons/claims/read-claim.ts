@@ -14,6 +14,7 @@ import { isSuspended, findSelectingGuards } from '../../kubernetes/guards/select
 import { parseVolumeRecords, toDataRecord } from '../../kubernetes/guards/volume-records.ts';
 import { toLivePod, getPodFacts, type LivePod } from '../../kubernetes/members/live-pod.ts';
 import { isJobPod } from '../../kubernetes/members/pod-facts.ts';
+import { getTemplateUpdate } from '../../kubernetes/members/stateful-set.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { getOwn } from '../../text/json.ts';
 import { createTimeBudget, type TimeBudget } from '../../webhook/admission/deadline.ts';
@@ -34,7 +35,13 @@ export interface ClaimReading {
   readonly clusters: readonly GuardedCluster[];
   readonly facts: Pick<
     ClaimFacts,
-    'pods' | 'dataAlreadyLost' | 'noSignOfEtcd' | 'recorded' | 'unused' | 'shutDown' | 'statefulSet'
+    | 'pods'
+    | 'dataAlreadyLost'
+    | 'noSignOfEtcd'
+    | 'recorded'
+    | 'unused'
+    | 'shutDown'
+    | 'templateUpdate'
   >;
 }
 
@@ -126,21 +133,22 @@ async function readUsedClaim(
       ...facts,
       dataAlreadyLost: absentPods.length === 0 && losses.every(Boolean),
       ...(record !== undefined && { recorded: toDataRecord(record) }),
-      statefulSet: await readTemplateOwner(getPodFacts(pod, spec), context),
+      templateUpdate: await readTemplateUpdate(getPodFacts(pod, spec), context),
     },
   };
 }
 
-/** Returns the pod's StatefulSet if replacing the member takes a change of its template. Returns null on failure. */
-async function readTemplateOwner(
+/** Reads the pod's StatefulSet if replacing the member takes a change of its template. Returns undefined on failure. */
+async function readTemplateUpdate(
   { setup }: PodFacts,
   { request, reader, remainingMs }: ReadContext,
 ) {
-  if (!setup?.statefulSet || setup.rejoin?.needsStateVariable !== true) return null;
+  if (!setup?.statefulSet || setup.rejoin?.needsStateVariable !== true) return undefined;
   // Only a message needs it, so most of the time is left for the decision.
-  return reader.reads
+  const statefulSet = await reader.reads
     .get(statefulSetsIn(request.namespace), setup.statefulSet, remainingMs() / 4)
     .catch(onApiError(null));
+  return statefulSet === null ? undefined : getTemplateUpdate(statefulSet);
 }
 
 /** Returns the guards that select the pod and according to whose spec the pod keeps etcd data on the claim. */

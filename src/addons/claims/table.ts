@@ -10,6 +10,7 @@ import {
 import { findNewerData, UNNAMED_CORRUPTION, type LastCopyRisk } from '../../decision/last-copy.ts';
 import type { MemberId } from '../../decision/member-id.ts';
 import { isAllowedAsOperator } from '../../decision/operator.ts';
+import type { TemplateUpdate } from '../../decision/member-setup.ts';
 import { evaluateProof, buildProofStep } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
 import type {
@@ -21,7 +22,6 @@ import type {
 } from '../../decision/situation.ts';
 import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
 import { getFactsByName } from '../../kubernetes/members/pod-facts.ts';
-import type { StatefulSet } from '../../objects/kinds.ts';
 
 /** The reasons of the decision table for pods that apply to claims, plus `DataInUse`. */
 export type ClaimReason =
@@ -49,8 +49,8 @@ export interface ClaimFacts {
   readonly unused?: true;
   /** Set if the claim is unused, no pod of its etcd runs, and no StatefulSet wants one. */
   readonly shutDown?: true;
-  /** The StatefulSet of its pod, if it was read. Used only in messages. */
-  readonly statefulSet?: StatefulSet | null;
+  /** How a change of the template reaches its pod, if known. Used only in messages. */
+  readonly templateUpdate?: TemplateUpdate | undefined;
 }
 
 /** All inputs of a decision about a claim. */

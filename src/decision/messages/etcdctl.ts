@@ -1,5 +1,5 @@
-import type { EtcdctlOptions } from '../../pods/etcdctl-options.ts';
 import { quoteForShell } from '../../text/shell.ts';
+import type { MemberSetup } from '../member-setup.ts';
 import type { Evidence, Guard, SecretKey } from '../situation.ts';
 
 /** Printed if etcd has TLS and its pod does not show where the files are. */
@@ -23,7 +23,10 @@ export function formatEtcdctl(
   return [...exec, '--', 'etcdctl', ...buildOptions(guard, setup?.etcdctl), args].join(' ');
 }
 
-function buildOptions(guard: Guard, etcdctl: EtcdctlOptions | undefined): readonly string[] {
+function buildOptions(
+  guard: Guard,
+  etcdctl: MemberSetup['etcdctl'] | undefined,
+): readonly string[] {
   const flags = etcdctl?.flags ?? (guard.usesTls === true ? TLS_PLACEHOLDERS : []);
   return [
     ...flags.map(quoteForShell),

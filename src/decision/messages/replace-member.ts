@@ -1,7 +1,7 @@
-import type { StatefulSet } from '../../objects/kinds.ts';
 import type { Advice } from '../../text/denial.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import { isLeader, type ClusterView, type MemberView } from '../cluster-view.ts';
+import type { MemberSetup, TemplateUpdate } from '../member-setup.ts';
 import type { Evidence, PodFacts } from '../situation.ts';
 import { formatEtcdctl } from './etcdctl.ts';
 import { formatGuardCommand } from './guard-command.ts';
@@ -10,8 +10,8 @@ import { formatRepairLink } from './repair-page.ts';
 interface ReplaceContext {
   readonly situation: Pick<Evidence, 'guards' | 'pods'>;
   readonly view: ClusterView | null;
-  /** The StatefulSet of the member's pod, if it was read. */
-  readonly statefulSet?: StatefulSet | null | undefined;
+  /** Absent if the StatefulSet was not read, or a change of its template would not reach the member's next pod. */
+  readonly templateUpdate?: TemplateUpdate | undefined;
 }
 
 /** The arguments of kubectl, without the namespace. */
@@ -56,13 +56,15 @@ function formatReplacement(member: MemberView, context: ReplaceContext): string 
 }
 
 /** Returns what the commands are made of, or null if a part is unknown. */
-function planReplacement(member: MemberView, { situation, view, statefulSet }: ReplaceContext) {
+function planReplacement(member: MemberView, { situation, view, templateUpdate }: ReplaceContext) {
   const pod = situation.pods.find(({ name }) => name === member.pods[0]);
   const healthyPod = view && findPodForEtcdctl(member, view);
   if (!pod?.setup?.rejoin || !healthyPod) return null;
   if (!isAddable(member) || !getsNewClaims(pod, situation.pods)) return null;
-  const { container, claims, rejoin } = pod.setup;
-  const templateChanges = rejoin.needsStateVariable ? planStateChange(statefulSet, container) : [];
+  const { claims, rejoin } = pod.setup;
+  const templateChanges = rejoin.needsStateVariable
+    ? planStateChange(pod.setup, templateUpdate)
+    : [];
   return templateChanges && { ...rejoin, pod: pod.name, claims, healthyPod, templateChanges };
 }
 
@@ -94,30 +96,14 @@ function getsNewClaims({ name, setup }: PodFacts, pods: readonly PodFacts[]): bo
 
 /** Returns the changes after which the next pod starts with the state `existing`, or null if there are none. */
 function planStateChange(
-  statefulSet: ReplaceContext['statefulSet'],
-  container: string,
+  { statefulSet, container }: MemberSetup,
+  templateUpdate: TemplateUpdate | undefined,
 ): readonly KubectlArgs[] | null {
-  const { name, ownerReferences = [] } = statefulSet?.metadata ?? {};
-  // An operator would revert the change.
-  if (name === undefined || ownerReferences.length > 0) return null;
-  const target = `statefulset/${name}`;
-  const patches = planStrategyPatches(statefulSet?.spec?.updateStrategy);
-  return (
-    patches && [
-      ...patches.map((patch) => ['patch', target, '-p', patch]),
-      ['set', 'env', target, '-c', container, 'ETCD_INITIAL_CLUSTER_STATE=existing'],
-    ]
-  );
-}
-
-/** Returns the patches after which any deleted pod gets the newest template, or null if a strategy is in the way. */
-function planStrategyPatches({
-  type = 'RollingUpdate',
-  rollingUpdate,
-}: NonNullable<StatefulSet['spec']>['updateStrategy'] = {}): readonly string[] | null {
-  if (type === 'OnDelete') return [];
-  if (type !== 'RollingUpdate' || (rollingUpdate?.partition ?? 0) > 0) return null;
-  // Without `rollingUpdate`, the controller recreates a pod from the old template until the rollout has reached it.
-  const patch = '{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}';
-  return rollingUpdate === undefined ? [patch] : [];
+  if (templateUpdate === undefined) return null;
+  const target = `statefulset/${statefulSet}`;
+  const partition = '{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}';
+  return [
+    ...(templateUpdate === 'NeedsPartition' ? [['patch', target, '-p', partition]] : []),
+    ['set', 'env', target, '-c', container, 'ETCD_INITIAL_CLUSTER_STATE=existing'],
+  ];
 }

@@ -1,3 +1,4 @@
+import type { TemplateUpdate } from '../../decision/member-setup.ts';
 import type { StatefulSetState } from '../../decision/situation.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
@@ -65,4 +66,19 @@ export function getFirstOrdinal({ spec }: StatefulSet): number {
 /** True if the StatefulSet is being deleted together with its pods. */
 export function isDeletedWithPods({ metadata = {} }: StatefulSet): boolean {
   return metadata.deletionTimestamp !== undefined && !metadata.finalizers?.includes('orphan');
+}
+
+/**
+ * Returns what it takes to have one deleted pod recreated from a changed template. Returns undefined if the strategy
+ * rules that out, or if an operator would revert the change.
+ */
+export function getTemplateUpdate({ metadata, spec }: StatefulSet): TemplateUpdate | undefined {
+  const { type, rollingUpdate } = spec?.updateStrategy ?? {};
+  if (isOwned(metadata) || type === 'Recreate' || rollingUpdate?.partition) return undefined;
+  // Without `rollingUpdate`, the controller uses the old template until the rollout has reached the pod.
+  return type === 'OnDelete' || rollingUpdate !== undefined ? 'AtOnce' : 'NeedsPartition';
+}
+
+function isOwned({ ownerReferences = [] }: StatefulSet['metadata'] = {}): boolean {
+  return ownerReferences.length > 0;
 }

@@ -1,0 +1,25 @@
+/** How a member is set up, as far as the commands in messages depend on it. No decision uses it. */
+export interface MemberSetup {
+  readonly container: string;
+  /** The StatefulSet that owns its pod, or null. */
+  readonly statefulSet: string | null;
+  /** The claims that hold its data and WAL. Empty unless each of them is known to be on a claim. */
+  readonly claims: readonly string[];
+  /** What etcdctl needs to reach the member from inside its container. */
+  readonly etcdctl: {
+    /** The flags for the address and TLS. Null if the pod does not show etcd's settings. */
+    readonly flags: readonly string[] | null;
+    /** True if the container's environment names a user already. */
+    readonly hasUser: boolean;
+  };
+  /** What the member needs to join again with an empty data directory. Null if that takes more than these. */
+  readonly rejoin: {
+    /** False if the start script of its image runs `member add`. */
+    readonly needsMemberAdd: boolean;
+    /** True if `ETCD_INITIAL_CLUSTER_STATE=existing` has to be set, and has an effect. */
+    readonly needsStateVariable: boolean;
+  } | null;
+}
+
+/** Whether a deleted pod is recreated from a template that was just changed: at once, or only with a partition of 0. */
+export type TemplateUpdate = 'AtOnce' | 'NeedsPartition';
