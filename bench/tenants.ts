@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import type { CertificateFiles } from '../test/harness/certificates.ts';
 import { startEtcdCluster, type EtcdCluster } from '../test/harness/etcd-cluster.ts';
 import type { KubeClient, KubeObject } from '../test/harness/kube-client.ts';
 import { freePort } from '../test/harness/loopback.ts';
@@ -39,16 +40,9 @@ export async function createEtcd(
   { namespace, name }: { readonly namespace: string; readonly name: string },
 ): Promise<void> {
   const core = `/api/v1/namespaces/${namespace}`;
-  const { members, certificates } = etcd;
-  const secrets = { server: members[0]?.serverCertificate, client: certificates };
-  for (const [role, files] of Object.entries(secrets)) {
-    const stringData = {
-      'ca.crt': await readFile(certificates?.caFile ?? '', 'utf8'),
-      'tls.crt': await readFile(files?.certFile ?? '', 'utf8'),
-      'tls.key': await readFile(files?.keyFile ?? '', 'utf8'),
-    };
+  const { members } = etcd;
+  for (const [role, stringData] of Object.entries(await readSecretData(etcd)))
     await admin.create(`${core}/secrets`, { metadata: { name: `${name}-${role}` }, stringData });
-  }
   const labels = buildLabels('etcd', name);
   const spec = buildEtcdPodSpec(name, members[0]?.port ?? 0);
   const { metadata } = await admin.create(`/apis/apps/v1/namespaces/${namespace}/statefulsets`, {
@@ -105,6 +99,18 @@ const ENV = Array.from({ length: 20 }, (_, at) => ({
 }));
 const NOTES = { 'example.com/notes': 'All is well. '.repeat(150) };
 const CLAIM_SPEC = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+
+/** Returns the contents of the server's and the client's Secret. */
+async function readSecretData({ members, certificates }: EtcdCluster) {
+  const serverFiles = members[0]?.serverCertificate;
+  if (certificates === undefined || serverFiles === undefined) throw new Error('etcd has no TLS');
+  const read = async ({ certFile, keyFile }: CertificateFiles) => ({
+    'ca.crt': await readFile(certificates.caFile, 'utf8'),
+    'tls.crt': await readFile(certFile, 'utf8'),
+    'tls.key': await readFile(keyFile, 'utf8'),
+  });
+  return { server: await read(serverFiles), client: await read(certificates) };
+}
 
 function buildLabels(app: string, instance: string): Readonly<Record<string, string>> {
   return {
