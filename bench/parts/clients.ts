@@ -28,8 +28,8 @@ export async function clients(bench: Bench): Promise<PartResult> {
         const counts = await runScene(scene, etcd);
         const seconds = (performance.now() - startMs) / 1_000;
         runs.push({ scene: scene.title, setting, seconds, ...counts });
+        bench.progress(`${setting}: ${scene.title} (${seconds.toFixed(0)} s)`);
       }
-      bench.progress(`${etcd.namespace.name} (${setting}) has been through all scenes`);
     });
   const runInTurn = async (world: World, setting: Setting, index: number): Promise<void> => {
     await sleep(index * STAGGER_MS);
