@@ -3,9 +3,9 @@ import { PLACEMENTS, type Placement } from './placement.ts';
 
 /** How long things are measured. */
 export interface Lengths {
-  /** Of each setting of `clients`: etcds side by side, and one after the other. Their product is the number of runs. */
+  /** `clients`: etcds side by side for each setting, and for how long they repeat the scenes. */
   readonly etcdsAtOnce: number;
-  readonly etcdsInTurn: number;
+  readonly scenesMs: number;
   readonly starts: number;
   readonly warmUpMs: number;
   /** At one connection: turns of every measure, and how often it is asked in each. */
@@ -39,7 +39,7 @@ export interface Options {
 
 const FULL: Lengths = {
   etcdsAtOnce: 3,
-  etcdsInTurn: 3,
+  scenesMs: 480_000,
   starts: 9,
   warmUpMs: 2_000,
   turns: 40,
@@ -58,7 +58,7 @@ const FULL: Lengths = {
 
 const QUICK: Lengths = {
   etcdsAtOnce: 1,
-  etcdsInTurn: 1,
+  scenesMs: 0,
   starts: 3,
   warmUpMs: 1_000,
   turns: 10,

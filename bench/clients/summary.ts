@@ -66,6 +66,15 @@ export function formatHeadlines(runs: readonly Run[]): string {
   return formatTable(COLUMNS, lines);
 }
 
+/** Returns how often each scene was played with each setting: "9 runs", or "6 to 9 runs". */
+export function describeRuns(runs: readonly Run[]): string {
+  const counts = SCENES.flatMap((scene) =>
+    SETTINGS.map((setting) => select(runs, scene, setting, 'lostWrites').length),
+  );
+  const [least, most] = [Math.min(...counts), Math.max(...counts)];
+  return `${least === most ? '' : `${least} to `}${most} run${most === 1 ? '' : 's'}`;
+}
+
 /** Returns the mean, and the least and the greatest value if they differ: "2.5 (1–4)". */
 export function formatSpread(values: readonly number[]): string {
   const [least, most] = [Math.min(...values), Math.max(...values)].map(formatNumber);

@@ -12,6 +12,7 @@ import { requirePlatform } from '../../test/harness/platform.ts';
 import { temporaryDirectory } from '../../test/harness/reaper.ts';
 import { requireBinary } from '../../test/harness/require-binary.ts';
 import { serviceNetwork } from '../../test/harness/service-network.ts';
+import { limitsOfTheImage } from '../stage.ts';
 import { buildManifests, NODE, OPT_OUT, type Setting } from './manifests.ts';
 import { Members } from './members.ts';
 import { Namespace } from './namespace.ts';
@@ -54,8 +55,15 @@ export class World {
         api.startControllerManager(CONTROLLERS, CONTROLLER_ARGS),
       ]);
       const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
+      const { execArgv } = await limitsOfTheImage();
       while (network.endpoints.size < REPLICAS) {
-        const replica = await startChartReplica({ api, program, kubeconfig, logLevel: 'info' });
+        const replica = await startChartReplica({
+          api,
+          program,
+          kubeconfig,
+          execArgv,
+          logLevel: 'info',
+        });
         stops.push(() => replica.process.kill());
         network.endpoints.add(replica.reviews);
       }

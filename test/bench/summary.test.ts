@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { SETTINGS } from '../../bench/clients/manifests.ts';
 import { SCENES } from '../../bench/clients/scenes.ts';
 import {
+  describeRuns,
   formatAllCounts,
   formatHeadlines,
   formatSpread,
@@ -54,6 +55,11 @@ test('a lost write misses the aim with the guard only', () => {
   expect(listMissed([...CALM, { ...run, setting: 'etcd-guard' }])).toEqual([
     'with the guard, acknowledged writes lost',
   ]);
+});
+
+test('the number of runs is that of the scenes that were played least and most', () => {
+  expect(describeRuns(CALM)).toBe('1 run');
+  expect(describeRuns([...CALM, ...CALM, ...CALM.slice(1)])).toBe('2 to 3 runs');
 });
 
 test('without runs no aim is met', () => {
