@@ -117,7 +117,7 @@ install() {
 # wipe POD...: they come back with empty volumes.
 wipe() {
   suspend_guard true
-  kubectl -n "$NS" delete "${@/#/pvc/data-}" "${@/#/pod/}"
+  retry kubectl -n "$NS" delete "${@/#/pvc/data-}" "${@/#/pod/}" --ignore-not-found
   suspend_guard false
 }
 
@@ -144,7 +144,7 @@ raise_corrupt_alarm() {
 # With the strategy as Helm charts write it, and the pod that a rollout reaches last.
 leader_is_replaced() {
   set_strategy '{"rollingUpdate":null}'
-  kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard handoff --to etcd-0 -n "$NS" --yes
+  retry kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard handoff --to etcd-0 -n "$NS" --yes
   paste_replacement etcd-0
 }
 
