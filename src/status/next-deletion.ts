@@ -1,7 +1,11 @@
 import { findCondition, type LivePod } from '../kubernetes/members/live-pod.ts';
+import {
+  getFirstOrdinal,
+  getPodRevision,
+  getUpdateRevision,
+  usesRecreate,
+} from '../kubernetes/members/stateful-set.ts';
 import type { StatefulSet } from '../objects/kinds.ts';
-
-type Spec = NonNullable<StatefulSet['spec']>;
 
 /**
  * Returns the pod that the StatefulSet controller is trying to delete, to update it or to scale down.
@@ -9,17 +13,17 @@ type Spec = NonNullable<StatefulSet['spec']>;
  * `updateStatefulSet` in Kubernetes' pkg/controller/statefulset.
  */
 export function findNextDeletion(set: StatefulSet, pods: readonly LivePod[]): LivePod | null {
-  const { metadata = {}, spec = {} } = set;
+  const { metadata = {} } = set;
   if (metadata.deletionTimestamp !== undefined) return null;
   const ownPods = pods.filter(({ owner }) => owner?.uid === metadata.uid);
-  if (spec.updateStrategy?.type === 'Recreate')
+  if (usesRecreate(set))
     return ownPods.findLast((pod) => !pod.terminating && isOutdated(pod, set)) ?? null;
   return findNextInOrder(set, ownPods);
 }
 
 function findNextInOrder(set: StatefulSet, pods: readonly LivePod[]): LivePod | null {
   const { spec = {} } = set;
-  const { replicas, surplus } = splitByOrdinal(pods, spec);
+  const { replicas, surplus } = splitByOrdinal(pods, set);
   if (spec.podManagementPolicy !== 'Parallel' && !replicas.every(isReady)) return null;
   if (surplus.some(({ terminating }) => terminating)) return null;
   return surplus[0] ?? findNextUpdate(set, replicas);
@@ -29,8 +33,9 @@ function findNextInOrder(set: StatefulSet, pods: readonly LivePod[]): LivePod | 
  * Returns the pod for each wanted ordinal (undefined if it is missing), and the pods with other
  * ordinals. Both begin with the highest.
  */
-function splitByOrdinal(pods: readonly LivePod[], { replicas: count = 1, ordinals }: Spec) {
-  const start = ordinals?.start ?? 0;
+function splitByOrdinal(pods: readonly LivePod[], set: StatefulSet) {
+  const start = getFirstOrdinal(set);
+  const count = set.spec?.replicas ?? 1;
   const byOrdinal = new Map(pods.map((pod) => [getOrdinal(pod), pod]));
   // Only the last ordinals matter once one is missing, and `replicas` may be huge.
   const skipped = Math.max(0, count - pods.length - 1);
@@ -57,12 +62,11 @@ function findNextUpdate(
   return needsUpdate(next) ? next : null;
 }
 
-function isOutdated({ labels }: LivePod, { metadata, status = {} }: StatefulSet): boolean {
-  const { updateRevision, observedGeneration = 0 } = status;
-  if (updateRevision === undefined) return false;
-  // Older controllers write no status after a failed deletion, so the new revision is not known.
-  if (observedGeneration < (metadata?.generation ?? 0)) return true;
-  return labels['controller-revision-hash'] !== updateRevision;
+function isOutdated(pod: LivePod, set: StatefulSet): boolean {
+  // No controller has seen it yet.
+  if (set.status?.updateRevision === undefined) return false;
+  // Older controllers write no status after a failed deletion. The revision is then null, which no pod has.
+  return getPodRevision(pod) !== getUpdateRevision(set);
 }
 
 function isReady(pod: LivePod | undefined): boolean {

@@ -1,5 +1,4 @@
 import { toSentence } from '../text/sentence.ts';
-import type { DisplayedStatus } from './cluster-status.ts';
 
 /** The conditions that exist only while they are False, and that no column or member's health shows. */
 const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set([
@@ -10,7 +9,11 @@ const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns a sentence for each problem of an etcd that may have a leader and only healthy voters. */
-export function describeProblems({ conditions = [] }: DisplayedStatus): readonly string[] {
+export function describeProblems({
+  conditions = [],
+}: {
+  readonly conditions?: readonly Readonly<Record<'type' | 'message', string>>[] | undefined;
+}): readonly string[] {
   return conditions.flatMap(({ type, message }) =>
     PROBLEM_CONDITIONS.has(type) ? toSentence(message) : [],
   );

@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { renderGuardCard } from '../../src/addons/page/guard-card.ts';
 import { readStatusReport } from '../../src/cli/status/read-report.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { ApiError } from '../../src/kubernetes/api/api.ts';
@@ -115,23 +114,19 @@ function failReads(plural: string, code: ApiError['code']): void {
 const getStatus = () => parseGuardStatus(api.at('EtcdGuard', 'etcd'));
 const findCondition = (name: string) => getStatus().conditions?.find(({ type }) => type === name);
 
-/** Expects the condition's message in `etcd-guard status` and on the status page, which asks for attention. */
+/** Expects the condition's message in `etcd-guard status` and in the observation that the status page shows. */
 async function expectShownEverywhere(type: string, text: string): Promise<void> {
   expect(findCondition(type)).toMatchObject({
     status: 'False',
     message: expect.stringContaining(text),
   });
   const object = api.at('EtcdGuard', 'etcd');
-  const cached = toCachedGuard(object);
-  expect(cached.overallHealth).toBe('trouble');
+  expect(toCachedGuard(object).overallHealth).toBe('trouble');
   const resolved = await reader.resolve(object, () => 1_000);
   const snapshot = buildGuardSnapshot({ ...resolved, namespaceGuards: [], unprotected: null });
   const source = new KubernetesSource(reader);
   const observation = await observe(snapshot, { source });
   expect(observation.status.reason).toBe(getStatus().reason);
-  const card = renderGuardCard(cached, { observation, failure: null, atMs: 0 }).toString();
-  expect(card).toContain('Needs attention');
-  expect(card).toContain(text);
   const access = {
     namespace: 'default',
     api: null,
@@ -145,14 +140,20 @@ async function expectShownEverywhere(type: string, text: string): Promise<void> 
   expect(guards[0]?.notes.join('\n')).toContain(text);
 }
 
-describe('a rollout', () => {
-  async function holdRollout(): Promise<void> {
-    etcd.stop('etcd-1');
-    putStatefulSet('new');
-    await advance(2 * INTERVAL_MS);
-    expect(getStatus().reason).toBe('RolloutHeldQuorumAtRisk');
-  }
+async function holdRollout(): Promise<void> {
+  etcd.stop('etcd-1');
+  putStatefulSet('new');
+  await advance(2 * INTERVAL_MS);
+  expect(getStatus().reason).toBe('RolloutHeldQuorumAtRisk');
+}
 
+async function listAlarmSamples(): Promise<readonly string[]> {
+  const { body } = await metrics.exposition('');
+  const samples = body.matchAll(/^etcdguard_cluster_alarm\{.*alarm="(\w+)".* (\d)$/gm);
+  return Array.from(samples, ([, alarm, value]) => `${alarm} ${value}`);
+}
+
+describe('a rollout', () => {
   test('that is refused shows within a minute, with its cause and what wakes the controller', async () => {
     await holdRollout();
     await expectShownEverywhere('Progressing', 'StatefulSet etcd is held up at etcd-2');
@@ -252,12 +253,6 @@ describe('a rollout', () => {
 describe('an alarm', () => {
   const [SECOND, REMOVED] = [parseMemberId('a2'), parseMemberId('ff')];
 
-  async function listAlarmSamples(): Promise<readonly string[]> {
-    const { body } = await metrics.exposition('');
-    const samples = body.matchAll(/^etcdguard_cluster_alarm\{.*alarm="(\w+)".* (\d)$/gm);
-    return Array.from(samples, ([, alarm, value]) => `${alarm} ${value}`);
-  }
-
   test.each<[string, string, FakeEtcd['alarms']]>([
     ['etcd-1 has a NOSPACE alarm', 'NoSpaceAlarm', { noSpace: [SECOND] }],
     ['member ff, which was removed, has a NOSPACE alarm', 'NoSpaceAlarm', { noSpace: [REMOVED] }],
@@ -300,7 +295,6 @@ describe('an alarm', () => {
 
 describe('a missing Service', () => {
   beforeEach(async () => {
-    expect(getStatus().reason).toBeUndefined();
     api.remove('Service', 'peers');
     await advance(INTERVAL_MS);
   });

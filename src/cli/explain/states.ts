@@ -104,7 +104,7 @@ export const FAILURE_STATES: Explanations = {
     'etcd refuses writes',
     "etcd has found that the data of its members differs, and has raised a CORRUPT alarm. It stays until it is disarmed, also after its member was replaced. While it names no member, no voter's data may go, and leadership is not handed off.",
     'Find the member whose hash differs from the others: `etcdctl endpoint hashkv --cluster`. On etcd 3.6 the alarm may name a healthy follower.',
-    `Replace that member, then run \`etcdctl alarm disarm\`: ${formatRepairLink('an-alarm-is-raised')}.`,
+    `Remove that member, run \`etcdctl alarm disarm\`, then replace it: ${formatRepairLink('an-alarm-is-raised')}.`,
   ],
   NoSpaceAlarm: [
     'etcd refuses writes',

@@ -39,6 +39,18 @@ it('has the columns of kubectl get etcdguards', () => {
   for (const { title } of STATUS_COLUMNS) expect(text).toContain(`${title}: `);
 });
 
+it.each(['Writable', 'Progressing', 'ServiceFound'] as const)(
+  'asks for attention while %s is False, and says why',
+  (type) => {
+    const look = guardLook();
+    const problem = { type, status: 'False', reason: 'Any', message: 'it is amiss' } as const;
+    const conditions = [...look.status.conditions, { ...problem, lastTransitionTime: '' }];
+    const observation = { ...look, status: { ...look.status, conditions } };
+    const card = renderGuardCard(GUARD, { observation, failure: null, atMs: 0 });
+    expect(textOf(card.toString())).toMatch(/Needs attention.*It is amiss\./);
+  },
+);
+
 describe('the headline', () => {
   it.each<[string, LookOptions]>([
     [
