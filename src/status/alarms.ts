@@ -14,7 +14,7 @@ export function buildWritableCondition(view: ClusterView): ConditionState | null
   ];
   const alarms = [...corrupt, ...view.noSpace.map((id) => describeAlarm(view, id, 'NOSPACE'))];
   if (alarms.length === 0 || !hasQuorum(view)) return null;
-  const message = `etcd refuses writes: ${alarms.join('; ')}. Remove the cause, then disarm the alarm: ${formatRepairLink('an-alarm-is-raised')}`;
+  const message = `writes are refused: ${alarms.join('; ')}. Remove the cause, then disarm the alarm: ${formatRepairLink('an-alarm-is-raised')}`;
   return corrupt.length > 0
     ? buildFalseCondition('CorruptAlarm', message)
     : buildFalseCondition('NoSpaceAlarm', message);

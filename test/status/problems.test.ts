@@ -263,7 +263,7 @@ describe('an alarm', () => {
     etcd.alarms = alarms;
     await advance(INTERVAL_MS);
     expect(getStatus().reason).toBe(reason);
-    await expectShownEverywhere('Writable', `refuses writes: ${text}`);
+    await expectShownEverywhere('Writable', `are refused: ${text}`);
     const isFull = Number(reason === 'NoSpaceAlarm');
     expect(await listAlarmSamples()).toEqual([`NOSPACE ${isFull}`, `CORRUPT ${1 - isFull}`]);
     etcd.alarms = {};
