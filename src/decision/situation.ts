@@ -1,4 +1,4 @@
-import type { OrdinalRange } from '../pods/ordinals.ts';
+import type { OrdinalRange } from './ordinals.ts';
 import type { MemberId } from './member-id.ts';
 import type { MemberSetup } from './member-setup.ts';
 

@@ -7,7 +7,7 @@ import {
   getUpdateRevision,
   usesRecreate,
 } from '../../kubernetes/members/stateful-set.ts';
-import { isNamedAfter, isOutOfRange } from '../../pods/ordinals.ts';
+import { isNamedAfter, isOutOfRange } from '../../decision/ordinals.ts';
 import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { parseDeleteOptions, parseStatefulSet, type StatefulSet } from '../../objects/kinds.ts';

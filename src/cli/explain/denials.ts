@@ -51,10 +51,14 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       `Lag passes by itself. For the rest: \`${formatGuardCommand('status -n NS')}\`.`,
     ],
     [
+      '… no pod, and StatefulSet NAME … will make none',
+      'etcd still counts a member whose ordinal is at or above the replicas, as after a scale-down.',
+      `Remove the member with the command in the message, or scale up. See ${formatRepairLink('a-member-will-never-come-back')}.`,
+    ],
+    [
       '… MEMBER has no pod',
       'etcd still counts a member whose pod is gone, or is not selected by the EtcdGuard.',
-      'If the message says that its StatefulSet will make none, remove the member with the command in the message, or scale up.',
-      'Otherwise wait for the pod, or compare spec.selector with `kubectl get pods -n NS --show-labels`.',
+      'Wait for the pod, scale the StatefulSet up again, or compare spec.selector with `kubectl get pods -n NS --show-labels`.',
       'Only if the member is gone for good, and `etcdctl endpoint status --cluster` shows that it runs nowhere: `etcdctl member remove ID`.',
     ],
     [

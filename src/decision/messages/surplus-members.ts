@@ -1,4 +1,4 @@
-import { isOutOfRange } from '../../pods/ordinals.ts';
+import { isOutOfRange } from '../ordinals.ts';
 import type { Advice } from '../../text/denial.ts';
 import { getMemberName, isLeader, type ClusterView, type MemberView } from '../cluster-view.ts';
 import type { Evidence } from '../situation.ts';

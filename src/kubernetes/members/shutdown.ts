@@ -1,7 +1,7 @@
 import { STATEFUL_SET_CONTROLLER } from '../../decision/callers.ts';
 import type { Caller } from '../../decision/situation.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
-import { isOutOfRange } from '../../pods/ordinals.ts';
+import { isOutOfRange } from '../../decision/ordinals.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ApiGetter } from '../api/api.ts';
 import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
