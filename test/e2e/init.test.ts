@@ -15,7 +15,7 @@ import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
 import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
 import { freePort } from '../harness/loopback.ts';
-import { runsCommands, schedules } from '../harness/pod-processes.ts';
+import { allocateAddresses, runsCommands, schedules } from '../harness/pod-processes.ts';
 import { evictionVersion } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
@@ -212,7 +212,7 @@ beforeAll(async () => {
     certificateNames: () => ['*.kv.secure.svc'],
     auth: { username: 'root', password: PASSWORD },
   });
-  const commands = runsCommands(api, { network: NETWORK, image: IMAGE });
+  const commands = runsCommands(api, { addressOf: allocateAddresses(NETWORK), image: IMAGE });
   const run = (pod: KubeObject) =>
     (pod.metadata.namespace === 'secure' ? runsMembersOf(secure) : commands)(pod);
   kubelets = await Promise.all(NODES.map((nodeName) => startKubelet({ api, nodeName, run })));

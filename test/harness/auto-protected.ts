@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { CHART } from '../../scripts/chart/files.ts';
 import { ROOT } from '../deploy/manifests.ts';
+import { CLAIM_PROTECTION } from './claims.ts';
 import { containerEnvironment } from './container-environment.ts';
 import type { EtcdCluster } from './etcd-cluster.ts';
 import { GUARD_USER } from './guarded-cluster.ts';
@@ -82,12 +83,17 @@ export class AutoProtected {
     this.#network = network;
   }
 
-  static async start(program: string): Promise<AutoProtected> {
+  /** `prepare` runs before the controller manager starts, which notices later CRDs only after half a minute. */
+  static async start(
+    program: string,
+    { prepare }: { readonly prepare?: (api: KubeApiserver) => Promise<void> } = {},
+  ): Promise<AutoProtected> {
     const network = await serviceNetwork();
     const api = await startKubeApiserver({ args: network.args });
     const cluster = new AutoProtected(program, api, network);
+    await prepare?.(api);
     await cluster.install();
-    await api.startControllerManager(['garbagecollector']);
+    await api.startControllerManager(['garbagecollector', CLAIM_PROTECTION]);
     return cluster;
   }
 

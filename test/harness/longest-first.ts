@@ -5,7 +5,8 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 const WEIGHTS: Readonly<Record<string, number>> = { integration: 1, e2e: 1.5, oldest: 1.5 };
 
 /** Short files that wait for a minute or more, and what their size counts for instead. */
-const WAITING = /\/(claims|control-plane|controllers|install|last-copy|role-floor)\.test\.ts$/;
+const WAITING =
+  /\/(claims|control-plane|controllers|install|last-copy|operators|role-floor)\.test\.ts$/;
 const WAITING_BYTES = 20_000;
 
 /** A file of tests, as far as its place in a run depends on it. */

@@ -1,4 +1,4 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
@@ -32,6 +32,7 @@ const podSpec = z.looseObject({
         name: z.string(),
         secret: z.looseObject({ secretName: z.string() }).optional(),
         configMap: named.optional(),
+        persistentVolumeClaim: z.looseObject({ claimName: z.string() }).optional(),
       }),
     )
     .default([]),
@@ -40,31 +41,39 @@ type PodSpec = z.infer<typeof podSpec>;
 const data = z.looseObject({ data: z.record(z.string(), z.string()).default({}) });
 
 export interface PodProcessesOptions {
-  /** The first three bytes of the pods' loopback addresses. */
-  readonly network: string;
+  /** From `allocateAddresses`. */
+  readonly addressOf: (namespace: string, pod: string) => string;
+  /** The directory in which each claim gets one that outlives its pods; otherwise claims are as emptyDirs. */
+  readonly claimsDirectory?: string;
   /** Files that the image has, by their paths; any may be run. */
   readonly image?: Readonly<Record<string, string>>;
 }
 
+/** Returns a function that gives each pod's name a lasting loopback address, which begins with these three bytes. */
+export function allocateAddresses(network: string): PodProcessesOptions['addressOf'] {
+  const addresses = new Map<string, string>();
+  return (namespace, pod) => {
+    const key = `${namespace}/${pod}`;
+    const address = addresses.get(key) ?? `${network}.${addresses.size + 1}`;
+    addresses.set(key, address);
+    return address;
+  };
+}
+
 /**
  * Runs the command of each pod's first container, with its variables and the files of its Secrets and ConfigMaps, on
- * a loopback address of its own: its etcd is told just what the pod's object says. What it writes is gone with the pod.
+ * a loopback address of its own: its etcd is told just what the pod's object says. What it writes is gone with the pod,
+ * except on claims in `claimsDirectory`.
  */
 export function runsCommands(
   api: KubeApiserver,
-  { network, image = {} }: PodProcessesOptions,
+  { addressOf, claimsDirectory, image = {} }: PodProcessesOptions,
 ): KubeletOptions['run'] {
   requirePlatform('linux');
-  const addresses = new Map<string, string>();
-  const addressOf = (pod: string): string => {
-    const address = addresses.get(pod) ?? `${network}.${addresses.size + 1}`;
-    addresses.set(pod, address);
-    return address;
-  };
   return async (pod) => {
     const { name, namespace = '' } = pod.metadata;
     const spec = podSpec.parse(pod.spec);
-    const podIP = addressOf(`${namespace}/${name}`);
+    const podIP = addressOf(namespace, name);
     const directory = await temporaryDirectory('pod');
     const here = (text: string): string =>
       localized(text, spec, {
@@ -72,9 +81,12 @@ export function runsCommands(
         files: Object.keys(image),
         podIP,
         name,
-        addressOf: (peer) => addressOf(`${namespace}/${peer}`),
+        addressOf: (peer) => addressOf(namespace, peer),
       });
     for (const [path, text] of Object.entries(image)) await write(here(path), here(text));
+    if (claimsDirectory !== undefined) {
+      await linkClaims(api.admin, namespace, spec, { here, claimsDirectory });
+    }
     await writeVolumes(api.admin, namespace, spec, here);
     const [{ command, args, env }] = spec.containers;
     const [program = '', ...rest] = [...command, ...args].map(here);
@@ -137,6 +149,24 @@ function localized(
 async function write(file: string, content: string): Promise<void> {
   await mkdir(dirname(file), { recursive: true });
   await writeFile(file, content, { mode: 0o700 });
+}
+
+async function linkClaims(
+  admin: KubeClient,
+  namespace: string,
+  { volumes, containers: [{ volumeMounts }] }: PodSpec,
+  { here, claimsDirectory }: { here: (text: string) => string; claimsDirectory: string },
+): Promise<void> {
+  for (const { name, mountPath } of volumeMounts) {
+    const claim = volumes.find((one) => one.name === name)?.persistentVolumeClaim;
+    if (claim === undefined) continue;
+    const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${claim.claimName}`;
+    // By its uid: a new claim of an old name is empty.
+    const volume = join(claimsDirectory, (await admin.get(path)).metadata.uid ?? '');
+    await mkdir(volume, { recursive: true });
+    await mkdir(dirname(here(mountPath)), { recursive: true });
+    await symlink(volume, here(mountPath));
+  }
 }
 
 async function writeVolumes(

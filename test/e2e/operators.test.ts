@@ -1,0 +1,210 @@
+import { afterAll, beforeAll, describe, inject, it } from 'vitest';
+import { z } from 'zod';
+import { AutoProtected } from '../harness/auto-protected.ts';
+import { claimOf, CLAIMS } from '../harness/claims.ts';
+import { isGone } from '../harness/gone.ts';
+import type { KubeClient } from '../harness/kube-client.ts';
+import { CLUSTERS, INSTALLATION, MEMBERS } from '../harness/operator/manifests.ts';
+import { OperatedEtcd } from '../harness/operator/operated-etcd.ts';
+import { PODS, SERVICES } from '../harness/operator/operator.ts';
+import { until } from '../harness/until.ts';
+
+const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
+const EVENTS = '/api/v1/namespaces/default/events';
+const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
+const POLL = { timeout: WAIT.timeoutMs, interval: WAIT.intervalMs };
+const DENIED = /admission webhook "[\w.-]+\.etcd-guard\.io" denied the request/;
+
+const statusSchema = z.object({
+  health: z.string(),
+  quorumSeenTime: z.string(),
+  volumes: z.record(z.string(), z.unknown()),
+});
+
+let cluster: AutoProtected;
+let admin: KubeClient;
+/** A service account that may do anything, as those of deployment tools do. */
+let deployer: KubeClient;
+
+beforeAll(async () => {
+  cluster = await AutoProtected.start(inject('program'), {
+    prepare: (api) => api.apply(...INSTALLATION),
+  });
+  ({ admin } = cluster.api);
+  const user = 'system:serviceaccount:tools:deployer';
+  await cluster.api.kubectl(
+    ...`create clusterrolebinding deployer --clusterrole=cluster-admin --user=${user}`.split(' '),
+  );
+  deployer = await cluster.api.client({ user, groups: ['system:serviceaccounts'] });
+});
+
+afterAll(async () => {
+  deployer?.close();
+  await cluster?.stop();
+});
+
+/** Returns "allowed", or the refusal of a dry run. */
+function tryToDelete(path: string, client = admin): Promise<string> {
+  return client.delete(path, { dryRun: ['All'] }).then(() => 'allowed', String);
+}
+
+async function listNames(path: string, name: string): Promise<readonly string[]> {
+  const names = (await admin.list(path)).map(({ metadata }) => metadata.name);
+  return names.filter((one) => one.includes(name));
+}
+
+async function countHandOffs(pod: string): Promise<number> {
+  const query = `fieldSelector=reason=LeadershipMoved,involvedObject.name=${pod}`;
+  return (await admin.list(`${EVENTS}?${query}`)).length;
+}
+
+// The two run side by side in one namespace; the tests of each run in order.
+describe.concurrent.each([
+  { teardown: 'GarbageCollector', name: 'collected', network: '127.0.38' },
+  { teardown: 'Finalizer', name: 'finalized', network: '127.0.39' },
+] as const)('the etcd of an operator, torn down by $teardown', ({ teardown, name, network }) => {
+  const guard = `${GUARDS}/${name}`;
+  const inOrder = { concurrent: false };
+  let etcd: OperatedEtcd;
+
+  beforeAll(async () => {
+    etcd = await OperatedEtcd.start(cluster.api, name, network);
+    await etcd.create(teardown);
+  });
+
+  afterAll(() => etcd?.stop());
+
+  /** Waits until etcd has this many voters, there is a claim for each and no other, and the guard sees them. */
+  async function settle(voters: number): Promise<readonly string[]> {
+    const pods = await etcd.waitForVoters(voters);
+    const isSettled = async (): Promise<boolean> => {
+      const claims = await listNames(CLAIMS, name);
+      if (claims.join() !== pods.map(claimOf).join()) throw new Error(`claims: ${claims.join()}`);
+      const status = statusSchema.parse((await admin.get(guard)).status);
+      return (
+        status.health === `${voters}/${voters}` && Object.keys(status.volumes).length >= voters
+      );
+    };
+    await until(`the guard sees ${voters} voters`, isSettled, WAIT);
+    return pods;
+  }
+
+  it('is guarded without a command', inOrder, async ({ expect }) => {
+    await settle(3);
+    await expect
+      .poll(() => admin.get(guard), POLL)
+      .toMatchObject({
+        metadata: { ownerReferences: [{ kind: 'EtcdCluster', name }] },
+        spec: { policy: { quorum: 'Enforce', shutdown: 'Allow' } },
+      });
+  });
+
+  it('refuses a person the leader and the claims', inOrder, async ({ expect }) => {
+    const pods = await settle(3);
+    const leader = await etcd.findLeader();
+    expect(await tryToDelete(`${PODS}/${leader}`)).toContain(`${leader} leads etcd cluster`);
+    for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`)).toMatch(DENIED);
+  });
+
+  it('moves leadership for a drain', inOrder, async ({ expect }) => {
+    const leader = await etcd.findLeader();
+    const { spec } = await admin.get(`${PODS}/${leader}`);
+    const node = String(spec?.['nodeName']);
+    expect(await cluster.api.kubectl('drain', node, '--timeout=90s')).toMatchObject({
+      exitCode: 0,
+    });
+    await cluster.api.kubectl('uncordon', node);
+    await expect.poll(() => countHandOffs(leader), POLL).toBe(1);
+    await settle(3);
+  });
+
+  it('moves leadership for a machine that deletes the leader', inOrder, async ({ expect }) => {
+    const pods = await settle(3);
+    const handOffs = await Promise.all(pods.map(countHandOffs));
+    const leader = pods[handOffs.indexOf(0)] ?? '';
+    await etcd.moveLeadership(leader);
+    // The reservation of the drained member may still count.
+    await until(
+      'the leader goes',
+      () => deployer.delete(`${PODS}/${leader}`).then(() => true),
+      WAIT,
+    );
+    await expect.poll(() => countHandOffs(leader), POLL).toBe(1);
+    await settle(3);
+  });
+
+  it('grows, and shrinks by its leader', inOrder, async ({ expect }) => {
+    const before = await settle(3);
+    await etcd.change({ size: 4 });
+    const added = (await settle(4)).at(-1) ?? '';
+    expect(await tryToDelete(`${CLAIMS}/${claimOf(added)}`)).toMatch(DENIED);
+    await etcd.moveLeadership(added);
+    await etcd.change({ size: 3 });
+    expect(await settle(3)).toEqual(before);
+    expect(etcd.operator.denials).toEqual([]);
+  });
+
+  it('has its leader replaced, and the guard is not weakened', inOrder, async ({ expect }) => {
+    const { spec, metadata } = await admin.get(guard);
+    const leader = await etcd.findLeader();
+    const { uid = '' } = (await admin.get(`${MEMBERS}/${leader}`)).metadata;
+    await etcd.change({ replace: uid });
+    await expect.poll(() => admin.text('GET', MEMBERS), POLL).not.toContain(uid);
+    await settle(3);
+    const { generation } = z.object({ generation: z.number() }).parse(metadata);
+    expect(await admin.get(guard)).toMatchObject({
+      spec,
+      metadata: { uid: metadata.uid, generation },
+    });
+    expect(await etcd.hasKey()).toBe(true);
+    expect(etcd.operator.denials).toEqual([]);
+  });
+
+  it(
+    'keeps the quorum and the claims of absent pods from all others',
+    inOrder,
+    async ({ expect }) => {
+      const pods = await settle(3);
+      const leader = await etcd.findLeader();
+      const [first = '', second = ''] = pods.filter((pod) => pod !== leader);
+      await etcd.operator.stop();
+      await until('a follower goes', () => admin.delete(`${PODS}/${first}`).then(() => true), WAIT);
+      await isGone(cluster.api, `${PODS}/${first}`, WAIT.timeoutMs);
+      for (const client of [admin, deployer]) {
+        expect(await tryToDelete(`${PODS}/${second}`, client)).toMatch(DENIED);
+      }
+
+      const annotations = { 'etcd-guard.io/break-glass': 'a node has failed' };
+      await admin.patch(`${PODS}/${second}`, { metadata: { annotations } });
+      await admin.delete(`${PODS}/${second}`);
+      await isGone(cluster.api, `${PODS}/${second}`, WAIT.timeoutMs);
+      for (const pod of pods)
+        expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`)).toMatch(DENIED);
+
+      etcd.operator.start();
+      await settle(3);
+    },
+  );
+
+  it('is paused, and comes back with its data', inOrder, async ({ expect }) => {
+    await etcd.change({ paused: true });
+    await expect.poll(() => etcd.listPods(), POLL).toEqual([]);
+    await expect
+      .poll(() => listNames(CLAIMS, name), POLL)
+      .toHaveLength(teardown === 'Finalizer' ? 3 : 1);
+    await etcd.change({ paused: false });
+    await settle(3);
+    expect(await etcd.hasKey()).toBe(true);
+    expect(await tryToDelete(`${PODS}/${await etcd.findLeader()}`)).toMatch(DENIED);
+    expect(etcd.operator.denials).toEqual([]);
+  });
+
+  it('is deleted, and nothing is left behind', inOrder, async ({ expect }) => {
+    await admin.delete(`${CLUSTERS}/${name}`);
+    const paths = [CLUSTERS, MEMBERS, SERVICES, PODS, CLAIMS, GUARDS];
+    const listAll = async () =>
+      (await Promise.all(paths.map((path) => listNames(path, name)))).flat();
+    await expect.poll(listAll, POLL).toEqual([]);
+    expect(etcd.operator.denials).toEqual([]);
+  });
+});

@@ -1,0 +1,126 @@
+import { z } from 'zod';
+import { bindClaim, claimOf, CLAIMS } from '../claims.ts';
+import { becomeReady } from '../etcd-pods.ts';
+import type { KubeApiserver } from '../kube-apiserver.ts';
+import type { KubeObject } from '../kube-client.ts';
+import { startKubelet, type KubeletOptions } from '../kubelet.ts';
+import { allocateAddresses, runsCommands } from '../pod-processes.ts';
+import { temporaryDirectory } from '../reaper.ts';
+import { until } from '../until.ts';
+import { API_VERSION, CLUSTER_LABEL, CLUSTERS, OPERATOR } from './manifests.ts';
+import { callEtcd, Membership, type AddressOf } from './membership.ts';
+import { PODS, StandInOperator, type ClusterSpec } from './operator.ts';
+
+const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
+const KEY = btoa('key');
+const rangeSchema = z.object({ count: z.string().default('0') });
+
+interface Parts {
+  readonly api: KubeApiserver;
+  readonly name: string;
+  readonly nodes: readonly string[];
+  readonly addressOf: AddressOf;
+  readonly operator: StandInOperator;
+  readonly cleanUp: () => Promise<void>;
+}
+
+/** A stand-in operator with three nodes for its etcd, whose pods are real processes, as its user sees it. */
+export class OperatedEtcd {
+  readonly operator: StandInOperator;
+  readonly #parts: Parts;
+
+  private constructor(parts: Parts) {
+    this.operator = parts.operator;
+    this.#parts = parts;
+  }
+
+  /** Makes no EtcdCluster yet. `network` is the first three bytes of the pods' loopback addresses. */
+  static async start(api: KubeApiserver, name: string, network: string): Promise<OperatedEtcd> {
+    const volumes = await temporaryDirectory('claims');
+    const addresses = allocateAddresses(network);
+    const runPod = runsCommands(api, { addressOf: addresses, claimsDirectory: volumes.path });
+    const run: KubeletOptions['run'] = async (pod) => {
+      await bindClaim(api, await api.admin.get(`${CLAIMS}/${claimOf(pod.metadata.name)}`));
+      return runPod(pod);
+    };
+    const nodes = [0, 1, 2].map((index) => `node-${name}-${index}`);
+    const kubelets = await Promise.all(
+      nodes.map((nodeName) => startKubelet({ api, nodeName, run })),
+    );
+    const addressOf = (pod: string): string => addresses('default', pod);
+    const operator = new StandInOperator(name, await api.client(OPERATOR), addressOf);
+    operator.start();
+    const cleanUp = async (): Promise<void> => {
+      await Promise.all(kubelets.map((kubelet) => kubelet.stop()));
+      await volumes.remove();
+    };
+    return new OperatedEtcd({ api, name, nodes, addressOf, operator, cleanUp });
+  }
+
+  /** Creates the EtcdCluster, waits for three voters, and writes a key. */
+  async create(teardown: ClusterSpec['teardown']): Promise<void> {
+    const { api, name, nodes, addressOf } = this.#parts;
+    const spec: ClusterSpec = { teardown, size: 3, nodes: [...nodes] };
+    const cluster = { apiVersion: API_VERSION, kind: 'EtcdCluster', metadata: { name }, spec };
+    await api.admin.create(CLUSTERS, cluster);
+    await this.waitForVoters(3);
+    const put = async () => callEtcd(addressOf(await this.findLeader()), 'kv/put', { key: KEY });
+    await until('a key is written', put, WAIT);
+  }
+
+  async change(spec: Partial<ClusterSpec>): Promise<void> {
+    await this.#parts.api.admin.patch(`${CLUSTERS}/${this.#parts.name}`, { spec });
+  }
+
+  listPods(): Promise<readonly KubeObject[]> {
+    const { api, name } = this.#parts;
+    return api.admin.list(`${PODS}?labelSelector=${CLUSTER_LABEL}=${name}`);
+  }
+
+  /** Waits until there are this many pods, all of them Ready and voters, and no other members. Returns their names. */
+  waitForVoters(count: number): Promise<readonly string[]> {
+    const probe = async () => {
+      const pods = await this.listPods();
+      const names = pods.map(({ metadata }) => metadata.name);
+      if (names.length !== count || pods.some(({ metadata }) => metadata.deletionTimestamp)) {
+        throw new Error(`the pods are ${names.join(', ')}`);
+      }
+      const etcd = await Membership.read(this.#parts.addressOf, names);
+      const areVoters = names.every((pod) => etcd.find(pod)?.isLearner === false);
+      if (!areVoters || etcd.members.length !== count) throw new Error(JSON.stringify(etcd));
+      await becomeReady(this.#parts.api, ...names.map((pod) => `${PODS}/${pod}`));
+      return names;
+    };
+    return until(`${this.#parts.name} has ${count} voters`, probe, WAIT);
+  }
+
+  findLeader(): Promise<string> {
+    return until('a leader', async () => (await this.#readMembership()).leader, WAIT);
+  }
+
+  async moveLeadership(pod: string): Promise<void> {
+    const move = async (): Promise<boolean> => {
+      const etcd = await this.#readMembership();
+      if (etcd.leader !== pod) await etcd.moveLeadership(pod);
+      return etcd.leader === pod;
+    };
+    await until(`${pod} leads`, move, WAIT);
+  }
+
+  /** Returns true if the key that `create` wrote is still there. */
+  async hasKey(): Promise<boolean> {
+    const { addressOf } = this.#parts;
+    const read = async () => callEtcd(addressOf(await this.findLeader()), 'kv/range', { key: KEY });
+    return rangeSchema.parse(await until('the key is read', read, WAIT)).count === '1';
+  }
+
+  async stop(): Promise<void> {
+    await this.operator.stop();
+    await this.#parts.cleanUp();
+  }
+
+  async #readMembership(): Promise<Membership> {
+    const pods = (await this.listPods()).map(({ metadata }) => metadata.name);
+    return Membership.read(this.#parts.addressOf, pods);
+  }
+}
