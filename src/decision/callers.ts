@@ -20,6 +20,9 @@ const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
 
 export const STATEFUL_SET_CONTROLLER = `${KUBE_SYSTEM_ACCOUNT_PREFIX}statefulset-controller`;
 
+/** Deletes the objects whose owners are deleted. */
+export const GARBAGE_COLLECTOR = `${KUBE_SYSTEM_ACCOUNT_PREFIX}generic-garbage-collector`;
+
 /**
  * The Kubernetes controllers that delete a pod in order to replace it, on another node or with a
  * newer version. They either retry the same pod forever or never retry, so denying the leader's
@@ -51,7 +54,7 @@ export const CONTROLLERS: ReadonlySet<string> = new Set([
  * second time.
  */
 const COLLECTORS: ReadonlySet<string> = new Set([
-  `${KUBE_SYSTEM_ACCOUNT_PREFIX}generic-garbage-collector`,
+  GARBAGE_COLLECTOR,
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}namespace-controller`,
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}pod-garbage-collector`,
 ]);

@@ -1,4 +1,4 @@
-import { isExempt } from '../../decision/callers.ts';
+import { GARBAGE_COLLECTOR, isExempt } from '../../decision/callers.ts';
 import type { RuleContext } from '../../decision/rule-context.ts';
 import {
   hasQuorum,
@@ -114,11 +114,10 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotRunningHere',
-    when: 'it has no volume, or has lost it; or no pod uses it, no operator owns it, and its etcd is scaled to 0 or deleted (with a warning)',
+    when: 'it has no volume, or has lost it; or no pod uses it, no operator keeps it, and its etcd is scaled to 0 or deleted (with a warning)',
     kind: 'allow',
-    // An operator's pods may be absent only for a moment, and the guard can't tell.
-    applies: ({ situation: { claim } }) =>
-      claim.empty || (claim.shutDown === true && claim.customOwner === undefined),
+    applies: ({ situation }) =>
+      situation.claim.empty || (situation.claim.shutDown === true && !isKeptForOperator(situation)),
   },
   {
     reason: 'Suspended',
@@ -234,6 +233,18 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
     return { kind, reason, reserve: reserves && !situation.request.dryRun, evaluation };
   }
   throw new Error('the last row applies to everything');
+}
+
+/**
+ * True if an operator may still need the claim: its pods may be absent only for a moment. That ends when it deletes
+ * the claim's owner. An operator that pauses etcd does not wait for the garbage collector to delete the claims of the
+ * members that it has removed, and afterwards no member is left to confirm their removal.
+ */
+function isKeptForOperator({ claim, request, guards }: ClaimSituation): boolean {
+  const isCollected =
+    request.user.name === GARBAGE_COLLECTOR &&
+    guards.every(({ policy }) => policy.shutdown === 'Allow');
+  return claim.customOwner !== undefined && !isCollected;
 }
 
 /** Allows etcd's operator a deletion that the table denies. It is reserved if the ledger can be written. */

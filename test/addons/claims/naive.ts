@@ -47,7 +47,11 @@ function decideForAnybody(s: ClaimSituation): Core {
 function withoutEtcd(s: ClaimSituation): Core | null {
   const { claim, guards } = s;
   if (claim.terminating || claim.dataAlreadyLost) return may('AlreadyGoing');
-  if (claim.empty || (claim.shutDown && !claim.customOwner)) return may('NotRunningHere');
+  const ownerIsGone =
+    s.request.user.name === 'system:serviceaccount:kube-system:generic-garbage-collector' &&
+    !guards.some(({ policy }) => policy.shutdown !== 'Allow');
+  if (claim.empty || (claim.shutDown && (!claim.customOwner || ownerIsGone)))
+    return may('NotRunningHere');
   if (!guards.some(({ suspended }) => !suspended)) return may('Suspended');
   const early = withoutEtcdOrPhase(asPods(s, ''));
   if (early?.kind !== 'allow') return null;
