@@ -187,7 +187,12 @@ describe.concurrent.each([
   );
 
   it('is paused, and comes back with its data', inOrder, async ({ expect }) => {
-    await etcd.change({ paused: true });
+    const [last] = await settle(3);
+    // The operator does not wait for the garbage collector, which may so find etcd stopped.
+    await cluster.withControllersPaused(async () => {
+      await etcd.change({ paused: true });
+      await isGone(cluster.api, `${PODS}/${last}`, WAIT.timeoutMs);
+    });
     await expect.poll(() => etcd.listPods(), POLL).toEqual([]);
     await expect
       .poll(() => listNames(CLAIMS, name), POLL)

@@ -75,6 +75,7 @@ export class AutoProtected {
   readonly #program: string;
   readonly #network: ServiceNetwork;
   readonly #replicas: ManagedProcess[] = [];
+  #controllers: ManagedProcess | undefined;
   #url = '';
 
   private constructor(program: string, api: KubeApiserver, network: ServiceNetwork) {
@@ -93,7 +94,7 @@ export class AutoProtected {
     const cluster = new AutoProtected(program, api, network);
     await prepare?.(api);
     await cluster.install();
-    await api.startControllerManager(['garbagecollector', CLAIM_PROTECTION]);
+    cluster.#controllers = await api.startControllerManager(['garbagecollector', CLAIM_PROTECTION]);
     return cluster;
   }
 
@@ -114,6 +115,16 @@ export class AutoProtected {
     this.#url = `http://${metrics}`;
     this.#replicas.push(process);
     this.#network.endpoints.add(reviews);
+  }
+
+  /** Runs an action while the garbage collector does nothing, as if it were busy. */
+  async withControllersPaused(action: () => Promise<void>): Promise<void> {
+    this.#controllers?.pause();
+    try {
+      await action();
+    } finally {
+      this.#controllers?.resume();
+    }
   }
 
   get log(): string {
