@@ -1,194 +1,47 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { serveCluster } from '../../../src/addons/claims/webhook.ts';
-import type { AccessQuery } from '../../../src/kubernetes/api/access-review.ts';
-import { ApiError } from '../../../src/kubernetes/api/api.ts';
-import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
-import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
-import { createOperatorCheck } from '../../../src/kubernetes/members/operator-check.ts';
-import { createLogger } from '../../../src/telemetry/logger.ts';
-import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { createPodReviewHandler } from '../../../src/webhook/admission/pod-handler.ts';
-import { isReviewResponse } from '../../../src/webhook/admission/response.ts';
-import { FakeEtcd } from '../../fakes/etcd.ts';
-import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import {
-  claimingSpec,
-  claimObject,
-  guardObject,
-  podObject,
-} from '../../fakes/kubernetes-objects.ts';
+  accessReviews,
+  etcd,
+  listReservedPods,
+  OPERATOR,
+  reset,
+  review,
+  testNeededObject,
+  type Webhook,
+} from './operator-reviews.ts';
 
-const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
-const GROUP = 'etcd.example.com';
-const OPERATOR = 'system:serviceaccount:kv:operator';
-const ARGO_CD = 'system:serviceaccount:argocd:controller';
-const KUBE_SYSTEM = 'system:serviceaccount:kube-system:';
-
-/** The API groups in which each user may update a status. */
-const RIGHTS: Readonly<Record<string, string>> = {
-  [OPERATOR]: GROUP,
-  [ARGO_CD]: '*',
-  [`${KUBE_SYSTEM}generic-garbage-collector`]: '*',
-  jane: GROUP,
+const PODS: Webhook = {
+  kind: 'Pod',
+  create: (context) =>
+    createPodReviewHandler({
+      ...context,
+      guards: new KubernetesSource(context.reader),
+      nowMs: Date.now,
+      monotonicMs: () => performance.now(),
+    }),
 };
 
-/** etcd-0 leads. */
-let etcd: FakeEtcd;
-let api: FakeKubernetes;
-let accessReviews: AccessQuery[];
-let accessFailure: ApiError | null;
+beforeEach(reset);
 
-beforeEach(() => {
-  etcd = new FakeEtcd(PODS);
-  api = new FakeKubernetes(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
-  putMembers(`${GROUP}/v1`, 'EtcdMember');
-  accessReviews = [];
-  accessFailure = null;
-});
-
-function putMembers(apiVersion: string, kind: string): void {
-  for (const name of PODS) {
-    const ownerReferences = [{ apiVersion, kind, name, uid: `owner-${name}`, controller: true }];
-    const objects = [podObject(name, { spec: claimingSpec(name) }), claimObject(`data-${name}`)];
-    for (const object of objects)
-      api.put({ ...object, metadata: { ...object.metadata, ownerReferences } });
-  }
-}
-
-const checkOperator = createOperatorCheck({
-  listResources: async (group) =>
-    group === GROUP ? new Map([['etcdmembers', { version: 'v1', kind: 'EtcdMember' }]]) : null,
-  async isAuthorized(query) {
-    accessReviews.push(query);
-    if (accessFailure !== null) throw accessFailure;
-    return ['*', query.resourceAttributes.group].includes(RIGHTS[query.user] ?? '');
-  },
-});
-
-async function review(kind: 'Pod' | 'PersistentVolumeClaim', name: string, username: string) {
-  const reader = new ClusterReader({
-    api,
-    connect: () => etcd,
-    nowMs: Date.now,
-    onView: () => undefined,
-  });
-  const context = {
-    checkOperator,
-    metrics: new Metrics('test'),
-    recordEvent: () => undefined,
-    log: createLogger('error', { write: () => undefined }),
-  };
-  const clocks = { nowMs: Date.now, monotonicMs: () => performance.now() };
-  const handle =
-    kind === 'Pod'
-      ? createPodReviewHandler({ ...context, ...clocks, guards: new KubernetesSource(reader) })
-      : serveCluster({ ...context, reader, isRecordedVolume: () => false }).handle;
-  const request = {
-    uid: 'review',
-    operation: 'DELETE',
-    resource: { group: '', version: 'v1', resource: `${kind.toLowerCase()}s` },
-    namespace: 'default',
-    userInfo: { username, groups: ['system:serviceaccounts'] },
-    oldObject: api.at(kind, name),
-  };
-  const { body } = await handle(
-    { apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', request },
-    { timeoutMs: 5_000, arrivedAtMs: performance.now() },
-  );
-  if (!isReviewResponse(body)) throw new Error('the review was not answered');
-  const { allowed, status, warnings = [], auditAnnotations = {} } = body.response;
-  return { allowed, message: status?.message ?? '', warnings, reason: auditAnnotations['reason'] };
-}
-
-function listReservedPods(): readonly string[] {
-  return Object.values(parseGuard(api.at('EtcdGuard', 'etcd')).guard?.ledger ?? {}).map(
-    ({ pod }) => pod,
-  );
-}
-
-describe.each([
-  ['Pod', 'etcd-1'],
-  ['PersistentVolumeClaim', 'data-etcd-1'],
-] as const)('a %s that the quorum needs', (kind, name) => {
-  beforeEach(() => etcd.stop('etcd-2'));
-
-  it('may be deleted by the operator, with a warning and a reservation', async () => {
-    expect(await review(kind, name, OPERATOR)).toMatchObject({
-      allowed: true,
-      reason: 'ExemptCaller',
-      warnings: [expect.stringMatching(/^etcd's operator is not refused .*etcd-1/)],
-    });
-    expect(listReservedPods()).toEqual(['etcd-1']);
-    expect(accessReviews).toHaveLength(2);
-    expect(accessReviews[0]).toEqual({
-      user: OPERATOR,
-      groups: ['system:serviceaccounts'],
-      resourceAttributes: {
-        verb: 'update',
-        group: GROUP,
-        resource: 'etcdmembers',
-        subresource: 'status',
-        namespace: 'default',
-        name: 'etcd-1',
-      },
-    });
-  });
-
-  it('also if the ledger can’t be written', async () => {
-    api.fault = ({ verb }) => (verb === 'replace' ? new ApiError('refused', 'HTTP 500') : null);
-    expect(await review(kind, name, OPERATOR)).toMatchObject({ allowed: true });
-    expect(listReservedPods()).toEqual([]);
-  });
-
-  it('is denied to an administrator’s account, which is told about policy.exempt', async () => {
-    expect(await review(kind, name, ARGO_CD)).toMatchObject({
-      allowed: false,
-      message: expect.stringContaining(
-        `If ${ARGO_CD} is the operator of EtcdMember etcd-1, add it to policy.exempt`,
-      ),
-    });
-  });
-
-  it('is denied to any other account', async () => {
-    const { allowed, message } = await review(kind, name, 'system:serviceaccount:ci:runner');
-    expect(allowed).toBe(false);
-    expect(message).not.toContain('operator');
-  });
-
-  it('is denied while the check fails, with its cause', async () => {
-    accessFailure = new ApiError('forbidden', 'missing permission "create"');
-    expect(await review(kind, name, OPERATOR)).toMatchObject({
-      allowed: false,
-      message: expect.stringMatching(/could not check whether .* missing permission "create"/),
-    });
-  });
-
-  it.each([
-    ['a person', 'jane', () => undefined],
-    ['the garbage collector', `${KUBE_SYSTEM}generic-garbage-collector`, () => undefined],
-    ['the operator without shutdown: Allow', OPERATOR, () => api.put(guardObject())],
-    ['any account if a ReplicaSet owns it', OPERATOR, () => putMembers('apps/v1', 'ReplicaSet')],
-  ])('is denied to %s, without a check', async (_, user, prepare) => {
-    prepare();
-    expect(await review(kind, name, user)).toMatchObject({ allowed: false });
-    expect(accessReviews).toEqual([]);
-  });
+describe('a pod that the quorum needs', () => {
+  testNeededObject(PODS, 'etcd-1');
 });
 
 it('checks nobody for a follower that can be spared', async () => {
-  expect(await review('Pod', 'etcd-1', OPERATOR)).toMatchObject({ reason: 'Spared' });
+  expect(await review(PODS, 'etcd-1', OPERATOR)).toMatchObject({ reason: 'Spared' });
   expect(accessReviews).toEqual([]);
 });
 
 it('moves leadership for the operator, although policy.handOff does not name it', async () => {
-  expect(await review('Pod', 'etcd-0', OPERATOR)).toMatchObject({ reason: 'Spared' });
+  expect(await review(PODS, 'etcd-0', OPERATOR)).toMatchObject({ reason: 'Spared' });
   expect(etcd.moves).toEqual(['etcd-1']);
 });
 
 it('allows the operator the leader if leadership can’t be moved', async () => {
   etcd.whenMoved = 'fails';
-  expect(await review('Pod', 'etcd-0', OPERATOR)).toMatchObject({ reason: 'ExemptCaller' });
+  expect(await review(PODS, 'etcd-0', OPERATOR)).toMatchObject({ reason: 'ExemptCaller' });
   expect(listReservedPods()).toEqual(['etcd-0']);
   expect(accessReviews).toHaveLength(2);
 });

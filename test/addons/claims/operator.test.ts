@@ -1,0 +1,18 @@
+import { beforeEach, describe } from 'vitest';
+import { serveCluster } from '../../../src/addons/claims/webhook.ts';
+import {
+  reset,
+  testNeededObject,
+  type Webhook,
+} from '../../kubernetes/members/operator-reviews.ts';
+
+const CLAIMS: Webhook = {
+  kind: 'PersistentVolumeClaim',
+  create: (context) => serveCluster({ ...context, isRecordedVolume: () => false }).handle,
+};
+
+beforeEach(reset);
+
+describe('an operator’s claim that the quorum needs', () => {
+  testNeededObject(CLAIMS, 'data-etcd-1');
+});
