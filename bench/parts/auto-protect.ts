@@ -8,7 +8,7 @@ import { serviceNetwork } from '../../test/harness/service-network.ts';
 import { until } from '../../test/harness/until.ts';
 import type { Bench } from '../bench.ts';
 import { peakResidentMiB } from '../process-figures.ts';
-import { atMost, inMiB, type PartResult } from '../result.ts';
+import { atMost, inMiB, inMs, type PartResult } from '../result.ts';
 import { limitsOfTheImage } from '../stage.ts';
 import { createEtcd, createOtherPod, forEachNumber, startTenantEtcd } from '../tenants.ts';
 
@@ -95,13 +95,16 @@ async function measure(bench: Bench, scene: Scene) {
   const stallMs = await measureLongestStall(replica, waitUntilProtected(replica, crowdedEtcds));
   const crowdedMiB = await peakResidentMiB(replica.process.pid);
 
-  bench.progress(`${allEtcds} etcds`);
+  bench.progress(
+    `${inMiB(crowdedMiB)}, longest stall ${inMs(stallMs)}; growing to ${allEtcds} etcds`,
+  );
   await forEachNumber(crowdedEtcds, allEtcds, async (index) => {
     await createNamespace(`team-${index}`);
     await createEtcd(admin, etcd, { namespace: `team-${index}`, name: 'etcd' });
   });
   await waitUntilProtected(replica, allEtcds);
   const grownMiB = await peakResidentMiB(replica.process.pid);
+  bench.progress(`${inMiB(grownMiB)}; restarting the guard`);
   // A replica that takes over lists everything, and checks all etcds at once.
   const successor = await restartReplica();
   await waitUntilProtected(successor, allEtcds);

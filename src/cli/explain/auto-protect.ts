@@ -84,7 +84,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   NamespaceTooLarge: [
     NOT_PROTECTED,
-    'The namespace has more pods or Secrets than auto-protect reads: 10,000, or 16 MiB.',
+    'The namespace has more pods, Secrets or certificates than auto-protect reads.',
     `Protect it ${BY_HAND}, or move it to a smaller namespace.`,
   ],
   GuardDeleted: [

@@ -1,10 +1,29 @@
 import { ApiError, type ListBound } from '../../../kubernetes/api/api.ts';
+import { readSecrets, type NamespaceData } from '../namespace-data.ts';
+import type { OptionalReader } from '../optional-reader.ts';
 
 /**
- * The most pods, StatefulSets or Secrets that auto-protect reads of one namespace. Tenants decide how many there are,
- * and the lists of four namespaces have to fit into the memory limit together.
+ * The most objects of one kind that auto-protect reads of a namespace. Tenants decide how many there are, and a guard
+ * that is killed for its memory protects nothing.
  */
 export const LIST_BOUND: ListBound = { maxObjects: 10_000, maxBytes: 16 * 2 ** 20 };
+
+/** A parsed certificate takes 7 KB, up to ten times its size in a Secret. */
+const MAX_CERTIFICATES = 5_000;
+
+/** Reads the Secrets of a namespace. Rejects with `too-large` if they or their certificates exceed the bound. */
+export async function readBoundedSecrets(
+  reader: OptionalReader,
+  namespace: string,
+): Promise<NamespaceData['secrets']> {
+  const secrets = await readSecrets(reader, namespace, LIST_BOUND);
+  const count = [...(secrets?.values() ?? [])]
+    .flatMap((data) => Object.values(data))
+    .reduce((sum, text) => sum + (text.match(/-----BEGIN CERTIFICATE-----/g)?.length ?? 0), 0);
+  if (count <= MAX_CERTIFICATES) return secrets;
+  const message = `the Secrets of namespace ${namespace} hold more than ${MAX_CERTIFICATES} certificates`;
+  throw new ApiError('too-large', message);
+}
 
 /** True if the error is that of a list beyond its bound. */
 export function isTooLarge(error: unknown): error is ApiError {

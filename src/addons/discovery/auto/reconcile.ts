@@ -4,7 +4,7 @@ import type { Pod } from '../../../objects/pod.ts';
 import type { RecordEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 import { findMembers } from '../clusters.ts';
-import { readConfigMaps, readSecrets } from '../namespace-data.ts';
+import { readConfigMaps } from '../namespace-data.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest } from '../connection-check.ts';
@@ -20,7 +20,7 @@ import {
 import { discoverChanges, reportsNoLeader } from './guard-changes.ts';
 import { GuardWriter, type WriterContext } from './guard-writer.ts';
 import { buildGuard, buildReleasePatch, buildUpdatePatch } from './guard-object.ts';
-import { isTooLarge, LIST_BOUND } from './list-bound.ts';
+import { isTooLarge, readBoundedSecrets } from './list-bound.ts';
 import {
   isSelected,
   isTerminating,
@@ -76,7 +76,7 @@ class Reconciliation {
       reads,
       testConnection: context.testConnection,
       secrets: async () =>
-        context.readsAllSecrets ? (secrets ??= readSecrets(reads, state.name, LIST_BOUND)) : null,
+        context.readsAllSecrets ? (secrets ??= readBoundedSecrets(reads, state.name)) : null,
       neighbours: state.etcds,
     };
   }

@@ -833,4 +833,14 @@ describe('a namespace beyond the bound', () => {
     expect(reasons()).toEqual(['NamespaceTooLarge', 'Pending']);
     expect(events[0]?.message).toContain("can't list secrets in namespace default");
   });
+
+  it.each([
+    [5_000, 'Pending'],
+    [5_001, 'NamespaceTooLarge'],
+  ])('of certificates, with %i: %s', async (count, reason) => {
+    api.put(secretObject('bundle', { 'ca.crt': '-----BEGIN CERTIFICATE-----\n'.repeat(count) }));
+    install({ args: SELF_SIGNED });
+    await pass(1);
+    expect(reasons()).toEqual([reason]);
+  });
 });
