@@ -1,4 +1,5 @@
-import { createTimeBudget } from '../webhook/admission/deadline.ts';
+import { createTimeBudget, OutOfTimeError } from '../webhook/admission/deadline.ts';
+import { GuardSourceError } from '../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
 import { UNTIL_NEXT_POLL_MS } from '../etcd/port.ts';
@@ -324,9 +325,11 @@ export class StatusReconciler {
     const { reading } = resolved;
     if (reading === null) return stored;
     const [Progressing, ServiceFound] = await Promise.all([
-      rollouts
-        .check(reading, unprotected, stored.Progressing !== null)
-        .catch(onApiError(stored.Progressing)),
+      rollouts.check(reading, unprotected, stored.Progressing !== null).catch((error: unknown) => {
+        // The dry run wraps a failed read in errors of its own.
+        const isFailedRead = error instanceof GuardSourceError || error instanceof OutOfTimeError;
+        return isFailedRead ? stored.Progressing : onApiError(stored.Progressing)(error);
+      }),
       readServiceFoundCondition(reading, this.#context.reader.reads).catch(
         onApiError(stored.ServiceFound),
       ),

@@ -34,13 +34,13 @@ export function flattenDenial(denial: string): string {
 }
 
 /**
- * Converts a denial to a single line of at most `maxBytes`, without the step that has `omittedCommand`.
+ * Converts a denial to a single line of at most `maxBytes`, without the step that has `omittedCommand`, if given.
  * Steps are dropped whole, from the end, because half a command may do harm.
  */
-export function shortenDenial(denial: string, maxBytes: number, omittedCommand: string): string {
+export function shortenDenial(denial: string, maxBytes: number, omittedCommand?: string): string {
   const [first = '', ...parts] = denial
     .split(/\n(?! {2})/)
-    .filter((part) => !part.endsWith(`\n  ${omittedCommand}`))
+    .filter((part) => omittedCommand === undefined || !part.endsWith(`\n  ${omittedCommand}`))
     .map(flattenDenial);
   // A UTF-16 unit takes at most three bytes.
   if (Buffer.byteLength(first) > maxBytes) return truncateLine(first, Math.floor(maxBytes / 3));

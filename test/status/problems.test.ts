@@ -237,6 +237,18 @@ describe('a rollout', () => {
     expect(findCondition('Progressing')).toBeUndefined();
   });
 
+  test('does not keep the rest of the status from being written if its dry run fails', async () => {
+    await holdRollout();
+    api.fault = ({ verb, plural }) =>
+      verb === 'list' && plural === 'etcdguards' ? new ApiError('refused', 'HTTP 429') : null;
+    etcd.alarms = { corruptUnnamed: true };
+    await advance(2 * INTERVAL_MS);
+    expect([findCondition('Progressing')?.status, findCondition('Writable')?.status]).toEqual([
+      'False',
+      'False',
+    ]);
+  });
+
   test('stays held up when the Lease changes hands, or a read fails', async () => {
     await holdRollout();
     const before = findCondition('Progressing')?.lastTransitionTime;

@@ -65,8 +65,7 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
       'unchecked: its EtcdGuard is suspended (spec.suspend)',
     );
   }
-  const isShutdown = shrink.to === 0 || shrink.operation === 'recreate';
-  if (isShutdown && shrink.guards.every(({ policy }) => policy.shutdown === 'Allow')) {
+  if (isShutdown(shrink) && shrink.guards.every(({ policy }) => policy.shutdown === 'Allow')) {
     const dataLossNote = shrink.deletesClaims ? ', and its data is deleted with its claims' : '';
     return allowWithWarning(
       shrink,
@@ -149,7 +148,12 @@ function decideByVoters(
         ? ''
         : ` besides ${formatNames(votersLosingData)}, whose data is about to go`;
     const numbers = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
-    return decideTooFewVoters(shrink, view, remainingCount, numbers);
+    return decideTooFewVoters(
+      shrink,
+      view,
+      { removedCount: removedVoters.length, remainingCount },
+      numbers,
+    );
   }
   const verdict = allow('Spared', `${describeShrink(shrink)} leaves ${cluster} its quorum.`);
   if (shrink.operation === 'recreate') return verdict;
@@ -164,17 +168,32 @@ function decideByVoters(
   };
 }
 
+/** True if the change stops etcd on purpose. Nobody who updates an etcd means to lose its data. */
+function isShutdown({ operation, to, lostDataLocation }: Shrink): boolean {
+  return operation === 'recreate' ? lostDataLocation === undefined : to === 0;
+}
+
 function decideUnverifiable(
   shrink: Shrink,
   observation: ClusterObservation,
   why: string,
 ): ShrinkVerdict {
-  if (canAllowUnverified(shrink, observation))
+  if (canAllowUnverified(shrink, observation) || takesHangingOnlyVoter(shrink, observation))
     return allowWithWarning(shrink, 'Unverifiable', `by policy, although ${why}`);
   return deny('Unverifiable', {
     why: [`${describeShrink(shrink)} is refused: ${why}.`, describeDataLoss(shrink)],
     next: [['retry once etcd can be judged'], ...buildAdvice(shrink)],
   });
+}
+
+/** True if the change takes an only voter that keeps its data, under a policy that accepts downtime. */
+function takesHangingOnlyVoter(
+  { guards: [guard], from, deletesClaims, lostDataLocation }: Shrink,
+  { failure }: ClusterObservation,
+): boolean {
+  const isOnlyVoter = from === 1 && guard.hadOneVoter === true && (guard.voters ?? 1) === 1;
+  const keepsData = deletesClaims !== true && lostDataLocation === undefined;
+  return guard.policy.quorum === 'Warn' && failure === null && isOnlyVoter && keepsData;
 }
 
 function canAllowUnverified(
@@ -210,7 +229,7 @@ function describeMissingLeader({ leader }: ClusterView): string | null {
 function decideTooFewVoters(
   shrink: Shrink,
   view: ClusterView,
-  remainingCount: number,
+  { removedCount, remainingCount }: Readonly<Record<'removedCount' | 'remainingCount', number>>,
   numbers: string,
 ): ShrinkVerdict {
   const cluster = `etcd cluster ${toGuardKey(shrink.guards[0])}`;
@@ -219,7 +238,7 @@ function decideTooFewVoters(
       ? `would stop ${cluster}`
       : `would leave ${cluster} too few voters`;
   // The last voter's pod is denied once it has no leader, and Recreate makes no new pod while that one is left.
-  const wouldStall = shrink.operation === 'recreate' && view.voters > 1;
+  const wouldStall = shrink.operation === 'recreate' && removedCount > 1;
   if (shrink.guards[0].policy.quorum === 'Warn' && !shrink.deletesClaims && !wouldStall) {
     return allowWithWarning(
       shrink,

@@ -3,7 +3,7 @@ import { z } from 'zod';
 /** API discovery, which any authenticated client may use. */
 export interface ResourceDiscovery {
   /**
-   * Returns the namespaced resources of a group ('' for the core group) by plural name, or null if the group does
+   * Returns the resources of a group ('' for the core group) by plural name, or null if the group does
    * not exist.
    */
   listResources(
@@ -16,6 +16,7 @@ export interface ResourceDiscovery {
 export interface ServedResource {
   readonly version: string;
   readonly kind: string;
+  readonly clusterScoped?: true;
 }
 
 const version = z.object({ version: z.string() });
@@ -37,7 +38,8 @@ export async function discover(
   for (const entry of versions.toReversed()) {
     const { data } = resourcesSchema.safeParse(await fetchJson(`${root}/${entry}`));
     for (const { name, kind, namespaced } of data?.resources ?? []) {
-      if (namespaced && !name.includes('/')) resources.set(name, { version: entry, kind });
+      if (name.includes('/')) continue;
+      resources.set(name, { version: entry, kind, ...(!namespaced && { clusterScoped: true }) });
     }
   }
   return resources;

@@ -3,7 +3,7 @@ import type { CoreV1Event } from '@kubernetes/client-node';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { Wire } from '../../objects/shape.ts';
-import { flattenDenial } from '../../text/denial.ts';
+import { flattenDenial, shortenDenial } from '../../text/denial.ts';
 import { API_VERSION } from '../guards/guard-resource.ts';
 
 /** The occurrences that one Event aggregates. They have the same object, reason and type. */
@@ -71,10 +71,17 @@ export function buildEvent(series: EventSeries, instance: string): Wire<CoreV1Ev
 export function buildEventPatch({ newEvent, lastMs, count }: EventSeries): EventPatch {
   return {
     action: newEvent.action,
-    message: truncateToBytes(flattenDenial(newEvent.message), MAX_MESSAGE_BYTES),
+    message: formatMessage(newEvent.message),
     lastTimestamp: formatTimestamp(lastMs),
     count,
   };
+}
+
+/** Fits a message into an Event. A denial loses whole steps, since half a command may do harm. */
+function formatMessage(message: string): string {
+  const hasCommand = message.includes('\n  ');
+  const line = hasCommand ? shortenDenial(message, MAX_MESSAGE_BYTES) : flattenDenial(message);
+  return truncateToBytes(line, MAX_MESSAGE_BYTES);
 }
 
 /** Formats a metav1.Time, which has no fractions of a second. */

@@ -30,7 +30,7 @@ import {
   getMemberPort,
   type LivePod,
 } from '../members/live-pod.ts';
-import { isShutDown } from '../members/shutdown.ts';
+import { readShutdown } from '../members/shutdown.ts';
 import type { LoadedGuard } from './resource-ledger.ts';
 import { isSuspended, findSelectingGuards } from './selecting-guards.ts';
 import { podsIn } from '../api/resources.ts';
@@ -148,9 +148,9 @@ export class KubernetesSource implements GuardSource {
     const mayShutDown = selectingGuards.some(
       (candidate) => candidate.guard?.spec.policy.shutdown === 'Allow',
     );
-    const [isTerminating, shutDown, result] = await Promise.all([
+    const [isTerminating, shutdown, result] = await Promise.all([
       isNamespaceTerminating(reads, pod.namespace, remainingMs()),
-      mayShutDown && isShutDown(pod, params.subject.user, reads, remainingMs()),
+      mayShutDown ? readShutdown(pod, params.subject.user, reads, remainingMs()) : null,
       second !== undefined || guard === null
         ? unreadResult
         : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, params),
@@ -158,7 +158,7 @@ export class KubernetesSource implements GuardSource {
     // Guard nothing in a terminating namespace, or it would never finish terminating.
     if (isTerminating)
       return { target: { ...unreadResult.target, looksLikeEtcd: false }, clusters: [] };
-    return shutDown ? { ...result, target: { ...result.target, shutDown } } : result;
+    return withShutdown(result, shutdown);
   }
 
   /**
@@ -223,6 +223,14 @@ export class KubernetesSource implements GuardSource {
     if (isOutOfService(node)) return 'NodeOutOfService';
     return stopped && isNodeReady(node) ? 'ContainersEnded' : null;
   }
+}
+
+/** Marks the target as shut down. An update is no shutdown if the data would be lost with the pod. */
+function withShutdown(result: GuardedTarget, shutdown: 'stop' | 'recreate' | null): GuardedTarget {
+  const { target } = result;
+  const isShutDown =
+    shutdown === 'stop' || (shutdown === 'recreate' && target.data.kind !== 'goes');
+  return isShutDown ? { ...result, target: { ...target, shutDown: true } } : result;
 }
 
 /** Reads the pod's claims and returns the facts about the pod and its data. */

@@ -29,9 +29,16 @@ async function readCallerKind(
 ): Promise<'operator' | 'administrator' | 'other'> {
   const remainingMs = createTimeBudget(timeoutMs, API_TIMEOUT_MS);
   const resources = (await api.listResources(owner.group, remainingMs())) ?? [];
-  const [resource] = [...resources].find(([, { kind }]) => kind === owner.kind) ?? [];
-  if (resource === undefined) return 'other';
-  const action = { verb: 'update', resource, subresource: 'status', namespace, name: owner.name };
+  const entry = [...resources].find(([, { kind }]) => kind === owner.kind);
+  if (entry === undefined) return 'other';
+  const [resource, { clusterScoped }] = entry;
+  const action = {
+    verb: 'update',
+    resource,
+    subresource: 'status',
+    namespace: clusterScoped ? '' : namespace,
+    name: owner.name,
+  };
   const [mayUpdateOwner, mayUpdateAnything] = await Promise.all(
     [owner.group, UNUSED_GROUP].map((group) =>
       api.isAuthorized(

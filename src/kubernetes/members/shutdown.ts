@@ -14,25 +14,32 @@ import {
 } from './stateful-set.ts';
 
 /**
- * True if the pod's StatefulSet is scaled to 0, is deleted together with its pods, or recreates them all. False if it
- * can't be read.
+ * Returns `stop` if the pod's StatefulSet is scaled to 0 or deleted together with its pods, and `recreate` if it
+ * replaces them all at once. Returns null otherwise, and if it can't be read.
  */
-export async function isShutDown(
+export async function readShutdown(
   pod: PodSnapshot,
   caller: Caller | undefined,
   reads: ApiGetter,
   timeoutMs: number,
-): Promise<boolean> {
+): Promise<'stop' | 'recreate' | null> {
   const { namespace, owner } = pod;
-  if (owner === null || !isStatefulSet(owner)) return false;
+  if (owner === null || !isStatefulSet(owner)) return null;
   try {
     const set = await reads.get(statefulSetsIn(namespace), owner.name, timeoutMs);
-    if (set?.metadata.uid !== owner.uid) return true;
-    if (set.metadata.deletionTimestamp !== undefined) return isDeletedWithPods(set);
-    return set.spec?.replicas === 0 || isRecreated(pod, set, caller);
+    if (set?.metadata.uid !== owner.uid || isStopped(set)) return 'stop';
+    return set.metadata.deletionTimestamp === undefined && isRecreated(pod, set, caller)
+      ? 'recreate'
+      : null;
   } catch {
-    return false;
+    return null;
   }
+}
+
+function isStopped(set: StatefulSet): boolean {
+  return set.metadata?.deletionTimestamp === undefined
+    ? set.spec?.replicas === 0
+    : isDeletedWithPods(set);
 }
 
 /** True if the pod is outdated, and its StatefulSet has `updateStrategy: Recreate`. */

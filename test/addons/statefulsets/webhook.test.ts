@@ -440,6 +440,29 @@ describe('updateStrategy: Recreate', () => {
     expect((await answerTo(NEW_TEMPLATE))[0]).toBe('allowed');
   });
 
+  it('with quorum: Warn passes for one of two voters, whose other has a StatefulSet of its own', async () => {
+    api.put(policyOf({ quorum: 'Warn' }));
+    etcd = new FakeEtcd(['etcd-0', 'other-7']);
+    for (const pod of PODS.slice(1)) api.remove('Pod', pod);
+    putPod('other-7');
+    expect((await answerTo(NEW_TEMPLATE))[0]).toBe('allowed');
+  });
+
+  it.each([
+    [1, 'allowed'],
+    [3, 'Unverifiable'],
+  ])(
+    'with quorum: Warn, for a pod that hangs and an etcd that had %i voters: %s',
+    async (voters, answer) => {
+      api.put(guardObject({ spec: { policy: { quorum: 'Warn' } }, status: { voters } }));
+      for (const pod of PODS) etcd.stop(pod);
+      for (const pod of PODS.slice(1)) api.remove('Pod', pod);
+      const before = setUpdatedBy('Recreate', 'etcd:1', { replicas: 1 });
+      const after = setUpdatedBy('Recreate', 'etcd:2', { replicas: 1 });
+      expect((await answerTo(updating(before, after)))[0]).toBe(answer);
+    },
+  );
+
   it('lets a broken template be fixed: at once if no pod runs, else with the guard suspended', async () => {
     api.put(policyOf({}));
     for (const pod of PODS) etcd.stop(pod);
@@ -477,7 +500,6 @@ describe('an etcd on emptyDirs', () => {
   it.each([
     ['scaled to 0', scaling(0)],
     ['deleted', deleting()],
-    ['recreated', NEW_TEMPLATE],
   ])('is said to lose all of its data when it is %s', async (_, request) => {
     expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
     expect(denial).toContain('\nAll of its data would be lost: it is on an emptyDir.\n');
@@ -485,6 +507,14 @@ describe('an etcd on emptyDirs', () => {
     expect(await answerTo(request)).toContain(LOST);
     api.put(guardObject({ spec: { suspend: true } }));
     expect(await answerTo(request)).toContain(LOST);
+  });
+
+  it('is not recreated, even with shutdown: Allow, unless its guard is suspended', async () => {
+    api.put(policyOf({ shutdown: 'Allow' }));
+    expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
+    expect(denial).toContain('\nAll of its data would be lost: it is on an emptyDir.\n');
+    api.put(guardObject({ spec: { suspend: true } }));
+    expect(await answerTo(NEW_TEMPLATE)).toContain(LOST);
   });
 
   it('keeps its data while a pod stays', async () => {

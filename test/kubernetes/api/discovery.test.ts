@@ -32,8 +32,13 @@ async function nonsense(): Promise<unknown> {
   return undefined;
 }
 
-test('what is served are namespaced resources, each in the version that is preferred', async () => {
-  expect(await discover('', ask)).toEqual(new Map([['pods', { version: 'v1', kind: 'Pod' }]]));
+test('lists resources without their subresources, each in the version that is preferred', async () => {
+  expect(await discover('', ask)).toEqual(
+    new Map([
+      ['pods', { version: 'v1', kind: 'Pod' }],
+      ['nodes', { version: 'v1', kind: 'Node', clusterScoped: true }],
+    ]),
+  );
   expect(await discover('policy', ask)).toEqual(
     new Map([
       ['poddisruptionbudgets', { version: 'v1', kind: 'PodDisruptionBudget' }],

@@ -30,6 +30,12 @@ describe('an Event', () => {
     });
   });
 
+  it('leaves out a command that does not fit, and does not cut it', () => {
+    const message = `No.\nNext:\n  remove && ${'x'.repeat(1_024)} && add\n[3 voters]`;
+    const newEvent = { ...SERIES.newEvent, message };
+    expect(buildEvent({ ...SERIES, newEvent }, 'host_1')).toMatchObject({ message: 'No.' });
+  });
+
   it('of a pod', () => {
     expect(buildEvent(SERIES, 'host_1')).toStrictEqual({
       apiVersion: 'v1',

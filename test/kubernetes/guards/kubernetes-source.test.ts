@@ -781,8 +781,19 @@ describe('with updateStrategy: Recreate', () => {
     ['after', 2],
   ])('the controller deletes all pods at once, %s it has written its status', async (_, seen) => {
     putRecreatingSet('Allow', seen);
-    const requests = PODS.map((pod) => deleting(pod, podOfRevision('old'), CONTROLLER));
+    for (const pod of PODS) api.put(claimObject(`data-${pod}`));
+    const requests = PODS.map((pod) =>
+      deleting(pod, { ...podOfRevision('old'), spec: claimingSpec(pod) }, CONTROLLER),
+    );
     expect(await Promise.all(requests.map(verdictOn))).toEqual(PODS.map(() => 'allow Suspended'));
+  });
+
+  test('a leader whose data would be lost with its pod is judged as usual', async () => {
+    putRecreatingSet('Allow', 2);
+    const spec = { ...claimingSpec('etcd-0'), volumes: [{ name: 'data', emptyDir: {} }] };
+    expect(await verdictOn(deleting('etcd-0', { ...podOfRevision('old'), spec }))).toBe(
+      'deny LeaderProtected',
+    );
   });
 
   test.each([
@@ -803,9 +814,9 @@ describe('with updateStrategy: Recreate', () => {
     ],
   ])('a leader %s is judged as usual', async (_, arrange, revision, request) => {
     arrange();
-    expect(await verdictOn(deleting('etcd-0', podOfRevision(revision), request))).toBe(
-      'deny LeaderProtected',
-    );
+    api.put(claimObject('data-etcd-0'));
+    const pod = { ...podOfRevision(revision), spec: claimingSpec('etcd-0') };
+    expect(await verdictOn(deleting('etcd-0', pod, request))).toBe('deny LeaderProtected');
   });
 });
 

@@ -1,6 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import type { AccessQuery } from '../../../src/kubernetes/api/access-review.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
+import type { ServedResource } from '../../../src/kubernetes/api/discovery.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { createOperatorCheck } from '../../../src/kubernetes/members/operator-check.ts';
@@ -56,9 +57,13 @@ function putMembers(apiVersion: string, kind: string): void {
   }
 }
 
+const RESOURCES = new Map<string, ServedResource>([
+  ['etcdmembers', { version: 'v1', kind: 'EtcdMember' }],
+  ['sharedetcds', { version: 'v1', kind: 'SharedEtcd', clusterScoped: true }],
+]);
+
 const checkOperator = createOperatorCheck({
-  listResources: async (group) =>
-    group === GROUP ? new Map([['etcdmembers', { version: 'v1', kind: 'EtcdMember' }]]) : null,
+  listResources: async (group) => (group === GROUP ? RESOURCES : null),
   async isAuthorized(query) {
     accessReviews.push(query);
     if (accessFailure !== null) throw accessFailure;
@@ -134,6 +139,15 @@ export function testNeededObject(webhook: Webhook, name: string): void {
         namespace: 'default',
         name: 'etcd-1',
       },
+    });
+  });
+
+  it('also if its owner has no namespace', async () => {
+    putMembers(`${GROUP}/v1`, 'SharedEtcd');
+    expect(await review(webhook, name, OPERATOR)).toMatchObject({ allowed: true });
+    expect(accessReviews[0]?.resourceAttributes).toMatchObject({
+      resource: 'sharedetcds',
+      namespace: '',
     });
   });
 

@@ -5,6 +5,7 @@ import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import { NOT_TESTED, type ConnectionTest } from '../connection-check.ts';
+import { getServiceName } from '../operators.ts';
 import { discover, type DiscoverySources } from './discover.ts';
 import { isOutdated, type DiscoveredFields } from './guard-object.ts';
 import { selectsExactly, buildGuardSelector, getPodPorts, type FoundEtcd } from './found-etcd.ts';
@@ -30,12 +31,20 @@ export async function discoverChanges(
   const { selector } = guard.spec;
   const quorum = quorumPolicy.choose(etcd, guard);
   // The template lacks labels that the controller adds, so a selector narrowed by it alone could miss every pod.
-  if (etcd.pods.length > 0 && !selectsExactly(selector, etcd)) {
+  if (etcd.pods.length > 0 && !selectsExactly(selector, etcd) && !wouldDropMembers(etcd, guard)) {
     return { quorum, selector: buildGuardSelector(etcd) ?? selector };
   }
   return reportsNoLeader(guard)
     ? { quorum, ...(await findNewConnection(etcd, stored, sources)) }
     : { quorum };
+}
+
+/** True if the guard selects members that their Service no longer selects. They stay protected. */
+function wouldDropMembers({ kind, object, selectOthers }: FoundEtcd, { spec }: EtcdGuard): boolean {
+  return (
+    kind === 'Service' &&
+    selectOthers(spec.selector).some((pod) => getServiceName(pod) === object.metadata.name)
+  );
 }
 
 /** Looks for a connection for a guard that finds no leader. Returns no fields if its connection should stay. */

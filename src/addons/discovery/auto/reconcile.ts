@@ -126,7 +126,7 @@ class Reconciliation {
       return exclusion === null ? this.#createGuard(etcd) : { reason: exclusion };
     }
     const release = buildReleasePatch(stored.object);
-    const takeover = getTakeover(etcd, userGuards);
+    const takeover = getTakeover(etcd, stored, userGuards);
     if (release !== null) {
       await this.#writer.patch(name, release);
     } else if (exclusion !== null) {

@@ -10,7 +10,11 @@ export type Takeover =
   | { readonly kind: 'complete'; readonly guardNames: string };
 
 /** A takeover is complete once user guards select every pod of the etcd, and each of them sees a leader. */
-export function getTakeover(etcd: FoundEtcd, allUserGuards: readonly StoredGuard[]): Takeover {
+export function getTakeover(
+  etcd: FoundEtcd,
+  autoGuard: StoredGuard,
+  allUserGuards: readonly StoredGuard[],
+): Takeover {
   const pods = getPodsOrTemplate(etcd);
   const guards = allUserGuards.filter((guard) => pods.some((pod) => selectsPod(guard, pod)));
   if (guards.length === 0) return { kind: 'none' };
@@ -30,8 +34,14 @@ export function getTakeover(etcd: FoundEtcd, allUserGuards: readonly StoredGuard
     return { kind: 'blocked', problem };
   }
   // A pod that is absent now may be one that the user guards leave out.
-  const isComplete = etcd.pods.length >= etcd.replicas && guards.every(seesLeader);
+  const isComplete =
+    etcd.pods.length >= countWantedPods(etcd, autoGuard) && guards.every(seesLeader);
   return isComplete ? { kind: 'complete', guardNames } : { kind: 'none' };
+}
+
+/** A Service has no replicas of its own, so etcd's voters tell how many pods there should be. */
+function countWantedPods({ kind, replicas }: FoundEtcd, { guard }: StoredGuard): number {
+  return kind === 'Service' ? Math.max(replicas, guard?.status.voters ?? 0) : replicas;
 }
 
 /** True if the guard's status is for its current spec, and names a leader. */

@@ -1,3 +1,4 @@
+import { formatSuspendCommand } from '../../../decision/messages/guard-command.ts';
 import { getClaimNames } from '../../../kubernetes/members/claims.ts';
 import { getDataLocation } from '../../../kubernetes/members/data-location.ts';
 import type { Member } from '../../../kubernetes/members/member.ts';
@@ -24,9 +25,9 @@ export function proposeShutdown(
   { name, namespace, members }: DiscoveredCluster,
   statefulSets: readonly StatefulSet[],
 ): { readonly isAllowed: boolean; readonly note: string } | null {
+  const suspendCommand = formatSuspendCommand({ name, namespace });
   if (isOwnedByOperator(members[0].object)) {
-    const note =
-      'an operator makes its pods: that operator is warned, not refused (shutdown: Allow), or it could never pause or delete this etcd';
+    const note = `an operator makes its pods: that operator is warned, not refused (shutdown: Allow), or it could never pause this etcd. The garbage collector is refused, so before you delete this etcd, run: ${suspendCommand}`;
     return { isAllowed: true, note };
   }
   const [tool] = statefulSets.flatMap((statefulSet) => findTool(statefulSet) ?? []);
@@ -35,7 +36,7 @@ export function proposeShutdown(
     const note = `${tool} manages its StatefulSet, and its data outlives that: deleting it or scaling it to 0 is warned of, not refused (shutdown: Allow), or an uninstall would stop halfway`;
     return { isAllowed: true, note };
   }
-  const note = `${tool} manages its StatefulSet, and its data may go with that: an uninstall is refused halfway. Before one, run: kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
+  const note = `${tool} manages its StatefulSet, and its data may go with that: an uninstall is refused halfway. Before one, run: ${suspendCommand}`;
   return { isAllowed: false, note };
 }
 

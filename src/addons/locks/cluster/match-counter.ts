@@ -85,9 +85,11 @@ export class MatchCounter {
   }
 
   #discover(group: string): Promise<ServedResources> {
-    const served = this.#discoveryCache.get(group, () =>
-      this.#context.discovery.listResources(group, API_TIMEOUT_MS),
-    );
+    const served = this.#discoveryCache.get(group, async () => {
+      const resources = await this.#context.discovery.listResources(group, API_TIMEOUT_MS);
+      // A lock holds only objects of its namespace.
+      return resources && new Map([...resources].filter(([, { clusterScoped }]) => !clusterScoped));
+    });
     served.catch(() => this.#discoveryCache.delete(group));
     return served;
   }

@@ -125,6 +125,34 @@ describe("an operator's etcd", () => {
     expect(guard()).toMatchObject({ spec: { selector: SELECTOR, policy: { quorum: 'Enforce' } } });
   });
 
+  it('keeps all members guarded when its Service selects fewer of them', async () => {
+    api.put(headlessService());
+    putMembers();
+    await pass();
+    await seeVoters(3);
+    const selector = { store: 'kv', role: 'voter' };
+    putMembers({ labels: selector }, ['kv-a']);
+    api.put(headlessService({ spec: { selector } }));
+    await pass(60);
+    expect(guard()).toHaveProperty('spec.selector', SELECTOR);
+  });
+
+  it("keeps its guard while a user's guard may leave out a pod that is absent", async () => {
+    api.put(headlessService());
+    putMembers();
+    await pass();
+    await seeVoters(3);
+    api.remove('Pod', 'kv-c');
+    const status = { observedGeneration: 1, leader: 'kv-a', voters: 3 };
+    api.put(guardObject({ name: 'mine', spec: { selector: SELECTOR }, status }));
+    await pass(60);
+    expect(guard()).not.toBeNull();
+    putMembers();
+    await seeVoters(3, { leader: 'kv-b' });
+    await pass(600);
+    expect(guard()).toBeNull();
+  });
+
   it("has a guard owned by its pods' common controller if the Service has none", async () => {
     api.put(headlessService({ metadata: { ownerReferences: [] } }));
     putMembers({ metadata: { ownerReferences: [controlledBy('KvSet', 'set')] } });
