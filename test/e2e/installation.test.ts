@@ -11,7 +11,7 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { DEPLOY, renderText, renderTogether, ROOT } from '../deploy/manifests.ts';
 import { PROTECTED, REFUSED } from '../harness/admission-webhook.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
-import { earlierProgram, earlierTree, RELEASED } from '../harness/earlier-program.ts';
+import { earlierProgram, earlierTree, LAST_RELEASE, RELEASED } from '../harness/earlier-program.ts';
 import { GuardedEtcd, nodeOf } from '../harness/guarded-cluster.ts';
 import { helmBinary } from '../harness/helm.ts';
 import { readOffSwitchArguments, readUpgradeBlocks } from '../harness/installation-pages.ts';
@@ -27,6 +27,8 @@ const SECRET = '/api/v1/namespaces/etcd-guard/secrets/etcd-guard-tls';
 const CONFIGURATION =
   '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const MINUTES_MS = 300_000;
+/** The chart's note on an upgrade that replaces no program. */
+const SAME_IMAGE = 'The image is still';
 
 /** Helm 3 applies on the client's side only, and has no flag that says so. */
 const APPLIES: readonly (readonly [string, readonly string[]])[] = (
@@ -207,22 +209,37 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
+  /** Pastes the upgrade and the rollback by Helm, and checks the image after each. Returns what is lost. */
+  async function upgradeAndRollBack(earlierTag: string): Promise<readonly string[]> {
+    const [upgrade = '', rollback = ''] = readUpgradeBlocks('With Helm');
+    const tag = await buildImage();
+    return faultsOf(async () => {
+      expect(await paste(`tag=${tag}\n${upgrade}`)).not.toContain(SAME_IMAGE);
+      expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
+      await paste(rollback);
+      expect(await listRunningImages()).toEqual([`etcd-guard:${earlierTag}`]);
+    });
+  }
+
   itOnce(
     'by the chart runs another build of its version after the documented upgrade, and the earlier one after the rollback',
     async () => {
-      const [upgrade = '', rollback = ''] = readUpgradeBlocks('With Helm');
-      const unchanged = 'The image is still';
-      expect(
-        await runHelm('upgrade', 'etcd-guard', join(ROOT, CHART), '--dry-run=server'),
-      ).toContain(`${unchanged} etcd-guard:${packageJson.version}`);
-      const tag = await buildImage();
-      const faults = await faultsOf(async () => {
-        expect(await paste(`tag=${tag}\n${upgrade}`)).not.toContain(unchanged);
-        expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
-        await paste(rollback);
-        expect(await listRunningImages()).toEqual([`etcd-guard:${packageJson.version}`]);
-      });
-      expect(faults).toEqual([]);
+      const notes = await runHelm('upgrade', 'etcd-guard', join(ROOT, CHART), '--dry-run=server');
+      expect(notes).toContain(`${SAME_IMAGE} etcd-guard:${packageJson.version}`);
+      expect(await upgradeAndRollBack(packageJson.version)).toEqual([]);
+    },
+    MINUTES_MS,
+  );
+
+  itOnce(
+    'by the last release’s chart is upgraded and rolled back as documented, and loses nothing',
+    async () => {
+      const checkout = join(directory.path, 'last-release');
+      await mkdir(checkout);
+      await earlierTree(LAST_RELEASE, CHART, checkout);
+      images['0.1.0'] = await earlierProgram({ revision: LAST_RELEASE });
+      await runHelm('upgrade', 'etcd-guard', join(checkout, CHART), '--reset-values', '--wait');
+      expect(await upgradeAndRollBack('0.1.0')).toEqual([]);
     },
     MINUTES_MS,
   );
