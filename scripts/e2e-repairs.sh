@@ -49,11 +49,8 @@ follow() {
 
 # paste_replacement POD: runs the command with which the guard refuses to delete the pod's claim.
 paste_replacement() {
-  local refusal pasted
-  refusal="$(! kubectl -n "$NS" delete pvc "data-$1" --dry-run=server 2>&1)" || die "the claim of $1 may go"
-  pasted="$(sed -n '/^Next: to replace/{n;p;}' <<<"$refusal")"
-  say "$refusal"
-  eval "${pasted:-false}" || die 'the command of the refusal'
+  expect_answer $'Next: to replace the member and its volume:\n' pvc "data-$1"
+  eval "$(sed -n '/^Next: to replace/{n;p;}' <<<"$answer")" || die 'the command of the refusal'
 }
 
 # --- how things stand ----------------------------------------------------------------------
@@ -207,9 +204,14 @@ password_changes() {
 }
 
 survivor_restores_the_quorum() {
-  wipe etcd-1 etcd-2
+  # Without pods at first, since an empty member may happen to join and so bring a quorum back.
+  suspend_guard true
+  retry kubectl -n "$NS" scale statefulset etcd --replicas=1
+  retry kubectl -n "$NS" delete pvc data-etcd-1 data-etcd-2 --ignore-not-found
+  suspend_guard false
   expect_answer 'docs/repair.md#the-quorum-is-lost' pod etcd-0
   follow snapshot
+  kubectl -n "$NS" scale statefulset etcd --replicas=3
   follow survivor
   write_key 'while the survivor is alone'
   follow rejoin
@@ -275,7 +277,7 @@ for index in "${!pids[@]}"; do
   else
     code=1
     printf 'FAIL %s:\n' "$namespace"
-    tail -n 60 "$scratch/$namespace.log"
+    tail -n 40 "$scratch/$namespace.log" | cut -c1-1000
     kubectl -n "$namespace" get pods,pvc,etcdguards || true
   fi
 done
