@@ -1,4 +1,4 @@
-import { isThirdPartyAccount } from './callers.ts';
+import { GARBAGE_COLLECTOR, isThirdPartyAccount } from './callers.ts';
 import type { Caller, Guard, OperatorCheck } from './situation.ts';
 
 /*
@@ -22,6 +22,18 @@ export function mayBeAllowedAsOperator({ request, guards }: OperatorFacts): bool
 /** True if the caller is known to be etcd's operator, and the policy does not deny an operator. */
 export function isAllowedAsOperator(facts: OperatorFacts): boolean {
   return facts.operatorCheck?.kind === 'operator' && mayBeAllowedAsOperator(facts);
+}
+
+/**
+ * True if the garbage collector deletes the object, so its owner is deleted, and the policy lets etcd be shut down. An
+ * operator that removes members and then pauses etcd does not wait for the garbage collector, and afterwards no member
+ * is left to confirm the removals.
+ */
+export function isCollectedUnderShutdown({ request, guards }: OperatorFacts): boolean {
+  return (
+    request.user.name === GARBAGE_COLLECTOR &&
+    guards.every(({ policy }) => policy.shutdown === 'Allow')
+  );
 }
 
 /** Returns the warning that an operator gets instead of a denial. It quotes the denial's first line. */

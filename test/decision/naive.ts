@@ -442,8 +442,17 @@ function knownDown(w: World, id: Reading): Core | null {
   const evidence = w.guard.membersRunOnNodes
     ? ['NodeOutOfService']
     : ['NodeOutOfService', 'ContainersEnded'];
-  const applies = evidence.includes(down ?? '') && targetIsSilent(w) && kept && !volumeGoes(w.s);
-  return applies ? allow(w.s, 'KnownDown', id, 'ifPossible') : null;
+  const mayGo = (targetIsSilent(w) && kept && !volumeGoes(w.s)) || leftByPause(w);
+  return evidence.includes(down ?? '') && mayGo ? allow(w.s, 'KnownDown', id, 'ifPossible') : null;
+}
+
+/** Clause "etcd's own operator": what the garbage collector finds when etcd has stopped. */
+function leftByPause({ s, guard }: World): boolean {
+  if (s.request.user.name !== 'system:serviceaccount:kube-system:generic-garbage-collector')
+    return false;
+  if (!s.target.customOwner || guard.policy.shutdown !== 'Allow') return false;
+  const answering = [...(s.answers ?? [])].filter(([, { kind }]) => kind !== 'silent');
+  return answering.length === 0 && !s.pods.some(({ ready }) => ready);
 }
 
 /** The last good copy: data that would be lost with the pod, and that the others can't be shown to have. */

@@ -1,4 +1,4 @@
-import { GARBAGE_COLLECTOR, isExempt } from '../../decision/callers.ts';
+import { isExempt } from '../../decision/callers.ts';
 import type { RuleContext } from '../../decision/rule-context.ts';
 import {
   hasQuorum,
@@ -9,7 +9,7 @@ import {
 } from '../../decision/cluster-view.ts';
 import { findNewerData, UNNAMED_CORRUPTION, type LastCopyRisk } from '../../decision/last-copy.ts';
 import type { MemberId } from '../../decision/member-id.ts';
-import { isAllowedAsOperator } from '../../decision/operator.ts';
+import { isAllowedAsOperator, isCollectedUnderShutdown } from '../../decision/operator.ts';
 import type { TemplateUpdate } from '../../decision/member-setup.ts';
 import { evaluateProof, buildProofStep } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
@@ -235,16 +235,9 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
   throw new Error('the last row applies to everything');
 }
 
-/**
- * True if an operator may still need the claim: its pods may be absent only for a moment. That ends when it deletes
- * the claim's owner. An operator that pauses etcd does not wait for the garbage collector to delete the claims of the
- * members that it has removed, and afterwards no member is left to confirm their removal.
- */
-function isKeptForOperator({ claim, request, guards }: ClaimSituation): boolean {
-  const isCollected =
-    request.user.name === GARBAGE_COLLECTOR &&
-    guards.every(({ policy }) => policy.shutdown === 'Allow');
-  return claim.customOwner !== undefined && !isCollected;
+/** True if an operator may still need the claim: its pods may be absent only for a moment. */
+function isKeptForOperator(situation: ClaimSituation): boolean {
+  return situation.claim.customOwner !== undefined && !isCollectedUnderShutdown(situation);
 }
 
 /** Allows etcd's operator a deletion that the table denies. It is reserved if the ledger can be written. */

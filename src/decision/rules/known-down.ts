@@ -4,6 +4,7 @@ import {
   losesVolume,
   type RuleContext,
 } from '../rule-context.ts';
+import { isCollectedUnderShutdown } from '../operator.ts';
 import type { DownCause } from '../situation.ts';
 import { formatClusterName, getTargetName } from '../messages/format.ts';
 import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.ts';
@@ -18,6 +19,26 @@ export const rule: Rule = {
     isProvenDown(context) && !losesVolume(context) && evaluateAfterQuery(context, canBeReplaced),
   outcome: () => allow('KnownDown', 'ifPossible'),
 };
+
+export const collectedRule: Rule = {
+  id: 'collected-after-pause',
+  reason: 'KnownDown',
+  why: 'it is down, the garbage collector deletes it after the custom resource that controls it, no pod of its etcd answers or is Ready, and `shutdown: Allow`',
+  applies: (context) =>
+    isProvenDown(context) &&
+    context.situation.target.customOwner !== undefined &&
+    isCollectedUnderShutdown(context.situation) &&
+    evaluateAfterQuery(context, isEtcdStopped),
+  outcome: () => allow('KnownDown', 'ifPossible'),
+};
+
+/** A Ready pod may be serving clients even if the guard can't talk to it. */
+function isEtcdStopped({ situation: { answers, pods } }: RuleContext): boolean {
+  return (
+    [...(answers?.values() ?? [])].every(({ kind }) => kind === 'silent') &&
+    pods.every(({ ready }) => ready !== true)
+  );
+}
 
 /** True if the member is known to be down. A stand-in's container state says nothing about its member. */
 function isProvenDown({ guard, situation: { target } }: RuleContext): boolean {
