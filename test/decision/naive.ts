@@ -442,7 +442,7 @@ function knownDown(w: World, id: Reading): Core | null {
   const evidence = w.guard.membersRunOnNodes
     ? ['NodeOutOfService']
     : ['NodeOutOfService', 'ContainersEnded'];
-  const mayGo = (targetIsSilent(w) && kept && !volumeGoes(w.s)) || leftByPause(w);
+  const mayGo = [targetIsSilent(w), kept, !volumeGoes(w.s)].every(Boolean) || leftByPause(w);
   return evidence.includes(down ?? '') && mayGo ? allow(w.s, 'KnownDown', id, 'ifPossible') : null;
 }
 

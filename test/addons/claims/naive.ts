@@ -44,14 +44,18 @@ function decideForAnybody(s: ClaimSituation): Core {
   return unseen(s, guard) ?? mayNot('Unverifiable');
 }
 
+/** Its etcd is shut down, and no operator will want it again. */
+function isLeftOver({ claim, guards, request }: ClaimSituation): boolean {
+  const ownerIsGone =
+    request.user.name === 'system:serviceaccount:kube-system:generic-garbage-collector' &&
+    !guards.some(({ policy }) => policy.shutdown !== 'Allow');
+  return claim.shutDown === true && (!claim.customOwner || ownerIsGone);
+}
+
 function withoutEtcd(s: ClaimSituation): Core | null {
   const { claim, guards } = s;
   if (claim.terminating || claim.dataAlreadyLost) return may('AlreadyGoing');
-  const ownerIsGone =
-    s.request.user.name === 'system:serviceaccount:kube-system:generic-garbage-collector' &&
-    !guards.some(({ policy }) => policy.shutdown !== 'Allow');
-  if (claim.empty || (claim.shutDown && (!claim.customOwner || ownerIsGone)))
-    return may('NotRunningHere');
+  if (claim.empty || isLeftOver(s)) return may('NotRunningHere');
   if (!guards.some(({ suspended }) => !suspended)) return may('Suspended');
   const early = withoutEtcdOrPhase(asPods(s, ''));
   if (early?.kind !== 'allow') return null;
