@@ -122,8 +122,8 @@ set_strategy() { kubectl -n "$NS" patch statefulset etcd --type=merge -p "{\"spe
 
 # raise_corrupt_alarm POD: by etcd's HTTP gateway, as etcdctl has no command for it.
 raise_corrupt_alarm() {
-  local forward port tls=(--cacert ca.crt --cert etcd-client.crt --key etcd-client.key)
-  local alarm="{\"action\":\"ACTIVATE\",\"alarm\":\"CORRUPT\",\"memberID\":\"$(printf %u "0x$(member_id etcd-0 "$1")")\"}"
+  local alarm forward port tls=(--cacert ca.crt --cert etcd-client.crt --key etcd-client.key)
+  alarm="{\"action\":\"ACTIVATE\",\"alarm\":\"CORRUPT\",\"memberID\":\"$(printf %u "0x$(member_id etcd-0 "$1")")\"}"
   "${program[@]}" -n "$NS" port-forward etcd-0 :2379 >forward.log &
   forward=$!
   retry grep -q 127.0.0.1 forward.log
@@ -172,6 +172,7 @@ corrupt_alarm_ends() {
   [[ "$(ctl etcd-0 alarm list)" = *CORRUPT* ]] || die 'there is no alarm'
   follow hashes
   follow corrupt
+  follow handoff
   follow replace
 }
 
