@@ -16,6 +16,8 @@ export type ConnectionTestResult =
       readonly voters: number;
       /** The host names of the voters that are listed, but run nowhere if no pod of the namespace has that name. */
       readonly absentVoters?: readonly string[];
+      /** The number of pods that were asked. The test lists them anew. */
+      readonly pods?: number;
       readonly message: string;
     }
   /**
@@ -69,7 +71,7 @@ export function classifyAnswers(
   if (view.list === 'agreed') {
     const message = `tried from here: ${view.healthyVoters}/${view.voters} healthy`;
     const absentVoters = findAbsentVoters(view.members);
-    return { kind: 'reached', voters: view.voters, absentVoters, message };
+    return { kind: 'reached', voters: view.voters, absentVoters, pods: endpoints.length, message };
   }
   for (const [pod, answer] of answers) {
     if (answer.kind !== 'refused' || answer.rejected === undefined) continue;

@@ -122,6 +122,13 @@ function getQuotedSettings({ settings }: Member) {
   return [settings.unreadableConfigFile, settings.text('client-cert-allowed-hostname')];
 }
 
+/** True if an operator has added a pod since its etcd's pods were listed. That voter would seem to run elsewhere. */
+function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): boolean {
+  return (
+    kind === 'Service' && testResult.kind === 'reached' && (testResult.pods ?? 0) > pods.length
+  );
+}
+
 /**
  * True if etcd lists voters that may run outside of these pods. A guard would count them as down, and deny deletions
  * that are safe. A voter that runs nowhere, as after a scale-down without `member remove`, really is down.
@@ -144,7 +151,9 @@ function buildConnection(
   neighbours: readonly FoundEtcd[],
 ): ChosenConnection | ReconcileResult {
   const voters = testResult.kind === 'reached' ? testResult.voters : null;
-  if (hasVotersElsewhere(etcd, testResult, neighbours)) return { reason: 'SeveralStatefulSets' };
+  if (hasVotersElsewhere(etcd, testResult, neighbours)) {
+    return { reason: hasGrown(etcd, testResult) ? 'NotReady' : 'SeveralStatefulSets' };
+  }
   // The members of a new cluster join one by one.
   if (voters !== null && voters < getQuorumSize(etcd.replicas)) return { reason: 'NotReady' };
   const { port, tls, auth } = connection.spec;

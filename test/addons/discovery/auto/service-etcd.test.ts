@@ -176,6 +176,14 @@ describe("an operator's etcd", () => {
     expect(reasons()).toEqual(['Pending', 'Pending']);
   });
 
+  it('is not ready if a member joins between the list of pods and the connection test', async () => {
+    testConnection = async () => ({ kind: 'reached', voters: 3, pods: 3, message: '' });
+    api.put(headlessService());
+    putMembers({}, ['kv-a', 'kv-b']);
+    await pass();
+    expect(reasons()).toEqual(['NotReady']);
+  });
+
   it('is guarded although a listed member has no pod', async () => {
     testConnection = async () => ({
       kind: 'reached',
