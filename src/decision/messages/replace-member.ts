@@ -51,7 +51,8 @@ function formatReplacement(member: MemberView, context: ReplaceContext): string 
     kubectl(['delete', 'pvc', ...claims, '--wait=false']),
     ...(needsMemberAdd ? [etcdctl(add)] : []),
     ...templateChanges.map(kubectl),
-    kubectl(['delete', 'pod', pod, '--ignore-not-found']),
+    // A start script that has restarted would use the grace period to add the member again, on the old volume.
+    kubectl(['delete', 'pod', pod, '--now', '--ignore-not-found']),
   ].join(' && ');
 }
 
