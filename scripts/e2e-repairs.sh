@@ -152,9 +152,8 @@ stray_member_is_replaced() {
   wait_ready etcd-2
   kubectl -n "$NS" rollout undo statefulset/etcd
   set_strategy null
-  expect_answer 'denied the request' pvc data-etcd-2
+  expect_answer 'docs/repair.md#a-member-has-founded-its-own-cluster' pvc data-etcd-2
   follow stray
-  follow replace
 }
 
 nospace_alarm_ends() {
