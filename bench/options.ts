@@ -39,7 +39,7 @@ export interface Options {
 
 const FULL: Lengths = {
   etcdsAtOnce: 3,
-  scenesMs: 480_000,
+  scenesMs: 420_000,
   starts: 9,
   warmUpMs: 2_000,
   turns: 40,
