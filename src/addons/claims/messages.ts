@@ -82,6 +82,7 @@ const MESSAGES: Readonly<
   },
   Unverifiable: (evaluation) =>
     describeLastCopy(evaluation) ??
+    describePause(evaluation) ??
     describeSplit(evaluation) ?? {
       why: [
         `${describeClaimData(evaluation)}, and the others may not have all of it (${describeUnverifiable(evaluation)}).`,
@@ -146,6 +147,20 @@ function describeShutdown(evaluation: ClaimEvaluation): DenialParts | null {
         'retry once the pods are gone',
         `kubectl -n ${claim.namespace} wait --for=delete --timeout=5m ${podNames}`,
       ],
+      buildOverrideAdvice(evaluation),
+    ],
+  };
+}
+
+/** Describes the denial of an operator's claim while its etcd has no pods. Returns null for any other claim. */
+function describePause(evaluation: ClaimEvaluation): DenialParts | null {
+  const { shutDown, customOwner } = evaluation.situation.claim;
+  if (shutDown !== true || customOwner === undefined) return null;
+  const why = `${describeClaimData(evaluation)}, and the others may not have all of it: etcd has no pods, and ${customOwner.kind} ${customOwner.name} may need the claim again.`;
+  return {
+    why: [why],
+    next: [
+      ["to delete etcd with its data, delete the operator's resource for it"],
       buildOverrideAdvice(evaluation),
     ],
   };
