@@ -18,7 +18,7 @@ export interface Lengths {
   /** Guards in one process, from files and in a cluster. */
   readonly guards: readonly number[];
   readonly clusterGuards: readonly number[];
-  /** How long processor time at rest is counted: guards in a cluster are checked every 30 s, those from files never. */
+  /** How long processor time at rest is counted, with guards from files and in a cluster. */
   readonly steadyMs: number;
   readonly clusterSteadyMs: number;
   /** Real DELETEs of each kind: one by one, and series of them in a row. */
@@ -47,9 +47,9 @@ const FULL: Lengths = {
   loadTurns: 6,
   loadMs: 700,
   fullLoadMs: 5_000,
-  guards: [1, 1_000],
+  guards: [1, 100],
   clusterGuards: [1_000],
-  steadyMs: 3_000,
+  steadyMs: 8_000,
   clusterSteadyMs: 30_000,
   deletes: 150,
   series: 4,
@@ -66,7 +66,7 @@ const QUICK: Lengths = {
   loadTurns: 3,
   loadMs: 400,
   fullLoadMs: 1_500,
-  guards: [1, 100],
+  guards: [1, 20],
   clusterGuards: [50],
   steadyMs: 1_000,
   clusterSteadyMs: 10_000,
