@@ -7,7 +7,7 @@ export const PARTS = {
   apiserver: "a real API server's DELETE with and without the webhook",
   hang: 'reviews while one of five members hangs',
   crowd: 'reviews of hundreds of etcds at once',
-  growth: '1 and 100 EtcdGuards in one process, from a file',
+  growth: '1 and 1,000 EtcdGuards in one process, from a file',
   'growth-cluster': '1,000 EtcdGuards from a real API server',
   'auto-protect': '500 etcds under auto-protect, 100 of them beside 3,000 other pods',
 } as const;

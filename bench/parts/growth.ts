@@ -1,10 +1,7 @@
 import type { Bench } from '../bench.ts';
-import { grow, growthFigures, growthTables, type Growth } from '../growth.ts';
+import { grow, growthFigures, growthRows, growthTables, type Growth } from '../growth.ts';
 import { writeGuards } from '../guard-documents.ts';
 import { failed, type PartResult, type Row } from '../result.ts';
-
-/** After a start each guard is checked once, 20 a second. */
-const SETTLE_MS_PER_GUARD = 60;
 
 /** Many guards from a file. All have the same members, so that it is the guard that grows. */
 export async function growth(bench: Bench): Promise<PartResult> {
@@ -17,14 +14,13 @@ export async function growth(bench: Bench): Promise<PartResult> {
     const file = await writeGuards(stage.directory, stage.etcd, guards);
     try {
       const source = ['--guards', file];
-      const settleMs = 2_000 + guards * SETTLE_MS_PER_GUARD;
-      measured.push(await grow(bench, stage, { guards, source, settleMs, steadyMs }));
+      measured.push(await grow(bench, stage, { guards, source, settleMs: steadyMs, steadyMs }));
     } catch (error) {
       failures.push(failed(`${guards} guards from a file`, error));
     }
   }
   return {
-    rows: failures,
+    rows: [...growthRows(measured, 'from a file'), ...failures],
     tables: growthTables(measured, 'from a file'),
     figures: growthFigures(measured, 'from a file'),
     data: measured,
