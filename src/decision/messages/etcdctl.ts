@@ -3,7 +3,7 @@ import type { MemberSetup } from '../member-setup.ts';
 import type { Evidence, Guard, SecretKey } from '../situation.ts';
 
 /** Printed if etcd has TLS and its pod does not show where the files are. */
-const TLS_PLACEHOLDERS = ['--endpoints=URL', '--cacert=FILE', '--cert=FILE', '--key=FILE'];
+const GENERIC_TLS_FLAGS = ['--endpoints=URL', '--cacert=FILE', '--cert=FILE', '--key=FILE'];
 
 /**
  * Formats an etcdctl command that runs in a member's pod, with the address, TLS files and login that this etcd needs.
@@ -27,7 +27,7 @@ function buildOptions(
   guard: Guard,
   etcdctl: MemberSetup['etcdctl'] | undefined,
 ): readonly string[] {
-  const flags = etcdctl?.flags ?? (guard.usesTls === true ? TLS_PLACEHOLDERS : []);
+  const flags = etcdctl?.flags ?? (guard.usesTls === true ? GENERIC_TLS_FLAGS : []);
   return [
     ...flags.map(quoteForShell),
     ...(etcdctl?.hasUser === true ? [] : buildLoginFlags(guard)),
