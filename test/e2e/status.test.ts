@@ -7,7 +7,6 @@ import { deleteReview, type GuardProcess } from '../harness/guard-process.ts';
 import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { freePort } from '../harness/loopback.ts';
-import { RunbookShell } from '../harness/runbook-shell.ts';
 import { until } from '../harness/until.ts';
 
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/etcd';
@@ -324,16 +323,19 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
     });
     const late = await etcd.remove(second.name);
     expect(late.stderr).toContain('has ended with exit code 137, after 7 restarts');
-    const [, commands = ''] =
-      / can't rejoin, replace the member, then start it with an empty data directory and --initial-cluster-state=existing:\n(.+)/.exec(
-        late.stderr,
-      ) ?? [];
-    const shell = await RunbookShell.open(api, etcd.etcd, inject('program'));
-    const replaced = await shell.run(commands, '');
-    await shell.close();
-    expect(replaced).toMatchObject({ exitCode: 0 });
-    expect(replaced.stdout).toContain('added to cluster');
-    // The pod may go, as etcd-guard explain says, and its successor joins.
+    // No StatefulSet would make its pod again, so the refusal has no command.
+    expect(late.stderr).toContain(
+      "can't rejoin, replace it: see docs/repair.md#replace-a-member-and-its-volume",
+    );
+    const steps = [
+      ['remove', first.id],
+      ['add', first.name, `--peer-urls=${first.peerUrl}`],
+    ];
+    for (const step of steps) {
+      const run = async () => (await etcd.etcd.etcdctl('member', ...step)).exitCode === 0;
+      await until(`member ${step.join(' ')}`, run);
+    }
+    // The pod may go, as that page says, and its successor joins.
     expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
     await etcd.isGone(first.name);
     await etcd.bringBack(first);
