@@ -192,7 +192,11 @@ describe('a real API server', () => {
 
   it('lists more than a page', async () => {
     const names = Array.from({ length: 505 }, (_, index) => `many-${1_000 + index}`);
-    await Promise.all(names.map((name) => api.create(MAPS, configMap(name), MS)));
+    // In batches: a request's timeout includes its wait for a connection.
+    for (let start = 0; start < names.length; start += 25) {
+      const batch = names.slice(start, start + 25);
+      await Promise.all(batch.map((name) => api.create(MAPS, configMap(name), MS)));
+    }
     const listed = await api.list(MAPS, { labelSelector: 'test=e2e' }, MS);
     expect(listed.map(({ metadata }) => metadata.name)).toEqual(names);
     expect(listed[0]).toMatchObject({ apiVersion: 'v1', kind: 'ConfigMap' });
