@@ -13,7 +13,7 @@
 #   ETCD_IMAGE    in place of the one that deploy/etcd names; it needs etcd, etcdctl and etcdutl
 #   REPAIRS       the repairs to run, in place of all: names of the functions in this script
 #
-# For a throw-away cluster that has the guard, and the image busybox:1.37. scripts/e2e-cluster.sh runs it.
+# For a throw-away cluster that has the guard, and the image busybox:1.37. scripts/e2e-cluster.sh --repairs runs it.
 # Exit code: 0 if all repairs worked, 1 if one did not, 2 for wrong usage.
 # shellcheck disable=SC2317  # repairs are called by name
 set -euo pipefail
@@ -163,6 +163,7 @@ nospace_alarm_ends() {
       kubectl -n "$NS" exec -i etcd-0 -c etcd -- etcdctl "${TLS[@]}" "${LOGIN[@]}" put large >/dev/null || break
   done
   [[ "$(ctl etcd-0 alarm list)" = *NOSPACE* ]] || die 'there is no alarm'
+  ctl etcd-0 del large
   follow nospace
 }
 
@@ -226,7 +227,7 @@ snapshot_restores_the_quorum() {
 
 list_repairs() {
   case "$NS" in
-    *-members) echo leader_is_replaced member_without_pod_is_removed nospace_alarm_ends corrupt_alarm_ends stray_member_is_replaced ;;
+    *-members) echo leader_is_replaced member_without_pod_is_removed corrupt_alarm_ends stray_member_is_replaced nospace_alarm_ends ;;
     *-tls-quorum) echo survivor_restores_the_quorum snapshot_restores_the_quorum authority_changes password_changes ;;
     *) echo survivor_restores_the_quorum snapshot_restores_the_quorum password_changes ;;
   esac

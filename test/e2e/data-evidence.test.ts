@@ -355,11 +355,29 @@ describe('alarms', () => {
   });
 });
 
+/** Stores a guard that the advice webhook would refuse, as can happen while no replica answers. */
+async function storeWithoutAdvice(guard: ReturnType<typeof buildGuard>): Promise<void> {
+  const labels = { unchecked: 'true' };
+  const objectSelector = { matchExpressions: [{ key: 'unchecked', operator: 'DoesNotExist' }] };
+  const patch = JSON.stringify({ webhooks: [{ name: 'advice.etcd-guard.io', objectSelector }] });
+  const target = 'validatingwebhookconfiguration/etcd-guard';
+  expect(await api.kubectl('patch', target, '-p', patch)).toMatchObject({ exitCode: 0 });
+  const labelled = { ...guard, metadata: { ...guard.metadata, labels } };
+  const store = () =>
+    api.apply(labelled).then(
+      () => true,
+      () => false,
+    );
+  await until('the invalid guard is stored', store);
+}
+
 describe('an invalid EtcdGuard for other pods', () => {
   // When a review fails, the guard falls back on whether the claim is named like one of etcd.
   it.each(['store', 'etcd'])('has no effect on the claims of the StatefulSet %s', async (name) => {
     const { etcd, follower } = await startEtcd(name);
-    await api.apply(buildGuard('other', { members: { addresses: { 'other-0': 'host:99999' } } }));
+    await storeWithoutAdvice(
+      buildGuard('other', { members: { addresses: { 'other-0': 'host:99999' } } }),
+    );
     onTestFinished(() => api.admin.delete(`${GUARDS}/other`));
     for (const member of etcd.members) await expectClaimDenied(member, IN_USE);
 

@@ -55,9 +55,9 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     const { exitCode, stderr } = await scale(0);
     expect(exitCode).toBe(1);
     expect(stderr).toContain(
-      `${REFUSED}Scaling StatefulSet db from 3 to 0 would stop etcd cluster default/db.\nNext: if you mean to stop etcd, `,
+      `${REFUSED}Scaling StatefulSet db from 3 to 0 would stop etcd cluster default/db.\nAll of its data would be lost: it is in its container, on no volume.\nNext: if you mean to stop etcd and lose its data, `,
     );
-    expect(stderr.trim().split('\n')).toHaveLength(4);
+    expect(stderr.trim().split('\n')).toHaveLength(5);
     expect(await replicas()).toBe(3);
     expect(await db.pods()).toHaveLength(3);
     const fields = 'involvedObject.kind=StatefulSet,reason=QuorumAtRisk';

@@ -101,7 +101,8 @@ it('docs/auto-protect.md says the same of what is left out', async () => {
 
 it('docs/repair.md replaces a member by the same commands, in the same order', async () => {
   const commands = /handoff|member remove|set env|delete pvc|member add/g;
-  const [block = ''] = /(?<=```sh handoff\n).+?```sh replace\n[^`]+/s.exec(await read('repair.md')) ?? [];
+  const [block = ''] =
+    /(?<=```sh handoff\n).+?```sh replace\n[^`]+/s.exec(await read('repair.md')) ?? [];
   expect(block.match(commands)).toHaveLength(5);
   expect(block.match(commands)).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));
 });
