@@ -2,7 +2,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import { createServer, type Server } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { TLSSocket, type SecureContextOptions } from 'node:tls';
-import type { ErrorRequestHandler, Express, Handler } from 'express';
+import type { ErrorRequestHandler, Handler } from 'express';
 import type { ReviewHandler } from '../admission/review-handler.ts';
 import type { Reply } from '../admission/response.ts';
 import type { ReviewTiming } from '../admission/request.ts';
@@ -11,7 +11,7 @@ import { ByteBudget, MAX_VALUES, isTooDense, readBody, type Body } from './body.
 import { buildSecureContextOptions, type ServingCertificate } from './certificate.ts';
 import { ClientGate } from './client-authority.ts';
 import { isUnused, trackConnections, type ClientSockets } from './connections.ts';
-import { buildMessageClasses, createExpressApp } from './express-app.ts';
+import { createExpressApp } from './express-app.ts';
 import {
   toParserRejection,
   sendRejection,
@@ -140,14 +140,13 @@ export class WebhookServer {
     this.#draining = true;
   }
 
-  #createServer(app: Express): Server {
+  #createServer(app: RequestListener): Server {
     const { requestTimeoutMs, idleTimeoutMs } = this.#limits;
     // Node checks request timeouts periodically. Subtract one interval so that no request exceeds the limit.
     const checkIntervalMs = Math.max(10, Math.floor(requestTimeoutMs / 40));
     const server = createServer(
       {
         ...this.#buildSecureContextOptions(),
-        ...buildMessageClasses(app),
         // ClientGate reports a bad certificate in an HTTP response instead of failing the handshake.
         requestCert: this.#gate !== null,
         rejectUnauthorized: false,
@@ -158,7 +157,7 @@ export class WebhookServer {
         connectionsCheckingInterval: checkIntervalMs,
         keepAliveTimeout: idleTimeoutMs,
       },
-      this.#createListener(app),
+      app,
     );
     server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
       this.#onClientError(error, socket);
@@ -171,7 +170,7 @@ export class WebhookServer {
     return { ...buildSecureContextOptions(this.#certificate), ...(ca && { ca }) };
   }
 
-  #createApp(handlers: WebhookOptions['handlers']): Express {
+  #createApp(handlers: WebhookOptions['handlers']): RequestListener {
     const app = createExpressApp();
     app.use((request, response, next) => this.#authenticate(request, response, next));
     for (const [path, handle] of handlers) {
@@ -187,10 +186,6 @@ export class WebhookServer {
       else sendJson(response, 500, { error: 'internal error' }, this.#draining);
     };
     app.use(onError);
-    return app;
-  }
-
-  #createListener(app: Express): RequestListener {
     // For a URL that it can't parse, express skips all middleware and calls `done`, by default an HTML page.
     const route: (request: IncomingMessage, response: ServerResponse, done: () => void) => void =
       app;
