@@ -10,7 +10,6 @@
 #                    It must have none of the namespaces etcd, etcd-guard and e2e-injection
 #   --image IMAGE    the guard's, with a tag or a digest, if the nodes don't have the one that
 #                    deploy/webhook names
-#   --repairs        also each repair of docs/repair.md (scripts/e2e-repairs.sh); Kubernetes 1.30 or newer
 #   --keep           leave everything as it is at the end, also after a failure
 #   --help           this text
 #
@@ -31,7 +30,7 @@ usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; 
 say() { printf 'e2e-cluster.sh: %s\n' "$*" >&2; }
 die() { say "$*"; exit 1; }
 
-context='' image='' keep='' repairs=''
+context='' image='' keep=''
 while [ $# -gt 0 ]; do
   case "$1" in
     --context | --image)
@@ -40,7 +39,6 @@ while [ $# -gt 0 ]; do
       shift
       ;;
     --keep) keep=1 ;;
-    --repairs) repairs=1 ;;
     -h | --help) usage; exit 0 ;;
     *) usage >&2; exit 2 ;;
   esac
@@ -796,11 +794,11 @@ step 'an injected file, read in its container' injected_file_is_read
 step 'a rolling update with the readiness gate' rolls_with_the_gate
 step 'etcd with TLS, in its namespace made anew' etcd_with_tls
 if story_ask get validatingadmissionpolicies.v1.admissionregistration.k8s.io >/dev/null 2>&1; then
-  if [ -n "$repairs" ]; then step 'the repairs, with TLS and without' repairs_work; fi
+  step 'the repairs, with TLS and without' repairs_work
   step 'auto-protect, without Secrets and with them' protected_by_itself
   step 'auto-protect takes no for an answer' says_no
   step 'auto-protect lets the whole go, and protects the next' goes_as_a_whole
 else
-  results+=('left out     auto-protect, which is tried from Kubernetes 1.30 on')
+  results+=('left out     the repairs and auto-protect, which are tried from Kubernetes 1.30 on')
 fi
 step 'removed, with nothing left' removed

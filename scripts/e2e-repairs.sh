@@ -13,7 +13,7 @@
 #   ETCD_IMAGE    in place of the one that deploy/etcd names; it needs etcd, etcdctl and etcdutl
 #   REPAIRS       the repairs to run, in place of all: names of the functions in this script
 #
-# For a throw-away cluster that has the guard, and the image busybox:1.37. scripts/e2e-cluster.sh --repairs runs it.
+# For a throw-away cluster that has the guard, and the image busybox:1.37. scripts/e2e-cluster.sh runs it.
 # Exit code: 0 if all repairs worked, 1 if one did not, 2 for wrong usage.
 # shellcheck disable=SC2317  # repairs are called by name
 set -euo pipefail
@@ -114,7 +114,7 @@ install() {
 # wipe POD...: they come back with empty volumes.
 wipe() {
   suspend_guard true
-  retry kubectl -n "$NS" delete "${@/#/pvc/data-}" "${@/#/pod/}" --ignore-not-found
+  delete "${@/#/pvc/data-}" "${@/#/pod/}"
   suspend_guard false
 }
 
@@ -208,7 +208,7 @@ survivor_restores_the_quorum() {
   # Without pods at first, since an empty member may happen to join and so bring a quorum back.
   suspend_guard true
   retry kubectl -n "$NS" scale statefulset etcd --replicas=1
-  retry kubectl -n "$NS" delete pvc data-etcd-1 data-etcd-2 --ignore-not-found
+  delete pvc data-etcd-1 data-etcd-2
   suspend_guard false
   expect_answer 'docs/repair.md#the-quorum-is-lost' pod etcd-0
   follow snapshot

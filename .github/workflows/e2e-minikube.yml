@@ -15,6 +15,7 @@ on:
       - docs/repair.md
       - package-lock.json
       - scripts/e2e-cluster.sh
+      - scripts/e2e-repairs.sh
       - scripts/lib/cluster-story.sh
       - scripts/minikube-demo.sh
       - scripts/uninstall.sh

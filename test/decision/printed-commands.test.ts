@@ -204,7 +204,7 @@ describe('the replacement of a member', () => {
   const CLAIM = '-n|default|delete|pvc|data-c|--wait=false';
   const ADD = '-n|default|exec|a|-c|server|--|etcdctl|member|add|c|--peer-urls=http://c:2380';
   const STATE = '-n|default|set|env|statefulset/db|-c|server|ETCD_INITIAL_CLUSTER_STATE=existing';
-  const POD = '-n|default|delete|pod|c|--now|--ignore-not-found';
+  const POD = '-n|default|delete|pod|c|--now|--ignore-not-found|--wait=false';
   const PARTITION =
     '-n|default|patch|statefulset/db|-p|{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}';
   const BITNAMI = { image: 'bitnami/etcd:3.6.4', command: [] };

@@ -52,7 +52,8 @@ function formatReplacement(member: MemberView, context: ReplaceContext): string 
     ...(needsMemberAdd ? [etcdctl(add)] : []),
     ...templateChanges.map(kubectl),
     // A start script that has restarted would use the grace period to add the member again, on the old volume.
-    kubectl(['delete', 'pod', pod, '--now', '--ignore-not-found']),
+    // kubectl's wait may take the new pod for the old one, and never end.
+    kubectl(['delete', 'pod', pod, '--now', '--ignore-not-found', '--wait=false']),
   ].join(' && ');
 }
 
