@@ -22,4 +22,4 @@ export interface MemberSetup {
 }
 
 /** Whether a deleted pod is recreated from a template that was just changed: at once, or only with a partition of 0. */
-export type TemplateUpdate = 'AtOnce' | 'NeedsPartition';
+export type TemplateUpdate = 'Immediate' | 'NeedsPartition';

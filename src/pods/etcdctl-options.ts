@@ -9,14 +9,14 @@ const DEFAULT_ENDPOINT = 'http://127.0.0.1:2379';
 /** Derives etcdctl's flags from the options of the etcd in the container. They are null if the pod does not show these. */
 export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup) {
   // etcdctl exits if an option is given both as a flag and as a variable.
-  const isPreset = (flag: string): boolean => {
+  const isSetInEnvironment = (flag: string): boolean => {
     const variable = `ETCDCTL_${flag.slice(2).replace(/=.*/s, '').replaceAll('-', '_')}`;
     return env.some(({ name }) => name === variable.toUpperCase());
   };
-  const flags = buildFlags(etcd)?.filter((flag) => !isPreset(flag));
+  const flags = buildFlags(etcd)?.filter((flag) => !isSetInEnvironment(flag));
   const isKnown = flags?.every((flag) => !flag.includes(UNKNOWN_VALUE)) === true;
-  const fallback = isPreset('--cacert') ? [] : null;
-  return { flags: isKnown ? flags : fallback, hasUser: isPreset('--user') };
+  const fallback = isSetInEnvironment('--cacert') ? [] : null;
+  return { flags: isKnown ? flags : fallback, hasUser: isSetInEnvironment('--user') };
 }
 
 function buildFlags(etcd: OptionLookup): readonly string[] | null {

@@ -2,7 +2,7 @@ import type { Container } from '../objects/pod.ts';
 import type { OptionLookup } from './etcd-options.ts';
 import { getEtcdctlOptions } from './etcdctl-options.ts';
 import { getImageDefaults } from './image-defaults.ts';
-import { getRejoin } from './rejoin.ts';
+import { getRejoinRequirements } from './rejoin.ts';
 import { findContainingMount, type Mount } from './volumes.ts';
 
 /** Returns what the commands in messages need to know of the member that runs in this container. */
@@ -14,7 +14,7 @@ export function getMemberSetup(container: Container, etcd: OptionLookup, mounts:
   return {
     container: container.name,
     etcdctl: getEtcdctlOptions(container, etcd),
-    rejoin: getRejoin(container, etcd),
+    rejoin: getRejoinRequirements(container, etcd),
     claims: claims.every((claim) => claim !== undefined) ? [...new Set(claims)] : [],
   };
 }

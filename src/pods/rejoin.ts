@@ -9,7 +9,7 @@ const STATE_SETTING = /-initial-cluster-state\b|\bETCD_INITIAL_CLUSTER_STATE=/g;
  * Returns what the member in this container needs to rejoin. Returns null if that is unknown, or takes an edit of its
  * command line or config file.
  */
-export function getRejoin(container: Container, { text }: OptionLookup) {
+export function getRejoinRequirements(container: Container, { text }: OptionLookup) {
   const state = text('initial-cluster-state');
   const needsStateVariable = state !== 'existing';
   if (hasBitnamiScript(container)) {
@@ -19,17 +19,17 @@ export function getRejoin(container: Container, { text }: OptionLookup) {
   const commandLine = getCommandLine(container).join(' ');
   // A script that runs etcdctl, or sets the state twice, decides by itself how to start.
   const stateSettings = commandLine.match(STATE_SETTING)?.length ?? 0;
-  const isPlain =
+  const isPlainEtcd =
     runsEtcdDirectly(container) && !commandLine.includes('etcdctl') && text('config-file') === null;
-  if (!isPlain || stateSettings > (needsStateVariable ? 0 : 1)) return null;
+  if (!isPlainEtcd || stateSettings > (needsStateVariable ? 0 : 1)) return null;
   return { needsMemberAdd: true, needsStateVariable };
 }
 
 /** True for Bitnami's image, and for images of other names that its chart runs. */
 function hasBitnamiScript(container: Container): boolean {
   const { command = [], env = [] } = container;
-  const isInChart = command.length === 0 && env.some(({ name }) => name === 'ETCD_ON_K8S');
-  return isInChart || getImageDefaults(container).addsMember === true;
+  const isFromChart = command.length === 0 && env.some(({ name }) => name === 'ETCD_ON_K8S');
+  return isFromChart || getImageDefaults(container).addsMember === true;
 }
 
 /** True if the command starts etcd, or if there are only flags for the entrypoint of etcd's image. */

@@ -96,13 +96,15 @@ export class RolloutMonitor {
       ),
     );
     // The previous Lease holder has done the waiting.
-    const isTakenOver = this.#pending === null && wasHeld;
+    const isAlreadyOverdue = this.#pending === null && wasHeld;
     return sets.flatMap((set) => {
       const pod = set && findNextDeletion(set, livePods);
       if (set === null || pod === null) return [];
       const { name, uid } = set.metadata;
       const statefulSet = { apiVersion: 'apps/v1', kind: 'StatefulSet', namespace, name, uid };
-      const waitMs = isTakenOver ? 0 : HELD_AFTER_MS + (set.spec?.minReadySeconds ?? 0) * 1_000;
+      const waitMs = isAlreadyOverdue
+        ? 0
+        : HELD_AFTER_MS + (set.spec?.minReadySeconds ?? 0) * 1_000;
       const previous = this.#pending?.find((deletion) => deletion.pod.uid === pod.uid);
       return { statefulSet, pod, dueAt: previous?.dueAt ?? performance.now() + waitMs };
     });
@@ -120,7 +122,7 @@ export class RolloutMonitor {
 }
 
 /** The reason of the condition for each reason of a denial. */
-const HELD_STATES: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason'>>>> = {
+const HELD_REASONS: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason'>>>> = {
   AmbiguousGuard: { reason: 'RolloutHeldAmbiguousGuard' },
   LeaderProtected: { reason: 'RolloutHeldLeaderProtected' },
   QuorumAtRisk: { reason: 'RolloutHeldQuorumAtRisk' },
@@ -143,7 +145,7 @@ function buildProgressingCondition(
     const [head, tail] = [`${subject}: `, ` Once the cause is gone, ${retry}`];
     const maxBytes = MAX_MESSAGE_BYTES - Buffer.byteLength(head + tail);
     const message = `${head}${shortenDenial(result.message, maxBytes, command)}${tail}`;
-    const state = HELD_STATES[result.reason];
+    const state = HELD_REASONS[result.reason];
     return { ...buildFalseCondition('RolloutHeldUnverifiable', message), ...state };
   }
   // A dry run does not move leadership, so it can't tell whether that works.

@@ -82,8 +82,8 @@ const MESSAGES: Readonly<
   },
   Unverifiable: (evaluation) =>
     describeLastCopy(evaluation) ??
-    describePause(evaluation) ??
-    describeSplit(evaluation) ?? {
+    describePausedEtcd(evaluation) ??
+    describeSplitCluster(evaluation) ?? {
       why: [
         `${describeClaimData(evaluation)}, and the others may not have all of it (${describeUnverifiable(evaluation)}).`,
       ],
@@ -153,7 +153,7 @@ function describeShutdown(evaluation: ClaimEvaluation): DenialParts | null {
 }
 
 /** Describes the denial of an operator's claim while its etcd has no pods. Returns null for any other claim. */
-function describePause(evaluation: ClaimEvaluation): DenialParts | null {
+function describePausedEtcd(evaluation: ClaimEvaluation): DenialParts | null {
   const { shutDown, customOwner } = evaluation.situation.claim;
   if (shutDown !== true || customOwner === undefined) return null;
   const why = `${describeClaimData(evaluation)}, and the others may not have all of it: etcd has no pods, and ${customOwner.kind} ${customOwner.name} may need the claim again.`;
@@ -166,7 +166,7 @@ function describePause(evaluation: ClaimEvaluation): DenialParts | null {
   };
 }
 
-function describeSplit(evaluation: ClaimEvaluation): DenialParts | null {
+function describeSplitCluster(evaluation: ClaimEvaluation): DenialParts | null {
   if (evaluation.view?.list !== 'several') return null;
   const { cause, advice } = describeSeveralClusters(evaluation.situation.answers);
   return {

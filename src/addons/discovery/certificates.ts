@@ -130,7 +130,7 @@ interface ClientCertRequirements {
 export function findClientCertificate(
   namespaceData: NamespaceData,
   requirements: ClientCertRequirements,
-): { readonly best: KeyPair | undefined; readonly unfit: readonly string[] } {
+): { readonly best: KeyPair | undefined; readonly problems: readonly string[] } {
   const { authorities } = requirements;
   const candidates = listAllKeys(namespaceData).flatMap((cert) => {
     const chain = parseStoredCertificates(cert, namespaceData);
@@ -148,9 +148,9 @@ export function findClientCertificate(
     if (problem !== null) rejections.set(cert, `the certificate in Secret ${cert.name} ${problem}`);
     // A Secret that has the CA's private key gives the most access of all.
     else if (canSign(cert, namespaceData, authorities)) fallback ??= { cert, key, certificate };
-    else return { best: { cert, key, certificate }, unfit: [] };
+    else return { best: { cert, key, certificate }, problems: [] };
   }
-  return { best: fallback, unfit: candidates.flatMap(({ cert }) => rejections.get(cert) ?? []) };
+  return { best: fallback, problems: candidates.flatMap(({ cert }) => rejections.get(cert) ?? []) };
 }
 
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';

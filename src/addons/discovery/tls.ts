@@ -126,13 +126,13 @@ function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFrag
     parseOptionFile(option).slice(0, 1),
   );
   const names = member.settings.text('client-cert-allowed-hostname')?.split(',') ?? [];
-  const { best, unfit } = findClientCertificate(namespaceData, {
+  const { best, problems } = findClientCertificate(namespaceData, {
     authorities,
     hostnames: names,
     memberCertificates,
   });
   if (best !== undefined) return useKeyPair(best);
-  const details = unfit.length === 0 ? '' : ` (${unfit.join(', ')})`;
+  const details = problems.length === 0 ? '' : ` (${problems.join(', ')})`;
   const nameClause = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
   return buildIncompleteFragment(
     `it asks for a client certificate${nameClause}, and no Secret of the namespace has one${details}: sign one with its CA, and store it by kubectl create secret tls`,

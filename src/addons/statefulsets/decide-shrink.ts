@@ -178,7 +178,7 @@ function decideUnverifiable(
   observation: ClusterObservation,
   why: string,
 ): ShrinkVerdict {
-  if (canAllowUnverified(shrink, observation) || takesHangingOnlyVoter(shrink, observation))
+  if (canAllowUnverified(shrink, observation) || mayRemoveOnlyVoter(shrink, observation))
     return allowWithWarning(shrink, 'Unverifiable', `by policy, although ${why}`);
   return deny('Unverifiable', {
     why: [`${describeShrink(shrink)} is refused: ${why}.`, describeDataLoss(shrink)],
@@ -187,7 +187,7 @@ function decideUnverifiable(
 }
 
 /** True if the change takes an only voter that keeps its data, under a policy that accepts downtime. */
-function takesHangingOnlyVoter(
+function mayRemoveOnlyVoter(
   { guards: [guard], from, deletesClaims, lostDataLocation }: Shrink,
   { failure }: ClusterObservation,
 ): boolean {

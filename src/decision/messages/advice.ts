@@ -105,10 +105,11 @@ export function describeVoterShortage(
 /** Some charts remove a member from etcd when its pod stops, and add it again when the next one starts. */
 function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
   const voters = (view?.members ?? []).filter(({ learner }) => !learner);
-  const outsiders = situation.pods
+  const podsWithoutVoter = situation.pods
     .map(({ name }) => name)
     .filter((name) => !voters.some(({ pods }) => pods.includes(name)));
-  const awaited = outsiders.length === 0 ? 'the members that restart' : formatNames(outsiders);
+  const awaited =
+    podsWithoutVoter.length === 0 ? 'the members that restart' : formatNames(podsWithoutVoter);
   return [
     `wait for ${awaited} to join again. If that does not happen, add the missing voters to etcd`,
   ];

@@ -61,7 +61,7 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
   const pod = situation.pods.find(({ name }) => name === member.pods[0]);
   const healthyPod = view && findPodForEtcdctl(member, view);
   if (!pod?.setup?.rejoin || !healthyPod) return null;
-  if (!isAddable(member) || !getsNewClaims(pod, situation.pods)) return null;
+  if (!isAddable(member) || !areClaimsRecreated(pod, situation.pods)) return null;
   const { claims, rejoin } = pod.setup;
   const templateChanges = rejoin.needsStateVariable
     ? planStateChange(pod.setup, templateUpdate)
@@ -75,12 +75,12 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
  */
 function findPodForEtcdctl(member: MemberView, view: ClusterView): string | undefined {
   const others = view.members.filter(({ id, learner }) => !learner && id !== member.id);
-  const isSettled = others.every(
+  const areOthersHealthy = others.every(
     ({ health, dataLossReason }) => health === 'Healthy' && dataLossReason === null,
   );
   // A leader that does not answer can't hand leadership over.
-  const isStuck = isLeader(view, member.id) && member.lag === null;
-  return isSettled && !isStuck ? others.flatMap(({ pods }) => pods)[0] : undefined;
+  const isSilentLeader = isLeader(view, member.id) && member.lag === null;
+  return areOthersHealthy && !isSilentLeader ? others.flatMap(({ pods }) => pods)[0] : undefined;
 }
 
 /** True if the member's name and URLs can be passed to `member add`. */
@@ -89,7 +89,7 @@ function isAddable({ name, peerUrls }: MemberView): boolean {
 }
 
 /** True if a StatefulSet owns the pod, and its data is on claims that no other member uses. */
-function getsNewClaims({ name, setup }: PodFacts, pods: readonly PodFacts[]): boolean {
+function areClaimsRecreated({ name, setup }: PodFacts, pods: readonly PodFacts[]): boolean {
   if (!setup?.statefulSet || setup.claims.length === 0) return false;
   const otherClaims = pods.flatMap((pod) => (pod.name === name ? [] : (pod.setup?.claims ?? [])));
   return !otherClaims.some((claim) => setup.claims.includes(claim));

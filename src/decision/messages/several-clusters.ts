@@ -20,13 +20,13 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   );
   const cause = `its pods answer for two clusters, each with a quorum (${parts.join('; ')})`;
   const link = formatRepairLink('a-member-has-founded-its-own-cluster');
-  const strays = groups.flatMap((group) =>
-    groups.some((other) => isStray(group, other)) ? group.pods : [],
+  const founders = groups.flatMap((group) =>
+    groups.some((other) => hasFoundedOwnCluster(group, other)) ? group.pods : [],
   );
   // A member that was removed before it lost its data is no longer listed, so it looks like a separate etcd.
   const advice =
-    strays.length > 0
-      ? `check that the others have the data, then replace ${formatNames(strays)}, which has founded its own cluster: see ${link}`
+    founders.length > 0
+      ? `check that the others have the data, then replace ${formatNames(founders)}, which has founded its own cluster: see ${link}`
       : `if they are two etcds, make the EtcdGuard's selector match the pods of one. If a member has founded its own cluster, see ${link}`;
   return { cause, advice };
 }
@@ -43,7 +43,7 @@ function groupByCluster(answers: ReadonlyMap<string, Answer>): readonly Group[] 
 }
 
 /** A member that has kept the cluster id was started with `--force-new-cluster`, and may have the best data. */
-function isStray(group: Group, other: Group): boolean {
+function hasFoundedOwnCluster(group: Group, other: Group): boolean {
   const hasOwnId = group.answer.clusterId !== other.answer.clusterId;
   return hasOwnId && listsAll(other, group) && !listsAll(group, other);
 }

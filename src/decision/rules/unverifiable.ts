@@ -142,7 +142,7 @@ export const messages: RuleMessages = {
   message: (context) =>
     formatPodDenial(context, {
       ...(describeLastCopy(context) ??
-        withChangedCredentials(describeUnreachable(context) ?? describeUnclear(context), context)),
+        withCredentialsAdvice(describeUnreachable(context) ?? describeUnclear(context), context)),
       offersOverride: true,
     }),
   policyMessage: (context) =>
@@ -199,7 +199,7 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
 }
 
 /** Replaces the advice if there is no member list because members reject the guard's certificate or login. */
-function withChangedCredentials(denial: PodDenial, context: RuleContext): PodDenial {
+function withCredentialsAdvice(denial: PodDenial, context: RuleContext): PodDenial {
   const isListMissing = context.view?.list === 'none' && context.situation.obstacle === null;
   const change = isListMissing ? describeChangedCredentials(context) : null;
   return change === null

@@ -26,7 +26,7 @@ interface PooledConnection {
 }
 
 /** Returns why the guard may not use the node's certificates, or null if it may or does not ask for them. */
-export function findMisplacedNodeFiles({
+export function findFromNodeProblem({
   namespace,
   spec,
 }: Pick<EtcdGuard, 'namespace' | 'spec'>): string | null {
@@ -69,7 +69,7 @@ export class Connections {
   /** Returns the guard's client. A missing, invalid or unreadable object is reported in the result, not thrown. */
   async connectTo(guard: EtcdGuard, timeoutMs: number): Promise<EtcdConnection> {
     const { namespace, spec } = guard;
-    const failure = findMisplacedNodeFiles({ namespace, spec });
+    const failure = findFromNodeProblem({ namespace, spec });
     if (failure !== null) return { failure, isTransient: false };
     if (this.#readsAllSecrets && spec.members.auth && spec.members.addresses) {
       return { failure: PASSWORD_NOT_ALLOWED, isTransient: false };

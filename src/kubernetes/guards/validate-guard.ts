@@ -1,5 +1,5 @@
 import type { AnyObject } from '../../objects/metadata.ts';
-import { findMisplacedNodeFiles } from '../connections/connections.ts';
+import { findFromNodeProblem } from '../connections/connections.ts';
 import { parseGuard } from './guard-resource.ts';
 
 /**
@@ -14,8 +14,8 @@ export function validateGuard({ kind, metadata = {}, spec }: AnyObject): readonl
     metadata: { namespace, name, uid: '', resourceVersion: '' },
     spec,
   });
-  const misplaced = guard === undefined ? null : findMisplacedNodeFiles(guard);
-  return misplaced === null
+  const fromNodeProblem = guard === undefined ? null : findFromNodeProblem(guard);
+  return fromNodeProblem === null
     ? problems.map(({ path, message }) => `${path}: ${message}`)
-    : [misplaced];
+    : [fromNodeProblem];
 }

@@ -76,7 +76,7 @@ export function getTemplateUpdate({ metadata, spec }: StatefulSet): TemplateUpda
   const { type, rollingUpdate } = spec?.updateStrategy ?? {};
   if (isOwned(metadata) || type === 'Recreate' || rollingUpdate?.partition) return undefined;
   // Without `rollingUpdate`, the controller uses the old template until the rollout has reached the pod.
-  return type === 'OnDelete' || rollingUpdate !== undefined ? 'AtOnce' : 'NeedsPartition';
+  return type === 'OnDelete' || rollingUpdate !== undefined ? 'Immediate' : 'NeedsPartition';
 }
 
 function isOwned({ ownerReferences = [] }: StatefulSet['metadata'] = {}): boolean {

@@ -12,7 +12,7 @@ export type Validator = (object: AnyObject) => readonly string[];
 /** The number of problems that a response names. */
 const MAX_PROBLEMS = 5;
 
-interface Findings {
+interface ValidationResult {
   readonly newProblems: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -23,7 +23,7 @@ interface Findings {
  * could not do that: older API servers ignore them, or apply them to stored objects and block writes of their status.
  */
 export function createAdviceWebhook(advisers: readonly Adviser[], validate: Validator) {
-  const handle = createReviewHandler<Findings>({
+  const handle = createReviewHandler<ValidationResult>({
     parse(_uid, request) {
       const object = parseAnyObject(request['object']);
       const problems = validate(object).slice(0, MAX_PROBLEMS);

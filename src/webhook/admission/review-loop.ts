@@ -160,10 +160,10 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
   /** Adds the StatefulSets if a pod is missing or terminating. They tell a denial whether it will come back. */
   async #withStatefulSets(cluster: GuardedCluster, situation: S, view: ClusterView): Promise<S> {
     const [guard] = situation.guards;
-    const isPodLeaving =
+    const isPodMissingOrTerminating =
       situation.pods.some(({ terminating }) => terminating) ||
       view.members.some(({ pods }) => pods.length === 0);
-    if (!isPodLeaving || guard === undefined || cluster.readStatefulSets === undefined)
+    if (!isPodMissingOrTerminating || guard === undefined || cluster.readStatefulSets === undefined)
       return situation;
     const statefulSets = await cluster.readStatefulSets(this.#deadline.callTimeoutMs());
     return { ...situation, guards: situation.guards.with(0, { ...guard, statefulSets }) };

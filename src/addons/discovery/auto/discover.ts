@@ -74,11 +74,11 @@ function hasPeersAmong(
   members: readonly Member[],
 ): boolean {
   const peers = new Set(members.flatMap(getInitialHosts).map((host) => host.split('.')[0]));
-  return isAnyNeighbourNamed(neighbours, etcd, peers);
+  return hasNeighbourNamed(neighbours, etcd, peers);
 }
 
 /** True if another etcd of the namespace, or one of its pods, has one of the names. */
-function isAnyNeighbourNamed(
+function hasNeighbourNamed(
   neighbours: readonly FoundEtcd[],
   etcd: FoundEtcd,
   names: ReadonlySet<string | undefined>,
@@ -140,9 +140,9 @@ function hasVotersElsewhere(
 ): boolean {
   if (testResult.kind !== 'reached') return false;
   const { voters, absentVoters = [] } = testResult;
-  const isOfNeighbour = (host: string) =>
-    isAnyNeighbourNamed(neighbours, etcd, new Set([host, host.replace(/-\d+$/, '')]));
-  return voters - absentVoters.filter((host) => !isOfNeighbour(host)).length > etcd.replicas;
+  const belongsToNeighbour = (host: string) =>
+    hasNeighbourNamed(neighbours, etcd, new Set([host, host.replace(/-\d+$/, '')]));
+  return voters - absentVoters.filter((host) => !belongsToNeighbour(host)).length > etcd.replicas;
 }
 
 function buildConnection(

@@ -89,7 +89,7 @@ class Reconciliation {
     for (const etcd of this.#state.etcds.filter(({ object }) => !isTerminating(object))) {
       try {
         const result = await this.#reconcileEtcd(etcd).catch((error: unknown) => {
-          if (isTooLarge(error)) return this.#getStateBeyondBound(etcd, error);
+          if (isTooLarge(error)) return this.#getStateInLargeNamespace(etcd, error);
           throw error;
         });
         if (result === null) continue;
@@ -149,7 +149,10 @@ class Reconciliation {
   }
 
   /** Returns the state of an etcd for which too many pods or Secrets would have to be read. Its guard stays as it is. */
-  async #getStateBeyondBound(etcd: FoundEtcd, error: ApiError): Promise<ReconcileResult | null> {
+  async #getStateInLargeNamespace(
+    etcd: FoundEtcd,
+    error: ApiError,
+  ): Promise<ReconcileResult | null> {
     const stored = this.#findAutoGuard(etcd);
     if (stored === undefined) {
       const pods = getPodsOrTemplate(etcd);

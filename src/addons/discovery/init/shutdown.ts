@@ -8,7 +8,7 @@ import type { DiscoveredCluster } from '../clusters.ts';
 import { findController, isOwnedByOperator } from '../operators.ts';
 
 /** The labels and annotations with which tools mark the objects that they install and uninstall. */
-const TOOL_MARKS: readonly (readonly [key: string, tool: string])[] = [
+const TOOL_KEYS: readonly (readonly [key: string, tool: string])[] = [
   ['meta.helm.sh/release-name', 'Helm'],
   ['argocd.argoproj.io/tracking-id', 'Argo CD'],
   ['argocd.argoproj.io/instance', 'Argo CD'],
@@ -44,8 +44,11 @@ export function proposeShutdown(
 function findTool(statefulSet: StatefulSet): string | null {
   const owner = findController(statefulSet);
   if (owner !== null) return `${owner.kind} ${owner.name}`;
-  const marks = { ...statefulSet.metadata?.labels, ...statefulSet.metadata?.annotations };
-  const [, tool] = TOOL_MARKS.find(([key]) => key in marks) ?? [];
+  const labelsAndAnnotations = {
+    ...statefulSet.metadata?.labels,
+    ...statefulSet.metadata?.annotations,
+  };
+  const [, tool] = TOOL_KEYS.find(([key]) => key in labelsAndAnnotations) ?? [];
   return tool ?? statefulSet.metadata?.labels?.['app.kubernetes.io/managed-by'] ?? null;
 }
 
