@@ -1,4 +1,4 @@
-/** How a member is set up, as far as the commands in messages depend on it. No decision uses it. */
+/** The parts of a member's configuration that the commands in messages need. No decision depends on them. */
 export interface MemberSetup {
   readonly container: string;
   /** The StatefulSet that owns its pod, or null. */
@@ -12,7 +12,7 @@ export interface MemberSetup {
     /** True if the container's environment names a user already. */
     readonly hasUser: boolean;
   };
-  /** What the member needs to join again with an empty data directory. Null if that takes more than these. */
+  /** The steps that let the member rejoin with an empty data directory. Null if they are unknown or not enough. */
   readonly rejoin: {
     /** False if the start script of its image runs `member add`. */
     readonly needsMemberAdd: boolean;
@@ -21,5 +21,5 @@ export interface MemberSetup {
   } | null;
 }
 
-/** Whether a deleted pod is recreated from a template that was just changed: at once, or only with a partition of 0. */
+/** Whether a deleted pod is recreated from a just-edited template: always, or only once `partition: 0` is set. */
 export type TemplateUpdate = 'Immediate' | 'NeedsPartition';

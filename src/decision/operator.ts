@@ -12,7 +12,7 @@ interface OperatorFacts {
   readonly operatorCheck?: OperatorCheck;
 }
 
-/** True if the caller would not be denied if it turned out to be etcd's operator. */
+/** True if the caller could be an operator, and the policy allows etcd's operator everything. */
 export function mayBeAllowedAsOperator({ request, guards }: OperatorFacts): boolean {
   return (
     isThirdPartyAccount(request.user) && guards.every(({ policy }) => policy.shutdown === 'Allow')
@@ -25,9 +25,9 @@ export function isAllowedAsOperator(facts: OperatorFacts): boolean {
 }
 
 /**
- * True if the garbage collector deletes the object, so its owner is deleted, and the policy lets etcd be shut down. An
- * operator that removes members and then pauses etcd does not wait for the garbage collector, and afterwards no member
- * is left to confirm the removals.
+ * True if the caller is the garbage collector, so the object's owner was deleted, and the policy allows a shutdown. An
+ * operator may remove members and pause etcd before their pods and claims are collected. No member is then left to
+ * confirm that they were removed.
  */
 export function isCollectedUnderShutdown({ request, guards }: OperatorFacts): boolean {
   return (

@@ -1,4 +1,4 @@
-/** The pods that a StatefulSet is to have. */
+/** The desired ordinals of a StatefulSet's pods. */
 export interface OrdinalRange {
   /** The name of the StatefulSet. */
   readonly name: string;
@@ -6,12 +6,12 @@ export interface OrdinalRange {
   readonly replicas: number;
 }
 
-/** True if the name is that of a pod of this StatefulSet, whatever its ordinal. */
+/** True if the pod's name is the StatefulSet's name plus an ordinal. */
 export function isNamedAfter(pod: string, statefulSet: string): boolean {
   return pod.startsWith(`${statefulSet}-`) && /^\d+$/.test(pod.slice(statefulSet.length + 1));
 }
 
-/** True if the name is that of a pod of this StatefulSet, with an ordinal that it is not to have. */
+/** True if the pod is named after the StatefulSet, and its ordinal is outside the range. */
 export function isOutOfRange(pod: string, { name, firstOrdinal, replicas }: OrdinalRange): boolean {
   const ordinal = Number(pod.slice(name.length + 1));
   return isNamedAfter(pod, name) && (ordinal < firstOrdinal || ordinal >= firstOrdinal + replicas);

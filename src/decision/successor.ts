@@ -33,6 +33,6 @@ function compareCandidates(a: Candidate, b: Candidate): number {
   if (a.outdated !== b.outdated) return a.outdated ? 1 : -1;
   // A rolling update replaces the lowest ordinal last.
   if (a.outdated) return compareNames(a.pod, b.pod);
-  // While nodes are drained in turn, the newest pod has had its turn.
+  // When nodes are drained one by one, the newest pod has probably been moved already.
   return b.createdAtMs - a.createdAtMs || Number(a.lag - b.lag) || compareNames(a.pod, b.pod);
 }

@@ -46,7 +46,7 @@ function buildFlagsForUrls(
 }
 
 function buildTlsFlags({ text }: OptionLookup, ca: string | null): readonly string[] {
-  // Without a trusted CA, etcd asks for no client certificate, and the pod has nothing to check its own member by.
+  // Without a trusted CA, etcd asks for no client certificate, and the pod has no CA to verify the server with.
   if (ca === null) return ['--insecure-skip-tls-verify'];
   // A peer certificate is always valid for clients; a server certificate usually is.
   const prefix = text('peer-trusted-ca-file') === ca ? 'peer-' : '';

@@ -5,7 +5,7 @@ import { getImageDefaults } from './image-defaults.ts';
 import { getRejoinRequirements } from './rejoin.ts';
 import { findContainingMount, type Mount } from './volumes.ts';
 
-/** Returns what the commands in messages need to know of the member that runs in this container. */
+/** Returns the settings of this container's member that the commands in messages need. */
 export function getMemberSetup(container: Container, etcd: OptionLookup, mounts: readonly Mount[]) {
   const dataDir = etcd.text('data-dir') ?? getImageDefaults(container).dataDir ?? '.';
   const claims = [dataDir, etcd.text('wal-dir') ?? dataDir].map(

@@ -25,7 +25,7 @@ export function getRejoinRequirements(container: Container, { text }: OptionLook
   return { needsMemberAdd: true, needsStateVariable };
 }
 
-/** True for Bitnami's image, and for images of other names that its chart runs. */
+/** True for Bitnami's image, including a renamed copy that Bitnami's chart runs. */
 function hasBitnamiScript(container: Container): boolean {
   const { command = [], env = [] } = container;
   const isFromChart = command.length === 0 && env.some(({ name }) => name === 'ETCD_ON_K8S');

@@ -216,9 +216,9 @@ export function withTransitionTimes(
 
 /**
  * Condition types and two reasons of Healthy, most severe first. Imminent data loss is the worst. A
- * guard that is not accepted or not in force may protect nothing. A rollout is held up because of
- * a problem further down, which its reason names. The health of an unreachable cluster is unknown.
- * A missing Service makes voters unhealthy, but must not hide a lost quorum.
+ * guard that is not accepted or not in force may protect nothing. A held rollout's reason also
+ * names the problem behind it, so it comes before those. The health of an unreachable cluster is
+ * unknown. A missing Service makes voters unhealthy, but must not hide a lost quorum.
  */
 const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'LeaderUnclear')[] = [
   'DataKept',

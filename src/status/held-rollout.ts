@@ -12,7 +12,7 @@ import type { GuardSource, ObjectReference } from '../webhook/admission/guard-so
 import { isUnprotected, reviewLocally, type DryRunResult } from './dry-run.ts';
 import { findNextDeletion } from './next-deletion.ts';
 
-/** How long the controller must have wanted to delete the same pod. Until then it is an ordinary wait. */
+/** How long the same pod must be next for deletion before the rollout counts as held up. */
 const HELD_AFTER_MS = 30_000;
 /** The limit of an Event's message, and of a condition's. */
 const MAX_MESSAGE_BYTES = 1_024;
@@ -95,7 +95,7 @@ export class RolloutMonitor {
         nullIfUnreadable(this.#context.reads.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
       ),
     );
-    // The previous Lease holder has done the waiting.
+    // The previous Lease holder has already waited HELD_AFTER_MS.
     const isAlreadyOverdue = this.#pending === null && wasHeld;
     return sets.flatMap((set) => {
       const pod = set && findNextDeletion(set, livePods);
@@ -130,8 +130,9 @@ const HELD_REASONS: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason
 };
 
 /**
- * Returns null if the guard allows the deletion and has not held it up before: then something else
- * does. `result` is null if the API server does not ask the guard about the pod.
+ * Builds the Progressing=False condition. Returns null if the guard allows the deletion and has not held
+ * it up before, since the cause is then elsewhere. `result` is null if the API server does not ask the
+ * guard about the pod.
  */
 function buildProgressingCondition(
   { statefulSet, pod }: PendingDeletion,

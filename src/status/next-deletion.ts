@@ -37,7 +37,7 @@ function splitByOrdinal(pods: readonly LivePod[], set: StatefulSet) {
   const start = getFirstOrdinal(set);
   const count = set.spec?.replicas ?? 1;
   const byOrdinal = new Map(pods.map((pod) => [getOrdinal(pod), pod]));
-  // Only the last ordinals matter once one is missing, and `replicas` may be huge.
+  // The replica count may be huge. One entry more than there are pods is enough to include a missing pod.
   const skipped = Math.max(0, count - pods.length - 1);
   const replicas = Array.from({ length: count - skipped }, (_, index) =>
     byOrdinal.get(start + count - 1 - index),
@@ -48,7 +48,7 @@ function splitByOrdinal(pods: readonly LivePod[], set: StatefulSet) {
   return { replicas, surplus };
 }
 
-/** `replicas` begins with the highest ordinal, as an update does. */
+/** Returns the pod that a rolling update deletes next, or null. `replicas` begins with the highest ordinal. */
 function findNextUpdate(
   set: StatefulSet,
   replicas: readonly (LivePod | undefined)[],
@@ -63,9 +63,9 @@ function findNextUpdate(
 }
 
 function isOutdated(pod: LivePod, set: StatefulSet): boolean {
-  // No controller has seen it yet.
+  // The controller has not yet seen the StatefulSet.
   if (set.status?.updateRevision === undefined) return false;
-  // Older controllers write no status after a failed deletion. The revision is then null, which no pod has.
+  // Older controllers write no status after a failed deletion. The revision is then null, so every pod is outdated.
   return getPodRevision(pod) !== getUpdateRevision(set);
 }
 

@@ -8,7 +8,7 @@ const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set([
   'ServiceFound',
 ]);
 
-/** Returns a sentence for each problem of an etcd that may have a leader and only healthy voters. */
+/** Returns a sentence for each problem that can exist even while etcd has a leader and all voters are healthy. */
 export function describeProblems({
   conditions = [],
 }: {

@@ -24,8 +24,8 @@ interface GuardedPod {
 }
 
 /**
- * The limit on the lists of pods for one claim. A single list would have to read all pods of the namespace as soon as
- * two guards have no label in common.
+ * The maximum number of LIST requests for pods per claim. With only one, two guards that share no label key would
+ * make it list all pods of the namespace.
  */
 const MAX_POD_LISTS = 3;
 

@@ -138,13 +138,13 @@ async function readUsedClaim(
   };
 }
 
-/** Reads the pod's StatefulSet if replacing the member takes a change of its template. Returns undefined on failure. */
+/** Reads the pod's StatefulSet if the member can only be replaced by editing its template. Returns undefined on failure. */
 async function readTemplateUpdate(
   { setup }: PodFacts,
   { request, reader, remainingMs }: ReadContext,
 ) {
   if (!setup?.statefulSet || setup.rejoin?.needsStateVariable !== true) return undefined;
-  // Only a message needs it, so most of the time is left for the decision.
+  // Only a message needs this, so leave most of the time budget for the decision.
   const statefulSet = await reader.reads
     .get(statefulSetsIn(request.namespace), setup.statefulSet, remainingMs() / 4)
     .catch(onApiError(null));

@@ -18,7 +18,7 @@ type Certificates = readonly X509Certificate[];
  */
 const parsedCertificates = new WeakMap<ObjectData, Map<string, Certificates>>();
 
-/** How long `preloadCertificates` keeps the event loop at a time. */
+/** How long `preloadCertificates` may block the event loop before it yields. */
 const PRELOAD_STEP_MS = 10;
 
 /**
@@ -146,7 +146,7 @@ export function findClientCertificate(
     if (!key) continue;
     const problem = findCertificateProblem(certificate, requirements);
     if (problem !== null) rejections.set(cert, `the certificate in Secret ${cert.name} ${problem}`);
-    // A Secret that has the CA's private key gives the most access of all.
+    // A Secret with the CA's private key is the most privileged, so it is the last resort.
     else if (canSign(cert, namespaceData, authorities)) fallback ??= { cert, key, certificate };
     else return { best: { cert, key, certificate }, problems: [] };
   }

@@ -54,7 +54,7 @@ export function findClusters(
   return clusters.toSorted((a, b) => compareNames(a.name, b.name));
 }
 
-/** Returns the selector of the members' headless Service, less the pods of Jobs, if it matches them and no other pod. */
+/** Returns the selector of the members' headless Service, excluding pods of Jobs, if it matches them and no other pod. */
 function findServiceSelector(
   members: DiscoveredCluster['members'],
   others: readonly Labels[],

@@ -14,7 +14,7 @@ export type ConnectionTestResult =
   | {
       readonly kind: 'reached';
       readonly voters: number;
-      /** The host names of the voters that are listed, but run nowhere if no pod of the namespace has that name. */
+      /** The host names of listed voters that seem to run nowhere. They may still belong to another etcd's pods. */
       readonly absentVoters?: readonly string[];
       /** The number of pods that were asked. The test lists them anew. */
       readonly pods?: number;

@@ -40,7 +40,7 @@ export async function readConfigMaps(
   return configMaps;
 }
 
-/** Reads all Secrets of a namespace except Helm releases, which can be 1 MiB each. Rejects beyond the bound. */
+/** Reads all Secrets of a namespace except Helm releases, which can be 1 MiB each. Rejects if they exceed `bound`. */
 export async function readSecrets(
   reader: OptionalReader,
   namespace: string,

@@ -168,7 +168,7 @@ function decideByVoters(
   };
 }
 
-/** True if the change stops etcd on purpose. Nobody who updates an etcd means to lose its data. */
+/** True if the change stops etcd on purpose. An update that would lose all data is assumed to be a mistake. */
 function isShutdown({ operation, to, lostDataLocation }: Shrink): boolean {
   return operation === 'recreate' ? lostDataLocation === undefined : to === 0;
 }
@@ -186,7 +186,7 @@ function decideUnverifiable(
   });
 }
 
-/** True if the change takes an only voter that keeps its data, under a policy that accepts downtime. */
+/** True if etcd has a single voter whose data outlives its pod, and the policy accepts downtime. */
 function mayRemoveOnlyVoter(
   { guards: [guard], from, deletesClaims, lostDataLocation }: Shrink,
   { failure }: ClusterObservation,
@@ -237,7 +237,7 @@ function decideTooFewVoters(
     remainingCount < view.quorum
       ? `would stop ${cluster}`
       : `would leave ${cluster} too few voters`;
-  // The last voter's pod is denied once it has no leader, and Recreate makes no new pod while that one is left.
+  // Once the quorum is lost the remaining deletions are denied, and Recreate creates no pod until they succeed.
   const wouldStall = shrink.operation === 'recreate' && removedCount > 1;
   if (shrink.guards[0].policy.quorum === 'Warn' && !shrink.deletesClaims && !wouldStall) {
     return allowWithWarning(

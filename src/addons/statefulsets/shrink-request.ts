@@ -30,7 +30,7 @@ export interface ShrinkRequest extends Omit<
   Shrink,
   'guards' | 'deletesClaims' | 'lostDataLocation'
 > {
-  /** With `recreate`, the revision of the pods that stay. Absent if all pods go, or may. */
+  /** With `recreate`, the revision of the pods that are kept. Absent if any pod may be replaced. */
   readonly keptRevision?: string;
   readonly uid: string;
   readonly namespace: string;
@@ -108,7 +108,7 @@ function getScaleDown(
   return oldStart === newStart ? scaling : { ...scaling, firstOrdinals: [oldStart, newStart] };
 }
 
-/** Parses a new template under `updateStrategy: Recreate`, or a switch to that strategy, which takes the outdated pods. */
+/** Parses a new template under `updateStrategy: Recreate`, or a switch to that strategy, which deletes outdated pods. */
 function parseRecreation(request: Json, before: StatefulSet): ReplicaChange | null {
   if (request['operation'] !== 'UPDATE' || toText(request['subResource']) !== '') return null;
   const after = parseStatefulSet(request['object']);

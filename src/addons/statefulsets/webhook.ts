@@ -57,7 +57,7 @@ interface GuardedStatefulSet {
   readonly lostDataLocation?: string | undefined;
 }
 
-/** Creates the webhook that reviews changes of StatefulSets that take several pods at once. */
+/** Creates the webhook that reviews changes of StatefulSets that may remove several pods at once. */
 export function serveCluster(
   context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
 ) {

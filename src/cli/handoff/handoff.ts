@@ -96,7 +96,7 @@ async function selectGuard(
   return selected;
 }
 
-/** Returns the guards that apply to their pods. Throws a CommandError if the named one exists, but yields to another. */
+/** Returns the guards that apply to their pods. Throws a CommandError if another guard overrides the named one. */
 function listEffectiveGuards(
   snapshots: readonly GuardSnapshot[],
   name: string | null,

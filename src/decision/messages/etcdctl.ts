@@ -34,7 +34,7 @@ function buildOptions(
   ];
 }
 
-/** The password is not printed: whoever runs the command reads it, with their own rights. */
+/** Builds `--user`. The password is not printed: the command reads the Secret with the rights of whoever runs it. */
 function buildLoginFlags({ namespace, login }: Guard): readonly string[] {
   if (login === undefined) return [];
   const formatRead = ({ name, key }: SecretKey): string => {

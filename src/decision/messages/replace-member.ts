@@ -43,20 +43,20 @@ function formatReplacement(member: MemberView, context: ReplaceContext): string 
     ['kubectl', '-n', guard.namespace, ...args].map(quoteForShell).join(' ');
   const handOff = formatGuardCommand(`handoff ${pod} -n ${guard.namespace} --yes`, guard);
   const add = `member add ${member.name} --peer-urls=${quoteForShell(member.peerUrls.join(','))}`;
-  // The template changes after the last etcdctl, so its rollout can't restart a member that etcdctl needs. The pod
-  // goes last, so the new one has the new template, and finds itself listed.
+  // The template is edited after the last etcdctl call, so that its rollout can't restart a member that etcdctl needs.
+  // The pod is deleted last, so that its replacement has the new template and is already in the member list.
   return [
     ...(isLeader(view, member.id) ? [handOff] : []),
     etcdctl(`member remove ${member.id}`),
     kubectl(['delete', 'pvc', ...claims, '--wait=false']),
     ...(needsMemberAdd ? [etcdctl(add)] : []),
     ...templateChanges.map(kubectl),
-    // A start script that has restarted would use the grace period to add the member again, on the old volume.
+    // No grace period: a restarted container's start script could add the member again, on the old volume.
     kubectl(['delete', 'pod', pod, '--now', '--ignore-not-found']),
   ].join(' && ');
 }
 
-/** Returns what the commands are made of, or null if a part is unknown. */
+/** Returns the arguments for the commands, or null if any of them is unknown. */
 function planReplacement(member: MemberView, { situation, view, templateUpdate }: ReplaceContext) {
   const pod = situation.pods.find(({ name }) => name === member.pods[0]);
   const healthyPod = view && findPodForEtcdctl(member, view);
@@ -95,7 +95,7 @@ function areClaimsRecreated({ name, setup }: PodFacts, pods: readonly PodFacts[]
   return !otherClaims.some((claim) => setup.claims.includes(claim));
 }
 
-/** Returns the changes after which the next pod starts with the state `existing`, or null if there are none. */
+/** Returns the kubectl calls that make the next pod start with the state `existing`, or null if none would work. */
 function planStateChange(
   { statefulSet, container }: MemberSetup,
   templateUpdate: TemplateUpdate | undefined,

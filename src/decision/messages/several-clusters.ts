@@ -42,7 +42,10 @@ function groupByCluster(answers: ReadonlyMap<string, Answer>): readonly Group[] 
   return [...groups.values()];
 }
 
-/** A member that has kept the cluster id was started with `--force-new-cluster`, and may have the best data. */
+/**
+ * True if `other` lists the group's pods as members, but they answer for a new cluster. A group with the same cluster id
+ * does not count: it was started with `--force-new-cluster`, and may have the best data.
+ */
 function hasFoundedOwnCluster(group: Group, other: Group): boolean {
   const hasOwnId = group.answer.clusterId !== other.answer.clusterId;
   return hasOwnId && listsAll(other, group) && !listsAll(group, other);

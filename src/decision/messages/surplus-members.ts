@@ -43,7 +43,7 @@ export function describeSurplusMembers(
   return null;
 }
 
-/** True if only terminating pods, if any, may run the member. A leader runs somewhere. */
+/** True if the member has no pod, or only a terminating one. False for the leader, which must be running somewhere. */
 function hasNoPod({ id }: MemberView, view: ClusterView, { pods }: Cluster): boolean {
   const mayHavePod = pods.some(
     ({ name, terminating }) => !terminating && view.candidateMemberIds(name).includes(id),
@@ -52,8 +52,8 @@ function hasNoPod({ id }: MemberView, view: ClusterView, { pods }: Cluster): boo
 }
 
 /**
- * Returns the name that the member's pod would have. A member that never started has no name, so its peer URL comes
- * first. Returns an empty string if that is in a domain of its own: the member may run in another namespace.
+ * Returns the name that the member's pod would have. Prefers the peer URL, since a member that never started has no
+ * name. Returns an empty string if no member with a pod has that URL's domain: it may run in another namespace.
  */
 function guessPodName(member: MemberView, view: ClusterView): string {
   const [label, domain] = splitPeerHost(member);

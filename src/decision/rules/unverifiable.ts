@@ -54,8 +54,8 @@ export const onlyVoterHangs: Rule = {
 };
 
 /**
- * True if the target is an only voter that does not work, and deleting it risks only downtime that
- * the policy accepts. There is no member list to rely on, so everything else has to say "one voter".
+ * True if the target is the single voter, shows no quorum, and deleting it risks only downtime that the
+ * policy accepts. There may be no member list, so all other evidence must agree that there is one voter.
  */
 function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): boolean {
   if (guard?.policy.quorum !== 'Warn' || view === null || hasQuorum(view)) return false;

@@ -35,11 +35,11 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
   readonly cached?: boolean;
   /** Reduces each listed object as its page arrives, to save memory on lists of thousands of pods. */
   readonly transform?: (object: T) => T;
-  /** Drops the other objects as each page arrives. For lists only. */
+  /** Keeps only the matching objects as each page arrives. For lists only. */
   readonly filter?: (object: T) => boolean;
   /** Reads only the first page, of at most this many objects. For lists that are not `cached`. */
   readonly limit?: number;
-  /** Makes a larger list fail with `too-large`, before all of it is read. For lists only. */
+  /** A size limit: a larger list fails with `too-large` before it is fully read. For lists only. */
   readonly bound?: ListBound;
 }
 
@@ -157,7 +157,7 @@ export function isTransient({ code }: ApiError): boolean {
 export class ApiError extends Error {
   override readonly name = 'ApiError';
   /**
-   * `unauthorized` is HTTP 401, `invalid` a request that can never succeed, `too-large` a list beyond its bound,
+   * `unauthorized` is HTTP 401, `invalid` a request that can never succeed, `too-large` a list over its size limit,
    * `refused` any other answer (429, 5xx).
    */
   readonly code:

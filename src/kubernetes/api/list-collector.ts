@@ -14,7 +14,7 @@ export class ListCollector<T extends KubernetesObject> {
     this.#options = options;
   }
 
-  /** Adds a page, after which `remainingCount` objects are known to follow. Throws an ApiError beyond the bound. */
+  /** Adds a page. `remainingCount` is the server's `remainingItemCount`. Throws an ApiError if `bound` is exceeded. */
   add(page: readonly T[], remainingCount = 0): void {
     const { filter = () => true, transform = (object) => object, bound } = this.#options;
     for (const object of page.filter(filter).map(transform)) {

@@ -7,7 +7,7 @@ import { ListCollector } from './list-collector.ts';
 import type { Call, CallDeadline, Query, Transport } from './transport.ts';
 
 const PAGE_SIZE = '500';
-/** A page is parsed in one step, during which no review is answered. Background work with a bound takes smaller ones. */
+/** Parsing a page blocks the event loop, so background lists (those with a `bound`) use smaller pages. */
 const BOUNDED_PAGE_SIZE = '200';
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 

@@ -77,7 +77,7 @@ export function buildEventPatch({ newEvent, lastMs, count }: EventSeries): Event
   };
 }
 
-/** Fits a message into an Event. A denial loses whole steps, since half a command may do harm. */
+/** Fits a message into an Event. A denial is shortened by whole steps, since a truncated command may do harm. */
 function formatMessage(message: string): string {
   const hasCommand = message.includes('\n  ');
   const line = hasCommand ? shortenDenial(message, MAX_MESSAGE_BYTES) : flattenDenial(message);

@@ -225,7 +225,7 @@ export class KubernetesSource implements GuardSource {
   }
 }
 
-/** Marks the target as shut down. An update is no shutdown if the data would be lost with the pod. */
+/** Marks the target as shut down. A `Recreate` update does not count if the data would be lost with the pod. */
 function withShutdown(result: GuardedTarget, shutdown: 'stop' | 'recreate' | null): GuardedTarget {
   const { target } = result;
   const isShutDown =

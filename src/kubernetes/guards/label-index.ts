@@ -2,7 +2,7 @@ import type { AnyObject } from '../../objects/metadata.ts';
 import { getOwn } from '../../text/json.ts';
 import { matchesLabels, type LabelSelector } from './label-selector.ts';
 
-/** Finds objects by label selector without a pass over all of them for each selector. */
+/** Finds objects by label selector without scanning all of them for each selector. */
 export class LabelIndex<T extends AnyObject> {
   readonly #objects: readonly T[];
   /** The objects by label key and value. A key is indexed when a selector first uses it. */

@@ -9,8 +9,8 @@ import {
 const MAX_VALUES_LENGTH = 3_000;
 
 /**
- * Returns at most `maxCount` selectors that together match all that the given ones match, and as little else as is
- * easily possible. Selectors that use the same label are merged: `app=a` and `app=b` become `app in (a,b)`.
+ * Returns at most `maxCount` selectors that together match everything that the given ones match, and possibly
+ * more. Selectors that use the same label are merged: `app=a` and `app=b` become `app in (a,b)`.
  */
 export function mergeSelectors(
   selectors: readonly LabelSelector[],
@@ -23,7 +23,7 @@ export function mergeSelectors(
   return [mergeGroup(group), ...mergeSelectors(others, maxCount - 1)];
 }
 
-/** Returns the most selectors that all require values for one key, or all selectors if none requires a value. */
+/** Returns the largest group of selectors with an In requirement on the same key, or all selectors if none has one. */
 function findLargestGroup(selectors: readonly LabelSelector[]): readonly LabelSelector[] {
   const uses = selectors.flatMap((selector) =>
     [...getValuesByKey(selector).keys()].map((key) => ({ key, selector })),
@@ -34,7 +34,7 @@ function findLargestGroup(selectors: readonly LabelSelector[]): readonly LabelSe
   return largest?.map(({ selector }) => selector) ?? selectors;
 }
 
-/** Builds a selector from what all of these require. */
+/** Merges selectors into one, which keeps only the keys that all of them require. */
 function mergeGroup(selectors: readonly LabelSelector[]): LabelSelector {
   const valueMaps = selectors.map(getValuesByKey);
   const commonKeys = [...(valueMaps[0]?.keys() ?? [])].filter((key) =>
@@ -48,7 +48,7 @@ function mergeGroup(selectors: readonly LabelSelector[]): LabelSelector {
   return { matchExpressions };
 }
 
-/** Returns, for each key that must have one of some values, these values. */
+/** Returns the values of the selector's In requirements, by key. */
 function getValuesByKey(selector: LabelSelector): ReadonlyMap<string, readonly string[]> {
   const requirements = toRequirements(selector).filter(({ operator }) => operator === 'In');
   return new Map(requirements.map(({ key, values = [] }) => [key, values]));

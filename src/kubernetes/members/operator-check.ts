@@ -9,8 +9,8 @@ import type { ResourceDiscovery } from '../api/discovery.ts';
 const UNUSED_GROUP = 'unused.etcd-guard.io';
 
 /**
- * Creates the check whether a caller is the operator of a custom resource. It is if it may update that
- * resource's status, unless it may do so in every API group, as administrators and deployment tools may.
+ * Creates the check for a custom resource's operator. A caller counts as the operator if it may update that
+ * resource's status, unless it has that right in every API group, as administrators and deployment tools do.
  */
 export function createOperatorCheck(api: AccessReviews & ResourceDiscovery): CheckOperator {
   return async (query, timeoutMs): Promise<OperatorCheck> => {

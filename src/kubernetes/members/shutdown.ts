@@ -47,8 +47,8 @@ function isRecreated(pod: PodSnapshot, set: StatefulSet, caller: Caller | undefi
   if (!usesRecreate(set)) return false;
   const revision = getUpdateRevision(set);
   if (revision !== null) return getPodRevision(pod) !== revision;
-  // The controller sends its DELETEs before it records the new revision. Until then only it knows which pods are
-  // outdated: it deletes no other running pod whose ordinal stays.
+  // The controller sends its DELETEs before it records the new revision, so trust it until then: within the ordinal
+  // range, it deletes a running pod only if that pod is outdated.
   const range = {
     name: set.metadata?.name ?? '',
     firstOrdinal: getFirstOrdinal(set),

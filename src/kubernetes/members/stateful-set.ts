@@ -69,7 +69,7 @@ export function isDeletedWithPods({ metadata = {} }: StatefulSet): boolean {
 }
 
 /**
- * Returns what it takes to have one deleted pod recreated from a changed template. Returns undefined if the strategy
+ * Returns how to get a single deleted pod recreated from an edited template. Returns undefined if the update strategy
  * rules that out, or if an operator would revert the change.
  */
 export function getTemplateUpdate({ metadata, spec }: StatefulSet): TemplateUpdate | undefined {

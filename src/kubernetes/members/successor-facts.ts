@@ -5,7 +5,7 @@ import { isStatefulSet, NODES, statefulSetsIn } from '../api/resources.ts';
 import type { LivePod } from './live-pod.ts';
 import { getPodRevision } from './stateful-set.ts';
 
-/** What tells how long a pod will stay. */
+/** The facts that predict how soon a pod will be deleted. */
 type SuccessorFacts = Pick<PodFacts, 'cordoned' | 'outdated' | 'createdAtMs'>;
 
 /** The timeout for each read. It is short because a hand-off works without these facts. */

@@ -19,8 +19,8 @@ interface ValidationResult {
 
 /**
  * Creates the webhook that checks etcd-guard's own resources when they are written. It denies an invalid object,
- * unless the stored one is invalid too: that can still be labelled, deleted and corrected step by step. Rules in the CRD
- * could not do that: older API servers ignore them, or apply them to stored objects and block writes of their status.
+ * unless the stored one is invalid too, so that it can still be labelled, deleted or corrected step by step. CEL rules
+ * can't do that: older API servers ignore them, or apply them to stored objects and block writes of their status.
  */
 export function createAdviceWebhook(advisers: readonly Adviser[], validate: Validator) {
   const handle = createReviewHandler<ValidationResult>({

@@ -157,7 +157,7 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
       : this.#withStatefulSets(cluster, situationWithAnswers, view);
   }
 
-  /** Adds the StatefulSets if a pod is missing or terminating. They tell a denial whether it will come back. */
+  /** Adds the StatefulSets if a pod is missing or terminating. A denial uses them to say whether that pod will come back. */
   async #withStatefulSets(cluster: GuardedCluster, situation: S, view: ClusterView): Promise<S> {
     const [guard] = situation.guards;
     const isPodMissingOrTerminating =

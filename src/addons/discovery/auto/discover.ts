@@ -122,7 +122,7 @@ function getQuotedSettings({ settings }: Member) {
   return [settings.unreadableConfigFile, settings.text('client-cert-allowed-hostname')];
 }
 
-/** True if an operator has added a pod since its etcd's pods were listed. That voter would seem to run elsewhere. */
+/** True if the operator has added a pod since the pods were listed. Its member would be mistaken for an external one. */
 function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): boolean {
   return (
     kind === 'Service' && testResult.kind === 'reached' && (testResult.pods ?? 0) > pods.length
@@ -131,7 +131,7 @@ function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): 
 
 /**
  * True if etcd lists voters that may run outside of these pods. A guard would count them as down, and deny deletions
- * that are safe. A voter that runs nowhere, as after a scale-down without `member remove`, really is down.
+ * that are safe. Voters that run nowhere, as after a scale-down without `member remove`, don't count: they are down.
  */
 function hasVotersElsewhere(
   etcd: FoundEtcd,

@@ -24,7 +24,7 @@ export function findExclusion(
   pods: readonly Pod[],
   object: AnyObject = {},
 ): keyof typeof EXCLUSIONS | null {
-  // The label of a single pod must not end the protection of the others.
+  // One pod that opts out must not remove the protection of the others.
   const arePodsOptedOut = pods.length > 0 && pods.every(isOptedOut);
   if (arePodsOptedOut || [namespace, object].some(isOptedOut)) return 'OptedOut';
   if (SYSTEM_NAMESPACES.has(name)) return 'SystemNamespace';

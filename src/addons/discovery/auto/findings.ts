@@ -56,7 +56,7 @@ export interface ReconcileResult {
     keyof typeof UNPROTECTED_MESSAGES | 'AutoProtected' | 'NotReplaced' | 'Asleep' | 'Pending';
   /** Details for the message of the Event. */
   readonly why?: string;
-  /** A write that failed, or a list beyond its bound. It is logged and retried. */
+  /** A write that failed, or a list that exceeds its size limit. It is logged and retried. */
   readonly error?: ApiError;
   /** True if the guard finds no leader, which a new connection may fix. */
   readonly hasNoLeader?: boolean;

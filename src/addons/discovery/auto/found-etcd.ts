@@ -6,19 +6,19 @@ import type { OwnerReference } from '../../../objects/metadata.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import { NOT_A_JOB, buildSelector } from '../clusters.ts';
 
-/** What may be an etcd: a StatefulSet, or the headless Service of an operator's pods. */
+/** A candidate etcd cluster: a StatefulSet, or the headless Service of an operator's pods. */
 export interface FoundEtcd {
   readonly kind: 'StatefulSet' | 'Service';
-  /** The StatefulSet or Service. It gives the guard its name, and gets the Events. */
+  /** The StatefulSet or Service. The guard is named after it, and Events are recorded on it. */
   readonly object: KubernetesObject;
-  /** The owner that its guard should have, or null if no object stands for the whole etcd. */
+  /** The owner that its guard should have, or null if the members have no common owner. */
   readonly owner: OwnerReference | null;
   /** For a Service, the number of its pods that are not terminating. */
   readonly replicas: number;
   readonly selector: LabelSelector;
   /** Null for a Service. */
   readonly template: Pod | null;
-  /** The pod that a rollout changes first comes first. */
+  /** In rollout order: the highest ordinal first, or for a Service the newest pod. */
   readonly pods: readonly Stored<Pod>[];
   /** Changes whenever the settings of its pods may have changed. */
   readonly revision: string;

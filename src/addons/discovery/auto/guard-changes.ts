@@ -70,8 +70,8 @@ async function findNewConnection(
 }
 
 /**
- * Returns the pods as they will be after a rollout, and as they are. The template comes first: a guard whose Secret is
- * gone blocks the rollout that would bring the new Secret.
+ * Returns the pods as they will be after a rollout, then as they are now. The template is tried first, because a guard
+ * whose Secret is gone blocks the rollout that would bring the new Secret.
  */
 function listPodVersions({ pods, template }: FoundEtcd): readonly (readonly Pod[])[] {
   if (template === null) return [pods];

@@ -97,7 +97,7 @@ export function buildUpdatePatch(
       isDeepStrictEqual(live[key], written[key]) && !isDeepStrictEqual(live[key], value),
   );
   if (predatesHandOff(guard, written)) changes.push(['handOff', MACHINE_CALLERS]);
-  // The CRD of an earlier version, as after a rollback, removes this field. A user who means to refuse sets Deny.
+  // An older CRD prunes this field, as after a rollback. A user who wants denials sets Deny explicitly.
   const lacksShutdown = policy['shutdown'] === undefined;
   const isOwned = owner === null || isOwnedBy(guard, owner.uid);
   if (changes.length === 0 && isOwned && !lacksShutdown) return null;

@@ -3,8 +3,8 @@ import { readSecrets, type NamespaceData } from '../namespace-data.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 
 /**
- * The most objects of one kind that auto-protect reads of a namespace. Tenants decide how many there are, and a guard
- * that is killed for its memory protects nothing.
+ * The size limit for each list that auto-protect reads from a namespace. Tenants control the number of objects, and
+ * must not be able to get the guard OOM-killed.
  */
 export const LIST_BOUND: ListBound = { maxObjects: 10_000, maxBytes: 16 * 2 ** 20 };
 
@@ -25,7 +25,7 @@ export async function readBoundedSecrets(
   throw new ApiError('too-large', message);
 }
 
-/** True if the error is that of a list beyond its bound. */
+/** True if a list failed because it exceeds its size limit. */
 export function isTooLarge(error: unknown): error is ApiError {
   return error instanceof ApiError && error.code === 'too-large';
 }

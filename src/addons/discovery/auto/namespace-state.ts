@@ -29,7 +29,7 @@ import { findStatefulEtcds, stripSetUnlessEtcd } from './stateful-etcd.ts';
 
 /** The timeout of each request that auto-protect sends to the API server. */
 export const REQUEST_TIMEOUT_MS = 10_000;
-/** Long enough for all pages of a list that reaches the bound. */
+/** Long enough to read all pages of the largest list that `LIST_BOUND` allows. */
 const LIST_TIMEOUT_MS = 60_000;
 
 export type StoredGuard = ParsedGuard & { readonly object: KubernetesObject };
@@ -43,7 +43,7 @@ export interface NamespaceState {
   readonly services: readonly Stored<Service>[] | null;
   readonly etcds: readonly FoundEtcd[];
   readonly pods: readonly Stored<Pod>[];
-  /** Set if the pods exceed the bound. `pods` is then empty, which does not mean that there are none. */
+  /** Set if the pod list exceeds `LIST_BOUND`. `pods` is then empty although pods exist. */
   readonly podsError: ApiError | null;
   readonly autoGuards: readonly StoredGuard[];
   readonly userGuards: readonly StoredGuard[];
@@ -68,7 +68,7 @@ export async function readNamespaceState(
   const guards = guardObjects.map((object) => ({ object, ...parseGuard(object) }));
   const autoGuards = guards.filter(({ object }) => isAutoMade(object.metadata));
   const statefulEtcds = findStatefulEtcds(statefulSets, pods);
-  // A name belongs to the StatefulSet if both have it.
+  // If a StatefulSet and a Service have the same name, the StatefulSet gets the guard.
   const takenNames = getNames(statefulEtcds);
   const otherGuardNames = getNames(
     autoGuards.filter(({ object }) => !takenNames.has(object.metadata.name)),

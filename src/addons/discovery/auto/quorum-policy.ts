@@ -2,17 +2,17 @@ import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import type { FoundEtcd } from './found-etcd.ts';
 
-/** How long an operator may take to replace a member. An etcd that stays small for longer is meant to be. */
+/** How long an operator may take to replace a member. After that, a small etcd is assumed to be intentional. */
 const REPLACEMENT_MS = 600_000;
 
-/** Chooses `policy.quorum`, and remembers since when operators' etcds have been small. Keys are Service uids. */
+/** Chooses `policy.quorum`, and tracks how long each operator's etcd has had fewer than three voters, by Service uid. */
 export class QuorumPolicy {
   readonly #smallSinceMs = new Map<string, number>();
 
   /**
-   * Returns the `policy.quorum` that the guard should have. It becomes `Warn` only if etcd has shrunk below three and is
-   * meant to have. The member list alone does not show that, since it is one short during every replacement; nor do the
-   * replicas, since a scale-down leaves the member list as it is.
+   * Returns the `policy.quorum` that the guard should have. It becomes `Warn` only if etcd was shrunk below three voters
+   * on purpose. The member list alone is not enough, since it is one short during every replacement. Nor is the replica
+   * count, since a scale-down does not change the member list.
    */
   choose(etcd: FoundEtcd, { spec, status }: EtcdGuard): 'Enforce' | 'Warn' {
     const { voters = Infinity, expectedVoters = voters, healthyVoters = 0 } = status;
@@ -22,7 +22,7 @@ export class QuorumPolicy {
     return healthyVoters >= MIN_FAULT_TOLERANT_SIZE ? 'Enforce' : spec.policy.quorum;
   }
 
-  /** Returns the time until the choice for this etcd changes by itself, or Infinity. */
+  /** Returns the time until this etcd has been small for long enough to get `Warn`, or Infinity. */
   getRemainingMs(uid: string): number {
     const remainingMs =
       (this.#smallSinceMs.get(uid) ?? Infinity) + REPLACEMENT_MS - performance.now();

@@ -101,7 +101,7 @@ class Reconciliation {
     }
     if (errors.length > 0) throw errors[0];
     if (isOptedOut(this.#state.namespace)) await this.#deleteOrphanedGuards();
-    // The pods that were not read may run an etcd, so the namespace has to be tried again.
+    // The unread pods may run an etcd, so the namespace must be retried.
     if (podsError !== null && findings.length === 0) throw podsError;
     return [...findings, ...findStrayPods(this.#state)];
   }
@@ -119,7 +119,7 @@ class Reconciliation {
       etcd.template === null ? etcd.pods : [etcd.template],
       etcd.object,
     );
-    // Only an exclusion does not depend on the pods.
+    // Without the pod list, only an exclusion can be acted on.
     if (podsError !== null && exclusion === null) throw podsError;
     if (stored === undefined) {
       if (!(await this.#needsGuard(etcd))) return null;

@@ -10,7 +10,7 @@ import type { FoundEtcd } from './found-etcd.ts';
 
 /**
  * Returns the headless Services that have an operator's etcd pods. Also returns those that select no pod but have an
- * auto-made guard of their name: such an etcd is paused. Pods without a sign of etcd must have no spec.
+ * auto-made guard of their name: such an etcd is paused. Expects pods from `stripUnlessEtcd`.
  */
 export function findServiceEtcds(
   services: readonly Stored<Service>[],
@@ -37,7 +37,7 @@ export function findServiceEtcds(
       selector,
       template: null,
       pods,
-      // The settings of a pod never change.
+      // A pod's settings are immutable, so the uids identify them.
       revision: hash('sha256', pods.map(({ metadata }) => metadata.uid).join()).slice(0, 16),
       selectOthers: (other) => index.select(other).filter((pod) => !own.has(pod)),
     };

@@ -19,18 +19,18 @@ const ETCD_PORTS: ReadonlySet<number | undefined> = new Set([2379, 2380]);
 const FIRST_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 600_000;
 
-/** A headless Service that may be that of an operator's etcd. */
+/** A headless Service that may belong to an operator's etcd. */
 interface CandidateService {
   readonly namespace: string;
   readonly name: string;
-  /** Selects its pods, less those of Jobs. */
+  /** Selects its pods, except those of Jobs. */
   readonly labelSelector: string;
   readonly hasEtcdPort: boolean;
   /** Changes whenever a reconcile is needed. */
   readonly digest: string;
 }
 
-/** Returns null unless the Service is headless, and either has a port of etcd, or has no ports and belongs to an operator. */
+/** Returns null unless the Service is headless, and either has an etcd port, or has no ports and belongs to an operator. */
 function toCandidateService(service: Stored<Service>): CandidateService | null {
   const selector = getHeadlessSelector(service);
   const ports = service.spec?.ports ?? [];
@@ -57,7 +57,7 @@ interface ServiceEvents {
 }
 
 /**
- * Watches the candidate Services and reads one pod of each, which spares a watch of all pods. Operators create the
+ * Watches the candidate Services and reads one pod of each, which avoids watching all pods. Operators create the
  * Service before its pods, so one without pods is retried with backoff.
  */
 export class ServiceWatch {
@@ -65,9 +65,9 @@ export class ServiceWatch {
   readonly #events: ServiceEvents;
   readonly #informer: Informer<CandidateService, Stored<Service>>;
   readonly #queue = new WorkQueue((key) => this.#probe(key), { debounceMs: 500, concurrency: 2 });
-  /** The Services of which no pod has been seen yet. */
+  /** The Services for which no pod has been found yet. */
   readonly #waiting = new Map<string, { readonly service: CandidateService; retryMs: number }>();
-  /** The Services whose pod was one of an operator's etcd. */
+  /** The Services that are known to select an operator's etcd pod. */
   readonly #confirmed = new Set<string>();
 
   constructor(api: Pick<KubernetesApi, 'watch' | 'list'>, events: ServiceEvents) {
@@ -100,7 +100,7 @@ export class ServiceWatch {
     this.#queue.clear();
   }
 
-  /** True if a Service of the namespace has a port of etcd, or a pod of an operator's etcd. */
+  /** True if a Service of the namespace has an etcd port, or selects an operator's etcd pod. */
   mayHaveEtcd(namespace: string): boolean {
     return this.#informer
       .listInNamespace(namespace)

@@ -27,7 +27,7 @@ export function findStrayPods(state: NamespaceState): readonly Finding[] {
   );
 }
 
-/** True if the pod's StatefulSet has been deleted, or the Service through which an operator's pod meets its peers. */
+/** True if the pod's StatefulSet has been deleted or, for an operator's pod, the Service in its peer URL. */
 function awaitsGarbageCollection(
   { pod: { owner }, object, settings }: Member,
   { statefulSets, services }: NamespaceState,

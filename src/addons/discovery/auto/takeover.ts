@@ -39,7 +39,7 @@ export function getTakeover(
   return isComplete ? { kind: 'complete', guardNames } : { kind: 'none' };
 }
 
-/** A Service has no replicas of its own, so etcd's voters tell how many pods there should be. */
+/** Returns the desired number of pods. A Service has no replica count, so the number of voters is used. */
 function countWantedPods({ kind, replicas }: FoundEtcd, { guard }: StoredGuard): number {
   return kind === 'Service' ? Math.max(replicas, guard?.status.voters ?? 0) : replicas;
 }

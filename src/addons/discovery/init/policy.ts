@@ -49,7 +49,7 @@ function getIntendedSize(
   voters: number,
   statefulSets: readonly StatefulSet[],
 ): number {
-  // An operator keeps the member list up to date, while `--initial-cluster` is that of the day a member joined.
+  // An operator keeps the member list up to date, while `--initial-cluster` dates from when the member joined.
   if (voters > 0 && isOwnedByOperator(members[0].object)) return Math.max(members.length, voters);
   const replicas = statefulSets.reduce((sum, { spec }) => sum + (spec?.replicas ?? 0), 0);
   return Math.max(members.length, voters, replicas, ...members.map(countInitialMembers));

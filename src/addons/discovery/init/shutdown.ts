@@ -19,7 +19,7 @@ const TOOL_KEYS: readonly (readonly [key: string, tool: string])[] = [
 
 /**
  * Decides whether the guard gets `policy.shutdown: Allow`, with a note for the user. Returns null if no tool or
- * operator manages the etcd. A tool that is refused the StatefulSet has already deleted the Service and the rest.
+ * operator manages the etcd. Denying the StatefulSet's deletion would stop an uninstall halfway, with its Service gone.
  */
 export function proposeShutdown(
   { name, namespace, members }: DiscoveredCluster,
