@@ -20,6 +20,8 @@ interface WorkItem {
   dueAt: number;
   startedAt: number;
   state: 'waiting' | 'queued' | 'running';
+  /** True if the key was removed while running. The item is kept until the run ends, to prevent a second run. */
+  isForgotten?: boolean;
 }
 
 /**
@@ -49,12 +51,14 @@ export class WorkQueue {
 
   /** Schedules the key, unless the queue already has it. */
   add(key: string): void {
-    if (!this.#entries.has(key)) this.markChanged(key);
+    const entry = this.#entries.get(key);
+    if (entry === undefined || entry.isForgotten === true) this.markChanged(key);
   }
 
   /** Schedules a run for the key soon, because its object has changed. */
   markChanged(key: string): void {
     const entry = this.#entries.get(key) ?? this.#createEntry(key);
+    entry.isForgotten = false;
     const { debounceMs, minIntervalMs } = this.#timing;
     this.#schedule(
       entry,
@@ -62,10 +66,16 @@ export class WorkQueue {
     );
   }
 
-  /** Removes the key. A run in progress finishes, and may overlap a new run if the key is added again. */
+  /** Removes the key. A run in progress finishes; if the key is added again, its next run waits for that. */
   forget(key: string): void {
-    clearTimeout(this.#entries.get(key)?.timer);
-    this.#entries.delete(key);
+    const entry = this.#entries.get(key);
+    clearTimeout(entry?.timer);
+    if (entry?.state === 'running') {
+      entry.isForgotten = true;
+      entry.dueAt = Infinity;
+    } else {
+      this.#entries.delete(key);
+    }
   }
 
   clear(): void {
@@ -116,13 +126,16 @@ export class WorkQueue {
   }
 
   async #run(entry: WorkItem): Promise<void> {
-    const isForgotten = (): boolean => this.#entries.get(entry.key) !== entry;
-    if (isForgotten()) return;
+    // The key was removed while the item was queued.
+    if (this.#entries.get(entry.key) !== entry) return;
     entry.state = 'running';
     entry.dueAt = Infinity;
     entry.startedAt = performance.now();
     const nextMs = await this.#work(entry.key);
-    if (isForgotten()) return;
+    if (entry.isForgotten === true) {
+      this.#entries.delete(entry.key);
+      return;
+    }
     const dueAt = Math.min(entry.dueAt, performance.now() + nextMs);
     entry.state = 'waiting';
     entry.dueAt = Infinity;
