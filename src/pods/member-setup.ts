@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import type { Container } from '../objects/pod.ts';
 import type { OptionLookup } from './etcd-options.ts';
 import { getEtcdctlOptions } from './etcdctl-options.ts';
@@ -8,7 +9,8 @@ import { findContainingMount, type Mount } from './volumes.ts';
 /** Returns the settings of this container's member that the commands in messages need. */
 export function getMemberSetup(container: Container, etcd: OptionLookup, mounts: readonly Mount[]) {
   const dataDir = etcd.text('data-dir') ?? getImageDefaults(container).dataDir ?? '.';
-  const claims = [dataDir, etcd.text('wal-dir') ?? dataDir].map(
+  const walDir = etcd.text('wal-dir') ?? posix.join(dataDir, 'member/wal');
+  const claims = [posix.join(dataDir, 'member/snap'), walDir].map(
     (path) => findContainingMount(path, mounts)?.volume.definition.persistentVolumeClaim?.claimName,
   );
   return {

@@ -33,7 +33,7 @@ interface Setup {
   readonly guard?: Partial<Guard>;
   readonly ownerKind?: string;
   readonly statefulSet?: object | null;
-  /** The claim of every pod, instead of one for each. */
+  /** The claim's name, instead of one from a volumeClaimTemplate. `POD` stands for the pod's name. */
   readonly claim?: string;
   /** The state of etcd, in the words of dsl.ts. */
   readonly state?: string;
@@ -56,7 +56,7 @@ function readSetup(name: string, { env, container, ownerKind, claim }: Setup) {
   };
   const volumes = ['data', 'wal'].map((volume) => ({
     name: volume,
-    persistentVolumeClaim: { claimName: claim ?? `${volume}-${name}` },
+    persistentVolumeClaim: { claimName: claim?.replace('POD', name) ?? `${volume}-${name}` },
   }));
   const spec = { containers: [{ name: 'proxy' }, etcd], volumes };
   const options = { spec, owner: 'db', ...(ownerKind && { ownerKind }) };
@@ -275,10 +275,20 @@ describe('the replacement of a member', () => {
     ['an operator owns the pod', { ownerKind: 'EtcdMember' }],
     ['the data is on no claim', { env: { ETCD_DATA_DIR: '/tmp/etcd' } }],
     ['all members share the claim', { claim: 'shared' }],
+    ['no volumeClaimTemplate would recreate the claim', { claim: 'POD-data' }],
     ['another member is down', { state: 'voters=(a*,b,c,d,e) silent=(e)' }],
     ["another member's claim is being deleted", { state: 'voters=(a*,b,c,d,e) losing=(e)' }],
   ])('is left to the page if %s', (_, setup) => {
     expect(adviseReplacing(setup)).toEqual(LINK);
+  });
+
+  it('deletes a claim for the WAL that is mounted inside the data directory', () => {
+    const volumeMounts = [
+      { name: 'data', mountPath: '/data' },
+      { name: 'wal', mountPath: '/data/etcd/member/wal' },
+    ];
+    const [, command] = adviseReplacing({ container: { volumeMounts } });
+    expect(command).toContain(' delete pvc data-c wal-c ');
   });
 });
 

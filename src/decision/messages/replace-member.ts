@@ -88,9 +88,11 @@ function isAddable({ name, peerUrls }: MemberView): boolean {
   return /^\w[\w.-]{0,252}$/.test(name) && peerUrls.length > 0;
 }
 
-/** True if a StatefulSet owns the pod, and its data is on claims that no other member uses. */
+/** True if a StatefulSet owns the pod, and would recreate its claims, which no other member uses. */
 function areClaimsRecreated({ name, setup }: PodFacts, pods: readonly PodFacts[]): boolean {
   if (!setup?.statefulSet || setup.claims.length === 0) return false;
+  // Claims from a volumeClaimTemplate are named TEMPLATE-POD. Nothing recreates others, so the pod would stay Pending.
+  if (!setup.claims.every((claim) => claim.endsWith(`-${name}`))) return false;
   const otherClaims = pods.flatMap((pod) => (pod.name === name ? [] : (pod.setup?.claims ?? [])));
   return !otherClaims.some((claim) => setup.claims.includes(claim));
 }
