@@ -12,7 +12,7 @@ import type { GuardSource, ObjectReference } from '../webhook/admission/guard-so
 import { isUnprotected, reviewLocally, type DryRunResult } from './dry-run.ts';
 import { findNextDeletion } from './next-deletion.ts';
 
-/** How long the controller must have wanted to delete the same pod. Until then it is an ordinary wait. */
+/** How long the same pod must be next for deletion before the rollout counts as held up. */
 const HELD_AFTER_MS = 30_000;
 /** The limit of an Event's message, and of a condition's. */
 const MAX_MESSAGE_BYTES = 1_024;
@@ -95,14 +95,16 @@ export class RolloutMonitor {
         nullIfUnreadable(this.#context.reads.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
       ),
     );
-    // The previous Lease holder has done the waiting.
-    const isTakenOver = this.#pending === null && wasHeld;
+    // The previous Lease holder has already waited HELD_AFTER_MS.
+    const isAlreadyOverdue = this.#pending === null && wasHeld;
     return sets.flatMap((set) => {
       const pod = set && findNextDeletion(set, livePods);
       if (set === null || pod === null) return [];
       const { name, uid } = set.metadata;
       const statefulSet = { apiVersion: 'apps/v1', kind: 'StatefulSet', namespace, name, uid };
-      const waitMs = isTakenOver ? 0 : HELD_AFTER_MS + (set.spec?.minReadySeconds ?? 0) * 1_000;
+      const waitMs = isAlreadyOverdue
+        ? 0
+        : HELD_AFTER_MS + (set.spec?.minReadySeconds ?? 0) * 1_000;
       const previous = this.#pending?.find((deletion) => deletion.pod.uid === pod.uid);
       return { statefulSet, pod, dueAt: previous?.dueAt ?? performance.now() + waitMs };
     });
@@ -120,7 +122,7 @@ export class RolloutMonitor {
 }
 
 /** The reason of the condition for each reason of a denial. */
-const HELD_STATES: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason'>>>> = {
+const HELD_REASONS: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason'>>>> = {
   AmbiguousGuard: { reason: 'RolloutHeldAmbiguousGuard' },
   LeaderProtected: { reason: 'RolloutHeldLeaderProtected' },
   QuorumAtRisk: { reason: 'RolloutHeldQuorumAtRisk' },
@@ -128,8 +130,9 @@ const HELD_STATES: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason'
 };
 
 /**
- * Returns null if the guard allows the deletion and has not held it up before: then something else
- * does. `result` is null if the API server does not ask the guard about the pod.
+ * Builds the Progressing=False condition. Returns null if the guard allows the deletion and has not held
+ * it up before, since the cause is then elsewhere. `result` is null if the API server does not ask the
+ * guard about the pod.
  */
 function buildProgressingCondition(
   { statefulSet, pod }: PendingDeletion,
@@ -143,7 +146,7 @@ function buildProgressingCondition(
     const [head, tail] = [`${subject}: `, ` Once the cause is gone, ${retry}`];
     const maxBytes = MAX_MESSAGE_BYTES - Buffer.byteLength(head + tail);
     const message = `${head}${shortenDenial(result.message, maxBytes, command)}${tail}`;
-    const state = HELD_STATES[result.reason];
+    const state = HELD_REASONS[result.reason];
     return { ...buildFalseCondition('RolloutHeldUnverifiable', message), ...state };
   }
   // A dry run does not move leadership, so it can't tell whether that works.

@@ -18,7 +18,7 @@ type Certificates = readonly X509Certificate[];
  */
 const parsedCertificates = new WeakMap<ObjectData, Map<string, Certificates>>();
 
-/** How long `preloadCertificates` keeps the event loop at a time. */
+/** How long `preloadCertificates` may block the event loop before it yields. */
 const PRELOAD_STEP_MS = 10;
 
 /**
@@ -130,7 +130,7 @@ interface ClientCertRequirements {
 export function findClientCertificate(
   namespaceData: NamespaceData,
   requirements: ClientCertRequirements,
-): { readonly best: KeyPair | undefined; readonly unfit: readonly string[] } {
+): { readonly best: KeyPair | undefined; readonly problems: readonly string[] } {
   const { authorities } = requirements;
   const candidates = listAllKeys(namespaceData).flatMap((cert) => {
     const chain = parseStoredCertificates(cert, namespaceData);
@@ -146,11 +146,11 @@ export function findClientCertificate(
     if (!key) continue;
     const problem = findCertificateProblem(certificate, requirements);
     if (problem !== null) rejections.set(cert, `the certificate in Secret ${cert.name} ${problem}`);
-    // A Secret that has the CA's private key gives the most access of all.
+    // A Secret with the CA's private key is the most privileged, so it is the last resort.
     else if (canSign(cert, namespaceData, authorities)) fallback ??= { cert, key, certificate };
-    else return { best: { cert, key, certificate }, unfit: [] };
+    else return { best: { cert, key, certificate }, problems: [] };
   }
-  return { best: fallback, unfit: candidates.flatMap(({ cert }) => rejections.get(cert) ?? []) };
+  return { best: fallback, problems: candidates.flatMap(({ cert }) => rejections.get(cert) ?? []) };
 }
 
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';

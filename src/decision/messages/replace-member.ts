@@ -43,26 +43,26 @@ function formatReplacement(member: MemberView, context: ReplaceContext): string 
     ['kubectl', '-n', guard.namespace, ...args].map(quoteForShell).join(' ');
   const handOff = formatGuardCommand(`handoff ${pod} -n ${guard.namespace} --yes`, guard);
   const add = `member add ${member.name} --peer-urls=${quoteForShell(member.peerUrls.join(','))}`;
-  // The template changes after the last etcdctl, so its rollout can't restart a member that etcdctl needs. The pod
-  // goes last, so the new one has the new template, and finds itself listed.
+  // The template is edited after the last etcdctl call, so that its rollout can't restart a member that etcdctl needs.
+  // The pod is deleted last, so that its replacement has the new template and is already in the member list.
   return [
     ...(isLeader(view, member.id) ? [handOff] : []),
     etcdctl(`member remove ${member.id}`),
     kubectl(['delete', 'pvc', ...claims, '--wait=false']),
     ...(needsMemberAdd ? [etcdctl(add)] : []),
     ...templateChanges.map(kubectl),
-    // A start script that has restarted would use the grace period to add the member again, on the old volume.
-    // kubectl's wait may take the new pod for the old one, and never end.
+    // No grace period: a restarted container's start script could add the member again, on the old volume.
+    // No wait: kubectl may take the new pod for the old one, and never end.
     kubectl(['delete', 'pod', pod, '--now', '--ignore-not-found', '--wait=false']),
   ].join(' && ');
 }
 
-/** Returns what the commands are made of, or null if a part is unknown. */
+/** Returns the arguments for the commands, or null if any of them is unknown. */
 function planReplacement(member: MemberView, { situation, view, templateUpdate }: ReplaceContext) {
   const pod = situation.pods.find(({ name }) => name === member.pods[0]);
   const healthyPod = view && findPodForEtcdctl(member, view);
   if (!pod?.setup?.rejoin || !healthyPod) return null;
-  if (!isAddable(member) || !getsNewClaims(pod, situation.pods)) return null;
+  if (!isAddable(member) || !areClaimsRecreated(pod, situation.pods)) return null;
   const { claims, rejoin } = pod.setup;
   const templateChanges = rejoin.needsStateVariable
     ? planStateChange(pod.setup, templateUpdate)
@@ -76,12 +76,12 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
  */
 function findPodForEtcdctl(member: MemberView, view: ClusterView): string | undefined {
   const others = view.members.filter(({ id, learner }) => !learner && id !== member.id);
-  const isSettled = others.every(
+  const areOthersHealthy = others.every(
     ({ health, dataLossReason }) => health === 'Healthy' && dataLossReason === null,
   );
   // A leader that does not answer can't hand leadership over.
-  const isStuck = isLeader(view, member.id) && member.lag === null;
-  return isSettled && !isStuck ? others.flatMap(({ pods }) => pods)[0] : undefined;
+  const isSilentLeader = isLeader(view, member.id) && member.lag === null;
+  return areOthersHealthy && !isSilentLeader ? others.flatMap(({ pods }) => pods)[0] : undefined;
 }
 
 /** True if the member's name and URLs can be passed to `member add`. */
@@ -89,14 +89,16 @@ function isAddable({ name, peerUrls }: MemberView): boolean {
   return /^\w[\w.-]{0,252}$/.test(name) && peerUrls.length > 0;
 }
 
-/** True if a StatefulSet owns the pod, and its data is on claims that no other member uses. */
-function getsNewClaims({ name, setup }: PodFacts, pods: readonly PodFacts[]): boolean {
+/** True if a StatefulSet owns the pod, and would recreate its claims, which no other member uses. */
+function areClaimsRecreated({ name, setup }: PodFacts, pods: readonly PodFacts[]): boolean {
   if (!setup?.statefulSet || setup.claims.length === 0) return false;
+  // Claims from a volumeClaimTemplate are named TEMPLATE-POD. Nothing recreates others, so the pod would stay Pending.
+  if (!setup.claims.every((claim) => claim.endsWith(`-${name}`))) return false;
   const otherClaims = pods.flatMap((pod) => (pod.name === name ? [] : (pod.setup?.claims ?? [])));
   return !otherClaims.some((claim) => setup.claims.includes(claim));
 }
 
-/** Returns the changes after which the next pod starts with the state `existing`, or null if there are none. */
+/** Returns the kubectl calls that make the next pod start with the state `existing`, or null if none would work. */
 function planStateChange(
   { statefulSet, container }: MemberSetup,
   templateUpdate: TemplateUpdate | undefined,

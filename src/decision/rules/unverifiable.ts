@@ -54,8 +54,8 @@ export const onlyVoterHangs: Rule = {
 };
 
 /**
- * True if the target is an only voter that does not work, and deleting it risks only downtime that
- * the policy accepts. There is no member list to rely on, so everything else has to say "one voter".
+ * True if the target is the single voter, shows no quorum, and deleting it risks only downtime that the
+ * policy accepts. There may be no member list, so all other evidence must agree that there is one voter.
  */
 function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): boolean {
   if (guard?.policy.quorum !== 'Warn' || view === null || hasQuorum(view)) return false;
@@ -142,7 +142,7 @@ export const messages: RuleMessages = {
   message: (context) =>
     formatPodDenial(context, {
       ...(describeLastCopy(context) ??
-        withChangedCredentials(describeUnreachable(context) ?? describeUnclear(context), context)),
+        withCredentialsAdvice(describeUnreachable(context) ?? describeUnclear(context), context)),
       offersOverride: true,
     }),
   policyMessage: (context) =>
@@ -199,7 +199,7 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
 }
 
 /** Replaces the advice if there is no member list because members reject the guard's certificate or login. */
-function withChangedCredentials(denial: PodDenial, context: RuleContext): PodDenial {
+function withCredentialsAdvice(denial: PodDenial, context: RuleContext): PodDenial {
   const isListMissing = context.view?.list === 'none' && context.situation.obstacle === null;
   const change = isListMissing ? describeChangedCredentials(context) : null;
   return change === null

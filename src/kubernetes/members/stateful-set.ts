@@ -69,14 +69,14 @@ export function isDeletedWithPods({ metadata = {} }: StatefulSet): boolean {
 }
 
 /**
- * Returns what it takes to have one deleted pod recreated from a changed template. Returns undefined if the strategy
+ * Returns how to get a single deleted pod recreated from an edited template. Returns undefined if the update strategy
  * rules that out, or if an operator would revert the change.
  */
 export function getTemplateUpdate({ metadata, spec }: StatefulSet): TemplateUpdate | undefined {
   const { type, rollingUpdate } = spec?.updateStrategy ?? {};
   if (isOwned(metadata) || type === 'Recreate' || rollingUpdate?.partition) return undefined;
   // Without `rollingUpdate`, the controller uses the old template until the rollout has reached the pod.
-  return type === 'OnDelete' || rollingUpdate !== undefined ? 'AtOnce' : 'NeedsPartition';
+  return type === 'OnDelete' || rollingUpdate !== undefined ? 'Immediate' : 'NeedsPartition';
 }
 
 function isOwned({ ownerReferences = [] }: StatefulSet['metadata'] = {}): boolean {

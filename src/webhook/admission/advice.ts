@@ -12,18 +12,18 @@ export type Validator = (object: AnyObject) => readonly string[];
 /** The number of problems that a response names. */
 const MAX_PROBLEMS = 5;
 
-interface Findings {
+interface ValidationResult {
   readonly newProblems: readonly string[];
   readonly warnings: readonly string[];
 }
 
 /**
  * Creates the webhook that checks etcd-guard's own resources when they are written. It denies an invalid object,
- * unless the stored one is invalid too: that can still be labelled, deleted and corrected step by step. Rules in the CRD
- * could not do that: older API servers ignore them, or apply them to stored objects and block writes of their status.
+ * unless the stored one is invalid too, so that it can still be labelled, deleted or corrected step by step. CEL rules
+ * can't do that: older API servers ignore them, or apply them to stored objects and block writes of their status.
  */
 export function createAdviceWebhook(advisers: readonly Adviser[], validate: Validator) {
-  const handle = createReviewHandler<Findings>({
+  const handle = createReviewHandler<ValidationResult>({
     parse(_uid, request) {
       const object = parseAnyObject(request['object']);
       const problems = validate(object).slice(0, MAX_PROBLEMS);

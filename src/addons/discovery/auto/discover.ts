@@ -74,11 +74,11 @@ function hasPeersAmong(
   members: readonly Member[],
 ): boolean {
   const peers = new Set(members.flatMap(getInitialHosts).map((host) => host.split('.')[0]));
-  return isAnyNeighbourNamed(neighbours, etcd, peers);
+  return hasNeighbourNamed(neighbours, etcd, peers);
 }
 
 /** True if another etcd of the namespace, or one of its pods, has one of the names. */
-function isAnyNeighbourNamed(
+function hasNeighbourNamed(
   neighbours: readonly FoundEtcd[],
   etcd: FoundEtcd,
   names: ReadonlySet<string | undefined>,
@@ -122,7 +122,7 @@ function getQuotedSettings({ settings }: Member) {
   return [settings.unreadableConfigFile, settings.text('client-cert-allowed-hostname')];
 }
 
-/** True if an operator has added a pod since its etcd's pods were listed. That voter would seem to run elsewhere. */
+/** True if the operator has added a pod since the pods were listed. Its member would be mistaken for an external one. */
 function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): boolean {
   return (
     kind === 'Service' && testResult.kind === 'reached' && (testResult.pods ?? 0) > pods.length
@@ -131,7 +131,7 @@ function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): 
 
 /**
  * True if etcd lists voters that may run outside of these pods. A guard would count them as down, and deny deletions
- * that are safe. A voter that runs nowhere, as after a scale-down without `member remove`, really is down.
+ * that are safe. Voters that run nowhere, as after a scale-down without `member remove`, don't count: they are down.
  */
 function hasVotersElsewhere(
   etcd: FoundEtcd,
@@ -140,9 +140,9 @@ function hasVotersElsewhere(
 ): boolean {
   if (testResult.kind !== 'reached') return false;
   const { voters, absentVoters = [] } = testResult;
-  const isOfNeighbour = (host: string) =>
-    isAnyNeighbourNamed(neighbours, etcd, new Set([host, host.replace(/-\d+$/, '')]));
-  return voters - absentVoters.filter((host) => !isOfNeighbour(host)).length > etcd.replicas;
+  const belongsToNeighbour = (host: string) =>
+    hasNeighbourNamed(neighbours, etcd, new Set([host, host.replace(/-\d+$/, '')]));
+  return voters - absentVoters.filter((host) => !belongsToNeighbour(host)).length > etcd.replicas;
 }
 
 function buildConnection(

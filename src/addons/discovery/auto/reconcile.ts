@@ -89,7 +89,7 @@ class Reconciliation {
     for (const etcd of this.#state.etcds.filter(({ object }) => !isTerminating(object))) {
       try {
         const result = await this.#reconcileEtcd(etcd).catch((error: unknown) => {
-          if (isTooLarge(error)) return this.#getStateBeyondBound(etcd, error);
+          if (isTooLarge(error)) return this.#getStateInLargeNamespace(etcd, error);
           throw error;
         });
         if (result === null) continue;
@@ -101,7 +101,7 @@ class Reconciliation {
     }
     if (errors.length > 0) throw errors[0];
     if (isOptedOut(this.#state.namespace)) await this.#deleteOrphanedGuards();
-    // The pods that were not read may run an etcd, so the namespace has to be tried again.
+    // The unread pods may run an etcd, so the namespace must be retried.
     if (podsError !== null && findings.length === 0) throw podsError;
     return [...findings, ...findStrayPods(this.#state)];
   }
@@ -119,7 +119,7 @@ class Reconciliation {
       etcd.template === null ? etcd.pods : [etcd.template],
       etcd.object,
     );
-    // Only an exclusion does not depend on the pods.
+    // Without the pod list, only an exclusion can be acted on.
     if (podsError !== null && exclusion === null) throw podsError;
     if (stored === undefined) {
       if (!(await this.#needsGuard(etcd))) return null;
@@ -149,7 +149,10 @@ class Reconciliation {
   }
 
   /** Returns the state of an etcd for which too many pods or Secrets would have to be read. Its guard stays as it is. */
-  async #getStateBeyondBound(etcd: FoundEtcd, error: ApiError): Promise<ReconcileResult | null> {
+  async #getStateInLargeNamespace(
+    etcd: FoundEtcd,
+    error: ApiError,
+  ): Promise<ReconcileResult | null> {
     const stored = this.#findAutoGuard(etcd);
     if (stored === undefined) {
       const pods = getPodsOrTemplate(etcd);

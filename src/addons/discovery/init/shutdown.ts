@@ -8,7 +8,7 @@ import type { DiscoveredCluster } from '../clusters.ts';
 import { findController, isOwnedByOperator } from '../operators.ts';
 
 /** The labels and annotations with which tools mark the objects that they install and uninstall. */
-const TOOL_MARKS: readonly (readonly [key: string, tool: string])[] = [
+const TOOL_KEYS: readonly (readonly [key: string, tool: string])[] = [
   ['meta.helm.sh/release-name', 'Helm'],
   ['argocd.argoproj.io/tracking-id', 'Argo CD'],
   ['argocd.argoproj.io/instance', 'Argo CD'],
@@ -19,7 +19,7 @@ const TOOL_MARKS: readonly (readonly [key: string, tool: string])[] = [
 
 /**
  * Decides whether the guard gets `policy.shutdown: Allow`, with a note for the user. Returns null if no tool or
- * operator manages the etcd. A tool that is refused the StatefulSet has already deleted the Service and the rest.
+ * operator manages the etcd. Denying the StatefulSet's deletion would stop an uninstall halfway, with its Service gone.
  */
 export function proposeShutdown(
   { name, namespace, members }: DiscoveredCluster,
@@ -44,8 +44,11 @@ export function proposeShutdown(
 function findTool(statefulSet: StatefulSet): string | null {
   const owner = findController(statefulSet);
   if (owner !== null) return `${owner.kind} ${owner.name}`;
-  const marks = { ...statefulSet.metadata?.labels, ...statefulSet.metadata?.annotations };
-  const [, tool] = TOOL_MARKS.find(([key]) => key in marks) ?? [];
+  const labelsAndAnnotations = {
+    ...statefulSet.metadata?.labels,
+    ...statefulSet.metadata?.annotations,
+  };
+  const [, tool] = TOOL_KEYS.find(([key]) => key in labelsAndAnnotations) ?? [];
   return tool ?? statefulSet.metadata?.labels?.['app.kubernetes.io/managed-by'] ?? null;
 }
 
