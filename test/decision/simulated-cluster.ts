@@ -242,6 +242,11 @@ export function active({ up, paused }: Member): boolean {
   return up && !paused;
 }
 
+/** In runs with readiness probes, those of every second member always fail. */
+export function isReady(member: Member): boolean {
+  return active(member) && member.index % 2 === 0;
+}
+
 function reaches(a: Member, b: Member): boolean {
   return a.group === b.group;
 }

@@ -1,3 +1,4 @@
+import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
 import { hasQuorum } from '../../src/decision/cluster-view.ts';
 import { decide, getClusterView } from '../../src/decision/decide.ts';
 import type { MemberId } from '../../src/decision/member-id.ts';
@@ -6,13 +7,14 @@ import type {
   Guard,
   HandOffState,
   Operation,
+  PodFacts,
   ProofAnswer,
   Reason,
   Reservation,
   Situation,
 } from '../../src/decision/situation.ts';
 import type { Allow, HandOffStep } from '../../src/decision/verdict.ts';
-import type { Dice, Member, SimulatedCluster } from './simulated-cluster.ts';
+import { isReady, type Dice, type Member, type SimulatedCluster } from './simulated-cluster.ts';
 
 /** What the API server would hold in `status.disruptedPods`. */
 export interface LedgerEntry {
@@ -66,6 +68,11 @@ export interface Surroundings {
   readonly shutdown?: 'Deny' | 'Allow';
   /** Some requests come from etcd's own operator. */
   readonly operator?: true;
+  /**
+   * Custom resources control the pods in place of a StatefulSet, and most requests come from the garbage collector. Pods
+   * have readiness probes. Now and then all members crash, or a guard is cut off from all.
+   */
+  readonly collector?: true;
 }
 
 /** An API request lives 60 s. */
@@ -102,6 +109,7 @@ export interface Ask {
   readonly operation: Operation;
   readonly startedMs: number;
   readonly byOperator: boolean;
+  readonly byCollector: boolean;
 }
 
 /** A request that was allowed. */
@@ -197,16 +205,13 @@ export class SimulatedGuard {
     yield* this.#pause();
     const target = cluster.of(this.#ask.pod);
     if (target.uid !== this.#ask.uid) return null;
-    const pods = cluster.podFacts();
+    const pods = this.#podFacts();
     return {
       nowMs: this.#clockMs(),
       request: {
         operation: this.#ask.operation,
         dryRun: false,
-        user: {
-          name: this.#ask.byOperator ? 'system:serviceaccount:kv:operator' : 'jane',
-          groups: [],
-        },
+        user: { name: this.#userName(), groups: [] },
         preconditionUid: null,
       },
       target: this.#targetFacts(target),
@@ -219,6 +224,18 @@ export class SimulatedGuard {
       obstacle: null,
       ...(this.#ask.byOperator && { operatorCheck: OPERATOR }),
     };
+  }
+
+  #userName(): string {
+    if (this.#ask.byCollector) return GARBAGE_COLLECTOR;
+    return this.#ask.byOperator ? 'system:serviceaccount:kv:operator' : 'jane';
+  }
+
+  #podFacts(): readonly PodFacts[] {
+    const { cluster, surroundings } = this.#world;
+    const pods = cluster.podFacts();
+    if (surroundings.collector !== true) return pods;
+    return pods.map((pod) => (isReady(cluster.of(pod.name)) ? { ...pod, ready: true } : pod));
   }
 
   #targetFacts(target: Member): Situation['target'] {
@@ -238,6 +255,7 @@ export class SimulatedGuard {
           : { kind: 'stays' },
       looksLikeEtcd: true,
       ...(this.#world.nowMs < this.#world.atZeroUntilMs && { shutDown: true }),
+      ...(this.#world.surroundings.collector && { customOwner: OPERATOR.owner }),
     };
   }
 

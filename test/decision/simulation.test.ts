@@ -99,6 +99,16 @@ describe('data that goes with its pod', () => {
     expect(breakOf(WHOLE, RUNS, surroundings)).toBeNull();
   }, 600_000);
 
+  test.each(['Allow', 'Deny'] as const)(
+    'is left to the garbage collector only once etcd has stopped, with shutdown: %s',
+    (shutdown) => {
+      const collecting = { ...surroundings, shutdown, collector: true } as const;
+      const outcomes = seeds(RUNS / 3).map((seed) => simulate(seed, WHOLE, collecting));
+      expect(outcomes.some(({ collected }) => collected > 0)).toBe(shutdown === 'Allow');
+    },
+    600_000,
+  );
+
   test('is lost by a guard that takes it for data that stays', () => {
     const blind = { ...WHOLE, data: false };
     const seed = breakOf(blind, SEARCH, surroundings)?.seed ?? SEEDS.data;

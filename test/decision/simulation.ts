@@ -1,4 +1,4 @@
-import { active, Dice, SimulatedCluster, type Member } from './simulated-cluster.ts';
+import { active, Dice, isReady, SimulatedCluster, type Member } from './simulated-cluster.ts';
 import {
   SimulatedGuard,
   USUAL,
@@ -16,6 +16,8 @@ export interface Outcome {
   readonly refusals: number;
   readonly handOffs: number;
   readonly resumed: number;
+  /** Pods that went with their data only because etcd had stopped. */
+  readonly collected: number;
   readonly reasons: ReadonlyMap<string, number>;
 }
 
@@ -37,7 +39,8 @@ export class BrokenError extends Error {
  *   still be used or has been and is not made good yet, and those that have been of no use since
  *   before the guard began to ask. What breaks later than that no guard can foresee; or
  * - a dead member may go with its data, though fewer than a quorum of the others have been seen with
- *   theirs since the guard began to ask; or
+ *   theirs since the guard began to ask. Under `shutdown: Allow` the garbage collector may take it,
+ *   unless the pod itself, or another that is Ready or within reach, has run during the whole review; or
  * - a member goes unjudged, though some guard has seen a quorum, unless it is the only one, keeps its
  *   data, and downtime is accepted; or
  * - a member goes unchecked, though its StatefulSet has had replicas ever since it was asked for.
@@ -58,6 +61,8 @@ interface Pending {
 interface Running {
   readonly ask: Ask;
   readonly steps: Generator<void, Permit | null>;
+  /** Members that have shown, ever since the request, that etcd has not stopped. */
+  witnesses: readonly Member[];
 }
 
 class Simulation {
@@ -71,6 +76,7 @@ class Simulation {
   /** Pods that were taken by a permit, until their member is back. */
   readonly #taken = new Set<number>();
   #refusals = 0;
+  #collected = 0;
   /** When each pod was last let go whatever the ledger had; kept in runs with shutdowns. */
   readonly #regardlessMs = new Map<string, number>();
 
@@ -100,12 +106,24 @@ class Simulation {
       this.#world.nowMs += this.#dice.oneIn(80) ? this.#dice.below(50_000) : this.#dice.below(100);
       this.#next();
       this.#cluster.tick();
+      if (this.#world.surroundings.collector) this.#dropWitnesses();
     }
     const reasons = this.#reasons;
     const permits = [...reasons.values()].reduce((sum, times) => sum + times, 0);
     const moves = [...this.#cluster.elections.values()].filter(({ by }) => by === 'guard');
     const { resumed } = this.#world;
-    return { permits, refusals: this.#refusals, handOffs: moves.length, resumed, reasons };
+    const counts = { refusals: this.#refusals, collected: this.#collected };
+    return { ...counts, permits, handOffs: moves.length, resumed, reasons };
+  }
+
+  #dropWitnesses(): void {
+    for (const running of this.#running) {
+      const { pod, guard } = running.ask;
+      running.witnesses = running.witnesses.filter((member) => {
+        if (member.pod === pod) return member.up;
+        return isReady(member) || (active(member) && !this.#world.cutOff[guard]?.has(member.index));
+      });
+    }
   }
 
   #next(): void {
@@ -138,9 +156,15 @@ class Simulation {
       operation: this.#dice.pick(['delete', 'eviction']),
       startedMs: this.#world.nowMs,
       byOperator: this.#isFromOperator(),
+      byCollector: this.#isFromCollector(),
     };
     this.#note(`guard ${ask.guard} is asked for an ${ask.operation} of ${ask.pod}`);
-    this.#running = [...this.#running, { ask, steps: new SimulatedGuard(this.#world, ask).run() }];
+    const steps = new SimulatedGuard(this.#world, ask).run();
+    this.#running = [...this.#running, { ask, steps, witnesses: this.#cluster.members }];
+  }
+
+  #isFromCollector(): boolean {
+    return this.#world.surroundings.collector === true && !this.#dice.oneIn(4);
   }
 
   #isFromOperator(): boolean {
@@ -153,10 +177,10 @@ class Simulation {
     if (done !== true) return;
     this.#running = this.#running.filter((one) => one !== running);
     if (value === null) this.#refusals += 1;
-    else this.#grant(value);
+    else this.#grant(value, running.witnesses.length === 0);
   }
 
-  #grant(permit: Permit): void {
+  #grant(permit: Permit, hasStopped: boolean): void {
     const { ask, reason } = permit;
     this.#note(`guard ${ask.guard} permits ${ask.pod} (${reason}), asked at ${permit.askedAt}`);
     this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1);
@@ -174,7 +198,7 @@ class Simulation {
     if (this.#world.surroundings.acceptsDowntime) return;
     if (reason === 'Spared' || reason === 'NothingToLose') this.#checkQuorum(permit);
     if (this.#world.surroundings.shutdown === 'Allow') this.#checkShutdown(permit);
-    if (reason === 'KnownDown') this.#checkData(permit);
+    if (reason === 'KnownDown') this.#checkData(permit, hasStopped);
   }
 
   #risksOnlyDowntime(): boolean {
@@ -190,13 +214,17 @@ class Simulation {
     this.#broken(`${ask.pod} goes unchecked, though its etcd is to run`);
   }
 
-  #checkData({ ask, askedAt }: Permit): void {
+  #checkData({ ask, askedAt }: Permit, hasStopped: boolean): void {
     if (this.#world.surroundings.onEmptyDirs !== true) return;
     const others = this.#cluster.members.filter(
       ({ pod, activeAt, empty, index }) =>
         pod !== ask.pod && activeAt >= askedAt && !empty && !this.#taken.has(index),
     );
     if (others.length >= this.#cluster.quorum) return;
+    if (hasStopped && ask.byCollector && this.#world.surroundings.shutdown === 'Allow') {
+      this.#collected += 1;
+      return;
+    }
     this.#broken(
       `${ask.pod} may go with its data, and ${others.length} others are known to have it`,
     );
@@ -318,10 +346,28 @@ class Simulation {
       () => this.#dice.pick(this.#world.cutOff).add(member.index),
       () => this.#cluster.elect(member, 'cluster'),
       () => this.#kill(),
-      ...(this.#world.surroundings.shutdown === undefined ? [] : [() => this.#scaleToZero()]),
+      ...this.#listShutdowns(),
     ];
     this.#dice.pick(deeds)();
     this.#note(`${member.pod}: up ${active(member)}, group ${member.group}, names ${member.names}`);
+  }
+
+  /** What stops all of etcd, or makes it look stopped. */
+  #listShutdowns(): readonly (() => void)[] {
+    const { collector, shutdown } = this.#world.surroundings;
+    if (collector) return [() => this.#crashAll(), () => this.#cutOffFromAll()];
+    return shutdown === undefined ? [] : [() => this.#scaleToZero()];
+  }
+
+  #crashAll(): void {
+    for (const member of this.#cluster.members) this.#crash(member);
+    this.#note('all members crash');
+  }
+
+  #cutOffFromAll(): void {
+    const guard = this.#dice.below(2);
+    for (const { index } of this.#cluster.members) this.#world.cutOff[guard]?.add(index);
+    this.#note(`guard ${guard} reaches no member`);
   }
 
   #scaleToZero(): void {
