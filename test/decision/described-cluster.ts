@@ -151,6 +151,7 @@ function situationOf(
       ...(words.has('standIns') && { membersRunOnNodes: true as const }),
       ...(words.has('hadOneVoter') && { hadOneVoter: true as const }),
       ...(words.has('replicas') && { statefulSets: [buildStatefulSet(words)] }),
+      ...(words.has('usesTls') && { usesTls: true as const }),
       ...(words.has('neverSeen') && { neverSeen: true as const }),
     })),
     pods: pods.map((pod) => podOf(words, pod)),

@@ -123,6 +123,7 @@ function buildFileGuard(
     policy: spec.policy,
     ...(spec.suspend === true && { suspended: true }),
     ...(spec.members.voters !== undefined && { voters: spec.members.voters }),
+    ...(spec.members.tls !== undefined && { usesTls: true }),
     podsFrom: 'addresses',
   };
   const ledger = previous?.ledger ?? new MemoryLedger();

@@ -216,7 +216,7 @@ function describeUnhealthyMember(member: MemberView, context: RuleContext): Miss
     return describeDownMember(member, context) ?? describeSilentMember(member, context);
   if (member.health === 'Unhealthy') {
     const cause = `${name} is not healthy (${member.why})`;
-    const advice = buildCertificateAdvice(name, context.situation.answers?.get(name));
+    const advice = buildCertificateAdvice(name, context);
     if (advice !== null) return { cause, next: [advice] };
     return { cause, next: [[`retry once ${name} is healthy again`]], hasGenericAdvice: true };
   }

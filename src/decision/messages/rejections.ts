@@ -22,7 +22,7 @@ export function describeChangedCredentials(
     'then make its controller retry at once',
     formatRetryCommand(situation.target),
   ] as const;
-  if (rejected.has('tls')) {
+  if (rejected.has('tls') && guard.usesTls === true) {
     return {
       why: 'TLS worked before, so the certificate authority has changed, a certificate has expired, or spec.members.tls was edited.',
       next: [
@@ -51,8 +51,12 @@ export function describeChangedCredentials(
 }
 
 /** Returns the step for one member that rejects a certificate that the others accept. Returns null for any other answer. */
-export function buildCertificateAdvice(pod: string, answer: Answer | undefined): Advice | null {
-  if (getRejectedSetting(answer) !== 'tls') return null;
+export function buildCertificateAdvice(
+  pod: string,
+  { guard, situation }: RuleContext,
+): Advice | null {
+  if (guard?.usesTls !== true || getRejectedSetting(situation.answers?.get(pod)) !== 'tls')
+    return null;
   return [
     `renew the certificates of ${pod}, or restart it if it has the old authority: see ${LINK}`,
   ];

@@ -18,7 +18,8 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   const parts = groups.map(
     ({ pods, answer }) => `${formatNames(pods)} for cluster id ${answer.clusterId}`,
   );
-  const cause = `its pods answer for two clusters, each with a quorum (${parts.join('; ')})`;
+  const count = groups.length > 2 ? groups.length : 'two';
+  const cause = `its pods answer for ${count} clusters, each with a quorum (${parts.join('; ')})`;
   const link = formatRepairLink('a-member-has-founded-its-own-cluster');
   const founders = groups.flatMap((group) =>
     groups.some((other) => hasFoundedOwnCluster(group, other)) ? group.pods : [],
@@ -27,7 +28,7 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   const advice =
     founders.length > 0
       ? `check that the others have the data, then replace ${formatNames(founders)}, which has founded its own cluster: see ${link}`
-      : `if they are two etcds, make the EtcdGuard's selector match the pods of one. If a member has founded its own cluster, see ${link}`;
+      : `if they are ${count} etcds, make the EtcdGuard's selector match the pods of one. If a member has founded its own cluster, see ${link}`;
   return { cause, advice };
 }
 
