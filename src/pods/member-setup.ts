@@ -1,13 +1,23 @@
 import { posix } from 'node:path';
-import type { Container } from '../objects/pod.ts';
-import type { OptionLookup } from './etcd-options.ts';
+import type { Container, Pod } from '../objects/pod.ts';
+import { getLongRunningContainers } from './containers.ts';
+import { getEtcdOptions } from './etcd-options.ts';
 import { getEtcdctlOptions } from './etcdctl-options.ts';
 import { getImageDefaults } from './image-defaults.ts';
 import { getRejoinRequirements } from './rejoin.ts';
-import { findContainingMount, type Mount } from './volumes.ts';
+import { hasSignOfEtcd } from './signs.ts';
+import { findContainingMount, getMounts } from './volumes.ts';
 
-/** Returns the settings of this container's member that the commands in messages need. */
-export function getMemberSetup(container: Container, etcd: OptionLookup, mounts: readonly Mount[]) {
+/** Returns the settings that the commands in messages need, for each container that looks like etcd. */
+export function listMemberSetups(pod: Pod) {
+  return getLongRunningContainers(pod.spec)
+    .filter(hasSignOfEtcd)
+    .map((container) => getMemberSetup(container, pod));
+}
+
+function getMemberSetup(container: Container, pod: Pod) {
+  const etcd = getEtcdOptions(container, pod);
+  const mounts = getMounts(container, pod);
   const dataDir = etcd.text('data-dir') ?? getImageDefaults(container).dataDir ?? '.';
   const walDir = etcd.text('wal-dir') ?? posix.join(dataDir, 'member/wal');
   const claims = [posix.join(dataDir, 'member/snap'), walDir].map(

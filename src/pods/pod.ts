@@ -4,7 +4,6 @@ import { nonEmpty, toStringMap } from '../text/json.ts';
 import { getLongRunningContainers, listContainerStatuses } from './containers.ts';
 import { getEtcdOptions } from './etcd-options.ts';
 import { getImageDefaults } from './image-defaults.ts';
-import { getMemberSetup } from './member-setup.ts';
 import { hasSignOfEtcd } from './signs.ts';
 import { getMounts, type Mount } from './volumes.ts';
 
@@ -16,8 +15,6 @@ export interface ContainerSnapshot {
   /** True if the container may run an etcd member. */
   readonly looksLikeEtcd: boolean;
   readonly mounts: readonly Mount[];
-  /** Absent if the container does not look like etcd. */
-  readonly setup?: ReturnType<typeof getMemberSetup>;
 }
 
 /** The etcd options of a container, as written in the pod. Null means not set. */
@@ -107,15 +104,12 @@ function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'
 }
 
 function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot {
-  const options = getEtcdOptions(container, pod);
-  const { text } = options;
-  const looksLikeEtcd = hasSignOfEtcd(container);
-  const mounts = getMounts(container, pod);
+  const { text } = getEtcdOptions(container, pod);
   const image = getImageDefaults(container);
   return {
     name: container.name,
     ports: (container.ports ?? []).flatMap(({ containerPort }) => containerPort ?? []),
-    looksLikeEtcd,
+    looksLikeEtcd: hasSignOfEtcd(container),
     etcd: {
       listenClientUrls: text('listen-client-urls'),
       dataDir: text('data-dir') ?? image.dataDir,
@@ -123,8 +117,7 @@ function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot 
       configFile: text('config-file'),
       workingDir: nonEmpty(container.workingDir) ?? image.workingDir,
     },
-    mounts,
-    ...(looksLikeEtcd && { setup: getMemberSetup(container, options, mounts) }),
+    mounts: getMounts(container, pod),
   };
 }
 

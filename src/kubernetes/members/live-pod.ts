@@ -2,6 +2,7 @@ import type { Node } from '../../objects/kinds.ts';
 import type { Pod, PodSpec, PodStatus } from '../../objects/pod.ts';
 import { getOwn, nonEmpty } from '../../text/json.ts';
 import { getLongRunningContainers } from '../../pods/containers.ts';
+import { listMemberSetups } from '../../pods/member-setup.ts';
 import { toPodSnapshot, type PodSnapshot, isFinished } from '../../pods/pod.ts';
 import type { PodFacts } from '../../decision/situation.ts';
 import { parseHost, withDefaultPort } from '../connections/address.ts';
@@ -34,6 +35,8 @@ export interface LivePod extends PodSnapshot {
   readonly hostNetwork?: true;
   /** When the pod was created, in milliseconds since the epoch. */
   readonly createdAtMs?: number;
+  /** One for each container that looks like etcd. */
+  readonly setups?: ReturnType<typeof listMemberSetups>;
 }
 
 /** Builds a LivePod. Returns null if the pod has no name or namespace, which a stored pod always has. */
@@ -52,6 +55,7 @@ export function toLivePod(object: Pod): LivePod | null {
     readinessGates: (spec.readinessGates ?? []).map(({ conditionType }) => conditionType),
     ...(spec.hostNetwork && { hostNetwork: true }),
     ...(!Number.isNaN(createdAtMs) && { createdAtMs }),
+    setups: listMemberSetups(object),
   };
 }
 
@@ -115,7 +119,9 @@ export function getPodFacts(pod: LivePod, spec: GuardSpec): PodFacts {
 }
 
 function getSetupFacts(pod: LivePod, port: number): Pick<PodFacts, 'setup'> {
-  const [setup] = getEtcdContainers(pod, port).flatMap((container) => container.setup ?? []);
+  const [setup] = getEtcdContainers(pod, port).flatMap(
+    ({ name }) => pod.setups?.find(({ container }) => container === name) ?? [],
+  );
   const { apiVersion, kind, name = null } = pod.owner ?? {};
   const statefulSet = apiVersion === 'apps/v1' && kind === 'StatefulSet' ? name : null;
   return setup === undefined ? {} : { setup: { ...setup, statefulSet } };

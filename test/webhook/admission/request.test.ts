@@ -54,12 +54,6 @@ const SNAPSHOT = {
       name: 'etcd',
       ports: [2379, 2380],
       looksLikeEtcd: true,
-      setup: {
-        container: 'etcd',
-        claims: [],
-        etcdctl: { flags: null, hasUser: false },
-        rejoin: null,
-      },
       etcd: {
         listenClientUrls: null,
         dataDir: null,
