@@ -29,7 +29,7 @@ export function isAllowedAsOperator(facts: OperatorFacts): boolean {
  * operator may remove members and pause etcd before their pods and claims are collected. No member is then left to
  * confirm that they were removed.
  */
-export function isCollectedUnderShutdown({ request, guards }: OperatorFacts): boolean {
+export function isGarbageCollectionAllowed({ request, guards }: OperatorFacts): boolean {
   return (
     request.user.name === GARBAGE_COLLECTOR &&
     guards.every(({ policy }) => policy.shutdown === 'Allow')

@@ -33,7 +33,7 @@ const ROWS: readonly (readonly Rule[])[] = [
   [breakGlass.rule],
   [exemptCaller.rule],
   [ambiguousGuard.rule],
-  [knownDown.rule, knownDown.collectedRule],
+  [knownDown.rule, knownDown.garbageCollectionRule],
   [notAMember.noSignOfEtcd],
   [
     unverifiable.notQueried,

@@ -9,7 +9,7 @@ import {
 } from '../../decision/cluster-view.ts';
 import { findNewerData, UNNAMED_CORRUPTION, type LastCopyRisk } from '../../decision/last-copy.ts';
 import type { MemberId } from '../../decision/member-id.ts';
-import { isAllowedAsOperator, isCollectedUnderShutdown } from '../../decision/operator.ts';
+import { isAllowedAsOperator, isGarbageCollectionAllowed } from '../../decision/operator.ts';
 import type { TemplateUpdate } from '../../decision/member-setup.ts';
 import { evaluateProof, buildProofStep } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
@@ -237,7 +237,7 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
 
 /** True if an operator may still need the claim: its pods may be absent only for a moment. */
 function isKeptForOperator(situation: ClaimSituation): boolean {
-  return situation.claim.customOwner !== undefined && !isCollectedUnderShutdown(situation);
+  return situation.claim.customOwner !== undefined && !isGarbageCollectionAllowed(situation);
 }
 
 /** Allows etcd's operator a deletion that the table denies. It is reserved if the ledger can be written. */

@@ -4,7 +4,7 @@ import {
   losesVolume,
   type RuleContext,
 } from '../rule-context.ts';
-import { isCollectedUnderShutdown } from '../operator.ts';
+import { isGarbageCollectionAllowed } from '../operator.ts';
 import type { DownCause } from '../situation.ts';
 import { formatClusterName, getTargetName } from '../messages/format.ts';
 import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.ts';
@@ -20,14 +20,14 @@ export const rule: Rule = {
   outcome: () => allow('KnownDown', 'ifPossible'),
 };
 
-export const collectedRule: Rule = {
+export const garbageCollectionRule: Rule = {
   id: 'collected-after-pause',
   reason: 'KnownDown',
   why: 'it is down, the garbage collector deletes it after the custom resource that controls it, no pod of its etcd answers or is Ready, and `shutdown: Allow`',
   applies: (context) =>
     isProvenDown(context) &&
     context.situation.target.customOwner !== undefined &&
-    isCollectedUnderShutdown(context.situation) &&
+    isGarbageCollectionAllowed(context.situation) &&
     evaluateAfterQuery(context, isEtcdStopped),
   outcome: () => allow('KnownDown', 'ifPossible'),
 };
