@@ -4,9 +4,9 @@ import { loadCertificate, buildSecureContextOptions } from '../webhook/server/ce
 import { loadClientAuthority } from '../webhook/server/client-authority.ts';
 import type { ServerSetup } from '../webhook/server/lifecycle.ts';
 import type { Poller } from '../concurrency/poll.ts';
-import type { Observers } from './observers.ts';
+import type { Telemetry } from './telemetry.ts';
 
-type AccessObservers = Pick<Observers, 'metrics' | 'log'>;
+type AccessTelemetry = Pick<Telemetry, 'metrics' | 'log'>;
 
 /** Access control for the webhook and the metrics port, loaded from the configured files. */
 export type Access = Awaited<ReturnType<typeof loadAccess>>;
@@ -17,7 +17,7 @@ export type Access = Awaited<ReturnType<typeof loadAccess>>;
  */
 export async function loadAccess(
   { clients, metricsTls, metricsTokenFile }: ServeConfig,
-  observers: AccessObservers,
+  telemetry: AccessTelemetry,
 ) {
   const authority = clients && (await loadClientAuthority(clients.caFile));
   const certificate = metricsTls && (await loadCertificate(metricsTls));
@@ -35,19 +35,19 @@ export async function loadAccess(
     watch({ webhook, observability }: Pick<ServerSetup, 'webhook' | 'observability'>): Poller {
       const watches = [
         authority?.watch(
-          buildReloadEvents('authority of clients', observers, (ca) =>
+          buildReloadEvents('authority of clients', telemetry, (ca) =>
             webhook.useClientAuthority(ca),
           ),
         ),
         certificate?.watch(
-          buildReloadEvents('certificate of the metrics port', observers, (next) => {
+          buildReloadEvents('certificate of the metrics port', telemetry, (next) => {
             if ('setSecureContext' in observability) {
               observability.setSecureContext(buildSecureContextOptions(next));
             }
           }),
         ),
         token?.watch(
-          buildReloadEvents('token of the metrics port', observers, (next) => {
+          buildReloadEvents('token of the metrics port', telemetry, (next) => {
             admits = next;
           }),
         ),
@@ -60,7 +60,7 @@ export async function loadAccess(
 /** Builds reload callbacks that apply a new version of a file and log the outcome. */
 function buildReloadEvents<T>(
   description: string,
-  { metrics, log }: AccessObservers,
+  { metrics, log }: AccessTelemetry,
   apply: (value: T) => void,
 ) {
   return {

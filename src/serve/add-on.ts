@@ -12,8 +12,8 @@ import type { Adviser } from '../webhook/admission/advice.ts';
 import type { WriteContext, ReconcileHook } from '../status/reconcile-hook.ts';
 import type { StatusSource } from '../status/observation.ts';
 import type { Backend } from './backend.ts';
-import type { Observers } from './observers.ts';
-import type { WebhookRegistration } from './certificates/context.ts';
+import type { Telemetry } from './telemetry.ts';
+import type { WebhookConfigurationRef } from './certificates/context.ts';
 import type { MetricDescription } from '../telemetry/metric-definitions.ts';
 
 /** An add-on is a set of hooks. Each hook is loaded only by the command that calls it. */
@@ -24,7 +24,7 @@ interface Hooks extends CommandHooks {
   /** Starts the add-on when `serve` runs against Kubernetes. */
   readonly serveCluster: (context: AddOnContext) => RunningAddOn;
   /** Loads guards from files instead of Kubernetes. Throws a CommandError that lists every problem. */
-  readonly serveFiles: (files: readonly string[], observers: Observers) => Promise<Backend>;
+  readonly serveFiles: (files: readonly string[], telemetry: Telemetry) => Promise<Backend>;
   /** Serves the status page on the metrics port. */
   readonly servePage: (context: PageContext) => RunningPage;
   /** The add-on's metrics, read by `npm run docs:metrics`. */
@@ -34,7 +34,7 @@ interface Hooks extends CommandHooks {
 }
 
 /** The dependencies passed to an add-on's `serveCluster` hook. */
-export interface AddOnContext extends Observers {
+export interface AddOnContext extends Telemetry {
   readonly config: ServeConfig;
   readonly api: KubernetesApi & ResourceDiscovery;
   readonly reader: ClusterReader;
@@ -57,7 +57,7 @@ export interface RunningAddOn {
   readonly path?: string;
   readonly handle?: ReviewHandler;
   /** The add-on's own webhook configuration, whose caBundle must trust the serving certificate. */
-  readonly registration?: WebhookRegistration;
+  readonly configurationRef?: WebhookConfigurationRef;
   readonly advise?: Adviser;
   /** Creates a listener that acts on the result each time a guard's status is reconciled. */
   createReconcileHook?(context: WriteContext): ReconcileHook;

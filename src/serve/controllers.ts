@@ -4,10 +4,10 @@ import { StatusReconciler } from '../status/status-reconciler.ts';
 import { watchGuards } from '../status/watched-guards.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
-import { toGuardKey } from '../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../kubernetes/guards/guard-name.ts';
 import type { ApiError } from '../kubernetes/api/api.ts';
 import { Lease, type LeaseConfig } from '../kubernetes/api/lease.ts';
-import type { GuardRow } from '../telemetry/metrics.ts';
+import type { GuardGauges } from '../telemetry/metrics.ts';
 import { Warnings } from '../telemetry/warnings.ts';
 import type { CommandContext } from '../cli/context.ts';
 import type { AddOnContext, RunningAddOn } from './add-on.ts';
@@ -32,8 +32,8 @@ export function createControllers(context: ControllersContext) {
   const { roleLabels, capabilities } = context.config;
   const warnings = new Warnings(log);
   /** Gauge values of each guard that this replica has reconciled. Only the Lease holder exports them. */
-  const gaugeRows = new Map<string, GuardRow>();
-  metrics.collectGuardRows(() => gaugeRows.values());
+  const gaugeRows = new Map<string, GuardGauges>();
+  metrics.collectGuardGauges(() => gaugeRows.values());
   const guards = watchGuards(api, {
     onChanged(guard, before) {
       if (before === null) metrics.addGuard(guard);
@@ -41,9 +41,9 @@ export function createControllers(context: ControllersContext) {
     },
     onDeleted(guard) {
       reconciler.onGuardDeleted(guard);
-      gaugeRows.delete(toGuardKey(guard));
+      gaugeRows.delete(toObjectKey(guard));
       metrics.removeGuard(guard);
-      warnings.reset(toGuardKey(guard));
+      warnings.reset(toObjectKey(guard));
     },
     onFailed: (error) => warnings.warn('EtcdGuards', "can't follow the EtcdGuards", error),
   });
@@ -64,7 +64,7 @@ export function createControllers(context: ControllersContext) {
     ),
     onObserved({ namespace, name }, { view, voters, ...row }) {
       if (!lease.held) return;
-      gaugeRows.set(toGuardKey({ namespace, name }), { namespace, name, ...row });
+      gaugeRows.set(toObjectKey({ namespace, name }), { namespace, name, ...row });
       metrics.recordCluster({ namespace, name }, view, voters);
     },
     onFailed,
@@ -74,13 +74,13 @@ export function createControllers(context: ControllersContext) {
     onStartedLeading() {
       warnings.reset('Lease');
       log.info({ lease: LEASE_NAME }, 'keeping the status of EtcdGuards');
-      metrics.setKeepsStatus(true);
+      metrics.setStatusWriter(true);
       reconciler.start();
       for (const addOn of running) addOn.onStartedLeading?.();
     },
     onStoppedLeading() {
       log.info({ lease: LEASE_NAME }, 'no longer keeping the status of EtcdGuards');
-      metrics.setKeepsStatus(false);
+      metrics.setStatusWriter(false);
       reconciler.stop();
       for (const addOn of running) addOn.onStoppedLeading?.();
       metrics.forgetClusters();

@@ -22,11 +22,11 @@ import type { Logger } from '../telemetry/logger.ts';
 import type { CommandContext } from '../cli/context.ts';
 import { loadHooks } from '../cli/hooks.ts';
 import type { Backend } from './backend.ts';
-import type { Observers } from './observers.ts';
+import type { Telemetry } from './telemetry.ts';
 import { createControllers } from './controllers.ts';
 import type { AddOn } from './add-on.ts';
 
-interface KubernetesBackendContext extends Observers, Pick<CommandContext, 'environment'> {
+interface KubernetesBackendContext extends Telemetry, Pick<CommandContext, 'environment'> {
   readonly config: ServeConfig;
   readonly addOns: readonly AddOn[];
 }
@@ -101,7 +101,7 @@ export async function openKubernetesBackend(
     certificates: {
       api,
       namespace: environment['POD_NAMESPACE'] || api.namespace || 'etcd-guard',
-      others: running.flatMap(({ registration }) => registration ?? []),
+      others: running.flatMap(({ configurationRef }) => configurationRef ?? []),
     },
     start: () => controllers.start(),
     async close() {

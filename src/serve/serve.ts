@@ -15,7 +15,7 @@ import { requireHook, loadHooks } from '../cli/hooks.ts';
 import type { DecisionRecord } from '../webhook/admission/events.ts';
 import { loadAccess, type Access } from './access.ts';
 import type { Backend } from './backend.ts';
-import type { Observers } from './observers.ts';
+import type { Telemetry } from './telemetry.ts';
 import { openTraces } from './traces.ts';
 import { openLog } from './open-log.ts';
 import { RejectionLog } from './rejection-log.ts';
@@ -58,7 +58,7 @@ async function openBackend(config: ServeConfig, context: ServeContext): Promise<
   return openKubernetesBackend(guards.kubeconfig, { ...context, config });
 }
 
-type ServeContext = Observers & Omit<ServeDependencies, 'stdout'>;
+type ServeContext = Telemetry & Omit<ServeDependencies, 'stdout'>;
 
 async function run(config: ServeConfig, backend: Backend, context: ServeContext): Promise<void> {
   const { streams, version, environment, metrics, log } = context;

@@ -8,10 +8,13 @@ import {
   type ServingCertificate,
 } from '../webhook/server/certificate.ts';
 import { createSelfSignedCertificate } from './certificates/issue.ts';
-import { listRegistrations, watchRegistrations } from './certificates/registration-watch.ts';
+import {
+  listWebhookConfigurations,
+  watchWebhookConfigurations,
+} from './certificates/configuration-watch.ts';
 import type { WebhookServer } from '../webhook/server/webhook-server.ts';
 import { WorkQueue } from '../concurrency/work-queue.ts';
-import type { Observers } from './observers.ts';
+import type { Telemetry } from './telemetry.ts';
 
 export interface CertificateStorage extends Pick<CertificateLocation, 'namespace' | 'others'> {
   readonly api: KubernetesApi;
@@ -23,7 +26,7 @@ interface ManagedCertificate {
   stop(): void;
 }
 
-interface CertificateSink extends Pick<Observers, 'metrics' | 'log'> {
+interface CertificateSink extends Pick<Telemetry, 'metrics' | 'log'> {
   readonly serve: (certificate: ServingCertificate) => void;
 }
 
@@ -113,7 +116,10 @@ async function serveFromSecret(
   );
   const onChanged = (): void => queue.markChanged('certificate');
   onChanged();
-  const watch = watchRegistrations(api, listRegistrations(location), { onChanged, monotonicMs });
+  const watch = watchWebhookConfigurations(api, listWebhookConfigurations(location), {
+    onChanged,
+    monotonicMs,
+  });
   return {
     served,
     stop() {

@@ -73,7 +73,7 @@ const RENEWALS_PER_SECOND = 4;
  * last write is recent: an older CRD prunes the field, which would cause a write on every
  * reconcile.
  */
-export function getRenewAfterMs(objectCount: number, sinceWrittenMs: number): number {
+export function getStatusMaxAgeMs(objectCount: number, sinceWrittenMs: number): number {
   const renewMs = Math.max(MIN_RENEW_INTERVAL_MS, (objectCount * 1_000) / RENEWALS_PER_SECOND);
   return sinceWrittenMs < renewMs ? Infinity : renewMs;
 }
@@ -81,7 +81,7 @@ export function getRenewAfterMs(objectCount: number, sinceWrittenMs: number): nu
 /**
  * True if `lastCheckTime` needs renewing. A time far in the future, from a wrong clock, does too.
  */
-export function needsRenewal(
+export function needsStatusRefresh(
   lastCheckTime: string | undefined,
   nowMs: number,
   maxAgeMs: number,

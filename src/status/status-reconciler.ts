@@ -3,7 +3,7 @@ import { GuardSourceError } from '../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
 import { UNTIL_NEXT_POLL_MS } from '../etcd/port.ts';
-import { toGuardKey, parseGuardKey, type GuardName } from '../kubernetes/guards/guard-name.ts';
+import { toObjectKey, parseObjectKey, type GuardName } from '../kubernetes/guards/guard-name.ts';
 import { matchesLabels, mayOverlap } from '../kubernetes/guards/label-selector.ts';
 import {
   onApiError,
@@ -14,7 +14,7 @@ import {
 import type { ClusterReader, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import { parseVolumeRecords, updateVolumeRecords } from '../kubernetes/guards/volume-records.ts';
-import type { GuardRow } from '../telemetry/metrics.ts';
+import type { GuardGauges } from '../telemetry/metrics.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
@@ -32,14 +32,14 @@ import { ProtectedNamespaces } from './protected-namespaces.ts';
 import { syncRoleLabels, removeStaleRoleLabels } from './role-labels.ts';
 import { type CachedGuard, type WatchedGuards } from './watched-guards.ts';
 import {
-  getRenewAfterMs,
+  getStatusMaxAgeMs,
   type ReconcileSchedule,
   MIN_RECONCILE_INTERVAL_MS,
   getReconcileDelayMs,
   getIdleIntervalMs,
 } from './intervals.ts';
 
-export interface ClusterMetrics extends Omit<GuardRow, keyof GuardName> {
+export interface ClusterMetrics extends Omit<GuardGauges, keyof GuardName> {
   readonly view: ClusterView;
   /** The last known number of voters, or null if it was never known. */
   readonly voters: number | null;
@@ -118,7 +118,7 @@ export class StatusReconciler {
     this.#namespaces.start();
     this.#pods.start();
     for (const namespace of this.#context.guards.namespaces) this.#syncPodWatches(namespace);
-    for (const guard of this.#context.guards.all) this.#getOrCreateState(toGuardKey(guard));
+    for (const guard of this.#context.guards.all) this.#getOrCreateState(toObjectKey(guard));
     this.#onNamespaceChanged(null);
     this.#scheduleLabelCleanup();
   }
@@ -140,7 +140,7 @@ export class StatusReconciler {
   get unguardedPods(): ReadonlyMap<string, number> {
     const counts = new Map(countUnguardedPods(this.#context.guards, this.#pods, this.#namespaces));
     for (const [key, { unprotectedPodCount: count }] of this.#states) {
-      const { namespace } = parseGuardKey(key);
+      const { namespace } = parseObjectKey(key);
       if (count > 0) counts.set(namespace, (counts.get(namespace) ?? 0) + count);
     }
     return counts;
@@ -149,7 +149,7 @@ export class StatusReconciler {
   /** Handles a change of a guard. Called on every replica; only the Lease holder acts. */
   onGuardChanged(guard: CachedGuard, oldGuard: CachedGuard | null): void {
     if (!this.#holdsLease) return;
-    const key = toGuardKey(guard);
+    const key = toObjectKey(guard);
     if (oldGuard?.generation !== guard.generation || oldGuard.uid !== guard.uid) {
       this.#onSpecChanged(guard, oldGuard);
     } else if (oldGuard.established !== guard.established && !guard.autoMade) {
@@ -157,7 +157,7 @@ export class StatusReconciler {
       const autoMade = this.#context.guards
         .listInNamespace(guard.namespace)
         .filter((other) => other.autoMade);
-      for (const other of autoMade) this.#markChanged(toGuardKey(other));
+      for (const other of autoMade) this.#markChanged(toObjectKey(other));
     }
     // Ignore the event for our own write. It may arrive before the write's response.
     void this.#getOrCreateState(key).lastWrittenVersion.then(
@@ -166,7 +166,7 @@ export class StatusReconciler {
   }
 
   onGuardDeleted(guard: CachedGuard): void {
-    const key = toGuardKey(guard);
+    const key = toObjectKey(guard);
     this.#queue.forget(key);
     this.#states.delete(key);
     for (const hook of this.#context.hooks) hook.forget(key);
@@ -181,14 +181,14 @@ export class StatusReconciler {
       const { selector } = other;
       if (other.name === guard.name || selector === null) continue;
       if (selectors.some((candidate) => mayOverlap(candidate, selector)))
-        this.#markChanged(toGuardKey(other));
+        this.#markChanged(toObjectKey(other));
     }
     this.#scheduleLabelCleanup();
   }
 
   /** Queues a reconcile if a review saw the cluster differently than the last reconcile did. */
   onReviewed(guard: Guard, view: ClusterView): void {
-    const key = toGuardKey(guard);
+    const key = toObjectKey(guard);
     if (this.#states.get(key)?.lastViewSummary !== summarizeView(view)) this.#markChanged(key);
   }
 
@@ -230,7 +230,7 @@ export class StatusReconciler {
     if (!this.#holdsLease) return;
     const { guards } = this.#context;
     for (const guard of namespace === null ? guards.all : guards.listInNamespace(namespace)) {
-      this.#queue.markChanged(toGuardKey(guard));
+      this.#queue.markChanged(toObjectKey(guard));
     }
   }
 
@@ -238,7 +238,7 @@ export class StatusReconciler {
     for (const guard of this.#context.guards.listInNamespace(namespace)) {
       const { selector } = guard;
       if (selector !== null && matchesLabels(selector, labels)) {
-        this.#markChanged(toGuardKey(guard));
+        this.#markChanged(toObjectKey(guard));
       }
     }
   }
@@ -259,7 +259,7 @@ export class StatusReconciler {
   /** Reconciles one guard and returns the delay until its next reconcile. Never rejects. */
   async #reconcile(key: string): Promise<number> {
     const { reader, onFailed } = this.#context;
-    const { namespace, name } = parseGuardKey(key);
+    const { namespace, name } = parseObjectKey(key);
     const state = this.#getOrCreateState(key);
     // Wait for the namespaces, or an unprotected guard would be reported as accepted.
     await this.#namespaces.waitForSync();
@@ -363,7 +363,7 @@ export class StatusReconciler {
       status,
       volumes,
       ignoreMessages: sinceWrittenMs < MESSAGE_UPDATE_INTERVAL_MS,
-      renewAfterMs: getRenewAfterMs(this.#states.size, sinceWrittenMs),
+      renewAfterMs: getStatusMaxAgeMs(this.#states.size, sinceWrittenMs),
     });
     if (next === null || !mayWrite()) return;
     const options = { subresource: 'status', timeoutMs: API_TIMEOUT_MS } as const;
@@ -384,7 +384,7 @@ export class StatusReconciler {
   ): Promise<void> {
     const { roleLabels, hooks } = this.#context;
     if (roleLabels) await syncRoleLabels(resolved, view, this.#context);
-    const key = toGuardKey(resolved.cluster.guard);
+    const key = toObjectKey(resolved.cluster.guard);
     const pending = await Promise.all(
       hooks.map((hook) => hook.onReconciled(key, resolved, answers)),
     );

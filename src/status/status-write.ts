@@ -15,7 +15,7 @@ import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import type { VolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import { toSingleLine, truncateLine } from '../text/sanitize.ts';
-import { needsRenewal } from './intervals.ts';
+import { needsStatusRefresh } from './intervals.ts';
 
 interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
   /** The guard and pods that show which reservations have ended. If null, all are kept. */
@@ -55,7 +55,8 @@ export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
     isDeepStrictEqual(toComparable(previous, update), toComparable(next, update)) &&
     Object.keys(activeEntries).length === Object.keys(entries).length;
   const nowMs = Date.parse(update.status.lastCheckTime);
-  if (unchanged && !needsRenewal(previous.lastCheckTime, nowMs, update.renewAfterMs)) return null;
+  if (unchanged && !needsStatusRefresh(previous.lastCheckTime, nowMs, update.renewAfterMs))
+    return null;
   const ledger = Object.keys(activeEntries).length === 0 ? {} : { disruptedPods: activeEntries };
   const volumes = Object.keys(update.volumes).length === 0 ? {} : { volumes: update.volumes };
   const status = { ...getUnknownFields(object), ...next, ...ledger, ...volumes };

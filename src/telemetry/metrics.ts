@@ -39,7 +39,7 @@ const MISNAMED_DEFAULT_METRICS = [
   'nodejs_active_resources_total',
 ];
 
-export interface GuardRow extends GuardRef {
+export interface GuardGauges extends GuardRef {
   readonly reservations: number;
   readonly pods: number;
   readonly suspended: boolean;
@@ -128,7 +128,7 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Sets the per-guard gauges from `rows` at each scrape. */
-  collectGuardRows(rows: () => Iterable<GuardRow>): void {
+  collectGuardGauges(rows: () => Iterable<GuardGauges>): void {
     const { reservations, guardedPods, suspended, inForce, losing } = this.#metrics;
     this.#beforeScrape.push(() => {
       for (const gauge of [reservations, guardedPods, suspended, inForce, losing]) gauge.reset();
@@ -190,7 +190,7 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Records whether this replica is the one that maintains the status of guards. */
-  setKeepsStatus(keeps: boolean): void {
+  setStatusWriter(keeps: boolean): void {
     this.#metrics.keepsStatus.set(keeps ? 1 : 0);
   }
 

@@ -90,7 +90,7 @@ function allowUnguarded(operation: 'delete' | 'eviction', dryRun: boolean): void
 
 describe('the metrics', () => {
   test('that are described are all there, under their own type and help, and no others', async () => {
-    metrics.collectGuardRows(() => [
+    metrics.collectGuardGauges(() => [
       { ...GUARD, reservations: 1, pods: 3, suspended: true, inForce: true, podsLosingData: 1 },
     ]);
     metrics.collectUnguardedPods(() => [['default', 1]]);

@@ -11,7 +11,7 @@ import {
   describeMissingMemberList,
 } from '../../decision/messages/format.ts';
 import { describeOperatorCheck, formatOperatorWarning } from '../../decision/operator.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDenial, type Advice, type DenialParts } from '../../text/denial.ts';
 import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation } from './table.ts';
@@ -76,7 +76,7 @@ const MESSAGES: Readonly<
   NothingToLose: (evaluation) =>
     `${formatNames(evaluation.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again: see ${formatRepairLink('replace-a-member-and-its-volume')}`,
   AmbiguousGuard: (evaluation) => {
-    const guardNames = formatNames(evaluation.situation.guards.map(toGuardKey));
+    const guardNames = formatNames(evaluation.situation.guards.map(toObjectKey));
     const why = `${describeClaimData(evaluation)}, and ${evaluation.situation.guards.length} EtcdGuards select its pod (${guardNames}).`;
     return { why: [why], next: [SINGLE_GUARD_ADVICE] };
   },
@@ -125,7 +125,7 @@ function formatClaim({ situation: { claim } }: ClaimEvaluation): string {
 function describeClaimData(evaluation: ClaimEvaluation): string {
   const { claim, guards } = evaluation.situation;
   const [guard] = guards;
-  const cluster = guard === undefined ? '' : ` in etcd cluster ${toGuardKey(guard)}`;
+  const cluster = guard === undefined ? '' : ` in etcd cluster ${toObjectKey(guard)}`;
   return `${formatClaim(evaluation)} holds the data of ${formatNames(claim.pods)}${cluster}`;
 }
 

@@ -10,7 +10,7 @@ import {
   type GuardDocument,
   type Problem,
 } from './document.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 
 /** A guard from a file, with the certificates and credentials that it references loaded. */
 export interface LoadedGuard {
@@ -41,7 +41,7 @@ export async function loadGuardFiles(
     }
     for (const { guard: document, number } of parsed.guards) {
       const location = { file, document: number };
-      const key = toGuardKey(document.metadata);
+      const key = toObjectKey(document.metadata);
       const duplicateLocation = locationsByKey.get(key);
       if (duplicateLocation !== undefined) {
         const message = `${key} is defined already, in ${duplicateLocation}`;

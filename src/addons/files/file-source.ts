@@ -12,7 +12,7 @@ import type { ConnectionSettings, EtcdCluster } from '../../etcd/port.ts';
 import type { ActiveMs } from '../../concurrency/clock.ts';
 import { parseHost } from '../../kubernetes/connections/address.ts';
 import type { LoadedGuard } from './file-guards.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
 import { getFactsByName, getTargetFacts, isJobPod } from '../../kubernetes/members/pod-facts.ts';
@@ -69,7 +69,7 @@ export class FileSource implements GuardSource {
     const listingsByPod = Map.groupBy(loaded.flatMap(listPods), ({ pod }) => pod);
     for (const loadedGuard of loaded) {
       const { metadata } = loadedGuard.document;
-      const key = toGuardKey(metadata);
+      const key = toObjectKey(metadata);
       const guards = listPods(loadedGuard).flatMap(({ pod }) => listingsByPod.get(pod) ?? []);
       const overlappingGuards = [...new Set(guards.map(({ by: guardName }) => guardName))].filter(
         (guardName) => guardName !== metadata.name,

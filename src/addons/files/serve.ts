@@ -2,21 +2,21 @@ import type { Guard } from '../../decision/situation.ts';
 import { formatProblem } from './document.ts';
 import { watchGuardFiles, type Fingerprints } from './file-guards.ts';
 import { FileSource } from './file-source.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { refreshClusters } from './refresh.ts';
 import { buildFileSnapshot } from './file-snapshot.ts';
 import { observe, type StatusSource } from '../../status/observation.ts';
 import { getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
 import { getProcessActiveMs } from '../../concurrency/clock.ts';
 import type { Backend } from '../../serve/backend.ts';
-import type { Observers } from '../../serve/observers.ts';
+import type { Telemetry } from '../../serve/telemetry.ts';
 import { loadGuards } from './commands.ts';
 
 /**
  * Serves guards from files and reloads them on change. Throws a CommandError that lists every
  * problem.
  */
-export async function serveFiles(files: readonly string[], context: Observers): Promise<Backend> {
+export async function serveFiles(files: readonly string[], context: Telemetry): Promise<Backend> {
   const fingerprints: Fingerprints = new Map();
   const guards = await loadGuards(files, fingerprints);
   const { metrics, traces } = context;
@@ -53,8 +53,8 @@ export async function serveFiles(files: readonly string[], context: Observers): 
   };
 }
 
-function registerMetrics(source: FileSource, { metrics }: Observers): void {
-  metrics.collectGuardRows(() =>
+function registerMetrics(source: FileSource, { metrics }: Telemetry): void {
+  metrics.collectGuardGauges(() =>
     source.guards.map(({ guard, ledger, loaded }) => ({
       namespace: guard.namespace,
       name: guard.name,
@@ -66,22 +66,22 @@ function registerMetrics(source: FileSource, { metrics }: Observers): void {
     })),
   );
   for (const { guard } of source.guards) metrics.addGuard(guard);
-  metrics.setKeepsStatus(true);
+  metrics.setStatusWriter(true);
 }
 
 function reloadOnChange(
   files: readonly string[],
   initial: Fingerprints,
-  { source, metrics, log }: Observers & { readonly source: FileSource },
+  { source, metrics, log }: Telemetry & { readonly source: FileSource },
 ): { stop(): void } {
   return watchGuardFiles(files, initial, {
     onLoaded(guards) {
       const previous = source.guards;
       source.replace(guards);
-      const currentKeys = new Set(source.guards.map(({ guard }) => toGuardKey(guard)));
+      const currentKeys = new Set(source.guards.map(({ guard }) => toObjectKey(guard)));
       for (const { guard } of source.guards) metrics.addGuard(guard);
       for (const { guard } of previous) {
-        if (!currentKeys.has(toGuardKey(guard))) metrics.removeGuard(guard);
+        if (!currentKeys.has(toObjectKey(guard))) metrics.removeGuard(guard);
       }
       log.info({ guards: guards.length }, 'guards reloaded');
     },
@@ -110,7 +110,9 @@ function buildStatusSource(
           overlappingGuards.length > 0 ? 'trouble' : (healthByGuard.get(guard) ?? 'unknown'),
       })),
     async observe(wanted) {
-      const fileGuard = source.guards.find(({ guard }) => toGuardKey(guard) === toGuardKey(wanted));
+      const fileGuard = source.guards.find(
+        ({ guard }) => toObjectKey(guard) === toObjectKey(wanted),
+      );
       return fileGuard === undefined ? null : observe(buildFileSnapshot(fileGuard), { source });
     },
   };

@@ -10,7 +10,7 @@ import { LockStatusReconciler } from './cluster/status-reconciler.ts';
  */
 export function serveCluster(context: AddOnContext): RunningAddOn {
   const isEnabled = context.config.capabilities.includes('exclusive-locks');
-  const registration = {
+  const configurationRef = {
     kind: 'ValidatingWebhookConfiguration',
     name: `${context.webhookConfiguration}-locks`,
     ifMissing: 'no change is held against ExclusiveLocks',
@@ -18,11 +18,11 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
   const status = new LockStatusReconciler({
     ...context,
     discovery: context.api,
-    registration,
+    configurationRef,
     isEnabled,
   });
   return {
-    ...(isEnabled ? { ...serveLocks(context), registration } : { advise: warnIfLock }),
+    ...(isEnabled ? { ...serveLocks(context), configurationRef } : { advise: warnIfLock }),
     onStartedLeading: () => status.start(),
     onStoppedLeading: () => status.stop(),
   };

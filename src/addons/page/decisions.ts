@@ -1,5 +1,5 @@
 import type { DecisionRecord } from '../../webhook/admission/events.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { renderVerdictBadge } from './guard-card.ts';
 import { html, renderTable, type Html } from './html.ts';
 import { matchesQuery, formatGuardQuery, type PageQuery } from './query.ts';
@@ -24,7 +24,7 @@ export class DecisionLog {
   add({ guard, ...record }: DecisionRecord): void {
     const logged = {
       time: new Date().toISOString(),
-      guard: guard && toGuardKey(guard),
+      guard: guard && toObjectKey(guard),
       ...record,
       namespace: truncate(record.namespace, MAX_NAME_LENGTH),
       pod: truncate(record.pod, MAX_NAME_LENGTH),

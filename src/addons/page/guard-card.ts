@@ -1,5 +1,5 @@
 import type { Reason } from '../../decision/situation.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { formatStatusColumns } from '../../status/cluster-status.ts';
 import type { Observation, ListedGuard } from '../../status/observation.ts';
 import { describeProblems } from '../../status/problems.ts';
@@ -28,7 +28,7 @@ export function renderGuardCard(guard: ListedGuard, lastResult: ObservationResul
 const HEALTH_LABELS = { fine: 'Healthy', trouble: 'Needs attention', unknown: 'Not seen yet' };
 
 function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | null): Html {
-  const key = toGuardKey(guard);
+  const key = toObjectKey(guard);
   const id = `guard-${key}`;
   const { kind, stateText, deletableText = '', details } = buildContent(guard, lastResult);
   return html`<article
@@ -88,7 +88,7 @@ function buildContent(guard: ListedGuard, lastResult: ObservationResult | null):
 }
 
 function buildObservedContent(observation: Observation): CardContent {
-  const key = toGuardKey(observation.guard);
+  const key = toObjectKey(observation.guard);
   const rows = buildRows(observation);
   const [stateText, deletableText] = buildHeadline(observation, rows);
   const description = { id: `guard-${key}-picture`, text: `Cluster ${key}. ${stateText}` };

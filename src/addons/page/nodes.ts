@@ -1,4 +1,4 @@
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import type { BriefVerdict, Observation } from '../../status/observation.ts';
 import { compareNames } from '../../text/compare-names.ts';
@@ -25,7 +25,7 @@ export function groupByNode(observations: readonly Observation[]): readonly Drai
     pods.flatMap(({ pod, node, drain }) =>
       node === null || drain === null
         ? []
-        : [{ node, drained: { guard: toGuardKey(guard), pod, ...drain } }],
+        : [{ node, drained: { guard: toObjectKey(guard), pod, ...drain } }],
     ),
   );
   return [...Map.groupBy(entries, ({ node }) => node)]

@@ -1,4 +1,4 @@
-import { toGuardKey, type GuardName } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey, type GuardName } from '../../kubernetes/guards/guard-name.ts';
 import { withTransitionTimes, type ConditionTransition } from '../../status/cluster-status.ts';
 import type { Observation, StatusSource } from '../../status/observation.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
@@ -48,7 +48,7 @@ export class ObservationCache {
   }
 
   get(guard: GuardName): ObservationResult | null {
-    return this.#entries.get(toGuardKey(guard))?.last ?? null;
+    return this.#entries.get(toObjectKey(guard))?.last ?? null;
   }
 
   /** Observes each guard whose cached result is older than `maxAgeMs`. Never rejects. */
@@ -62,7 +62,7 @@ export class ObservationCache {
   }
 
   async #refreshGuard(guard: GuardName, maxAgeMs: number): Promise<void> {
-    const entry = this.#touch(toGuardKey(guard));
+    const entry = this.#touch(toObjectKey(guard));
     const isFresh = entry.last !== null && performance.now() - entry.startedAt < maxAgeMs;
     if (isFresh && entry.running === null) return;
     entry.running ??= this.#observe(guard, entry).finally(() => {

@@ -1,6 +1,6 @@
 import { compareNames } from '../../text/compare-names.ts';
 import { REASONS } from '../../decision/situation.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import type { OverallHealth } from '../../status/weaknesses.ts';
 import type { ListedGuard } from '../../status/observation.ts';
 import { DECISIONS } from '../../telemetry/metric-definitions.ts';
@@ -104,7 +104,7 @@ export function sortGuards(guards: readonly ListedGuard[]): readonly ListedGuard
 
 /** Returns the requested page of the guards that match. `guards` must already be sorted. */
 export function paginateGuards(guards: readonly ListedGuard[], query: PageQuery): GuardPage {
-  const matches = guards.filter((guard) => matchesQuery(toGuardKey(guard), query));
+  const matches = guards.filter((guard) => matchesQuery(toObjectKey(guard), query));
   const pages = Math.max(1, Math.ceil(matches.length / GUARDS_PER_PAGE));
   const page = Math.min(query.page, pages);
   const counts = { trouble: 0, unknown: 0, fine: 0 };

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Router, type Request } from 'express';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { toRecord } from '../../text/json.ts';
 import { escapeJsonControls } from '../../text/sanitize.ts';
 import type { ListedGuard } from '../../status/observation.ts';
@@ -106,7 +106,7 @@ class StatusPage {
     if (problem !== null) return { status: 400, body: { error: problem } };
     const query = parseQuery(parameters);
     const { guard } = query;
-    if (guard !== '' && !this.#listGuards().some((listed) => toGuardKey(listed) === guard)) {
+    if (guard !== '' && !this.#listGuards().some((listed) => toObjectKey(listed) === guard)) {
       return { status: 404, body: { error: `no guard ${guard}` } };
     }
     return { status: 200, body: await this.#buildStatus(query) };

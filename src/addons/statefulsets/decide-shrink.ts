@@ -17,7 +17,7 @@ import {
   SINGLE_GUARD_ADVICE,
   describeMissingMemberList,
 } from '../../decision/messages/format.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 
 const REMOVAL_LINK = formatRepairLink('a-member-will-never-come-back');
 
@@ -85,7 +85,7 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
     );
   }
   if (shrink.guards.length === 1) return null;
-  const guardNames = formatNames(shrink.guards.map(toGuardKey));
+  const guardNames = formatNames(shrink.guards.map(toObjectKey));
   const why = `${describeShrink(shrink)} is refused: ${shrink.guards.length} EtcdGuards select its pods (${guardNames}).`;
   return deny('AmbiguousGuard', { why: [why], next: [SINGLE_GUARD_ADVICE] });
 }
@@ -97,7 +97,7 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
  */
 export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {
   const { removedPods, view, failure, lastCopyRisk } = observation;
-  const cluster = `etcd cluster ${toGuardKey(shrink.guards[0])}`;
+  const cluster = `etcd cluster ${toObjectKey(shrink.guards[0])}`;
   if (failure === null && removedPods.length === 0 && !mayDeleteData(shrink, view)) {
     return allow('NotRunningHere', `${describeShrink(shrink)} takes no pod.`);
   }
@@ -131,7 +131,7 @@ function decideByVoters(
   removedVoters: readonly MemberView[],
   view: ClusterView,
 ): ShrinkVerdict {
-  const cluster = `etcd cluster ${toGuardKey(shrink.guards[0])}`;
+  const cluster = `etcd cluster ${toObjectKey(shrink.guards[0])}`;
   if (removedVoters.length === 0) {
     return allow('NotAMember', `${describeShrink(shrink)} takes no voter of ${cluster}.`);
   }
@@ -232,7 +232,7 @@ function decideTooFewVoters(
   { removedCount, remainingCount }: Readonly<Record<'removedCount' | 'remainingCount', number>>,
   numbers: string,
 ): ShrinkVerdict {
-  const cluster = `etcd cluster ${toGuardKey(shrink.guards[0])}`;
+  const cluster = `etcd cluster ${toObjectKey(shrink.guards[0])}`;
   const effect =
     remainingCount < view.quorum
       ? `would stop ${cluster}`
@@ -282,7 +282,7 @@ function buildAdvice(shrink: Shrink): readonly Advice[] {
 function allowWithWarning(shrink: Shrink, reason: Reason, why: string): ShrinkVerdict {
   const verdict = allow(reason, `${describeShrink(shrink)} is allowed ${why}.`);
   const { lostDataLocation: where } = shrink;
-  const dataLoss = `All data of etcd cluster ${toGuardKey(shrink.guards[0])} is lost with its pods: it is ${where}.`;
+  const dataLoss = `All data of etcd cluster ${toObjectKey(shrink.guards[0])} is lost with its pods: it is ${where}.`;
   return { ...verdict, warnings: [verdict.message, ...(where === undefined ? [] : [dataLoss])] };
 }
 

@@ -16,7 +16,7 @@ import {
 } from './dry-run.ts';
 import {
   createNodeReader,
-  formatPodTitle,
+  formatNamespacedName,
   type NodeContents,
   type EtcdPod,
 } from './etcd-on-nodes.ts';
@@ -79,7 +79,12 @@ function formatNodes(nodes: readonly CheckedNode[], order: DrainOrder, width?: n
 function buildRow(node: string, pod: CheckedPod): readonly string[] {
   const { reason, successor = '' } = pod.dryRun;
   const label = RESULT_LABELS[toCheckResult(pod.dryRun)];
-  return [node, formatPodTitle(pod), reason === null ? label : `${label} (${reason})`, successor];
+  return [
+    node,
+    formatNamespacedName(pod),
+    reason === null ? label : `${label} (${reason})`,
+    successor,
+  ];
 }
 
 function formatPodDetails(pod: CheckedPod): readonly string[] {
@@ -87,7 +92,9 @@ function formatPodDetails(pod: CheckedPod): readonly string[] {
   return [
     ...(toCheckResult(pod.dryRun) === 'allow'
       ? []
-      : [`${formatPodTitle(pod)}: ${stripControlCharacters(message).replaceAll('\n', '\n  ')}\n`]),
+      : [
+          `${formatNamespacedName(pod)}: ${stripControlCharacters(message).replaceAll('\n', '\n  ')}\n`,
+        ]),
     ...warnings.map((warning) => `Warning: ${toSingleLine(warning)}\n`),
   ];
 }

@@ -3,7 +3,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Via } from '../options.ts';
 import type { Guard, Operation } from '../../decision/situation.ts';
 import { formatNames } from '../../decision/messages/format.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
 import { readProtectionGap } from '../../kubernetes/guards/unprotected-pods.ts';
 import {
@@ -197,7 +197,7 @@ export function explainUnlistedPod(
   const guardsWithSelector = guards
     .filter(({ cluster }) => cluster.guard.namespace === namespace)
     .filter(({ object }) => toRecord(object['spec'])['selector'] !== undefined)
-    .map(({ cluster }) => toGuardKey(cluster.guard));
+    .map(({ cluster }) => toObjectKey(cluster.guard));
   const subject = guardsWithSelector.length === 1 ? 'The EtcdGuard' : 'The EtcdGuards';
   const selectorNote = `${subject} ${guardsWithSelector.join(', ')} may still select it by its labels, which its name does not tell.`;
   const message = [

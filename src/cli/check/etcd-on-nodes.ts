@@ -55,7 +55,7 @@ export async function createNodeReader(
     const hasStandIn = etcdPods.some(({ standIn }) => standIn);
     const pods = etcdPods
       .filter(({ pod, guard }) => !hasStandIn || guard !== null || !pod.mirror)
-      .toSorted((a, b) => compareNames(formatPodTitle(a), formatPodTitle(b)));
+      .toSorted((a, b) => compareNames(formatNamespacedName(a), formatNamespacedName(b)));
     const runsMember = Object.hasOwn(labels, ETCD_ROLE);
     const isMemberVisible = hasStandIn || pods.some(({ pod }) => pod.mirror);
     return { pods, hasHiddenMember: namespace === null && runsMember && !isMemberVisible };
@@ -78,7 +78,7 @@ function toEtcdPod(object: Stored<Pod>, guards: readonly KubernetesObject[]): re
 }
 
 /** `default/etcd-0` */
-export function formatPodTitle({ pod }: EtcdPod): string {
+export function formatNamespacedName({ pod }: EtcdPod): string {
   return `${pod.namespace}/${pod.name}`;
 }
 

@@ -3,7 +3,7 @@ import { toGuardReference, type ObjectReference } from '../../webhook/admission/
 import type { ConfigOf } from '../options.ts';
 import { isAutoMade } from '../../kubernetes/guards/auto-made.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { defineCommand, CommandError, describeError } from '../command.ts';
 import {
@@ -39,7 +39,7 @@ export async function moveLeadership(
     throw new CommandError(['there is no terminal to confirm it: give --yes']);
   }
   const selectedCluster = await selectGuard(config, guards);
-  const title = toGuardKey(selectedCluster.cluster.guard);
+  const title = toObjectKey(selectedCluster.cluster.guard);
   const initialPlan = await queryAndPlan({ pod, to }, selectedCluster);
   if (initialPlan.kind === 'done') {
     const state =
@@ -125,7 +125,7 @@ async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedClust
   }
   const advice = describeEtcdctlFallback(selectedCluster);
   const suffix = advice === '' ? '' : ` What can be run meanwhile, ${advice}`;
-  const message = `${toGuardKey(cluster.guard)} can't be asked: ${cluster.failure}.${suffix}`;
+  const message = `${toObjectKey(cluster.guard)} can't be asked: ${cluster.failure}.${suffix}`;
   throw new CommandError([message], 3);
 }
 
@@ -148,7 +148,7 @@ async function refreshPlan(
     clusters.length > 1 ||
     selectingCluster.guard.name !== name
   ) {
-    const title = toGuardKey(selectedCluster.cluster.guard);
+    const title = toObjectKey(selectedCluster.cluster.guard);
     const message = `${title} is not the one EtcdGuard that selects ${from.pod}; nothing was moved`;
     throw new CommandError([message], 1);
   }
@@ -184,6 +184,6 @@ function buildEvent(
     type: 'Normal',
     reason: 'LeadershipMoved',
     action: 'MovedLeadership',
-    message: `Leadership of etcd cluster ${toGuardKey(cluster.guard)} was moved from ${from.name} to ${to} by hand (etcd-guard handoff).`,
+    message: `Leadership of etcd cluster ${toObjectKey(cluster.guard)} was moved from ${from.name} to ${to} by hand (etcd-guard handoff).`,
   };
 }

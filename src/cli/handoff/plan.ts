@@ -12,7 +12,7 @@ import type { LeaderRef } from '../../decision/verdict.ts';
 import type { Answer } from '../../decision/situation.ts';
 import { formatEtcdctl } from '../../decision/messages/etcdctl.ts';
 import { describeMissingMemberList } from '../../decision/messages/format.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { hasNoAnswers } from '../../status/dry-run.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
@@ -50,7 +50,7 @@ export function planMove(
   answers: ReadonlyMap<string, Answer>,
 ): Plan {
   const { cluster } = selectedCluster;
-  const title = toGuardKey(cluster.guard);
+  const title = toObjectKey(cluster.guard);
   const view = buildClusterView(cluster, answers);
   const leader = requireLeader(view, selectedCluster, answers);
   const unknownPod = [pod, to].find((name) => name !== null && !hasPod(name, cluster, view));
@@ -66,7 +66,7 @@ export function planMove(
 }
 
 function buildNotMovedError({ guard }: GuardedCluster, reason: string): CommandError {
-  return new CommandError([`leadership of ${toGuardKey(guard)} stays where it is: ${reason}`], 1);
+  return new CommandError([`leadership of ${toObjectKey(guard)} stays where it is: ${reason}`], 1);
 }
 
 /** Returns the confirmed leader and its pod. Throws a CommandError if either is unknown. */
@@ -77,7 +77,7 @@ function requireLeader(
 ): MemberView & LeaderRef {
   const unknownLeaderReason = describeUnknownLeader(view, answers);
   if (unknownLeaderReason !== null) {
-    const title = toGuardKey(selectedCluster.cluster.guard);
+    const title = toObjectKey(selectedCluster.cluster.guard);
     const message = hasNoAnswers(view)
       ? `${title} can't be asked from here: ${unknownLeaderReason}. ${describeManualSteps(selectedCluster)}`
       : `leadership of ${title} is not moved, because the leader is not known: ${unknownLeaderReason}`;

@@ -1,7 +1,7 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ConfigOf } from '../options.ts';
 import { ApiError } from '../../kubernetes/api/api.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { hasNoAnswers, overrideIfUnprotected } from '../../status/dry-run.ts';
 import {
@@ -149,7 +149,7 @@ function buildRecordedReport(
     ? [describeRecordedStatus(object, why, Date.now()), ...lastKnown]
     : [`${toSentence(why)} The guard has recorded nothing about the cluster yet, either.`];
   return {
-    title: toGuardKey(snapshot.cluster.guard),
+    title: toObjectKey(snapshot.cluster.guard),
     item: {
       ...buildDocument('EtcdGuard', object),
       pods,

@@ -67,7 +67,7 @@ function formatAge(ms: number): string {
 }
 
 /** Returns the ledger field of the stored status, which an observation does not include. */
-export function getLedgerField({ status }: StoredObject): object {
+export function getDisruptedPodsField({ status }: StoredObject): object {
   const { disruptedPods } = toRecord(status);
   return disruptedPods === undefined ? {} : { disruptedPods };
 }

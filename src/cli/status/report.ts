@@ -2,13 +2,13 @@ import { describeSeveralClusters } from '../../decision/messages/several-cluster
 import { getMemberName, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Reason } from '../../decision/situation.ts';
 import { describeMissingMemberList } from '../../decision/messages/format.ts';
-import { toGuardKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
 import type { DisplayedStatus } from '../../status/cluster-status.ts';
 import { type StoredObject, describeAnswer, type Observation } from '../../status/observation.ts';
 import { findWeaknesses } from '../../status/weaknesses.ts';
 import { toSentence, capitalize } from '../../text/sentence.ts';
 import type { Column } from '../table.ts';
-import { describeLastKnownVoters, getLedgerField } from './recorded-status.ts';
+import { describeLastKnownVoters, getDisruptedPodsField } from './recorded-status.ts';
 
 /**
  * The verdict that deleting a pod would get now. `decision` is null if it cannot be determined from
@@ -80,11 +80,11 @@ export function buildGuardReport(observation: Observation): GuardReport {
   );
   const isLastKnown = !isAgreed && status.voters !== null;
   return {
-    title: toGuardKey(observation.guard),
+    title: toObjectKey(observation.guard),
     item: {
       ...buildDocument('EtcdGuard', object),
       pods,
-      status: { ...getLedgerField(object), ...status },
+      status: { ...getDisruptedPodsField(object), ...status },
     },
     memberAnswers: view === null || isAgreed ? null : memberAnswers,
     leaderless: view?.leader.kind === 'leaderless',

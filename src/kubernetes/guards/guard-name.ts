@@ -5,12 +5,12 @@ export interface GuardName {
 }
 
 /** Returns `namespace/name`. Neither part can contain a slash. */
-export function toGuardKey({ namespace, name }: GuardName): string {
+export function toObjectKey({ namespace, name }: GuardName): string {
   return `${namespace}/${name}`;
 }
 
-/** The inverse of `toGuardKey`. */
-export function parseGuardKey(key: string): GuardName {
+/** The inverse of `toObjectKey`. */
+export function parseObjectKey(key: string): GuardName {
   const [namespace = '', name = ''] = key.split('/');
   return { namespace, name };
 }

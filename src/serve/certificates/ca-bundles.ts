@@ -5,7 +5,7 @@ import {
   REQUEST_TIMEOUT_MS,
   type CertificateLocation,
   type RotatorContext,
-  type WebhookRegistration,
+  type WebhookConfigurationRef,
 } from './context.ts';
 import {
   parseCertificates,
@@ -15,7 +15,7 @@ import {
   formatAuthority,
   formatPem,
 } from './pem.ts';
-import { getConfigurationResource, listRegistrations } from './registration-watch.ts';
+import { getConfigurationResource, listWebhookConfigurations } from './configuration-watch.ts';
 import { WriteBackoff } from './write-backoff.ts';
 
 /** How long a caBundle change is given to reach all API servers. It normally takes under a second. */
@@ -30,7 +30,7 @@ export class CaBundles {
   #trusted: readonly X509Certificate[] = [];
 
   constructor(context: RotatorContext) {
-    const [main, ...others] = listRegistrations(context.location);
+    const [main, ...others] = listWebhookConfigurations(context.location);
     this.#monotonicMs = context.monotonicMs;
     this.#configurations = [
       new ConfigurationBundles(main, 'webhook-configuration', context),
@@ -122,7 +122,7 @@ class ConfigurationBundles {
   webhooks: readonly OwnWebhook[] = [];
   /** True if the API server rejected the last write. */
   isWriteRejected = false;
-  readonly #registration: WebhookRegistration;
+  readonly #configurationRef: WebhookConfigurationRef;
   /** The key under which problems are logged. */
   readonly #subject: string;
   readonly #context: RotatorContext;
@@ -130,18 +130,18 @@ class ConfigurationBundles {
   readonly #backoff: WriteBackoff;
   #object: Stored<WebhookConfiguration> | null = null;
 
-  constructor(registration: WebhookRegistration, subject: string, context: RotatorContext) {
-    this.#registration = registration;
+  constructor(configurationRef: WebhookConfigurationRef, subject: string, context: RotatorContext) {
+    this.#configurationRef = configurationRef;
     this.#subject = subject;
     this.#context = context;
-    this.#resource = getConfigurationResource(registration);
+    this.#resource = getConfigurationResource(configurationRef);
     this.#backoff = new WriteBackoff(5, context.monotonicMs);
   }
 
   /** Reads the configuration. Throws an ApiError if the request fails, unless it is forbidden. */
   async read(): Promise<void> {
     const { api, location } = this.#context;
-    const { name, ifMissing } = this.#registration;
+    const { name, ifMissing } = this.#configurationRef;
     this.webhooks = [];
     try {
       this.#object = await api.get(this.#resource, name, REQUEST_TIMEOUT_MS);
@@ -184,7 +184,7 @@ class ConfigurationBundles {
   }
 
   get #displayName(): string {
-    return `${this.#registration.kind} ${this.#registration.name}`;
+    return `${this.#configurationRef.kind} ${this.#configurationRef.name}`;
   }
 
   #report(message: string): void {
@@ -197,7 +197,7 @@ class ConfigurationBundles {
     authorities: readonly X509Certificate[],
   ): Promise<boolean> {
     const { api, log } = this.#context;
-    const { name } = this.#registration;
+    const { name } = this.#configurationRef;
     try {
       const patch = buildBundlePatch(object, outdated, authorities);
       await api.patch(this.#resource, name, patch, { timeoutMs: REQUEST_TIMEOUT_MS });

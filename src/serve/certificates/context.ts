@@ -2,7 +2,7 @@ import type { KubernetesApi } from '../../kubernetes/api/api.ts';
 import type { ServingCertificate } from '../../webhook/server/certificate.ts';
 
 /** A webhook configuration that points to this guard. */
-export interface WebhookRegistration {
+export interface WebhookConfigurationRef {
   readonly kind: 'ValidatingWebhookConfiguration' | 'MutatingWebhookConfiguration';
   readonly name: string;
   /** The consequence if the configuration is missing, for log messages: "nothing is guarded". */
@@ -18,7 +18,7 @@ export interface CertificateLocation {
   /** The name of the ValidatingWebhookConfiguration. */
   readonly configuration: string;
   /** The webhook configurations of add-ons. */
-  readonly others?: readonly WebhookRegistration[];
+  readonly others?: readonly WebhookConfigurationRef[];
 }
 
 /** The dependencies of the CertificateRotator. */

@@ -1,7 +1,7 @@
 import { get as httpGet, type IncomingMessage, type Server } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { toGuardKey, type GuardName } from '../../../src/kubernetes/guards/guard-name.ts';
+import { toObjectKey, type GuardName } from '../../../src/kubernetes/guards/guard-name.ts';
 import type { Observation, ListedGuard } from '../../../src/status/observation.ts';
 import { getOverallHealth } from '../../../src/status/weaknesses.ts';
 import { servePage } from '../../../src/addons/page/status-page.ts';
@@ -18,7 +18,7 @@ let server: Server;
 let port: number;
 
 function put(look: Observation): void {
-  guards.set(toGuardKey(look.guard), look);
+  guards.set(toObjectKey(look.guard), look);
 }
 
 beforeEach(async () => {
@@ -34,8 +34,8 @@ beforeEach(async () => {
           overallHealth: getOverallHealth(view),
         })),
       async observe(guard: GuardName) {
-        looked.push(toGuardKey(guard));
-        return guards.get(toGuardKey(guard)) ?? null;
+        looked.push(toObjectKey(guard));
+        return guards.get(toObjectKey(guard)) ?? null;
       },
     },
     version: '1.2.3',

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createNodeReader, formatPodTitle } from '../../../src/cli/check/etcd-on-nodes.ts';
+import { createNodeReader, formatNamespacedName } from '../../../src/cli/check/etcd-on-nodes.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { AUTO_MADE_LABELS } from '../../../src/kubernetes/guards/auto-made.ts';
@@ -29,7 +29,7 @@ const GUARD = guardObject({
 async function found(kubernetes: FakeKubernetes) {
   const find = await createNodeReader(kubernetes, null);
   const there = await find('cp-1');
-  return { pods: there.pods.map(formatPodTitle), hasHiddenMember: there.hasHiddenMember };
+  return { pods: there.pods.map(formatNamespacedName), hasHiddenMember: there.hasHiddenMember };
 }
 
 describe('what of etcd is on a node', () => {

@@ -83,7 +83,7 @@ export function serveInjection({ api, metrics, log, webhookConfiguration }: Inje
   return {
     path: PATHS.injection,
     handle,
-    registration: {
+    configurationRef: {
       kind: 'MutatingWebhookConfiguration' as const,
       name: `${webhookConfiguration}-injection`,
       ifMissing: 'nothing is injected into new pods',

@@ -1,5 +1,5 @@
 import type { ApiReader, KubernetesObject } from '../../../kubernetes/api/api.ts';
-import { toGuardKey } from '../../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../../kubernetes/guards/guard-name.ts';
 import { denyOnApiError } from '../../../kubernetes/guards/kubernetes-source.ts';
 import { toObjectFacts, getIdentity, type Change } from '../change.ts';
 import { isEssential, type KnownChange } from '../essential.ts';
@@ -48,7 +48,7 @@ export async function reviewChange(
   // Read each matching lock again, uncached: it may have been deleted or list other actors by now.
   const reads = evaluateChange(knownChange, candidates, Date.now()).locks.map((lock) => {
     const request = api.get(getLockResource(namespace), lock.name, timeoutMs);
-    return denyOnApiError(request, `what ExclusiveLock ${toGuardKey(lock)} says`, HELP);
+    return denyOnApiError(request, `what ExclusiveLock ${toObjectKey(lock)} says`, HELP);
   });
   const live = (await Promise.all(reads)).filter((object) => object !== null);
   return [knownChange, evaluateChange(knownChange, live.flatMap(toActiveLocks), Date.now())];

@@ -8,13 +8,13 @@ import {
 } from '../../../kubernetes/api/api.ts';
 import type { ResourceDiscovery } from '../../../kubernetes/api/discovery.ts';
 import { Informer } from '../../../kubernetes/api/informer.ts';
-import { toGuardKey, parseGuardKey } from '../../../kubernetes/guards/guard-name.ts';
+import { toObjectKey, parseObjectKey } from '../../../kubernetes/guards/guard-name.ts';
 import { readWebhookScope, type NamespaceLabels } from '../../../kubernetes/guards/protection.ts';
 import { WorkQueue, type QueueTiming } from '../../../concurrency/work-queue.ts';
-import { needsRenewal, getRenewAfterMs } from '../../../status/intervals.ts';
+import { needsStatusRefresh, getStatusMaxAgeMs } from '../../../status/intervals.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
-import { watchRegistrations } from '../../../serve/certificates/registration-watch.ts';
-import type { WebhookRegistration } from '../../../serve/certificates/context.ts';
+import { watchWebhookConfigurations } from '../../../serve/certificates/configuration-watch.ts';
+import type { WebhookConfigurationRef } from '../../../serve/certificates/context.ts';
 import { Warnings } from '../../../telemetry/warnings.ts';
 import { MatchCounter } from './match-counter.ts';
 import {
@@ -32,7 +32,7 @@ interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {
   readonly api: KubernetesApi;
   readonly discovery: ResourceDiscovery;
   /** The webhook configuration that sends changes to this webhook. */
-  readonly registration: WebhookRegistration;
+  readonly configurationRef: WebhookConfigurationRef;
   /**
    * True if this process serves that webhook. If false, a configuration that it may not read counts
    * as absent.
@@ -71,8 +71,8 @@ export class LockStatusReconciler {
           if (!isSame || before.terminating !== current.terminating) this.#enqueue([current]);
         },
         onDeleted: (lock) => {
-          this.#lastWriteTimes.delete(toGuardKey(lock));
-          this.#queue.forget(toGuardKey(lock));
+          this.#lastWriteTimes.delete(toObjectKey(lock));
+          this.#queue.forget(toObjectKey(lock));
         },
         onFailed: (error) => {
           // Expected without the component: the CRD may be absent, and RBAC from earlier versions
@@ -98,7 +98,7 @@ export class LockStatusReconciler {
   }
 
   start(): void {
-    const { api, registration, isEnabled } = this.#context;
+    const { api, configurationRef, isEnabled } = this.#context;
     const onChanged = (): void => this.#enqueue(this.#locks.all);
     this.#locks.start();
     // Queue the locks that are still cached from an earlier term as leader.
@@ -106,7 +106,7 @@ export class LockStatusReconciler {
     if (!isEnabled) return;
     this.#namespaces.start();
     const events = { onChanged, monotonicMs: () => performance.now() };
-    this.#configurationWatch = watchRegistrations(api, [registration], events);
+    this.#configurationWatch = watchWebhookConfigurations(api, [configurationRef], events);
   }
 
   stop(): void {
@@ -118,7 +118,7 @@ export class LockStatusReconciler {
   }
 
   #enqueue(locks: readonly LockObject[]): void {
-    for (const lock of locks) this.#queue.markChanged(toGuardKey(lock));
+    for (const lock of locks) this.#queue.markChanged(toObjectKey(lock));
   }
 
   #warn(subject: string, error: ApiError): void {
@@ -130,7 +130,7 @@ export class LockStatusReconciler {
    * rejects.
    */
   async #reconcile(key: string): Promise<number> {
-    const { namespace, name } = parseGuardKey(key);
+    const { namespace, name } = parseObjectKey(key);
     const { api, mayWrite } = this.#context;
     try {
       const object = await api.get(getLockResource(namespace), name, API_TIMEOUT_MS);
@@ -138,7 +138,7 @@ export class LockStatusReconciler {
       const lock = parseLock(object);
       const findings = await this.#gatherFindings(lock);
       const sinceWrittenMs = performance.now() - (this.#lastWriteTimes.get(key) ?? -Infinity);
-      const maxAgeMs = getRenewAfterMs(this.#locks.count, sinceWrittenMs);
+      const maxAgeMs = getStatusMaxAgeMs(this.#locks.count, sinceWrittenMs);
       const next = buildStatusUpdate(object, lock, buildLockStatus(findings), maxAgeMs);
       if (next !== null && mayWrite()) {
         await api.replace(getLockResource(namespace), next, {
@@ -161,13 +161,13 @@ export class LockStatusReconciler {
   }
 
   async #gatherFindings(object: LockObject): Promise<LockFindings> {
-    const { api, registration, isEnabled } = this.#context;
+    const { api, configurationRef, isEnabled } = this.#context;
     const { lock } = object;
     if (lock === null) {
       return { lock: object, matched: 0, unknown: [], uncounted: [], enforcementGap: null };
     }
     const [scope, namespace] = await Promise.all([
-      readWebhookScope(api, registration.name, 'locks', isEnabled ? undefined : []),
+      readWebhookScope(api, configurationRef.name, 'locks', isEnabled ? undefined : []),
       api.get(NAMESPACES, lock.namespace, API_TIMEOUT_MS),
     ]);
     const matchCount = await this.#counter.count(lock, (name) => isCovered(scope, lock, name));
@@ -191,7 +191,7 @@ function buildStatusUpdate(
   maxAgeMs: number,
 ): KubernetesObject | null {
   const { lastCheckTime: checkedAt, ...before } = lock.status;
-  if (isDeepStrictEqual(before, status) && !needsRenewal(checkedAt, Date.now(), maxAgeMs))
+  if (isDeepStrictEqual(before, status) && !needsStatusRefresh(checkedAt, Date.now(), maxAgeMs))
     return null;
   const { reason: _reason, ...rest } = getRawStatus(object);
   const lastCheckTime = new Date().toISOString();

@@ -4,7 +4,7 @@ import type { ObjectReference } from '../../../webhook/admission/guard-source.ts
 import { allowed, denied, errored } from '../../../webhook/admission/response.ts';
 import { PATHS, createReviewHandler } from '../../../webhook/admission/review-handler.ts';
 import type { KubernetesApi } from '../../../kubernetes/api/api.ts';
-import { toGuardKey } from '../../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../../kubernetes/guards/guard-name.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import type { Json } from '../../../text/json.ts';
 import { parseChange, formatResourceName, formatTarget, type Change } from '../change.ts';
@@ -54,7 +54,7 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
       const [change, verdict] = await reviewChange(request.change, api, getReadTimeoutMs(timing));
       report(change, verdict);
       const { kind: decision, reason, message, warnings, lock } = verdict;
-      const audit = lock === null ? {} : { decision, reason, lock: toGuardKey(lock) };
+      const audit = lock === null ? {} : { decision, reason, lock: toObjectKey(lock) };
       // Evictions also get 403 instead of 429: a lock stays until it is removed, so retries would
       // not help.
       return message === null

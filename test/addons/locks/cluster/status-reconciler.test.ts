@@ -12,7 +12,7 @@ import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';
 import { manifest } from '../../../harness/crd-fields.ts';
 import { until } from '../../../harness/until.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
-import { lockObject, REGISTRATION } from './lock-objects.ts';
+import { lockObject, CONFIGURATION } from './lock-objects.ts';
 
 const SERVED: Readonly<Record<string, readonly string[]>> = {
   '': ['pods', 'configmaps', 'secrets', 'persistentvolumeclaims', 'services'],
@@ -103,7 +103,7 @@ describe('the reconciler of their status', () => {
     reconciler = new LockStatusReconciler({
       api,
       discovery,
-      registration: REGISTRATION,
+      configurationRef: CONFIGURATION,
       isEnabled: true,
       mayWrite: () => mayWrite,
       log: createLogger('warn', {

@@ -6,7 +6,7 @@ import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { until } from '../../../harness/until.ts';
 import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
-import { lockObject, REGISTRATION } from './lock-objects.ts';
+import { lockObject, CONFIGURATION } from './lock-objects.ts';
 
 const SERVED = new Map(
   DEFAULT_RESOURCES.map((name) => [name.replace(/\..*/, ''), { version: 'v1', kind: 'Any' }]),
@@ -24,7 +24,7 @@ test.each([
     isEnabled: false,
     api,
     discovery: { listResources: async () => SERVED },
-    registration: REGISTRATION,
+    configurationRef: CONFIGURATION,
     mayWrite: () => true,
     log: createLogger('info', { write: (line) => void said.push(line) }),
   });

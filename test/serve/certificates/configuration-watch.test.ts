@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { watchRegistrations } from '../../../src/serve/certificates/registration-watch.ts';
+import { watchWebhookConfigurations } from '../../../src/serve/certificates/configuration-watch.ts';
 import type { KubernetesApi, WatchEvents } from '../../../src/kubernetes/api/api.ts';
 import { OURS, World } from './world.ts';
 
@@ -20,7 +20,7 @@ function watched() {
     name: 'etcd-guard',
     ifMissing: '',
   } as const;
-  watchRegistrations(api, [main], {
+  watchWebhookConfigurations(api, [main], {
     onChanged: () => (told.times += 1),
     monotonicMs: () => told.nowMs,
   });

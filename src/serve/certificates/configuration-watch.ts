@@ -1,21 +1,21 @@
 import type { KubernetesApi } from '../../kubernetes/api/api.ts';
 import { MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS } from '../../kubernetes/api/resources.ts';
-import type { CertificateLocation, WebhookRegistration } from './context.ts';
+import type { CertificateLocation, WebhookConfigurationRef } from './context.ts';
 
 /** The rate limit on change notifications: a burst size, and the time in which one more is allowed. */
 const BURST = 50;
 const REFILL_MS = 2_000;
 
 /** Lists the webhook configurations that must trust our certificate. The first is the one for pods. */
-export function listRegistrations({
+export function listWebhookConfigurations({
   configuration: name,
   others = [],
-}: CertificateLocation): readonly [WebhookRegistration, ...WebhookRegistration[]] {
+}: CertificateLocation): readonly [WebhookConfigurationRef, ...WebhookConfigurationRef[]] {
   const kind = 'ValidatingWebhookConfiguration';
   return [{ kind, name, ifMissing: 'nothing is guarded' }, ...others];
 }
 
-export function getConfigurationResource({ kind }: WebhookRegistration) {
+export function getConfigurationResource({ kind }: WebhookConfigurationRef) {
   return kind === 'ValidatingWebhookConfiguration' ? VALIDATING_WEBHOOKS : MUTATING_WEBHOOKS;
 }
 
@@ -24,9 +24,9 @@ export function getConfigurationResource({ kind }: WebhookRegistration) {
  * is filled. The periodic reconcile catches changes that are missed for lack of the watch permission or
  * because of the rate limit.
  */
-export function watchRegistrations(
+export function watchWebhookConfigurations(
   api: Pick<KubernetesApi, 'watch'>,
-  registrations: readonly WebhookRegistration[],
+  configurationRefs: readonly WebhookConfigurationRef[],
   { onChanged, monotonicMs }: { onChanged: () => void; monotonicMs: () => number },
 ): { stop(): void } {
   let usedTokens = 0;
@@ -39,10 +39,10 @@ export function watchRegistrations(
     usedTokens += 1;
     onChanged();
   };
-  const watches = registrations.map((registration) =>
+  const watches = configurationRefs.map((configurationRef) =>
     api.watch(
-      getConfigurationResource(registration),
-      { fieldSelector: `metadata.name=${registration.name}` },
+      getConfigurationResource(configurationRef),
+      { fieldSelector: `metadata.name=${configurationRef.name}` },
       { onListed: notify, onChanged: notify, onDeleted: notify, onFailed: () => undefined },
     ),
   );

@@ -3,7 +3,7 @@ import type { Metrics } from '../telemetry/metrics.ts';
 import type { Traces } from './traces.ts';
 
 /** Metrics, logs and traces. */
-export interface Observers {
+export interface Telemetry {
   readonly metrics: Metrics;
   readonly log: Logger;
   readonly traces: Traces;
