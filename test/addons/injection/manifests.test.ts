@@ -45,7 +45,7 @@ test('turns on what the program has under that name, and nothing else', () => {
 });
 
 test('has the API server ask where the program answers, and the program write its caBundle there', () => {
-  const { path, registration } = serveInjection({
+  const { path, configurationRef } = serveInjection({
     api: new FakeKubernetes(),
     metrics: new Metrics('test', () => 0),
     log: createLogger('error', { write: () => undefined }),

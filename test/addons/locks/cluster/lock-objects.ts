@@ -24,7 +24,7 @@ export function lockObject(
   };
 }
 
-export const REGISTRATION = {
+export const CONFIGURATION = {
   kind: 'ValidatingWebhookConfiguration',
   name: 'etcd-guard-locks',
   ifMissing: '',
