@@ -105,10 +105,10 @@ export class AutoProtected {
     await this.startReplica();
   }
 
-  async startReplica(): Promise<void> {
+  async startReplica(program = this.#program): Promise<void> {
     const { process, reviews, metrics } = await startChartReplica({
       api: this.api,
-      program: this.#program,
+      program,
       kubeconfig: await this.api.kubeconfigFor({ user: GUARD_USER }),
       logLevel: 'debug',
     });

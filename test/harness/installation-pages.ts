@@ -22,11 +22,15 @@ export function readOffSwitchArguments(hasPolicies: boolean): readonly string[] 
     .slice(1, hasPolicies ? undefined : -1);
 }
 
-/** Returns the fenced blocks of a section of docs/upgrading.md, without those of its subsections. */
-export function readUpgradeBlocks(heading: string): readonly string[] {
-  const sections = readPage('docs/upgrading.md').split(/^#+ /m);
+/** Returns the fenced blocks of a section of a page, without those of its subsections. */
+export function readBlocks(page: string, heading: string): readonly string[] {
+  const sections = readPage(page).split(/^#+ /m);
   const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const blocks = section.split(/^```\n/m).filter((_, index) => index % 2 === 1);
-  if (blocks.length === 0) throw new Error(`docs/upgrading.md has no commands under "${heading}"`);
+  if (blocks.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
   return blocks;
+}
+
+export function readUpgradeBlocks(heading: string): readonly string[] {
+  return readBlocks('docs/upgrading.md', heading);
 }

@@ -1,0 +1,111 @@
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, inject, it } from 'vitest';
+import { stringify } from 'yaml';
+import type { CommandResult } from '../harness/etcd-cluster.ts';
+import { GuardedCluster } from '../harness/guarded-cluster.ts';
+import { helmBinary } from '../harness/helm.ts';
+import { readBlocks } from '../harness/installation-pages.ts';
+import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { RunbookShell } from '../harness/runbook-shell.ts';
+import { headlessService, StatefulEtcd, statefulSet } from '../harness/stateful-etcd.ts';
+
+const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/db';
+const POLL = { timeout: 60_000, interval: 500 };
+const NAMES: Readonly<Record<string, string>> = {
+  NAME: 'db',
+  NS: 'default',
+  RELEASE: 'db',
+  REVISION: '1',
+};
+const [UNINSTALL = '', UNDO = ''] = readBlocks(
+  'docs/protect-your-etcd.md',
+  'Uninstalling the etcd',
+).map((block) => block.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name));
+
+let cluster: GuardedCluster;
+let db: StatefulEtcd;
+let shell: RunbookShell;
+let chart: TemporaryDirectory;
+
+beforeAll(async () => {
+  cluster = await GuardedCluster.start(inject('program'));
+  const { api } = cluster;
+  await cluster.registerFrom('60-webhook.yaml');
+  db = await StatefulEtcd.start(api, { name: 'db', firstHost: 191 });
+  await api.startControllerManager(['statefulset', 'garbagecollector']);
+  shell = await RunbookShell.open(api, db.etcd, inject('program'));
+  chart = await temporaryDirectory('etcd-chart');
+  await writeChart(chart.path);
+  await run(`helm install db ${chart.path}`);
+  await db.rolledOut();
+  await api.apply({
+    apiVersion: 'etcd-guard.io/v1alpha1',
+    kind: 'EtcdGuard',
+    metadata: {
+      name: 'db',
+      namespace: 'default',
+      // Reconcile every second instead of every 30.
+      annotations: { 'etcd-guard.io/watch-until': '2100-01-01T00:00:00Z' },
+    },
+    spec: { selector: { matchLabels: { app: 'db' } } },
+  });
+});
+
+afterAll(async () => {
+  await shell?.close();
+  await db?.stop();
+  await cluster?.stop();
+  await chart?.remove();
+});
+
+async function writeChart(path: string): Promise<void> {
+  const pods = { replicas: 3, port: db.etcd.member('db-0').port };
+  await mkdir(join(path, 'templates'));
+  for (const [file, content] of Object.entries({
+    'Chart.yaml': { apiVersion: 'v2', name: 'db', version: '1.0.0' },
+    'templates/service.yaml': headlessService('db'),
+    'templates/statefulset.yaml': statefulSet({ name: 'db' }, pods),
+  })) {
+    await writeFile(join(path, file), stringify(content));
+  }
+}
+
+/** Stops at the first command that fails. Does not throw. */
+async function paste(commands: string): Promise<CommandResult> {
+  return shell.run(`set -e; helm() { '${await helmBinary()}' "$@"; }\n${commands}`, '');
+}
+
+async function run(commands: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await paste(commands);
+  if (exitCode !== 0) throw new Error(`${commands}: ${stderr}`);
+  return stdout;
+}
+
+const readStatus = async () => (await cluster.api.admin.get(GUARD)).status;
+const listPodUids = async () => (await db.pods()).map(({ metadata }) => metadata.uid);
+const listReleased = () => run('kubectl get service/db statefulset/db --ignore-not-found -o name');
+
+it('an uninstall that the guard has stopped halfway shows in REASON, and the documented rollback undoes it', async () => {
+  const tryDeletion = async () =>
+    (await paste('kubectl delete statefulset db --dry-run=server')).stderr;
+  await expect.poll(tryDeletion, POLL).toContain('would stop etcd cluster default/db');
+  const pods = await listPodUids();
+
+  expect((await paste('helm uninstall db')).stderr).toContain('failed to delete release');
+  expect(await listReleased()).toBe('statefulset.apps/db');
+  await expect.poll(() => run('kubectl get etcdguards'), POLL).toContain('ServiceMissing');
+
+  await run(UNDO);
+  expect(await listReleased()).toBe('service/db\nstatefulset.apps/db');
+  expect(await run('helm status db')).toContain('STATUS: deployed');
+  await expect.poll(readStatus, POLL).not.toHaveProperty('reason');
+  expect(await listPodUids()).toEqual(pods);
+});
+
+it('the documented uninstall leaves nothing', async () => {
+  await run(UNINSTALL);
+  expect(await listReleased()).toBe('');
+  await expect.poll(listPodUids, POLL).toEqual([]);
+  expect(await run('kubectl get etcdguards -o name')).toBe('');
+});
