@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { DEPLOY, objectsIn } from '../deploy/manifests.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
+import { raiseAlarm } from '../harness/etcd-alarms.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
@@ -36,6 +37,10 @@ const NAMES: Readonly<Record<string, string>> = {
   LEARNER: 'db-0',
   LOCK: 'red',
 };
+
+function fillInNames(line: string): string {
+  return line.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name);
+}
 
 /** What refusals and runbooks tell people to do, done. */
 describe('advice', { timeout: 180_000 }, () => {
@@ -90,7 +95,7 @@ describe('advice', { timeout: 180_000 }, () => {
   it.each(COMMANDS.filter(([, command]) => !LEFT_OUT.test(command)))(
     '%s: %s',
     async (_file, line) => {
-      const command = line.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name);
+      const command = fillInNames(line);
       const log = cluster.replicas.map((replica) => replica.process.output).join('');
       const { exitCode, stderr } = await shell.run(command, log);
       // A log in which grep finds nothing is good news.
@@ -103,6 +108,19 @@ describe('advice', { timeout: 180_000 }, () => {
       });
     },
   );
+
+  it('about the alarm of a member that was replaced ends it, and REASON follows', async () => {
+    const watch = 'etcd-guard.io/watch-until=2100-01-01T00:00:00Z';
+    await api.kubectl('annotate', 'etcdguard', 'db', watch);
+    const listGuards = async () => (await api.kubectl('get', 'etcdguards')).stdout;
+    await raiseAlarm(db.etcd, 'NOSPACE', 'ff');
+    await expect(db.etcd.put('key', 'value')).rejects.toThrow('database space exceeded');
+    await expect.poll(listGuards, { timeout: 60_000 }).toMatch(/ 3\/3 .* NoSpaceAlarm /);
+    for (const [, line] of COMMANDS.filter(([file]) => file === 'EtcdGuardAlarmRaised.md'))
+      await shell.run(fillInNames(line), '');
+    await db.etcd.put('key', 'value');
+    await expect.poll(listGuards, { timeout: 60_000 }).not.toContain('NoSpaceAlarm');
+  });
 
   function scaledTo(replicas: number): Promise<CommandResult> {
     return api.kubectl('scale', 'statefulset', 'db', `--replicas=${replicas}`);

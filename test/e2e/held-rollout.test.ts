@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
+import { deleteReview } from '../harness/guard-process.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import { RunbookShell } from '../harness/runbook-shell.ts';
 import { headlessService, StatefulEtcd } from '../harness/stateful-etcd.ts';
@@ -85,7 +86,11 @@ it('shows the denials of all replicas by the command of docs/metrics.md', async 
   const page = readFileSync(new URL('../../docs/metrics.md', import.meta.url), 'utf8');
   const [, command = ''] = /## Denials without Prometheus.*?```sh\n(.*?)```/s.exec(page) ?? [];
   const { name } = await db.etcd.leader();
-  await expect(run(`kubectl delete pod ${name}`)).rejects.toThrow('denied the request');
+  const { metadata } = await cluster.api.admin.get(`/api/v1/namespaces/default/pods/${name}`);
+  // Each replica denies once. The API server would send all reviews to the same one.
+  const review = deleteReview(name, { metadata });
+  for (const replica of cluster.replicas)
+    expect(await replica.review(review)).toMatchObject({ allowed: false });
   // The replicas run in no pods. Their addresses stand for pod names, and exec runs on this machine.
   const addresses = cluster.replicas.map(({ url }) => new URL(url).host);
   const kubectl = `kubectl() { if [ "$1" = get ]; then echo ${addresses.join(' ')}; else "$NODE" "$7" "\${8/127.0.0.1:8080/$4}"; fi; }`;
@@ -95,7 +100,6 @@ it('shows the denials of all replicas by the command of docs/metrics.md', async 
   );
   const counts = samples.flatMap((series) => Object.values(series)).filter((count) => count > 0);
   expect(lines.map((line) => Number(line.split(' ').at(-1)))).toEqual(counts);
-  expect(lines).toContainEqual(
-    expect.stringMatching(/^127\S+ etcdguard_denials_total\{.*reason="LeaderProtected".* [12]$/),
-  );
+  const ofLeader = lines.filter((line) => /denials_total\{.*reason="LeaderProtected"/.test(line));
+  expect(ofLeader.map((line) => line.split(' ')[0])).toEqual(addresses);
 });
