@@ -78,7 +78,7 @@ describe('authentication', () => {
     const client = reader(auth);
     expect(await client.read('etcd-0')).toMatchObject({
       ok: false,
-      failure: { kind: 'refused', message },
+      failure: { kind: 'refused', message, rejected: 'login' },
     });
     client.close();
   });

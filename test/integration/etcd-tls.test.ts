@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { TlsSettings } from '../../src/etcd/port.ts';
 import { endpointsOf, kindsOf, Observations, statusOf } from '../etcd/asking.ts';
+import { CertificateAuthority } from '../harness/certificates.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 
@@ -83,6 +84,14 @@ describe('TLS with client certificates', () => {
     expect(await asked({ ...settings, ca: null })).toEqual(
       all(expect.stringMatching(/^refused: TLS: .*certificate/)),
     );
+  });
+
+  it('blames the TLS settings if its authority is a new one', async () => {
+    const ca = Buffer.from((await CertificateAuthority.create()).cert);
+    const etcd = connectEtcd({ tls: { ...settings, ca }, auth: null }, new Observations());
+    const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
+    etcd.close();
+    expect(Object.fromEntries(answers)).toMatchObject(all({ kind: 'refused', rejected: 'tls' }));
   });
 
   it('is refused, not silent, without TLS', async () => {

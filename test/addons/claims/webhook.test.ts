@@ -534,6 +534,17 @@ describe('a claim with a record', () => {
   });
 });
 
+it.each([
+  ['still answer', []],
+  ['have stopped', PODS],
+])('right after a scale to 0 says to wait for the pods, whose members %s', async (_, stopped) => {
+  api.put(setOf(0));
+  for (const pod of PODS)
+    api.put(podObject(pod, { spec: claimingSpec(pod), owner: 'etcd', terminating: true }));
+  for (const pod of stopped) etcd.stop(pod);
+  expect((await answerTo('data-etcd-1')).message).toContain('\nNext: retry once the pods are gone');
+});
+
 describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
   const FIND_PODS = ['get namespaces', 'list etcdguards', 'list pods', 'list pods', 'list pods'];
 

@@ -740,6 +740,16 @@ describe('a voter without a pod', () => {
     );
   });
 
+  test('is removed with TLS options if only its guard shows that etcd needs them', async () => {
+    const spec = { containers: [{ name: 'etcd', args: ['--config-file=/etcd.yaml'] }] };
+    for (const pod of ['etcd-0', 'etcd-1']) api.put(podObject(pod, { ...owned, spec }));
+    api.put(statefulSetObject('etcd', 2));
+    api.put(guardObject({ spec: { members: { tls: { insecureSkipVerify: true } } } }));
+    expect(await refusalOf(deleting('etcd-1', { ...owned, spec }))).toMatch(
+      /etcdctl --endpoints=URL --cacert=FILE .*member remove a3\n/,
+    );
+  });
+
   test('is waited for if its StatefulSet will make a pod, or can’t be read', async () => {
     const advice = 'Next: wait for the pod of etcd-2';
     api.put(statefulSetObject('etcd', 3));
