@@ -51,7 +51,7 @@ test('has the API server ask where the program answers, and the program write it
     log: createLogger('error', { write: () => undefined }),
     webhookConfiguration: served().certificate.configuration,
   });
-  expect(registration).toMatchObject({
+  expect(configurationRef).toMatchObject({
     kind: configuration.kind,
     name: configuration.metadata.name,
   });
