@@ -24,8 +24,8 @@ interface GuardedPod {
 }
 
 /**
- * The maximum number of LIST requests for pods per claim. With only one, two guards that share no label key would
- * make it list all pods of the namespace.
+ * The maximum number of LIST requests for pods per claim. With only one, two EtcdGuards that share no label key would
+ * force a list of all pods of the namespace.
  */
 const MAX_POD_LISTS = 3;
 
@@ -65,7 +65,7 @@ export async function listMountingPods(
   return [...new Map(pods.map((pod) => [pod.name, pod])).values()];
 }
 
-/** True if the pod keeps, or may keep, its etcd data on the claim. */
+/** True if the pod stores, or might store, its etcd data on the claim. */
 export async function keepsDataOn(
   claim: string,
   { pod, spec, reads, remainingMs }: GuardedPod,
@@ -84,8 +84,8 @@ export async function keepsDataOn(
 }
 
 /**
- * True if the pod is already certain to lose its data with a claim. A possible loss is enough to stop counting the
- * member (`PodFacts.dataLossReason`), but is no reason to delete its data.
+ * True if the pod is already certain to lose its data with a claim. A possible loss is enough to leave the member out
+ * of the remaining voters (`PodFacts.dataLossReason`), but is no reason to delete its data.
  */
 export async function losesDataAnyway({
   pod,
@@ -94,7 +94,7 @@ export async function losesDataAnyway({
   remainingMs,
 }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
-  // A claim that only its owner would take is not lost yet: this review is the one that decides it.
+  // A claim that would only be garbage-collected with its owner is not lost yet: this review decides whether it is.
   const states = [...(await readClaimStates(reads, pod, port, remainingMs))];
   const claimStates = new Map(states.filter(([, state]) => state?.isDeletedWithOwner !== true));
   const data = await readCurrentDataLocation(
@@ -118,9 +118,9 @@ export async function readPodFromTemplate(
   remainingMs: () => number,
 ): Promise<LivePod | null> {
   // The name is ambiguous: in `data-my-etcd-2` the claim template may be `data` or `data-my`.
-  for (const { template, set, ordinal } of parseClaimName(claim)) {
-    const object = await reads.get(statefulSetsIn(namespace), set, remainingMs());
-    const pod = object === null ? null : buildPodFromTemplate(object, { template, ordinal, claim });
+  for (const { template, set: setName, ordinal } of parseClaimName(claim)) {
+    const set = await reads.get(statefulSetsIn(namespace), setName, remainingMs());
+    const pod = set === null ? null : buildPodFromTemplate(set, { template, ordinal, claim });
     if (pod !== null) return pod;
   }
   return null;

@@ -152,7 +152,7 @@ function describeShutdown(evaluation: ClaimEvaluation): DenialParts | null {
   };
 }
 
-/** Describes the denial of an operator's claim while its etcd has no pods. Returns null for any other claim. */
+/** Describes the denial of a claim that a custom resource owns, while its etcd has no pods. Returns null otherwise. */
 function describePausedEtcd(evaluation: ClaimEvaluation): DenialParts | null {
   const { shutDown, customOwner } = evaluation.situation.claim;
   if (shutDown !== true || customOwner === undefined) return null;

@@ -151,7 +151,7 @@ async function readTemplateUpdate(
   return statefulSet === null ? undefined : getTemplateUpdate(statefulSet);
 }
 
-/** Returns the guards that select the pod and according to whose spec the pod keeps etcd data on the claim. */
+/** Pairs the pod with each guard that selects it, if under that guard's spec it stores etcd data on the claim. */
 async function findDataUses(
   pod: LivePod,
   { request, reader, guardObjects, remainingMs }: ReadContext,

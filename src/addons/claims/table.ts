@@ -35,7 +35,7 @@ export interface ClaimFacts {
   /** True if the claim has never had a volume, or has lost it. */
   readonly empty: boolean;
   readonly breakGlass: BreakGlass | null;
-  /** Set if the claim's controller is a custom resource. */
+  /** The custom resource that is the claim's controller; absent if there is none. */
   readonly customOwner?: CustomOwner;
   /** The pods that keep etcd data on the claim, including those about to be created. */
   readonly pods: readonly string[];
@@ -49,7 +49,7 @@ export interface ClaimFacts {
   readonly unused?: true;
   /** Set if the claim is unused, no pod of its etcd runs, and no StatefulSet wants one. */
   readonly shutDown?: true;
-  /** How a change of the template reaches its pod, if known. Used only in messages. */
+  /** Whether a deleted pod is recreated from an edited template, if known. Used only for advice in denials. */
   readonly templateUpdate?: TemplateUpdate | undefined;
 }
 
@@ -62,7 +62,7 @@ export interface ClaimSituation extends Omit<Situation, 'target' | 'request' | '
 /** A claim's situation together with what is derived from etcd's answers. */
 export interface ClaimEvaluation {
   readonly situation: ClaimSituation;
-  /** Null if etcd has not been queried. */
+  /** The state of the cluster according to its members' answers; null if etcd has not been queried. */
   readonly view: ClusterView | null;
   /** The members whose data is, or may be, on the claim. */
   readonly members: readonly MemberView[];
@@ -80,7 +80,7 @@ export interface ClaimDecision {
   /** True if a reservation has to be written before the deletion is allowed. */
   readonly reserve: boolean;
   readonly evaluation: ClaimEvaluation;
-  /** Set if only etcd's operator is allowed: the reason for which anybody else is denied. */
+  /** The reason for which any other caller would be denied. Set only if the deletion is allowed for etcd's operator. */
   readonly overriddenReason?: ClaimReason;
 }
 
@@ -223,8 +223,8 @@ export const ROWS: readonly Row[] = [
 
 /** Returns the decision on a claim, or the query to etcd that is needed first. Does no I/O. */
 export function decideClaim(situation: ClaimSituation): ClaimDecision | QueryStep | ProofStep {
-  const partial = evaluateClaim(situation);
-  const evaluation = { ...partial, proofFailure: describeProofFailure(partial) };
+  const withoutProof = evaluateClaim(situation);
+  const evaluation = { ...withoutProof, proofFailure: describeProofFailure(withoutProof) };
   for (const { applies, kind, reason, reserves = false } of ROWS) {
     const match = applies(evaluation);
     if (match === false) continue;
@@ -235,7 +235,7 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
   throw new Error('the last row applies to everything');
 }
 
-/** True if an operator may still need the claim: its pods may be absent only for a moment. */
+/** True if etcd's operator might still need the claim: its pods might be absent only for a moment. */
 function isKeptForOperator(situation: ClaimSituation): boolean {
   return situation.claim.customOwner !== undefined && !isGarbageCollectionAllowed(situation);
 }
@@ -284,7 +284,7 @@ function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId 
   return member?.lag === null ? [member.id] : [];
 }
 
-/** True if a pod that uses the claim is Ready. Such a pod serves clients even if the guard can't reach it. */
+/** True if a pod that uses the claim is Ready. Such a pod serves clients even if etcd-guard can't reach it. */
 export function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boolean {
   return (
     claim.unused !== true &&
@@ -293,7 +293,7 @@ export function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boo
 }
 
 /**
- * True if the guard has never seen a quorum and sees none now. The compare-and-swap on the ledger then ensures that no
+ * True if no quorum of this etcd has ever answered, nor does now. The compare-and-swap on the ledger then ensures that no
  * other review has seen one meanwhile.
  */
 function isNeverSeen({ situation, view }: ClaimEvaluation): boolean | QueryStep {
@@ -314,13 +314,13 @@ function isUnverifiable({ situation, view }: ClaimEvaluation): boolean | QuerySt
   const { answers, obstacle, claim } = situation;
   if (view === null || answers === null) return obstacle === null ? QUERY_STEP : true;
   if (view.leader.kind === 'leaderless') return false;
-  const isForeign =
+  const isInOtherCluster =
     claim.unused !== true &&
     claim.pods.some((pod) => {
       const answer = answers.get(pod);
       return answer?.kind === 'status' && answer.clusterId !== view.clusterId;
     });
-  return view.list !== 'agreed' || view.leader.kind !== 'confirmed' || isForeign;
+  return view.list !== 'agreed' || view.leader.kind !== 'confirmed' || isInOtherCluster;
 }
 
 /**

@@ -12,7 +12,7 @@ import {
 } from './spec-fragment.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 
-/** etcd's superuser, and the guard's default user. */
+/** etcd's superuser, and the default user of an EtcdGuard. */
 const ROOT = 'root';
 
 const PASSWORD = /^(ETCD(?:CTL)?_(?:ROOT_)?)PASSWORD(_FILE)?$/;
@@ -33,7 +33,7 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
       `it asks for a password, which stands in the pods themselves (${password.name}): put it into a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
     );
   }
-  const { called: displayName, ...user } = deriveUser(
+  const { displayName, ...user } = deriveUser(
     variables.find((variable) => isUserForPassword(password, variable)),
   );
   const note = `user ${displayName}, password from Secret ${password.secret.name}`;
@@ -42,7 +42,7 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
 
 /**
  * True if the variable holds the user name for this password. A Secret-backed variable with another
- * prefix is excluded: it may hold `root:PASSWORD`, and messages quote user names.
+ * prefix is excluded: it might hold `root:PASSWORD`, and etcd-guard's messages quote user names.
  */
 function isUserForPassword(password: EnvVariable, { name, secret }: EnvVariable): boolean {
   const [passwordPrefix, userPrefix] = [PASSWORD.exec(password.name)?.[1], USER.exec(name)?.[1]];
@@ -52,10 +52,10 @@ function isUserForPassword(password: EnvVariable, { name, secret }: EnvVariable)
 
 function deriveUser({ secret = null, value = '' }: Partial<EnvVariable> = {}) {
   if (secret !== null)
-    return { called: `from Secret ${secret.name}`, username: toKeyReference(secret) };
+    return { displayName: `from Secret ${secret.name}`, username: toKeyReference(secret) };
   // etcdctl also accepts `root:PASSWORD`.
   const displayName = nonEmpty(value.split(':')[0]) ?? ROOT;
-  return { called: displayName, ...(displayName !== ROOT && { user: displayName }) };
+  return { displayName, ...(displayName !== ROOT && { user: displayName }) };
 }
 
 interface EnvVariable {

@@ -80,7 +80,7 @@ function tryParse<T>(parse: () => T): T | null {
 }
 
 /**
- * True if the key's Secret also holds the private key of one of these CAs, so its readers can sign
+ * True if the source's Secret also holds the private key of one of these CAs, so its readers can sign
  * certificates.
  */
 export function canSign(
@@ -165,8 +165,8 @@ function findCertificateProblem(
     return `expired on ${formatExpiryDate(certificate)}`;
   const isForClients = allowsUsage(certificate, CLIENT_AUTH) || allowsUsage(certificate, ANY_USAGE);
   if (!isForClients) return 'is for servers only';
-  const isNamed = hostnames.length === 0 || hostnames.some((name) => isForHost(certificate, name));
-  return isNamed ? null : 'has another name';
+  const hasName = hostnames.length === 0 || hostnames.some((name) => isForHost(certificate, name));
+  return hasName ? null : 'has another name';
 }
 
 /** True if the certificate is valid for the host. Like Go, it ignores the subject's common name. */

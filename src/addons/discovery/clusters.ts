@@ -17,7 +17,7 @@ export interface DiscoveredCluster {
   readonly namespace: string;
   /** Sorted by pod name. */
   readonly members: readonly [Member, ...Member[]];
-  /** Null if no label selector can distinguish the members from other pods. */
+  /** A label selector for exactly these members; null if none can distinguish them from other pods. */
   readonly selector: LabelSelector | null;
 }
 
@@ -112,8 +112,10 @@ function shareOwnerOrService(member: Member, other: Member): boolean {
  */
 function haveDisjointPeers(member: Member, other: Member): boolean {
   const [ownPeers, otherPeers] = [getInitialHosts(member), getInitialHosts(other)];
-  const isKnown = ownPeers.length > 1 && otherPeers.length > 1;
-  return isKnown && !ownPeers.some((host) => otherPeers.some((peer) => isSameHost(peer, host)));
+  const bothListPeers = ownPeers.length > 1 && otherPeers.length > 1;
+  return (
+    bothListPeers && !ownPeers.some((host) => otherPeers.some((peer) => isSameHost(peer, host)))
+  );
 }
 
 /** True for a pod without an owner, and for a static pod, whose owner is only its Node. */
@@ -122,7 +124,7 @@ function hasNoWorkload({ pod, owner }: Member): boolean {
 }
 
 /**
- * Compares only stable labels. The role label that the guard sets differs between members of one
+ * Compares only stable labels. The role label that etcd-guard sets differs between members of one
  * cluster.
  */
 function haveSameLabels({ pod }: Member, { pod: other }: Member): boolean {
@@ -193,10 +195,10 @@ function narrowSelector(
     const stillMatching = remaining.filter((labels) =>
       matchesLabels({ matchExpressions: [requirement] }, labels),
     );
-    const isNeeded = !hasPositiveMatch && requirement.operator === 'In';
-    if (stillMatching.length === remaining.length && !isNeeded) continue;
+    const isFirstPositive = !hasPositiveMatch && requirement.operator === 'In';
+    if (stillMatching.length === remaining.length && !isFirstPositive) continue;
     expressions.push(requirement);
-    hasPositiveMatch ||= isNeeded;
+    hasPositiveMatch ||= isFirstPositive;
     remaining = stillMatching;
   }
   if (remaining.length > 0 || !hasPositiveMatch) return null;

@@ -16,7 +16,7 @@ export type ConnectionTestResult =
       readonly voters: number;
       /** The host names of listed voters that seem to run nowhere. They may still belong to another etcd's pods. */
       readonly absentVoters?: readonly string[];
-      /** The number of pods that were asked. The test lists them anew. */
+      /** The number of pods that the test queried. It lists them itself, so the caller's count might be older. */
       readonly pods?: number;
       readonly message: string;
     }
@@ -93,8 +93,8 @@ function findAbsentVoters(members: readonly MemberView[]): readonly string[] {
     .filter(({ learner, pods }) => !learner && pods.length === 0)
     .flatMap((member) => {
       const { hostname, domain } = splitHost(member);
-      const isLocal = domain !== '' && domains.some((other) => isSameHost(domain, other));
-      return member.name === '' || isLocal ? [hostname] : [];
+      const sharesService = domain !== '' && domains.some((other) => isSameHost(domain, other));
+      return member.name === '' || sharesService ? [hostname] : [];
     });
 }
 

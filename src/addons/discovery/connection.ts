@@ -11,7 +11,7 @@ import { NOT_TESTED, type ConnectionTestResult, type ConnectionTest } from './co
 
 /** The connection settings derived for a cluster, and the result of testing them. */
 export interface DiscoveredConnection {
-  /** If the settings are incomplete, `obstacle` repeats the reason. */
+  /** The derived settings. If they are incomplete, `obstacle` repeats the reason. */
   readonly connection: SpecFragment;
   readonly testResult: ConnectionTestResult;
   /** Why an EtcdGuard would protect nothing, or null if no reason is known. */
@@ -38,7 +38,7 @@ export async function discoverConnection(
     if (connection.missing !== null)
       return { connection, testResult: NOT_TESTED, obstacle: connection.missing };
     const testResult = await testConnection(etcd, connection.spec);
-    return { connection, testResult: testResult, obstacle: findObstacle(etcd.members, testResult) };
+    return { connection, testResult, obstacle: findObstacle(etcd.members, testResult) };
   };
   // Assume that all members are configured alike.
   const [member] = etcd.members;

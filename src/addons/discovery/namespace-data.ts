@@ -13,14 +13,14 @@ export type ObjectData = Readonly<Record<string, string>>;
 
 /** The data of a namespace's Secrets and ConfigMaps, by name. */
 export interface NamespaceData {
-  /** Null if the Secrets were not read, for example because listing them is forbidden. */
+  /** The decoded data of each Secret; null if Secrets were not read, for example because listing them is forbidden. */
   readonly secrets: ReadonlyMap<string, ObjectData> | null;
   readonly configMaps: ReadonlyMap<string, ObjectData>;
 }
 
 /**
- * The limit per pod. Each ConfigMap can be 1 MiB, and a pod's author controls how many it
- * references.
+ * The maximum number of ConfigMaps to read per pod. Each can be 1 MiB, and a pod's author controls
+ * how many it references.
  */
 const MAX_CONFIG_MAPS = 16;
 

@@ -143,7 +143,7 @@ function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFrag
 function useServerCertAsClient(
   member: Member,
   namespaceData: NamespaceData,
-  unreadable: string,
+  unreadableSource: string,
 ): TlsFragment {
   const cert = findFileSource('cert-file', member, namespaceData);
   const key = findFileSource('key-file', member, namespaceData);
@@ -152,7 +152,7 @@ function useServerCertAsClient(
       'it asks for a client certificate, and its own is in no Secret: write its EtcdGuard by hand (docs/etcdguard.md)',
     );
   }
-  const note = `client certificate from Secret ${cert.name}, the members' own, since ${unreadable} can't be read from here: it may be for servers only`;
+  const note = `client certificate from Secret ${cert.name}, the members' own, since ${unreadableSource} can't be read from here: it may be for servers only`;
   return useClientCert(cert, key, note);
 }
 

@@ -68,7 +68,7 @@ async function readGuardFile(file: string): Promise<ReturnType<typeof parseGuard
 
 interface GuardFileEvents {
   readonly onLoaded: (guards: readonly LoadedGuard[]) => void;
-  /** Called once for each distinct set of problems. The current guards stay in force. */
+  /** Called once for each distinct set of problems. The guards that were loaded before stay active. */
   readonly onInvalid: (problems: readonly Problem[]) => void;
 }
 

@@ -17,7 +17,7 @@ import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
 import { getFactsByName, getTargetFacts, isJobPod } from '../../kubernetes/members/pod-facts.ts';
 
-/** If this process was busy for this long during a round, a member's timeout may be caused by the guard. */
+/** If this process was busy for this long during a round, it might have caused a member's timeout itself. */
 const BUSY_THRESHOLD_MS = 1_000;
 
 export interface FileSourceContext {
@@ -70,13 +70,13 @@ export class FileSource implements GuardSource {
     for (const loadedGuard of loaded) {
       const { metadata } = loadedGuard.document;
       const key = toObjectKey(metadata);
-      const guards = listPods(loadedGuard).flatMap(({ pod }) => listingsByPod.get(pod) ?? []);
-      const overlappingGuards = [...new Set(guards.map(({ by: guardName }) => guardName))].filter(
+      const listings = listPods(loadedGuard).flatMap(({ pod }) => listingsByPod.get(pod) ?? []);
+      const overlappingGuards = [...new Set(listings.map(({ guardName }) => guardName))].filter(
         (guardName) => guardName !== metadata.name,
       );
       next.set(key, {
         ...buildFileGuard(loadedGuard, this.#context, this.#guards.get(key) ?? null),
-        overlappingGuards: overlappingGuards,
+        overlappingGuards,
       });
     }
     for (const [key, old] of this.#guards) {
@@ -101,7 +101,7 @@ export class FileSource implements GuardSource {
 
 function listPods({ document: { metadata, spec } }: LoadedGuard) {
   const pods = Object.keys(spec.members.addresses);
-  return pods.map((pod) => ({ pod: `${metadata.namespace}/${pod}`, by: metadata.name }));
+  return pods.map((pod) => ({ pod: `${metadata.namespace}/${pod}`, guardName: metadata.name }));
 }
 
 function selectsPod({ loaded }: FileGuard, name: string, pod: TargetPod['pod']): boolean {
@@ -196,7 +196,7 @@ function classifyMembers(
       .filter(({ learner, health }) => !learner && health === 'Healthy')
       .flatMap((member) => member.pods),
   );
-  // If no member answers, the guard's own network is the likelier cause, so no member counts as
+  // If no member answers, etcd-guard's own network is the likelier cause, so no member counts as
   // silent.
   const isNetworkUp =
     answers.size === 1 || [...answers.values()].some(({ kind }) => kind === 'status');

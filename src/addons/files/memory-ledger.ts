@@ -17,6 +17,7 @@ interface MemoryReservation {
   readonly handOffTo: MemberId | null;
   readonly createdAtMs: number;
   readonly expiresAtMs: number;
+  /** Logical time at which the reservation was made. */
   readonly createdAt: number;
   /**
    * Logical time at which the member was first seen silent. Once it is a healthy voter again, the

@@ -131,7 +131,7 @@ function injectFiles(spec: PodSpec, files: readonly InjectedFile[]): FeatureResu
   const configMapsByVolume = new Map(spec.volumes?.map(toVolumeEntry));
   const plan: MountPlan = {
     containers: listContainers(spec),
-    configMapsByVolume: configMapsByVolume,
+    configMapsByVolume,
     addedVolumes: [],
   };
   const results = files.map((file) => planFile(file, plan));
@@ -156,18 +156,19 @@ function toVolumeEntry({ name, configMap }: Volume): [name: string, configMap: s
 function planFile(file: InjectedFile, plan: MountPlan): Omit<FeatureResult, 'operations'> {
   const { configMap, mountPath, inInitContainers } = file;
   const name = getVolumeName(configMap);
-  const existing = plan.configMapsByVolume.get(name);
-  if (existing !== undefined && existing !== configMap) {
+  const existingConfigMap = plan.configMapsByVolume.get(name);
+  if (existingConfigMap !== undefined && existingConfigMap !== configMap) {
     const conflict = `the pod already has another volume ${name}`;
     return { warnings: [`${conflict}: ConfigMap ${configMap} is not mounted`], isApplied: false };
   }
   const containers = plan.containers.filter(({ init }) => !init || inInitContainers);
+  // The containers in which the mount path is still free, and those in which something else has taken it.
   const free = containers.filter(({ definition }) => getMountPathUse(definition, file) === 'none');
   const taken = containers.filter(
     ({ definition }) => getMountPathUse(definition, file) === 'other',
   );
   for (const { added } of free) added.push({ name, mountPath, readOnly: true });
-  if (free.length > 0 && existing === undefined) {
+  if (free.length > 0 && existingConfigMap === undefined) {
     plan.configMapsByVolume.set(name, configMap);
     // The volume is optional so that the pod can start before the ConfigMap exists.
     plan.addedVolumes.push({ name, configMap: { name: configMap, optional: true } });

@@ -35,9 +35,9 @@ export interface Change {
   readonly requestId: string;
   readonly operation: LockOperation;
   readonly location: ObjectLocation;
-  /** Empty if the request is for the object itself. */
+  /** The subresource, such as `status`; empty if the request is for the object itself. */
   readonly subresource: string;
-  /** Null if the object is being created, or if the review does not include it. */
+  /** The identity of the changed object; null if it is being created, or if the review does not include it. */
   readonly object: ObjectIdentity | null;
   /** The old object. Null on creation, and `unread` if the review does not include it. */
   readonly before: ObjectFacts | 'unread' | null;

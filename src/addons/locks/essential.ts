@@ -21,7 +21,7 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
     why: "the status that kubelets, the scheduler, controllers and etcd-guard report; people's writes to it are judged",
     applies: (change) =>
       change.subresource === 'status' &&
-      (isKubelet(change) || isControlPlane(change) || change.user.name === GUARD_ACCOUNT),
+      (isKubelet(change) || isControlPlane(change) || change.user.name === ETCD_GUARD_ACCOUNT),
   },
   {
     id: 'last-delete',
@@ -103,8 +103,8 @@ const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
 /** The user that controllers run as if they have no service accounts of their own. */
 const CONTROLLER_MANAGER = 'system:kube-controller-manager';
 const SCHEDULER = 'system:kube-scheduler';
-/** The guard's default service account, which sets the readiness gate conditions of pods. */
-const GUARD_ACCOUNT = 'system:serviceaccount:etcd-guard:etcd-guard';
+/** etcd-guard's default service account, which sets the readiness gate conditions of pods. */
+const ETCD_GUARD_ACCOUNT = 'system:serviceaccount:etcd-guard:etcd-guard';
 
 function isController({ user }: Change, name: string): boolean {
   return user.name === `${KUBE_SYSTEM_ACCOUNT_PREFIX}${name}` || user.name === CONTROLLER_MANAGER;

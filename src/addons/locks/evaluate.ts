@@ -22,6 +22,7 @@ export interface Lock {
   readonly selector: LabelSelector;
   /** Plural resource names, with their API group if they have one: `pods`, `statefulsets.apps`. */
   readonly resources: readonly string[];
+  /** The only actors that are allowed to change the locked objects. */
   readonly exclusive: readonly Actor[];
   readonly reason: string;
   /** When the lock expires, in milliseconds since the epoch, or null if it never does. */
@@ -74,13 +75,13 @@ export function evaluateChange(
   const warnings = violated
     .filter(({ enforcement }) => enforcement === 'Warn')
     .map((lock) => `would be ${describeDenial(lock, change)}`);
-  const denying = violated.find(({ enforcement }) => enforcement === 'Deny');
-  if (denying === undefined) return { ...allow('Warned', matching), warnings, lock: first };
+  const denyingLock = violated.find(({ enforcement }) => enforcement === 'Deny');
+  if (denyingLock === undefined) return { ...allow('Warned', matching), warnings, lock: first };
   const message = formatDenial({
-    why: [describeDenial(denying, change)],
-    next: buildAdvice(denying),
+    why: [describeDenial(denyingLock, change)],
+    next: buildAdvice(denyingLock),
   });
-  return { ...allow('Locked', matching), kind: 'deny', message, warnings, lock: denying };
+  return { ...allow('Locked', matching), kind: 'deny', message, warnings, lock: denyingLock };
 }
 
 /**

@@ -26,8 +26,8 @@ const KIND: ObjectReport['kind'] = {
 };
 
 /**
- * Lists the ExclusiveLocks of a namespace, or of all if null. Returns none if the component is not
- * installed.
+ * Lists the ExclusiveLocks of a namespace, or of all namespaces if null. Returns none if the
+ * component is not installed.
  */
 export async function listObjects(
   api: Pick<KubernetesApi, 'list'>,
@@ -67,7 +67,7 @@ function formatInForce(
   if (terminating) return 'no (Terminating)';
   if (!isInForce(lock, nowMs)) return 'no (Expired)';
   const condition = conditions.find(({ type }) => type === 'InForce');
-  // The spec has not expired, so an Expired condition is stale: spec.until was changed since.
+  // The lock has not expired, so an Expired condition is stale: spec.until was changed since.
   if (condition === undefined || condition.reason === 'Expired') return '?';
   return `${condition.status === 'True' ? 'yes' : 'no'} (${condition.reason})`;
 }

@@ -6,9 +6,9 @@ import { matchesQuery, formatGuardQuery, type PageQuery } from './query.ts';
 
 /** One of `decisions` in `/api/status`; docs/status-page.md describes it. */
 export interface LoggedDecision extends Omit<DecisionRecord, 'guard'> {
-  /** RFC 3339. */
+  /** When the decision was made, in RFC 3339. */
   readonly time: string;
-  /** For example `default/etcd`. Null if the request could not be judged. */
+  /** The EtcdGuard, such as `default/etcd`. Null if the request could not be judged. */
   readonly guard: string | null;
 }
 

@@ -4,10 +4,10 @@ import type { PodRow } from './rows.ts';
 const WIDTH = 340;
 const CENTRE_X = WIDTH / 2;
 const TOP_Y = 58;
-/** The distance between two rows of nodes with their labels. */
+/** The distance between two rows of members with their labels. */
 const ROW_HEIGHT = 112;
 const RADIUS_X = 112;
-/** More would clutter the diagram. The table next to it lists all members. */
+/** More voters would clutter the diagram. The table next to it lists all members. */
 const MAX_VOTERS = 9;
 const MAX_LEARNERS = 3;
 const MAX_LABEL_LENGTH = 13;

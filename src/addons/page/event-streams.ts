@@ -7,6 +7,7 @@ type Parts = Readonly<Record<string, string>>;
 /** Updates are batched at this interval, because under load the decisions change constantly. */
 const SEND_INTERVAL_MS = 500;
 const MAX_STREAMS = 50;
+/** How long a browser waits before it reconnects. */
 const RETRY_MS = 2_000;
 
 interface Stream {

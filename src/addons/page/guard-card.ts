@@ -12,7 +12,7 @@ import { formatGuardQuery } from './query.ts';
 import { buildRows, type PodRow } from './rows.ts';
 import { buildHeadline, formatHealth, formatLag, formatRole, describeReason } from './messages.ts';
 
-/** More than any etcd cluster has members. Further pods appear only in the JSON. */
+/** More than any etcd cluster has members. Further pods appear only in `/api/status`. */
 const MAX_ROWS = 30;
 
 /** Results are immutable and shared by all clients, so each card is rendered once. */
@@ -185,14 +185,14 @@ function renderVerdictCell({ verdict, name }: PodRow, observation: Observation):
 
 /** Renders a verdict with text and a symbol, so that it does not depend on colour. */
 export function renderVerdictBadge(decision: 'allow' | 'deny' | 'error', reason: string): Html {
-  const { kind, sign, words: label } = BADGES[decision];
+  const { kind, sign, label } = BADGES[decision];
   return html`<p class="verdict ${kind}">
     <span class="mark" aria-hidden="true">${sign}</span>${label} <code>${reason}</code>
   </p>`;
 }
 
 const BADGES = {
-  allow: { kind: 'goes', sign: '✓', words: 'Yes' },
-  deny: { kind: 'stays', sign: '✕', words: 'No' },
-  error: { kind: 'asks', sign: '!', words: 'Failed' },
+  allow: { kind: 'goes', sign: '✓', label: 'Yes' },
+  deny: { kind: 'stays', sign: '✕', label: 'No' },
+  error: { kind: 'asks', sign: '!', label: 'Failed' },
 };

@@ -29,7 +29,7 @@ export const SHORT_REASONS: Readonly<Record<Reason, string>> = {
   Spared: 'It follows, and enough healthy voters would be left.',
 };
 
-/** Returns one short sentence on why a pod may or may not be deleted now. */
+/** Returns one short sentence on why deleting the pod now would be allowed or denied. */
 export function describeReason(
   { decision, reason, terminating, reserved }: PodVerdict,
   { unprotected }: Pick<Observation, 'unprotected'>,
@@ -108,14 +108,14 @@ function describeDeletablePods(
   if (unprotected !== null) {
     return 'These pods are not protected now: each of them would be deleted, even if etcd needs it.';
   }
-  const terminating = rows.filter(isTerminatingOrReserved);
+  const leavingRows = rows.filter(isTerminatingOrReserved);
   const deletable = rows.filter(
     (row) => row.verdict?.decision === 'allow' && !isTerminatingOrReserved(row),
   );
   const terminatingNote =
-    terminating.length === 0
+    leavingRows.length === 0
       ? ''
-      : ` Being deleted already, or about to be: ${formatPodNames(terminating)}.`;
+      : ` Being deleted already, or about to be: ${formatPodNames(leavingRows)}.`;
   if (deletable.length === 0)
     return `No ${terminatingNote === '' ? '' : 'other '}pod may be deleted now.${terminatingNote}`;
   if (deletable.length === 1)

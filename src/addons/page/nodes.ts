@@ -7,7 +7,7 @@ import { renderVerdictBadge } from './guard-card.ts';
 
 /** An etcd pod with the verdict that its eviction would get now. */
 interface DrainedPod extends BriefVerdict {
-  /** `default/etcd` */
+  /** The pod's EtcdGuard, such as `default/etcd`. */
   readonly guard: string;
   readonly pod: string;
 }
@@ -37,7 +37,7 @@ export function groupByNode(observations: readonly Observation[]): readonly Drai
     .toSorted((a, b) => compareNames(a.node, b.node));
 }
 
-/** Further nodes appear only in the JSON. */
+/** Further nodes appear only in `/api/status`. */
 const MAX_ROWS = 100;
 
 const COLUMNS = ['Node', 'Pod', 'May it be drained now?', 'What the drain would read'];

@@ -8,9 +8,9 @@ export interface PodRow extends Pick<MemberView, 'health' | 'why' | 'lag'> {
   readonly name: string;
   /** False for a member that has no known pod. */
   readonly isPod: boolean;
-  /** Null if the pod is not a known member. */
+  /** The member's role in etcd; null if the pod is not a known member. */
   readonly role: 'Leader' | 'Follower' | 'Learner' | null;
-  /** Null if there is no pod to delete. */
+  /** The verdict that deleting the pod would get now; null if there is no pod to delete. */
   readonly verdict: PodVerdict | null;
 }
 

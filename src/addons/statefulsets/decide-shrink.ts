@@ -92,7 +92,7 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
 
 /**
  * Denies up front a change that the reviews of the individual pods would stop halfway (see "StatefulSets" in
- * docs/decision.md). Those reviews still follow and are the real protection, so this one needs no proof and writes no
+ * docs/decision.md). Those reviews still take place and are the real protection, so this one needs no proof and writes no
  * reservation.
  */
 export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {
@@ -119,7 +119,10 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
   return decideByVoters(shrink, getVotersInPods(removedPods, view), view);
 }
 
-/** Claims hold data even while their pods don't run. At 0 replicas their own reviews only warn. */
+/**
+ * True if the request deletes claims that might hold data, as they do even while their pods don't run. Once there are 0
+ * replicas, the reviews of the claims themselves only warn.
+ */
 function mayDeleteData({ deletesClaims, from, guards }: Shrink, view: ClusterView): boolean {
   const hasSeenEtcd = guards[0].neverSeen !== true || view.leader.kind === 'leaderless';
   return deletesClaims === true && from > 0 && hasSeenEtcd;
@@ -201,7 +204,7 @@ function canAllowUnverified(
   { view, isTransient }: ClusterObservation,
 ): boolean {
   if (policy.unknown === 'Allow') return !deletesClaims;
-  // Data may exist if members answer without a leader, or if the guard itself failed to query them.
+  // Data might exist if members answer without a leader, or if etcd-guard itself failed to query them.
   if (deletesClaims && (isTransient === true || view.leader.kind === 'leaderless')) return false;
   return policy.unknown === 'AllowUntilSeen' && neverSeen === true;
 }

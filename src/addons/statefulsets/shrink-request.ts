@@ -32,10 +32,12 @@ export interface ShrinkRequest extends Omit<
 > {
   /** With `recreate`, the revision of the pods that are kept. Absent if any pod may be replaced. */
   readonly keptRevision?: string;
+  /** The UID of the review. */
   readonly uid: string;
   readonly namespace: string;
+  /** The UID of the StatefulSet; null if the request does not include it. */
   readonly objectUid: string | null;
-  /** Null if the review carries only a Scale, in which case the StatefulSet has to be read. */
+  /** The facts of the StatefulSet; null if the review carries only a Scale, so that the StatefulSet has to be read. */
   readonly facts: StatefulSetFacts | null;
   readonly dryRun: boolean;
 }

@@ -104,7 +104,7 @@ export function serveCluster(
 }
 
 /**
- * True if there is no sign of etcd and the guard has never seen a quorum. Such a guard may exist only to inject files.
+ * True if there is no sign of etcd and the EtcdGuard has never seen a quorum. It might exist only to inject files.
  */
 function runsNoEtcd({ facts, clusters: [{ guard }] }: GuardedStatefulSet): boolean {
   return facts.noSignOfEtcd && guard.neverSeen === true;
@@ -185,7 +185,7 @@ function buildShrinkReview(
   };
 }
 
-/** Returns the verdict, or null if etcd has to be asked first. */
+/** Returns the verdict, or null if etcd's members have to be queried first. */
 function decideShrink(
   request: ShrinkRequest,
   { facts, clusters: [cluster], removedPods: removedNames, lostDataLocation }: GuardedStatefulSet,

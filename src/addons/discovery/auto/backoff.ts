@@ -1,9 +1,9 @@
 const INITIAL_DELAY_MS = 10_000;
 const MAX_DELAY_MS = 3_600_000;
 
-/** The exponential backoff before a guard that a user has deleted is created again. Keys are uids of StatefulSets and Services. */
+/** The exponential backoff before a guard that a user deleted is recreated, by uid of its StatefulSet or Service. */
 export class Backoff {
-  /** `nextMs` is the delay after the next deletion. `untilMs` ends the current delay, and is null while the guard exists. */
+  /** `nextMs` is the delay after the next deletion. `untilMs` ends the current delay; null while the guard exists. */
   readonly #delays = new Map<
     string,
     { readonly nextMs: number; readonly untilMs: number | null }

@@ -10,7 +10,10 @@ import { watchTriggers } from './triggers.ts';
 type ControllerContext = Omit<ReconcileContext, 'backoff' | 'quorumPolicy'>;
 
 const TIMING = { debounceMs: 500, minIntervalMs: 2_000, concurrency: 4 };
-/** Secrets, ConfigMaps, quotas, member lists and operators' pods are not watched, so an etcd that waits for them is retried with backoff. */
+/**
+ * Secrets, ConfigMaps, quotas, member lists and operators' pods are not watched, so an etcd that waits for them is
+ * retried with backoff.
+ */
 const FIRST_RETRY_MS = 5_000;
 const RESYNC_MS = 600_000;
 /** States that change only with a watched object, and need no retry. */

@@ -36,7 +36,7 @@ const NO_CONNECTION_HINTS =
 const LISTENS_LOCALLY =
   'it listens on loopback or a Unix socket alone. Have it listen on the IP of its pod.';
 
-/** Finds out how to connect to these pods of an etcd, as `init` does. Otherwise returns why no guard would work. */
+/** Finds out how to connect to these pods of an etcd, as `init` does. On failure, returns why no guard would work. */
 export async function discover(
   etcd: FoundEtcd,
   { pods, selector }: { readonly pods: readonly Pod[]; readonly selector: LabelSelector },
@@ -88,7 +88,7 @@ function hasNeighbourNamed(
     .some(({ object, pods }) => [object, ...pods].some(({ metadata }) => names.has(metadata.name)));
 }
 
-/** True if the connection needs a Secret that can't be read. If etcd has answered, the guard already has access. */
+/** True if the connection needs a Secret that can't be read. If etcd has answered, etcd-guard already has access. */
 async function lacksSecrets(
   { connection, testResult, obstacle }: DiscoveredConnection,
   membersWithoutSecrets: readonly Member[],

@@ -12,7 +12,7 @@ const formatInitCommand = ({ namespace, name }: GuardName): string =>
 const formatOptOutCommand = ({ kind, namespace, name }: ObjectReference): string =>
   `kubectl label ${kind.toLowerCase()} ${name} -n ${namespace} ${PROTECT_LABEL}=disabled`;
 
-/** For each reason why an etcd is unprotected, builds the Event's text with the next step. Reasons with null get no Event. */
+/** For each reason why an etcd is unprotected, builds the Event's text with the next step. Null means no Event. */
 export const UNPROTECTED_MESSAGES = {
   OptedOut: null,
   NotReady: null,
@@ -49,16 +49,16 @@ export const UNPROTECTED_MESSAGES = {
 /** The state of one etcd after a reconcile. */
 export interface ReconcileResult {
   /**
-   * `Asleep`: the etcd is scaled to 0 or paused. `Pending`: its guard has no status yet. `NotReplaced`: a user guard selects its
-   * pods too, but can't replace the auto-made guard.
+   * `Asleep`: the etcd is scaled to 0 or paused. `Pending`: its guard has no status yet. `NotReplaced`: a user
+   * guard selects its pods too, but can't replace the auto-made guard.
    */
   readonly reason:
     keyof typeof UNPROTECTED_MESSAGES | 'AutoProtected' | 'NotReplaced' | 'Asleep' | 'Pending';
   /** Details for the message of the Event. */
   readonly why?: string;
-  /** A write that failed, or a list that exceeds its size limit. It is logged and retried. */
+  /** The error of a failed write, or of a list that exceeds its size limit. It is logged, and the reconcile retried. */
   readonly error?: ApiError;
-  /** True if the guard finds no leader, which a new connection may fix. */
+  /** True if the guard's status names no leader, which new connection settings might fix. */
   readonly hasNoLeader?: boolean;
 }
 

@@ -13,12 +13,12 @@ export interface FoundEtcd {
   readonly object: KubernetesObject;
   /** The owner that its guard should have, or null if the members have no common owner. */
   readonly owner: OwnerReference | null;
-  /** For a Service, the number of its pods that are not terminating. */
+  /** The StatefulSet's `spec.replicas`, or the number of the Service's pods that are not terminating. */
   readonly replicas: number;
   readonly selector: LabelSelector;
-  /** Null for a Service. */
+  /** The StatefulSet's pod template; null for a Service. */
   readonly template: Pod | null;
-  /** In rollout order: the highest ordinal first, or for a Service the newest pod. */
+  /** Its pods in rollout order: the highest ordinal first, or for a Service the newest pod. */
   readonly pods: readonly Stored<Pod>[];
   /** Changes whenever the settings of its pods may have changed. */
   readonly revision: string;

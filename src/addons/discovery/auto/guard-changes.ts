@@ -47,7 +47,7 @@ function wouldDropMembers({ kind, object, selectOthers }: FoundEtcd, { spec }: E
   );
 }
 
-/** Looks for a connection for a guard that finds no leader. Returns no fields if its connection should stay. */
+/** Looks for connection settings for a guard whose status names no leader. Returns no fields to keep the current ones. */
 async function findNewConnection(
   etcd: FoundEtcd,
   { object, guard }: ValidGuard,
@@ -60,9 +60,9 @@ async function findNewConnection(
   for (const pods of listPodVersions(etcd))
     results.push(await discover(etcd, { pods, selector }, { ...sources, testConnection }));
   const candidates = results.filter((result) => 'fields' in result);
-  const confirmed = candidates.find(({ voters }) => voters !== null);
-  if (confirmed !== undefined) return confirmed.fields;
-  // Keep settings that have worked: etcd may only be down, and may reject the untested ones derived from its pods.
+  const answered = candidates.find(({ voters }) => voters !== null);
+  if (answered !== undefined) return answered.fields;
+  // Keep settings that have worked: etcd might just be down, and might reject the untested ones derived from its pods.
   const mayGuess =
     isOutdated(object, etcd) &&
     (!guard.hasSeenQuorum || (await referencesMissingObject(guard, sources)));
@@ -102,7 +102,7 @@ function isKnownSilent(
   { spec, status }: EtcdGuard,
   etcd: FoundEtcd,
 ): boolean {
-  // These members answer with an error, which makes discovery try other connections.
+  // With these reasons the members do answer, with an error, which makes discovery try other connections.
   if (/^NotInForce(TLS|Login|NoQuorum)/.test(status.reason ?? '')) return false;
   const getPorts = ({ port }: MembersSpec) => (port === undefined ? getPodPorts(etcd) : [port]);
   const { members } = spec;

@@ -18,7 +18,7 @@ export interface DiscoveredFields {
   readonly auth?: unknown;
   readonly quorum?: 'Enforce' | 'Warn';
   readonly handOff?: readonly string[];
-  /** The revision of the etcd when the connection was discovered. */
+  /** `FoundEtcd.revision` at the time when the connection was discovered. */
   readonly revision?: string;
 }
 
@@ -42,8 +42,8 @@ const rawGuard = z.object({
 });
 
 /**
- * Builds the EtcdGuard for an etcd. Its labels are not copied, because Argo CD and applysets would prune a guard
- * that carries their tracking labels.
+ * Builds the EtcdGuard for an etcd. The labels of its StatefulSet or Service are not copied, because Argo CD and
+ * applysets would prune a guard that carries their tracking labels.
  */
 export function buildGuard({ object, owner }: FoundEtcd, discovered: DiscoveredFields): Json {
   const { name, namespace } = object.metadata;

@@ -4,7 +4,7 @@ import type { OptionalReader } from '../optional-reader.ts';
 
 /**
  * The size limit for each list that auto-protect reads from a namespace. Tenants control the number of objects, and
- * must not be able to get the guard OOM-killed.
+ * must not be able to get etcd-guard OOM-killed.
  */
 export const LIST_BOUND: ListBound = { maxObjects: 10_000, maxBytes: 16 * 2 ** 20 };
 

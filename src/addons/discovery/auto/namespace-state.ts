@@ -39,11 +39,11 @@ export interface NamespaceState {
   readonly name: string;
   readonly namespace: Stored<Namespace>;
   readonly statefulSets: readonly Stored<StatefulSet>[];
-  /** Null if they were not needed, or could not be listed. */
+  /** The namespace's Services; null if they were not needed, or could not be listed. */
   readonly services: readonly Stored<Service>[] | null;
   readonly etcds: readonly FoundEtcd[];
   readonly pods: readonly Stored<Pod>[];
-  /** Set if the pod list exceeds `LIST_BOUND`. `pods` is then empty although pods exist. */
+  /** The error if the pod list exceeds `LIST_BOUND`, else null. `pods` is then empty although pods exist. */
   readonly podsError: ApiError | null;
   readonly autoGuards: readonly StoredGuard[];
   readonly userGuards: readonly StoredGuard[];
@@ -96,7 +96,7 @@ function getNames(items: readonly { readonly object: KubernetesObject }[]): Read
   return new Set(items.map(({ object }) => object.metadata.name));
 }
 
-/** Returns null if the list is forbidden or too large, which must not hold up the StatefulSets of the namespace. */
+/** Returns null if the list is forbidden or too large, so that the namespace's StatefulSets are still reconciled. */
 function listServices(api: ApiReader, namespace: string) {
   return api
     .list(servicesIn(namespace), { transform: stripService, bound: LIST_BOUND }, LIST_TIMEOUT_MS)

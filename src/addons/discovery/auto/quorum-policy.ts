@@ -22,7 +22,7 @@ export class QuorumPolicy {
     return healthyVoters >= MIN_FAULT_TOLERANT_SIZE ? 'Enforce' : spec.policy.quorum;
   }
 
-  /** Returns the time until this etcd has been small for long enough to get `Warn`, or Infinity. */
+  /** Returns the time until this etcd has been small for long enough to get `Warn`; Infinity if it is not waiting. */
   getRemainingMs(uid: string): number {
     const remainingMs =
       (this.#smallSinceMs.get(uid) ?? Infinity) + REPLACEMENT_MS - performance.now();

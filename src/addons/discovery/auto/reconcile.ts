@@ -107,8 +107,8 @@ class Reconciliation {
   }
 
   /**
-   * Returns null if the pods run no etcd or user guards protect it. Also returns null after deleting or
-   * releasing its guard, which triggers another reconcile.
+   * Returns null if the pods run no etcd or user guards protect it. Also returns null after deleting its guard or
+   * turning it into a user guard, which triggers another reconcile.
    */
   async #reconcileEtcd(etcd: FoundEtcd): Promise<ReconcileResult | null> {
     const { name, uid } = etcd.object.metadata;
@@ -125,10 +125,10 @@ class Reconciliation {
       if (!(await this.#needsGuard(etcd))) return null;
       return exclusion === null ? this.#createGuard(etcd) : { reason: exclusion };
     }
-    const release = buildReleasePatch(stored.object);
+    const userGuardPatch = buildReleasePatch(stored.object);
     const takeover = getTakeover(etcd, stored, userGuards);
-    if (release !== null) {
-      await this.#writer.patch(name, release);
+    if (userGuardPatch !== null) {
+      await this.#writer.patch(name, userGuardPatch);
     } else if (exclusion !== null) {
       await this.#deleteGuard(etcd, stored, EXCLUSIONS[exclusion]);
     } else if (takeover.kind === 'complete') {
@@ -162,9 +162,9 @@ class Reconciliation {
     if (stored.guard === undefined) return null;
     // Whether an operator's etcd is paused can't be known without its pods.
     const isAsleep = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
-    const state =
+    const result =
       findLabelProblem(this.#state) ?? getGuardState(isAsleep, stored.guard, { kind: 'none' });
-    return { ...state, error };
+    return { ...result, error };
   }
 
   /** True if the pods run etcd and are not being shut down, and one of them has no user guard. */

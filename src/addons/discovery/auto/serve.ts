@@ -5,7 +5,10 @@ import { AutoProtectController } from './controller.ts';
 import { isUnprotected, type Finding } from './findings.ts';
 import { metricDescriptions } from './metrics.ts';
 
-/** Gives each member about half a second. It is short because a NetworkPolicy may drop all packets until the namespace is labelled. */
+/**
+ * The timeout of a connection test, which gives each member about half a second. It is short because a NetworkPolicy
+ * might drop all packets until the namespace is labelled.
+ */
 const TEST_TIMEOUT_MS = 1_700;
 /** States in which a guard is not expected to reach its etcd, so that alerts skip it. */
 const IDLE_REASONS: ReadonlySet<Finding['reason']> = new Set([

@@ -27,7 +27,7 @@ export function findServiceEtcds(
       .filter((pod) => getServiceName(pod) === name)
       .toSorted(compareNewestFirst);
     if (pods.length === 0 && (selected.length > 0 || !guardNames.has(name))) return [];
-    const own = new Set(pods);
+    const ownPods = new Set(pods);
     const hasSeveralServices = selected.some((pod) => (getServiceName(pod) ?? name) !== name);
     const etcd: FoundEtcd = {
       kind: 'Service',
@@ -39,7 +39,7 @@ export function findServiceEtcds(
       pods,
       // A pod's settings are immutable, so the uids identify them.
       revision: hash('sha256', pods.map(({ metadata }) => metadata.uid).join()).slice(0, 16),
-      selectOthers: (other) => index.select(other).filter((pod) => !own.has(pod)),
+      selectOthers: (other) => index.select(other).filter((pod) => !ownPods.has(pod)),
     };
     return [etcd];
   });

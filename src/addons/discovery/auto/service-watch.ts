@@ -135,7 +135,7 @@ export class ServiceWatch {
         this.#events.onFailed(toApiError(error, 'a pod of a Service could not be read'));
         return [];
       });
-    // If the Service has changed meanwhile, the pod may not be one of its own.
+    // If the Service has changed meanwhile, the pod might no longer be one of its own.
     if (pod === undefined || this.#waiting.get(key) !== entry) return retryMs;
     this.#finish(key);
     if (getServiceName(pod) !== null && mayRunEtcd(pod)) {

@@ -27,15 +27,15 @@ export function findStrayPods(state: NamespaceState): readonly Finding[] {
   );
 }
 
-/** True if the pod's StatefulSet has been deleted or, for an operator's pod, the Service in its peer URL. */
+/** True if the pod's StatefulSet has been deleted. For an operator's pod, true if the Service in its peer URL has. */
 function awaitsGarbageCollection(
   { pod: { owner }, object, settings }: Member,
   { statefulSets, services }: NamespaceState,
 ): boolean {
   const service = getServiceName(object);
   if (service !== null && services !== null) {
-    const isInUse = settings.text('initial-advertise-peer-urls')?.includes(`.${service}`) === true;
-    return isInUse && !services.some(({ metadata }) => metadata.name === service);
+    const isInUrl = settings.text('initial-advertise-peer-urls')?.includes(`.${service}`) === true;
+    return isInUrl && !services.some(({ metadata }) => metadata.name === service);
   }
   if (owner === null || !isStatefulSet(owner)) return false;
   return !statefulSets.some(({ metadata }) => metadata.uid === owner.uid);

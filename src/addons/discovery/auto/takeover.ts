@@ -25,11 +25,11 @@ export function getTakeover(
     const problem = `EtcdGuard ${guardNames} leaves out ${podNames.join(', ')}. Correct its selector.`;
     return { kind: 'blocked', problem };
   }
-  const failing = guards.find(
+  const failingGuard = guards.find(
     ({ guard }) => guard === undefined || (!guard.hasSeenQuorum && reportsNoLeader(guard)),
   );
-  if (failing !== undefined) {
-    const { name, namespace } = failing.object.metadata;
+  if (failingGuard !== undefined) {
+    const { name, namespace } = failingGuard.object.metadata;
     const problem = `EtcdGuard ${name} has not seen a quorum. See why: kubectl describe etcdguard ${name} -n ${namespace}`;
     return { kind: 'blocked', problem };
   }

@@ -23,8 +23,8 @@ export function readBudgets(reader: OptionalReader, namespace: string) {
 const SCALABLE_OWNER = /^(StatefulSet|ReplicaSet|ReplicationController)\//;
 
 /**
- * Builds a PodDisruptionBudget for a cluster of `size` members, which protects the quorum while the
- * guard is down. Returns null if another of the namespace's `budgets` covers the pods, or if the
+ * Builds a PodDisruptionBudget for a cluster of `size` members, which protects the quorum while
+ * etcd-guard is down. Returns null if another of the namespace's `budgets` covers the pods, or if the
  * cluster is so small that a budget would block every drain.
  */
 export function buildBudget(

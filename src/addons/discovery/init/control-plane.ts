@@ -7,8 +7,9 @@ import type { ControlPlane } from './distributions.ts';
 import type { Protection } from './protection.ts';
 import { buildGuardPatches, buildStandInBudget, buildStandInObjects } from './stand-ins.ts';
 
-const GUARD_NAME = 'etcd-guard';
-const DEPLOYMENTS = deploymentsIn(GUARD_NAME);
+/** The name of etcd-guard's own Deployment and of its namespace. */
+const INSTALL_NAME = 'etcd-guard';
+const DEPLOYMENTS = deploymentsIn(INSTALL_NAME);
 
 /** Proposes the objects that protect an etcd cluster running on control-plane nodes. */
 export async function proposeControlPlaneProtection(
@@ -20,12 +21,12 @@ export async function proposeControlPlaneProtection(
     return { objects: null, notes: [reason] };
   }
   if (plane.obstacles.length > 0) return { objects: null, notes: plane.obstacles };
-  const deployment = await reader.get(DEPLOYMENTS, GUARD_NAME);
+  const deployment = await reader.get(DEPLOYMENTS, INSTALL_NAME);
   if (deployment === null) {
-    const reason = `install etcd-guard first, and run init again with your own rights (the plugin: kubectl etcd-guard init): its Deployment ${GUARD_NAME}/${GUARD_NAME} can't be read`;
+    const reason = `install etcd-guard first, and run init again with your own rights (the plugin: kubectl etcd-guard init): its Deployment ${INSTALL_NAME}/${INSTALL_NAME} can't be read`;
     return { objects: null, notes: [reason] };
   }
-  const namespace = await reader.get(NAMESPACES, GUARD_NAME);
+  const namespace = await reader.get(NAMESPACES, INSTALL_NAME);
   const budgets = await readBudgets(reader, CONTROL_PLANE_NAMESPACE);
   const objects = [
     ...buildStandInObjects(plane),

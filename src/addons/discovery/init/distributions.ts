@@ -24,7 +24,7 @@ export interface ControlPlane {
    * port.
    */
   readonly addresses: Readonly<Record<string, string>>;
-  /** The reasons why the guard could not reach this etcd, each with its fix. */
+  /** The reasons why etcd-guard would be unable to reach this etcd, each with its fix. */
   readonly obstacles: readonly string[];
 }
 

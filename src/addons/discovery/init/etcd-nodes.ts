@@ -8,7 +8,7 @@ import type { Node } from '../../../objects/kinds.ts';
 /** A control-plane node that runs an etcd member. */
 export interface EtcdNode {
   readonly name: string;
-  /** Null if nodes can't be read. */
+  /** The Node object; null if nodes can't be read. */
   readonly node: Stored<Node> | null;
   /** The member's static pod, or null if etcd does not run in a pod. */
   readonly member: Member | null;

@@ -23,8 +23,8 @@ const EXIT_NOTHING_FOUND = 4;
 /** How many clusters are tested concurrently. */
 const CONCURRENCY = 8;
 /**
- * Gives each member two seconds. It is short because outside the pod network every test runs into
- * the timeout.
+ * The timeout of a connection test, which gives each member two seconds. It is short because
+ * outside the pod network every test runs into it.
  */
 const TEST_TIMEOUT_MS = 7_000;
 /** The namespace of a control plane's static pods. */
@@ -39,7 +39,7 @@ export const init = defineCommand(
     return propose(
       config,
       api,
-      (...guard) => semaphore.run(() => testConnection(...guard)),
+      (...args) => semaphore.run(() => testConnection(...args)),
       streams,
     );
   },
@@ -143,8 +143,8 @@ function isWanted({ name, members }: DiscoveredCluster, names: readonly string[]
     owner?.split('/')[1],
     getServiceName(object),
   ]);
-  const known = new Set([name, ...aliases]);
-  return names.length === 0 || names.some((wanted) => known.has(wanted));
+  const knownNames = new Set([name, ...aliases]);
+  return names.length === 0 || names.some((wanted) => knownNames.has(wanted));
 }
 
 function formatReport(title: string, notes: readonly string[]): string {
@@ -162,8 +162,8 @@ function formatTitle({ namespace, name, members }: DiscoveredCluster): string {
 function describeTransport(members: readonly Member[]): string {
   if (members.some(servesTls)) return 'TLS';
   if (members.some((member) => findClientUrl(member) !== null)) return 'plain HTTP';
-  const isHidden = members.some(({ settings }) => settings.unreadableConfigFile !== null);
-  return isHidden ? 'plain HTTP or TLS' : 'plain HTTP as far as its pods tell';
+  const isConfigUnreadable = members.some(({ settings }) => settings.unreadableConfigFile !== null);
+  return isConfigUnreadable ? 'plain HTTP or TLS' : 'plain HTTP as far as its pods tell';
 }
 
 /** The consequence of lacking permission to read each resource. */

@@ -25,7 +25,7 @@ export async function proposePolicy(
   ).filter((statefulSet) => statefulSet !== null);
   const size = getIntendedSize(members, voters, statefulSets);
   const isSmall = size < MIN_FAULT_TOLERANT_SIZE;
-  // A rolling update briefly runs a second, separate etcd, and the guard can't know which one
+  // A rolling update briefly runs a second, separate etcd, and etcd-guard can't know which one
   // matters.
   const maySurge = size === 1 && members.some(({ owner }) => owner?.startsWith('ReplicaSet/'));
   const shutdown = proposeShutdown(cluster, statefulSets);

@@ -12,7 +12,7 @@ import type { EtcdNamespace } from './read-namespaces.ts';
 
 /** The objects that protect an etcd cluster, with notes for the user. */
 export interface Protection {
-  /** Null if the cluster can't be protected. The notes say why. */
+  /** The manifests to apply; null if the cluster can't be protected, and then the notes say why. */
   readonly objects: readonly Json[] | null;
   readonly notes: readonly string[];
 }

@@ -19,7 +19,7 @@ const LIST_TIMEOUT_MS = 60_000;
 
 export interface EtcdNamespace {
   readonly name: string;
-  /** Null if the Namespace can't be read. */
+  /** The Namespace object; null if it can't be read. */
   readonly object: KubernetesObject | null;
   readonly clusters: readonly DiscoveredCluster[];
   readonly guards: readonly EtcdGuard[];
@@ -27,8 +27,8 @@ export interface EtcdNamespace {
 }
 
 /**
- * Reads the namespaces that may run etcd, sorted by name: the given one, or all if null. Missing
- * permissions cause a rejection only for pods.
+ * Reads the namespaces that may run etcd, sorted by name: the given one, or all if null. Rejects if
+ * listing pods is forbidden; other forbidden reads are skipped.
  */
 export async function readEtcdNamespaces(
   api: ApiReader,

@@ -54,7 +54,7 @@ function findTool(statefulSet: StatefulSet): string | null {
 
 /**
  * True if the member's data stays when this StatefulSet is deleted or scaled to 0. A claim that is not made from one of
- * its templates does not count, since the tool may have made it, and then deletes it too.
+ * its templates does not count, since a tool such as Helm might have made it, and would delete it too.
  */
 function keepsData(statefulSet: StatefulSet, member: Member): boolean {
   const { pod } = member;

@@ -24,7 +24,7 @@ const ROLE_TOLERATIONS = [
 ];
 
 /**
- * Tolerations that keep a stand-in on an unhealthy node. The guard checks the etcd member, not the
+ * Tolerations that keep a stand-in on an unhealthy node. etcd-guard checks the etcd member, not the
  * kubelet.
  */
 const NODE_CONDITION_TOLERATIONS = [
@@ -71,8 +71,8 @@ export function buildStandInObjects({ nodes, settings, addresses }: ControlPlane
 }
 
 /**
- * Builds a budget that lets fewer than half of the members be drained at a time, even while the
- * guard is down.
+ * Builds a budget that lets fewer than half of the members be drained at a time, even while
+ * etcd-guard is down.
  */
 export function buildStandInBudget({ nodes }: ControlPlane): Json {
   return {
@@ -128,42 +128,42 @@ function buildNodeAffinity(...anyOf: readonly string[]): Json {
 }
 
 /**
- * Labels of EKS, GKE and AKS workers. These have no control-plane nodes, so the guard must stay
- * schedulable there.
+ * Labels of EKS, GKE and AKS workers. These platforms have no control-plane nodes, so etcd-guard
+ * must stay schedulable on their workers.
  */
-const MANAGED_WORKERS = [
+const MANAGED_WORKER_LABELS = [
   'eks.amazonaws.com/nodegroup',
   'cloud.google.com/gke-boot-disk',
   'kubernetes.azure.com/agentpool',
 ];
 
-/** Where the node's certificate directory is mounted in the guard's container. */
+/** Where the node's certificate directory is mounted in etcd-guard's container. */
 const CERT_MOUNT_PATH = '/etc/etcd-guard/node';
 
 /**
- * Builds the guard's Namespace, Deployment and NetworkPolicy, changed so that it can reach etcd on
+ * Builds etcd-guard's own Namespace, Deployment and NetworkPolicy, changed so that it can reach etcd on
  * the nodes.
  */
 export function buildGuardPatches(
   { settings, addresses }: ControlPlane,
   live: { readonly namespace: Namespace | null; readonly deployment: Deployment },
 ): readonly Json[] {
-  const guardMetadata = { name: 'etcd-guard', namespace: 'etcd-guard' };
+  const ownMetadata = { name: 'etcd-guard', namespace: 'etcd-guard' };
   return [
-    buildNamespace(guardMetadata.namespace, PRIVILEGED_LABELS, live.namespace),
+    buildNamespace(ownMetadata.namespace, PRIVILEGED_LABELS, live.namespace),
     extendLastApplied(live.deployment, {
       apiVersion: 'apps/v1',
       kind: 'Deployment',
-      metadata: guardMetadata,
+      metadata: ownMetadata,
       spec: {
         progressDeadlineSeconds: 120,
-        template: { spec: buildGuardPodSpec(settings, getGuardArgs(live.deployment)) },
+        template: { spec: buildWebhookPodSpec(settings, getWebhookArgs(live.deployment)) },
       },
     }),
     {
       apiVersion: 'networking.k8s.io/v1',
       kind: 'NetworkPolicy',
-      metadata: { name: 'etcd-guard-control-plane', namespace: guardMetadata.namespace },
+      metadata: { name: 'etcd-guard-control-plane', namespace: ownMetadata.namespace },
       spec: {
         podSelector: { matchLabels: { 'app.kubernetes.io/name': 'etcd-guard' } },
         policyTypes: ['Egress'],
@@ -179,18 +179,18 @@ function listPorts(addresses: ControlPlane['addresses']): readonly number[] {
   return [...new Set([2379, ...others])];
 }
 
-function getGuardArgs({ spec }: Deployment): readonly string[] {
-  const guardContainer = spec?.template?.spec?.containers?.find(
+function getWebhookArgs({ spec }: Deployment): readonly string[] {
+  const webhookContainer = spec?.template?.spec?.containers?.find(
     ({ name }) => name === 'etcd-guard',
   );
-  return (guardContainer?.args ?? []).filter((arg) => !arg.startsWith('--control-plane-'));
+  return (webhookContainer?.args ?? []).filter((arg) => !arg.startsWith('--control-plane-'));
 }
 
-function buildGuardPodSpec(settings: NodeEtcdSettings, args: readonly string[]): Json {
+function buildWebhookPodSpec(settings: NodeEtcdSettings, args: readonly string[]): Json {
   const { nodeLabel, directory, ca, cert, key } = settings;
   const volume = 'node-etcd';
   return {
-    affinity: buildNodeAffinity(nodeLabel, ...MANAGED_WORKERS),
+    affinity: buildNodeAffinity(nodeLabel, ...MANAGED_WORKER_LABELS),
     tolerations: ROLE_TOLERATIONS,
     // Only root can read the files. The container still has no capabilities.
     securityContext: {

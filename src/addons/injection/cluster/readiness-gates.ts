@@ -57,11 +57,11 @@ export class ReadinessGates implements ReconcileHook {
   ): Promise<boolean> {
     const previous = this.#unhealthySince.get(guard);
     this.forget(guard);
-    const gated = (reading?.livePods ?? []).filter(hasReadinessGate);
-    if (gated.length === 0) return false;
-    // Ignore reservations: they are the guard's bookkeeping and do not affect a member's health.
+    const gatedPods = (reading?.livePods ?? []).filter(hasReadinessGate);
+    if (gatedPods.length === 0) return false;
+    // Ignore reservations: they are etcd-guard's bookkeeping and do not affect a member's health.
     const view = buildClusterView({ ...cluster, reservations: [] }, answers);
-    const observations = gated.map((pod) => ({
+    const observations = gatedPods.map((pod) => ({
       pod,
       state: getSyncState(answers.get(pod.name), view),
     }));

@@ -103,7 +103,7 @@ async function computePatch(
 ): Promise<PodPatch> {
   const { namespace, pod } = creation;
   const objects = await api.list(guardsIn(namespace), {}, timeoutMs);
-  // A user guard injects before it has seen a quorum: its etcd may need the files to form one.
+  // A user's EtcdGuard applies even before it is in force: its etcd might need the files to form a quorum.
   const guards = findSelectingGuards(objects, creation, preferUserGuards);
   const [candidate, second] = guards;
   if (candidate === undefined) {
@@ -164,7 +164,7 @@ function parsePodCreation(uid: string, request: Json): PodCreation | null {
   const pod = parsePod(request['object']);
   const { metadata = {} } = pod;
   const labels = toStringMap(metadata.labels);
-  // A mirror pod must match its manifest on the node, and may not reference a ConfigMap.
+  // A mirror pod must match its manifest on the node, and is forbidden to reference a ConfigMap.
   const mirror = metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
   if (mirror || labels[OPT_IN.label] !== OPT_IN.value) return null;
   return {

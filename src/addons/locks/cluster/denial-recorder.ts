@@ -106,10 +106,10 @@ export class DenialRecorder {
   }
 }
 
-/** Returns the object with the denials added. Keeps status fields that other versions wrote. */
+/** Returns the object with the denials added. Keeps status fields that other versions of etcd-guard wrote. */
 function addDenials(object: KubernetesObject, count: number, last: LastDenied): KubernetesObject {
   const { denials = 0, lastDenied: stored } = parseLock(object).status;
-  const isLater = stored !== undefined && Date.parse(stored.time) > Date.parse(last.time);
-  const status = { denials: denials + count, lastDenied: isLater ? stored : last };
+  const isStoredNewer = stored !== undefined && Date.parse(stored.time) > Date.parse(last.time);
+  const status = { denials: denials + count, lastDenied: isStoredNewer ? stored : last };
   return { ...object, status: { ...getRawStatus(object), ...status } };
 }

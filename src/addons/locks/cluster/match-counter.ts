@@ -42,14 +42,14 @@ export class MatchCounter {
 
   /** Counts the objects that a lock matches. Rejects with an ApiError if discovery fails. */
   async count(lock: Lock, isEnforced: (resource: string) => boolean): Promise<MatchCount> {
-    const unknown: string[] = [];
-    const uncounted: string[] = [];
+    const unknownResources: string[] = [];
+    const uncountedResources: string[] = [];
     let matched = 0;
     for (const name of new Set(lock.resources)) {
       const { group, resource } = parseResourceName(name);
       const version = (await this.#discover(group))?.get(resource)?.version;
       if (version === undefined) {
-        unknown.push(name + (await this.#suggestGroup(name)));
+        unknownResources.push(name + (await this.#suggestGroup(name)));
         continue;
       }
       if (!isEnforced(name)) continue;
@@ -59,9 +59,9 @@ export class MatchCounter {
         toResource({ group, version, resource, namespace }),
       );
       if (typeof result === 'number') matched += result;
-      else uncounted.push(`${name} (${result})`);
+      else uncountedResources.push(`${name} (${result})`);
     }
-    return { matched, unknown, uncounted };
+    return { matched, unknown: unknownResources, uncounted: uncountedResources };
   }
 
   /** Returns the number of matching objects, or the reason why they can't be listed. */
@@ -87,7 +87,7 @@ export class MatchCounter {
   #discover(group: string): Promise<ServedResources> {
     const served = this.#discoveryCache.get(group, async () => {
       const resources = await this.#context.discovery.listResources(group, API_TIMEOUT_MS);
-      // A lock holds only objects of its namespace.
+      // A lock covers only objects of its namespace, so cluster-scoped resources are left out.
       return resources && new Map([...resources].filter(([, { clusterScoped }]) => !clusterScoped));
     });
     served.catch(() => this.#discoveryCache.delete(group));

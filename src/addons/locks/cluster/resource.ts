@@ -42,11 +42,11 @@ export interface LockObject {
   readonly terminating: boolean;
   /** All problems in the spec. */
   readonly problems: readonly SpecProblem[];
-  /** The stored status, without fields that another version wrote in a different format. */
+  /** The stored status, without fields that another version of etcd-guard wrote in a different format. */
   readonly status: LockStatus;
 }
 
-/** Returns the stored status with all its fields, including those that only other versions know. */
+/** Returns the stored status with all its fields, including those that only other versions of etcd-guard know. */
 export function getRawStatus(object: KubernetesObject): Json {
   return toRecord(object['status']);
 }
@@ -55,7 +55,7 @@ const specOnly = z.object({ spec: lockSpec });
 
 /**
  * Parses an ExclusiveLock. Never throws. A spec that an older API server accepted or a newer
- * version wrote is enforced as far as it is valid. An invalid field never weakens the lock, except
+ * etcd-guard wrote is enforced as far as it is valid. An invalid field never weakens the lock, except
  * for the selector: without it, the locked objects are unknown.
  */
 export function parseLock(object: KubernetesObject): LockObject {

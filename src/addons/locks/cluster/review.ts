@@ -12,6 +12,7 @@ import { parseLock, getLockResource, toResource } from './resource.ts';
  */
 const API_TIMEOUT_MS = 2_500;
 
+/** The next step that a denial suggests, by the code of the ApiError. */
 const HELP = {
   forbidden:
     'give etcd-guard that permission and retry, or delete the webhook configuration etcd-guard-locks to be rid of all locks.',
@@ -33,12 +34,12 @@ export async function reviewChange(
   const timeoutMs = Math.min(API_TIMEOUT_MS, readTimeoutMs);
   const { namespace } = change.location;
   const listing = api.list(getLockResource(namespace), { cached: true }, timeoutMs);
-  const cached = await denyOnApiError(
+  const cachedLocks = await denyOnApiError(
     listing,
     `which ExclusiveLocks there are in ${namespace}`,
     HELP,
   );
-  const candidates = cached
+  const candidates = cachedLocks
     .flatMap(toActiveLocks)
     .filter((lock) => mayApply(lock, change, Date.now()));
   const knownChange =

@@ -34,8 +34,8 @@ interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {
   /** The webhook configuration that sends changes to this webhook. */
   readonly configurationRef: WebhookConfigurationRef;
   /**
-   * True if this process serves that webhook. If false, a configuration that it may not read counts
-   * as absent.
+   * True if this process serves that webhook. If false, a configuration that it is forbidden to read
+   * counts as absent.
    */
   readonly isEnabled: boolean;
 }
@@ -70,9 +70,9 @@ export class LockStatusReconciler {
           const isSame = before?.uid === current.uid && before.generation === current.generation;
           if (!isSame || before.terminating !== current.terminating) this.#enqueue([current]);
         },
-        onDeleted: (lock) => {
-          this.#lastWriteTimes.delete(toObjectKey(lock));
-          this.#queue.forget(toObjectKey(lock));
+        onDeleted: (deleted) => {
+          this.#lastWriteTimes.delete(toObjectKey(deleted));
+          this.#queue.forget(toObjectKey(deleted));
         },
         onFailed: (error) => {
           // Expected without the component: the CRD may be absent, and RBAC from earlier versions
@@ -101,7 +101,7 @@ export class LockStatusReconciler {
     const { api, configurationRef, isEnabled } = this.#context;
     const onChanged = (): void => this.#enqueue(this.#locks.all);
     this.#locks.start();
-    // Queue the locks that are still cached from an earlier term as leader.
+    // Queue the locks that are still cached from when this replica last held the Lease.
     onChanged();
     if (!isEnabled) return;
     this.#namespaces.start();
@@ -117,8 +117,8 @@ export class LockStatusReconciler {
     this.#lastWriteTimes.clear();
   }
 
-  #enqueue(locks: readonly LockObject[]): void {
-    for (const lock of locks) this.#queue.markChanged(toObjectKey(lock));
+  #enqueue(parsedLocks: readonly LockObject[]): void {
+    for (const parsedLock of parsedLocks) this.#queue.markChanged(toObjectKey(parsedLock));
   }
 
   #warn(subject: string, error: ApiError): void {
@@ -135,11 +135,11 @@ export class LockStatusReconciler {
     try {
       const object = await api.get(getLockResource(namespace), name, API_TIMEOUT_MS);
       if (object === null) return REFRESH_MS;
-      const lock = parseLock(object);
-      const findings = await this.#gatherFindings(lock);
+      const parsedLock = parseLock(object);
+      const findings = await this.#gatherFindings(parsedLock);
       const sinceWrittenMs = performance.now() - (this.#lastWriteTimes.get(key) ?? -Infinity);
       const maxAgeMs = getStatusMaxAgeMs(this.#locks.count, sinceWrittenMs);
-      const next = buildStatusUpdate(object, lock, buildLockStatus(findings), maxAgeMs);
+      const next = buildStatusUpdate(object, parsedLock, buildLockStatus(findings), maxAgeMs);
       if (next !== null && mayWrite()) {
         await api.replace(getLockResource(namespace), next, {
           subresource: 'status',
@@ -147,7 +147,7 @@ export class LockStatusReconciler {
         });
         this.#lastWriteTimes.set(key, performance.now());
       }
-      return Math.min(REFRESH_MS, getMsUntilExpiry(lock));
+      return Math.min(REFRESH_MS, getMsUntilExpiry(parsedLock));
     } catch (error) {
       return this.#handleFailure(key, toApiError(error, 'the status of a lock could not be kept'));
     }
@@ -160,11 +160,11 @@ export class LockStatusReconciler {
     return REFRESH_MS;
   }
 
-  async #gatherFindings(object: LockObject): Promise<LockFindings> {
+  async #gatherFindings(parsedLock: LockObject): Promise<LockFindings> {
     const { api, configurationRef, isEnabled } = this.#context;
-    const { lock } = object;
+    const { lock } = parsedLock;
     if (lock === null) {
-      return { lock: object, matched: 0, unknown: [], uncounted: [], enforcementGap: null };
+      return { lock: parsedLock, matched: 0, unknown: [], uncounted: [], enforcementGap: null };
     }
     const [scope, namespace] = await Promise.all([
       readWebhookScope(api, configurationRef.name, 'locks', isEnabled ? undefined : []),
@@ -172,7 +172,7 @@ export class LockStatusReconciler {
     ]);
     const matchCount = await this.#counter.count(lock, (name) => isCovered(scope, lock, name));
     const enforcementGap = findEnforcementGap(scope, lock, namespace?.metadata.labels ?? {});
-    return { lock: object, ...matchCount, enforcementGap: enforcementGap };
+    return { lock: parsedLock, ...matchCount, enforcementGap };
   }
 }
 
@@ -182,15 +182,15 @@ function toNamespaceLabels({ metadata: { name, labels = {} } }: KubernetesObject
 
 /**
  * Returns the object with the new status, or null if no write is needed. Keeps status fields that
- * other versions wrote.
+ * other versions of etcd-guard wrote.
  */
 function buildStatusUpdate(
   object: KubernetesObject,
-  lock: LockObject,
+  parsedLock: LockObject,
   status: LockStatus,
   maxAgeMs: number,
 ): KubernetesObject | null {
-  const { lastCheckTime: checkedAt, ...before } = lock.status;
+  const { lastCheckTime: checkedAt, ...before } = parsedLock.status;
   if (isDeepStrictEqual(before, status) && !needsStatusRefresh(checkedAt, Date.now(), maxAgeMs))
     return null;
   const { reason: _reason, ...rest } = getRawStatus(object);

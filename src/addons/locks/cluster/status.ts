@@ -30,20 +30,20 @@ const PARTLY_ENFORCED_REASON = 'ResourceNotAsked';
 const MAX_MESSAGE_LENGTH = 1_024;
 
 /**
- * Builds a lock's status. The denial fields are copied, because the replica that denies writes
- * them.
+ * Builds a lock's status. `denials` and `lastDenied` are copied from the stored status, because
+ * each replica writes its own denials there.
  */
 export function buildLockStatus(findings: LockFindings): LockStatus {
-  const { lock, matched } = findings;
+  const { lock: parsedLock, matched } = findings;
   const [Accepted, InForce] = [buildAcceptedCondition(findings), buildInForceCondition(findings)];
   const states = { Accepted, InForce, Counted: buildCountedCondition(findings, InForce) };
   const firstFailing = [Accepted, InForce].find(({ status }) => status !== 'True');
-  const { denials, lastDenied, conditions: before = [] } = lock.status;
+  const { denials, lastDenied, conditions: before = [] } = parsedLock.status;
   return {
-    observedGeneration: lock.generation,
+    observedGeneration: parsedLock.generation,
     ...(firstFailing !== undefined && { reason: firstFailing.reason }),
     matched,
-    exclusive: toSingleLine(formatActors(lock.lock?.exclusive ?? [])),
+    exclusive: toSingleLine(formatActors(parsedLock.lock?.exclusive ?? [])),
     ...(denials !== undefined && { denials }),
     ...(lastDenied !== undefined && { lastDenied }),
     conditions: Object.entries(states).map(([type, state]) => {
@@ -53,7 +53,7 @@ export function buildLockStatus(findings: LockFindings): LockStatus {
         type,
         ...state,
         message: truncateLine(state.message, MAX_MESSAGE_LENGTH),
-        observedGeneration: lock.generation,
+        observedGeneration: parsedLock.generation,
         lastTransitionTime: isUnchanged ? previous.lastTransitionTime : new Date().toISOString(),
       };
     }),
@@ -65,17 +65,18 @@ export function formatActors(exclusive: readonly Actor[]): string {
   return exclusive.length === 0 ? 'nobody' : exclusive.map(formatActor).join(', ');
 }
 
-function buildAcceptedCondition({ lock, unknown }: LockFindings): ConditionState {
-  const [first] = lock.problems;
+function buildAcceptedCondition(findings: LockFindings): ConditionState {
+  const { lock: parsedLock, unknown: unknownResources } = findings;
+  const [first] = parsedLock.problems;
   if (first !== undefined) {
     const isImpossible = first.message.startsWith('no object can meet');
     return buildFalseCondition(
       isImpossible ? 'ImpossibleSelector' : 'InvalidSpec',
-      describeProblem(first, lock),
+      describeProblem(first, parsedLock),
     );
   }
-  if (unknown.length === 0) return buildTrueCondition('Accepted', 'the spec is valid');
-  const message = `the API server serves no such resource in namespaces: ${unknown.join(', ')}`;
+  if (unknownResources.length === 0) return buildTrueCondition('Accepted', 'the spec is valid');
+  const message = `the API server serves no such resource in namespaces: ${unknownResources.join(', ')}`;
   return buildFalseCondition('UnknownResource', message);
 }
 
@@ -97,14 +98,15 @@ function buildInForceCondition({
 }
 
 function buildCountedCondition(
-  { uncounted }: MatchCount,
+  { uncounted: uncountedResources }: MatchCount,
   { status, reason }: ConditionState,
 ): ConditionState {
-  if (uncounted.length === 0)
+  if (uncountedResources.length === 0)
     return buildTrueCondition('Counted', 'matched counts everything that the lock covers');
-  const locked =
+  const lockedNote =
     status === 'True' || reason === PARTLY_ENFORCED_REASON ? '; these are locked, too' : '';
-  return buildFalseCondition('NotCounted', `matched leaves out ${uncounted.join(', ')}${locked}`);
+  const message = `matched leaves out ${uncountedResources.join(', ')}${lockedNote}`;
+  return buildFalseCondition('NotCounted', message);
 }
 
 /**
@@ -135,23 +137,23 @@ export function findEnforcementGap(
     const message = `there is no ValidatingWebhookConfiguration ${configuration}, so the lock has no effect: ${describeInstallStep('exclusive-locks')}`;
     return buildFalseCondition('WebhookNotRegistered', message);
   }
-  const covering = webhooks.filter((webhook) =>
+  const coveringWebhooks = webhooks.filter((webhook) =>
     lock.resources.some((name) => coversResource(webhook, lock, name)),
   );
-  const coveringNamespace = covering.filter(({ namespaceSelector }) =>
+  const namespaceWebhooks = coveringWebhooks.filter(({ namespaceSelector }) =>
     matchesLabels(namespaceSelector, namespaceLabels),
   );
-  const [first] = covering;
-  if (first !== undefined && coveringNamespace.length === 0) {
+  const [first] = coveringWebhooks;
+  if (first !== undefined && namespaceWebhooks.length === 0) {
     const namespace = { name: lock.namespace, labels: namespaceLabels };
     const unmet = findUnmetRequirements(namespaceLabels, first.namespaceSelector);
     const message = describeExcludedNamespace(unmet, namespace, 'so the lock has no effect there');
     return buildFalseCondition('NamespaceNotLabelled', message);
   }
-  const uncovered = lock.resources.filter(
-    (name) => !coveringNamespace.some((webhook) => coversResource(webhook, lock, name)),
+  const uncoveredResources = lock.resources.filter(
+    (name) => !namespaceWebhooks.some((webhook) => coversResource(webhook, lock, name)),
   );
-  if (uncovered.length === 0) return null;
-  const message = `the rules of ValidatingWebhookConfiguration ${configuration} do not name ${uncovered.join(', ')}, so they are not locked: add them to exclusiveLocks.resources of the chart, or to your kustomization`;
+  if (uncoveredResources.length === 0) return null;
+  const message = `the rules of ValidatingWebhookConfiguration ${configuration} do not name ${uncoveredResources.join(', ')}, so they are not locked: add them to exclusiveLocks.resources of the chart, or to your kustomization`;
   return buildFalseCondition(PARTLY_ENFORCED_REASON, message);
 }

@@ -27,7 +27,7 @@ type LocksContext = Pick<AddOnContext, 'recordEvent' | 'metrics' | 'log'> & {
 
 /** Builds the webhook that evaluates changes against the ExclusiveLocks of their namespace. */
 export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
-  const count = createDenialCounter(metrics);
+  const countDenial = createDenialCounter(metrics);
   const denials = new DenialRecorder(api, (error, dropped) =>
     log.warn({ err: error, denials: dropped }, 'the status of a lock lacks some denials'),
   );
@@ -35,16 +35,16 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
 
   function report(change: Change, verdict: LockVerdict): void {
     const { kind: decision, reason, lock } = verdict;
-    const locks = verdict.locks.map(({ name }) => name);
+    const lockNames = verdict.locks.map(({ name }) => name);
     const fields = { ...buildLogFields(change), decision, reason };
     // Most changes match no lock, and kubelets make them constantly.
-    if (locks.length === 0) log.debug(fields, 'decided by locks');
-    else log.info({ ...fields, locks }, 'decided by locks');
+    if (lockNames.length === 0) log.debug(fields, 'decided by locks');
+    else log.info({ ...fields, locks: lockNames }, 'decided by locks');
     for (const event of buildEvents(change, verdict)) recordEvent(event);
     const { operation, location, user, dryRun } = change;
     if (decision === 'allow' || lock === null || dryRun) return;
     const resource = formatResourceName(location);
-    count({ operation, resource, namespace: lock.namespace, lock: lock.name });
+    countDenial({ operation, resource, namespace: lock.namespace, lock: lock.name });
     denials.record(lock, { user: user.name, resource, name: location.name });
   }
 
