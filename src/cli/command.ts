@@ -62,9 +62,7 @@ const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
   timeout: 'Try again once it answers.',
 };
 
-/**
- * Matches the error under `kubectl exec` in the guard's pod, where there is no context to select.
- */
+/** Matches the error under `kubectl exec` in etcd-guard's own pod, where there is no context to select. */
 const SERVICE_ACCOUNT_FORBIDDEN = /is forbidden: User "system:serviceaccount:/;
 const OWN_PERMISSIONS_HINT =
   'Run it with your own rights (the plugin: kubectl etcd-guard); docs/command-line.md lists those that you need.';

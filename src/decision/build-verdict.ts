@@ -26,7 +26,7 @@ export function buildVerdict(context: RuleContext, outcome: RuleResult): Verdict
   return { ...outcome, member: context.memberId, message, warnings: buildClusterWarnings(context) };
 }
 
-/** Allows etcd's operator a request that the table denies. The reservation makes other deletions wait. */
+/** Allows a request by etcd's operator that the decision table denies. The reservation makes other deletions wait. */
 function buildOperatorVerdict(context: RuleContext, denial: string): Allow {
   const message = formatOperatorWarning(denial);
   return {
@@ -39,9 +39,8 @@ function buildOperatorVerdict(context: RuleContext, denial: string): Allow {
 function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   const { reason, reserve } = outcome;
   const { message, policyMessage = message } = MESSAGES[reason];
-  // Write a new reservation in two cases. An old one might expire before this deletion happens. And
-  // an allow that relies on no quorum ever having been seen needs the compare-and-swap to confirm
-  // that this is still true.
+  // Don't reuse the target's reservation if it might expire before this deletion happens, or if the request is
+  // allowed only because no quorum was ever seen: the compare-and-swap has to confirm that this is still true.
   const needsNewReservation =
     hasStaleReservation(context) || (reserve === 'required' && hasNeverSeenQuorum(context));
   const reusedReservation = needsNewReservation ? null : context.ownReservation;

@@ -24,7 +24,7 @@ export interface MemberView {
   readonly health: Health;
   /** A short explanation if the member is not healthy; otherwise empty. */
   readonly why: string;
-  /** Entries behind the highest raft index that any voter reported, or null if the member did not answer. */
+  /** How many entries the member is behind the highest raft index of any voter, or null if it did not answer. */
   readonly lag: bigint | null;
   /** True if lag is the only reason why the member is not healthy. */
   readonly isOnlyLagging: boolean;
@@ -59,13 +59,14 @@ export function isLeader(
 }
 
 /**
- * Whether exactly one member list (`agreed`), none, or several are reported by a quorum of their
- * own voters.
+ * How many different member lists are each reported by a quorum of the voters on that list. `agreed` means exactly
+ * one.
  */
 export type MemberListState = 'agreed' | 'none' | 'several';
 
 /** The state of an etcd cluster, derived from its members' answers. */
 export interface ClusterView {
+  /** Whether the voters agree on a member list. Unless they do, `members` is empty and the counts are 0. */
   readonly list: MemberListState;
   readonly clusterId: string | null;
   readonly leader: LeaderView;
@@ -74,7 +75,10 @@ export interface ClusterView {
   readonly members: readonly MemberView[];
   readonly voters: number;
   readonly quorum: number;
-  /** Greater than `voters` if the cluster has lost voters, for example through `member remove`. */
+  /**
+   * How many voters the cluster should have. Greater than `voters` if the cluster has lost voters, for example
+   * through `member remove`.
+   */
   readonly expectedVoters: number;
   readonly healthyVoters: number;
   /** Members with a NOSPACE alarm. The alarm blocks writes but does not affect the quorum. */
@@ -229,7 +233,7 @@ function allReportNoLeader(voters: readonly PodStatus[]): boolean {
 function buildViewFromList(
   list: AgreedList,
   statuses: readonly PodStatus[],
-  observed: ClusterState & Pick<HealthContext, 'answers' | 'proof'>,
+  cluster: ClusterState & Pick<HealthContext, 'answers' | 'proof'>,
 ): ClusterView {
   const voterIds = new Set(
     list.members.filter((member) => !member.learner).map((member) => member.id),
@@ -237,9 +241,9 @@ function buildViewFromList(
   const clusterStatuses = statuses.filter(({ clusterId }) => clusterId === list.clusterId);
   const voterStatuses = clusterStatuses.filter(({ id }) => voterIds.has(id));
   const leader = determineLeader(voterStatuses, voterIds);
-  const identities = identifyPods(list.members, observed.pods, observed.answers, list.clusterId);
+  const identities = identifyPods(list.members, cluster.pods, cluster.answers, list.clusterId);
   const context: HealthContext = {
-    ...observed,
+    ...cluster,
     listKey: list.key,
     leader: leader.kind === 'confirmed' ? leader.id : null,
     identities,
@@ -255,7 +259,7 @@ function buildViewFromList(
     term: findMax(voterStatuses.map(({ term }) => term)),
     members,
     voters: voterIds.size,
-    expectedVoters: Math.max(voterIds.size, observed.guard.voters ?? 0),
+    expectedVoters: Math.max(voterIds.size, cluster.guard.voters ?? 0),
     quorum: getQuorumSize(voterIds.size),
     healthyVoters: members.filter((member) => !member.learner && member.health === 'Healthy')
       .length,
@@ -365,8 +369,8 @@ function findHealthProblems(
   const reservation = reservations.find(
     (candidate) => !candidate.own && pods.includes(candidate.pod),
   );
-  const terminating = memberPods.some((pod) => pod.terminating) && 'its pod is terminating';
-  const reserved = reservation !== undefined && describeReservation(reservation);
+  const terminatingProblem = memberPods.some((pod) => pod.terminating) && 'its pod is terminating';
+  const reservedProblem = reservation !== undefined && describeReservation(reservation);
   const problems = [
     // Learners don't serve MemberList.
     memberStatuses.some(({ list }) => (list === null ? !learner : listKey(list) !== agreedKey)) &&
@@ -374,11 +378,11 @@ function findHealthProblems(
     memberStatuses.some((status) => status.leader === null || status.leader !== leader) &&
       'does not name the confirmed leader',
     corrupt.has(id) && 'has a CORRUPT alarm',
-    terminating,
+    terminatingProblem,
     memberPods.some((pod) => pod.pending === true) && 'its stand-in does not run',
-    reserved,
+    reservedProblem,
   ].filter((problem) => problem !== false);
-  return { problems, disruptionReason: terminating || reserved || null };
+  return { problems, disruptionReason: terminatingProblem || reservedProblem || null };
 }
 
 /** Describes why a member with an active reservation does not count as healthy. */

@@ -16,8 +16,8 @@ export function decide(situation: Situation): Decision {
 }
 
 /**
- * True if `decide` would choose the next leader, for a hand-off or a dry run of one. The caller
- * needs to look up nodes and StatefulSets only in that case.
+ * True if `decide` would choose the next leader, for a hand-off or a dry run of one. Nodes and StatefulSets have to
+ * be looked up only in that case.
  */
 export function needsSuccessor(situation: Situation): boolean {
   return buildRuleContexts(situation).some(wouldHandOff);

@@ -1,7 +1,7 @@
 import type { MemberId } from './member-id.ts';
 import type { Answer, ListedMember, PodFacts } from './situation.ts';
 
-/** Maps pods to members and back. A `null` candidate means that the pod may not be a member at all. */
+/** Maps pods to members and back. A `null` candidate means that the pod might not be a member at all. */
 export interface Identities {
   candidateMemberIds(pod: string): readonly (MemberId | null)[];
   /** Returns the pods that answer as this member, and the silent pods that match it. */
@@ -37,15 +37,15 @@ export function identifyPods(
   );
   const getPods = (id: MemberId): readonly string[] =>
     [...identities].flatMap(([pod, { ids }]) => (ids.includes(id) ? [pod] : []));
-  const unmatched = list.map(({ id }) => id).filter((id) => getPods(id).length === 0);
+  const unmatchedIds = list.map(({ id }) => id).filter((id) => getPods(id).length === 0);
   return {
     getPods,
     candidateMemberIds(pod) {
       const { ids = [], answered = false } = identities.get(pod) ?? {};
       const [first, second] = ids;
-      if (first === undefined) return answered ? [null] : [...unmatched, null];
+      if (first === undefined) return answered ? [null] : [...unmatchedIds, null];
       const isUnambiguous = second === undefined && getPods(first).length === 1;
-      return isUnambiguous ? [first] : [...ids, ...unmatched, null];
+      return isUnambiguous ? [first] : [...ids, ...unmatchedIds, null];
     },
   };
 }

@@ -6,8 +6,9 @@ import { formatRepairLink } from './messages/repair-page.ts';
 
 /** A volume that is about to be deleted. */
 export interface Volume {
-  /** The names of the pods that keep data on the volume. The pods may not exist. */
+  /** The names of the pods that store data on the volume. The pods might not exist. */
   readonly pods: readonly string[];
+  /** The last recorded state of the volume's data, if there is a record. */
   readonly recorded?: DataRecord | undefined;
 }
 
@@ -36,7 +37,7 @@ export function findNewerData(
     return { cause, buildAdvice: buildNewerDataAdvice };
   }
   const indexes = [...answers].flatMap(([pod, answer]) => {
-    if (answer.kind !== 'status' || !isInStep(answer, view)) return [];
+    if (answer.kind !== 'status' || !followsAgreedCluster(answer, view)) return [];
     const isVoter = view.members.some(({ id, learner }) => id === answer.id && !learner);
     return isVoter && !volume.pods.includes(pod) ? [answer.raftIndex] : [];
   });
@@ -47,9 +48,9 @@ export function findNewerData(
 }
 
 /**
- * Returns the latest known state of the volume's data: its pod's answer if there is one, otherwise
- * the record. Returns undefined if the member is in step with the others, because its index may
- * be ahead of the others' only by having answered a moment later.
+ * Returns the latest known state of the volume's data: its pod's answer if there is one, otherwise the record.
+ * Returns undefined if the member has the same cluster id and leader as the others: its index can then be higher than
+ * theirs only because it answered a moment later.
  */
 function getLatestRecord(
   { pods, recorded }: Volume,
@@ -60,11 +61,11 @@ function getLatestRecord(
     .map((pod) => answers.get(pod))
     .find((podAnswer) => podAnswer?.kind === 'status');
   if (answer === undefined) return recorded;
-  return isInStep(answer, view) ? undefined : answer;
+  return followsAgreedCluster(answer, view) ? undefined : answer;
 }
 
 /** True if the member belongs to the agreed cluster, and follows the confirmed leader if there is one. */
-function isInStep({ clusterId, leader }: StatusAnswer, view: ClusterView): boolean {
+function followsAgreedCluster({ clusterId, leader }: StatusAnswer, view: ClusterView): boolean {
   return (
     clusterId === view.clusterId && (view.leader.kind !== 'confirmed' || isLeader(view, leader))
   );

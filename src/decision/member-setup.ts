@@ -1,5 +1,9 @@
-/** The parts of a member's configuration that the commands in messages need. No decision depends on them. */
+/**
+ * The parts of a member's configuration that are needed to suggest etcdctl and kubectl commands in denials. No
+ * decision depends on them.
+ */
 export interface MemberSetup {
+  /** The name of the container that runs etcd. */
   readonly container: string;
   /** The StatefulSet that owns its pod, or null. */
   readonly statefulSet: string | null;
@@ -21,5 +25,7 @@ export interface MemberSetup {
   } | null;
 }
 
-/** Whether a deleted pod is recreated from a just-edited template: always, or only once `partition: 0` is set. */
+/**
+ * When an edit of a StatefulSet's template applies to a recreated pod: at once, or only after `partition: 0` is set.
+ */
 export type TemplateUpdate = 'Immediate' | 'NeedsPartition';

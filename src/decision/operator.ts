@@ -2,7 +2,7 @@ import { GARBAGE_COLLECTOR, isThirdPartyAccount } from './callers.ts';
 import type { Caller, Guard, OperatorCheck } from './situation.ts';
 
 /*
- * An operator may be shutting its etcd down on purpose, and its requests don't show that. So with
+ * An etcd operator might be shutting its etcd down on purpose, and its requests don't show that. So with
  * `shutdown: Allow` it gets a warning where anybody else is denied.
  */
 
@@ -12,7 +12,7 @@ interface OperatorFacts {
   readonly operatorCheck?: OperatorCheck;
 }
 
-/** True if the caller could be an operator, and the policy allows etcd's operator everything. */
+/** True if the caller could be an operator, and the policy is never to deny etcd's operator. */
 export function mayBeAllowedAsOperator({ request, guards }: OperatorFacts): boolean {
   return (
     isThirdPartyAccount(request.user) && guards.every(({ policy }) => policy.shutdown === 'Allow')
@@ -25,9 +25,9 @@ export function isAllowedAsOperator(facts: OperatorFacts): boolean {
 }
 
 /**
- * True if the caller is the garbage collector, so the object's owner was deleted, and the policy allows a shutdown. An
- * operator may remove members and pause etcd before their pods and claims are collected. No member is then left to
- * confirm that they were removed.
+ * True if the caller is the garbage collector, so the object's owner was deleted, and the policy allows a shutdown.
+ * An operator might remove members and pause etcd before their pods and claims are collected. No member is then left
+ * to confirm that they were removed.
  */
 export function isGarbageCollectionAllowed({ request, guards }: OperatorFacts): boolean {
   return (

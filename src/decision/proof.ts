@@ -59,7 +59,10 @@ export function dependsOnLaggingVoters(context: RuleContext): boolean {
   return hasTooFewVoters(context) && canRequestProof(context);
 }
 
-/** Returns the member's pods that answered Status. A pod that only matches the member can't serve a read. */
+/**
+ * Returns the member's pods that answered Status. A silent pod, matched to the member by name or address, can't serve
+ * a read.
+ */
 function getAnsweringPods({ pods }: MemberView, { situation }: RuleContext): readonly string[] {
   return pods.filter((pod) => situation.answers?.get(pod)?.kind === 'status');
 }

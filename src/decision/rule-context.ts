@@ -15,9 +15,9 @@ import type { Answer, Guard, Reservation, Situation } from './situation.ts';
  */
 export interface RuleContext {
   readonly situation: Situation;
-  /** The guard that selects the pod, or null if there is not exactly one. */
+  /** The EtcdGuard that selects the pod, or null if there is not exactly one. */
   readonly guard: Guard | null;
-  /** Null if etcd has not been queried. */
+  /** The state of the etcd cluster, or null if etcd has not been queried. */
   readonly view: ClusterView | null;
   /** The target's answer, or null if etcd has not been queried. */
   readonly answer: Answer | null;
@@ -55,7 +55,7 @@ export function isConfirmedLeader({ view, memberId }: RuleContext): boolean {
 }
 
 /**
- * True if the guard has never seen a quorum of its cluster and does not see one now.
+ * True if no quorum of the EtcdGuard's cluster has ever been seen, and there is none in the current answers.
  *
  * Only the compare-and-swap on the ledger can confirm that no other review has seen a quorum in the
  * meantime. The result is therefore false after a transient obstacle, such as a timeout or an
@@ -84,8 +84,7 @@ export function isBelowExpectedQuorum(context: RuleContext): boolean {
 }
 
 /**
- * True if the target's data is on a volume that should outlive the pod, but whose claim will or may
- * be deleted too.
+ * True if the target's data is on a volume that should outlive the pod, but whose claim will or might be deleted too.
  */
 export function losesVolume({ situation: { target } }: Pick<RuleContext, 'situation'>): boolean {
   return target.data.kind !== 'stays' && target.data.byClaim === true;
@@ -93,7 +92,7 @@ export function losesVolume({ situation: { target } }: Pick<RuleContext, 'situat
 
 /**
  * True if the policy accepts a temporary loss of quorum. That never applies if the target's volume
- * would be lost, because the other members may not have its data.
+ * would be lost, because the other members might not have its data.
  */
 export function acceptsDowntime(context: Pick<RuleContext, 'guard' | 'situation'>): boolean {
   return context.guard?.policy.quorum === 'Warn' && !losesVolume(context);
@@ -105,8 +104,8 @@ export function isOnlyVoter(context: RuleContext): boolean {
 }
 
 /**
- * Returns why the target's data may be the last good copy. Returns null if there is no such risk,
- * the data outlives the pod, or no leader is confirmed.
+ * Returns why the target's data may be the last good copy. Returns null if there is no such risk, the data outlives
+ * the pod, or no member list is agreed on.
  */
 export function findLastCopyRisk({ situation, view, member }: RuleContext): LastCopyRisk | null {
   const { target, pods, answers } = situation;

@@ -21,7 +21,7 @@ export interface CustomOwner {
 /** The result of checking whether the caller is the operator of a `CustomOwner`. */
 export type OperatorCheck = { readonly owner: CustomOwner } & (
   | { readonly kind: 'operator' | 'other' }
-  /** The caller has rights on every API group, so they don't show that it is the operator. */
+  /** The caller has rights on every API group, so its rights don't show whether it is the operator. */
   | { readonly kind: 'administrator' }
   | { readonly kind: 'failed'; readonly cause: string }
 );
@@ -46,6 +46,7 @@ export interface Policy {
   /** Callers that are never denied: user names and `group:NAME`. */
   readonly exempt?: readonly string[] | undefined;
   readonly quorum: 'Enforce' | 'Warn';
+  /** What to do with a request when the state of etcd can't be determined (reason Unverifiable). */
   readonly unknown: 'Deny' | 'Allow' | 'AllowUntilSeen';
   /**
    * With `Allow`, a StatefulSet may be deleted, scaled to 0 or recreated, with all its pods, and etcd's operator is
@@ -56,13 +57,13 @@ export interface Policy {
   readonly maxRaftLag: number;
 }
 
-/** A key of a Secret in the guard's namespace. */
+/** A key of a Secret in the EtcdGuard's namespace. */
 export interface SecretKey {
   readonly name: string;
   readonly key: string;
 }
 
-/** A StatefulSet of a guard's pods. One that is deleted has 0 replicas. */
+/** A StatefulSet that owns pods of an EtcdGuard. One that is deleted has 0 replicas. */
 export interface StatefulSetState extends OrdinalRange {
   /** Set if it has `updateStrategy: Recreate` and outdated pods, so that it creates no pod. */
   readonly isRecreating?: true;
@@ -73,23 +74,26 @@ export interface Guard {
   readonly namespace: string;
   readonly name: string;
   readonly policy: Policy;
-  /** Set if the guard is suspended because etcd is being shut down on purpose. */
+  /** Set if the EtcdGuard is suspended because etcd is being shut down on purpose. */
   readonly suspended?: true;
-  /** Set only if the guard is known never to have seen a quorum of its cluster. */
+  /** Set only if it is certain that no quorum of this cluster has ever been seen. */
   readonly neverSeen?: true;
   /** The expected number of voters. Defaults to the current number. */
   readonly voters?: number;
   /** Set if the cluster had, and was expected to have, a single voter when it was last seen. */
   readonly hadOneVoter?: true;
-  /** Read only while a pod is terminating or a member has no pod. Used only in messages. */
+  /**
+   * The StatefulSets that own the pods. Looked up only while a pod is terminating or a member has no pod. Used only
+   * in messages.
+   */
   readonly statefulSets?: readonly StatefulSetState[];
-  /** Set if the guard lists its pods by address instead of using a selector. */
+  /** Set if the EtcdGuard lists its pods by address instead of using a selector. */
   readonly podsFrom?: 'addresses';
   /** Set for `members.runOn: Nodes`: the pods are stand-ins for members that run directly on their nodes. */
   readonly membersRunOnNodes?: true;
   /** Set if the members serve TLS. Used only in messages. */
   readonly usesTls?: true;
-  /** Where the guard's user and password are, if it logs in. Used only in messages. */
+  /** Where the user and password for etcd are, if etcd-guard logs in. Used only in messages. */
   readonly login?: { readonly user: string | SecretKey; readonly password: SecretKey };
 }
 
@@ -106,7 +110,7 @@ export interface TargetFacts {
   readonly uid: string | null;
   readonly terminating: boolean;
   readonly mirror: boolean;
-  /** Used only in messages. */
+  /** The name of the pod's node. Used only in messages. */
   readonly node?: string;
   /** True if the pod is known to have no node. */
   readonly unscheduled: boolean;
@@ -117,7 +121,7 @@ export interface TargetFacts {
   /** Set if the pod's controller is a custom resource. */
   readonly customOwner?: CustomOwner;
   readonly breakGlass: BreakGlass | null;
-  /** Why the pod's member can't be running, or null if it may be running. */
+  /** Why the pod's member can't be running, or null if it might be running. */
   readonly down: DownCause | null;
   readonly data: DataLocation;
   /** True if the pod is labelled as etcd, whether or not a guard selects it. */
@@ -127,8 +131,8 @@ export interface TargetFacts {
 }
 
 /**
- * What happens to a pod's data when the pod is deleted. `byClaim` is set if the data is on a volume
- * that should outlive the pod, but whose claim will or may be deleted too.
+ * What happens to a pod's data when the pod is deleted. `byClaim` is set if the data is on a volume that should
+ * outlive the pod, but whose claim will or might be deleted too.
  */
 export type DataLocation =
   /** The data is on a volume that outlives the pod. */
@@ -156,7 +160,7 @@ export interface BreakGlass {
   readonly until: string | null;
 }
 
-/** Facts about a pod that the guard selects, including its member's address. */
+/** Facts about a pod that the EtcdGuard selects, including its member's address. */
 export interface PodFacts {
   readonly name: string;
   /** The host:port for querying the pod's member, or null if the pod has no address yet. */
@@ -181,7 +185,7 @@ export interface PodFacts {
   readonly ready?: true;
   /** The last recorded state of the pod's data; absent if its volume has no record. */
   readonly recorded?: DataRecord;
-  /** Absent if no container looks like etcd. */
+  /** How the member is configured, for the commands that denials suggest. Absent if no container looks like etcd. */
   readonly setup?: MemberSetup;
 }
 
@@ -213,7 +217,7 @@ export interface StatusAnswer {
   readonly kind: 'status';
   readonly id: MemberId;
   readonly clusterId: string;
-  /** Null if the member answered Status but returned no member list. */
+  /** The member list as this member reports it. Null if it answered Status but returned no list. */
   readonly list: readonly ListedMember[] | null;
   readonly leader: MemberId | null;
   /** The term of the member's last applied entry. For display only; no decision uses it. */
@@ -256,14 +260,16 @@ export type Answer =
   /** The server responded with an error, such as a missing permission or an unknown method. */
   | { readonly kind: 'refused'; readonly cause: string; readonly rejected?: RejectedSetting };
 
-/** The part of the guard's connection settings that a member does not accept. A retry fails in the same way. */
+/** The part of the EtcdGuard's connection settings that a member does not accept. A retry fails in the same way. */
 export type RejectedSetting = 'tls' | 'login' | 'protocol';
 
 /** One member's part of a proof: a linearizable read, followed by a Status call. */
 export interface ProofAnswer {
+  /** True if the member served the linearizable read. */
   readonly served: boolean;
   /** The Status response after the read, or null if there was none. */
   readonly after: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader'> | null;
+  /** Why the read or the Status call failed, or null if both succeeded. */
   readonly cause: string | null;
 }
 
@@ -308,7 +314,7 @@ export interface Situation {
   readonly target: TargetFacts;
   /** All guards that select the target. */
   readonly guards: readonly Guard[];
-  /** All pods of the guard, including the target. Read only if exactly one guard selects the target. */
+  /** All pods of the EtcdGuard, including the target. Looked up only if exactly one EtcdGuard selects the target. */
   readonly pods: readonly PodFacts[];
   readonly reservations: readonly Reservation[];
   /** Answers by pod name, or null if etcd has not been queried. A pod without an entry counts as silent. */
@@ -317,7 +323,10 @@ export interface Situation {
   readonly proof: ReadonlyMap<string, ProofAnswer> | null;
   readonly handOff: HandOffState;
   readonly obstacle: Obstacle | null;
-  /** Set once the review has checked whether the caller is etcd's operator, which it does only before a denial. */
+  /**
+   * Whether the caller is etcd's operator. Absent until the review has checked that, which it does only before a
+   * denial.
+   */
   readonly operatorCheck?: OperatorCheck;
 }
 

@@ -31,12 +31,12 @@ export interface Deny extends VerdictBase {
 /** The final result of a review. */
 export type Verdict = Allow | Deny;
 
-/** Tells the caller to query etcd, then call `decide` again. */
+/** Tells the review loop to query etcd, then call `decide` again. */
 export interface QueryStep {
   readonly kind: 'ask';
 }
 
-/** Tells the caller to run a linearizable read on these pods, then call `decide` again. */
+/** Tells the review loop to run a linearizable read on these pods, then call `decide` again. */
 export interface ProofStep {
   readonly kind: 'prove';
   readonly pods: readonly string[];
@@ -48,7 +48,7 @@ export interface LeaderRef {
   readonly id: MemberId;
 }
 
-/** Tells the caller to reserve the leader and move leadership, then call `decide` again. */
+/** Tells the review loop to reserve the leader and move leadership, then call `decide` again. */
 export interface HandOffStep {
   readonly kind: 'handOff';
   /** The reason the request would be allowed with if the leader were a follower. */
@@ -57,7 +57,7 @@ export interface HandOffStep {
   readonly to: LeaderRef;
 }
 
-/** An action that the caller must perform before a verdict is possible. */
+/** An action that the review loop must perform before a verdict is possible. */
 export type Step = QueryStep | ProofStep | HandOffStep;
 
 /** The result of `decide`: a verdict, or the next step to perform. */

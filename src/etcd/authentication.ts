@@ -69,7 +69,8 @@ export class Authentication {
     onRejection: (failure: Failure) => void,
   ): Promise<Outcome<T>> {
     // A simple token contains a raft index, and etcd does not answer before it has reached that index, which a
-    // reinstalled cluster may never do. So after a timeout, ask without the token to see whether the member is alive.
+    // reinstalled cluster may never do. So after a timeout, send the request without the token to see whether the
+    // member is alive.
     let token = this.#timedOut.has(connection) ? null : this.#getToken(connection);
     for (let attempt = 1; ; attempt += 1) {
       const outcome = await connection.request(request, window, token);
@@ -125,22 +126,22 @@ export class Authentication {
   /** Returns the token for the next attempt: a different cached token if there is one, or else a new one. */
   async #renew(
     connection: Requester,
-    rejected: Interceptor | null,
+    rejectedToken: Interceptor | null,
     credentials: Credentials,
     attempt: number,
   ): Promise<Outcome<Interceptor>> {
     // After a timeout, replace the token in the background: a login hangs without a quorum, and the old token may
     // still be valid.
     if (this.#timedOut.has(connection)) void this.#logIn(connection, credentials);
-    if (this.#issuedBy.get(connection) === rejected) this.#issuedBy.delete(connection);
-    // The last attempt needs the member's own token: it may be the only one with a new JWT key.
+    if (this.#issuedBy.get(connection) === rejectedToken) this.#issuedBy.delete(connection);
+    // The last attempt needs the member's own token: the member might be the only one with a new JWT key.
     const token = attempt === 1 ? this.#getToken(connection) : this.#issuedBy.get(connection);
-    if (token && token !== rejected) return { ok: true, value: token };
-    const issued = await this.#logIn(connection, credentials);
-    if (issued.ok || !issued.failure.message.endsWith(LEARNER_ERROR)) return issued;
+    if (token && token !== rejectedToken) return { ok: true, value: token };
+    const loginOutcome = await this.#logIn(connection, credentials);
+    if (loginOutcome.ok || !loginOutcome.failure.message.endsWith(LEARNER_ERROR)) return loginOutcome;
     const latest = this.#latestToken;
-    if (latest !== null && latest !== rejected) return { ok: true, value: latest };
-    return this.#logInElsewhere(connection, credentials).catch(() => issued);
+    if (latest !== null && latest !== rejectedToken) return { ok: true, value: latest };
+    return this.#logInElsewhere(connection, credentials).catch(() => loginOutcome);
   }
 
   /** Logs in at the other members that have a request in flight. Rejects if all these logins fail. */

@@ -29,7 +29,7 @@ export interface ConnectOptions {
 const IDLE_TIMEOUT_MS = 5 * 60_000;
 // All clusters share the pool and the semaphore, which limit this process's memory and CPU use. A connection takes
 // about 100 KB, and hundreds of concurrent rounds would all time out.
-const POOL: IdlePool = { idle: new Set(), maxIdle: 256 };
+const SHARED_POOL: IdlePool = { idle: new Set(), maxIdle: 256 };
 const ROUND_SEMAPHORE = new Semaphore(32);
 // The leader enforces the request's deadline too, and may report the timeout before we notice it.
 const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
@@ -50,7 +50,7 @@ export function connectEtcd(
     return running;
   };
   const context = { tls, clock, observer, lookup: lookUpOnce };
-  const pool: IdlePool = keepAllConnections ? { idle: new Set(), maxIdle: Infinity } : POOL;
+  const pool: IdlePool = keepAllConnections ? { idle: new Set(), maxIdle: Infinity } : SHARED_POOL;
   const connections = new MemberConnections(context, pool);
   const authentication = new Authentication(auth, clock);
 
@@ -107,10 +107,10 @@ export function connectEtcd(
         send: (client, options) =>
           client.maintenance.moveLeader({ targetID: formatDecimalMemberId(to) }, options),
       };
-      const moving = connections.use({ ...leader, address }, IDLE_TIMEOUT_MS, (connection) =>
+      const pendingMove = connections.use({ ...leader, address }, IDLE_TIMEOUT_MS, (connection) =>
         authentication.request(connection, request, window, () => undefined),
       );
-      const outcome = await Promise.race([moving, timeout]).finally(cancel);
+      const outcome = await Promise.race([pendingMove, timeout]).finally(cancel);
       if (outcome.ok) return;
       const { failure } = outcome;
       // etcd 3.7 cancels the call at the deadline instead of answering it.

@@ -9,7 +9,7 @@ const MAX_MESSAGE_LENGTH = 200;
 export interface Failure {
   /** Only `timeout` and `unreachable` mean that nothing answered. */
   readonly kind: 'timeout' | 'unreachable' | 'refused';
-  /** The message for an operator. Messages of etcd have no `etcdserver: ` prefix. */
+  /** The message shown to users. Messages of etcd have no `etcdserver: ` prefix. */
   readonly message: string;
   /** The state of the connection that the request used. */
   readonly connection: 'fine' | 'lost' | 'not-tried';
@@ -107,9 +107,9 @@ function classifyTransportError(code: string, cause: string): Failure {
   // grpc-js reports a broken connection as 1 CANCELLED, 13 INTERNAL or 14 UNAVAILABLE.
   const connection = ['1', '13', '14'].includes(code) ? 'lost' : 'fine';
   if (connection === 'lost') {
-    const unreachable = UNREACHABLE_CAUSES.find(([pattern]) => pattern.test(cause));
-    if (unreachable !== undefined)
-      return { kind: 'unreachable', message: unreachable[1], connection };
+    const unreachableCause = UNREACHABLE_CAUSES.find(([pattern]) => pattern.test(cause));
+    if (unreachableCause !== undefined)
+      return { kind: 'unreachable', message: unreachableCause[1], connection };
   }
   const protocol = PROTOCOL_CAUSES.find(([pattern]) => pattern.test(cause));
   if (protocol !== undefined)
@@ -123,8 +123,8 @@ function classifyTransportError(code: string, cause: string): Failure {
       rejected: 'tls',
     };
   }
-  const tls = /certificate|SSL routines|\bTLS\b|altnames|\balert\b/i.test(cause);
-  return tls
+  const isTlsError = /certificate|SSL routines|\bTLS\b|altnames|\balert\b/i.test(cause);
+  return isTlsError
     ? { kind: 'refused', message: `TLS: ${cause}`, connection, rejected: 'tls' }
     : { kind: 'refused', message: cause, connection };
 }

@@ -25,7 +25,7 @@ export interface MemberRequest<T> {
 
 /** The start and the deadline of a request. */
 export interface RequestWindow {
-  /** The start. A request that fails on a connection opened after it is not retried. */
+  /** When the request began. If it fails on a connection that was opened later, it is not retried. */
   readonly sinceMs: number;
   readonly untilMs: number;
   /** `untilMs` as wall-clock time, which grpc-js requires. */

@@ -5,7 +5,9 @@ import type { MemberTarget } from './session.ts';
 interface PoolEntry {
   readonly connection: MemberConnection;
   readonly close: () => void;
-  users: number;
+  /** The number of `use` calls in progress. */
+  activeCalls: number;
+  /** The time until which the connection stays open while it is idle. */
   untilMs: number;
   cancelTimer: () => void;
 }
@@ -38,27 +40,27 @@ export class MemberConnections {
     const key = `${address} ${serverName ?? dnsNames[0] ?? ''}`;
     const entry = this.#entries.get(key) ?? this.#add(key, { address, serverName, dnsNames });
     entry.untilMs = Math.max(entry.untilMs, this.#context.clock.now() + keepMs);
-    entry.users += 1;
+    entry.activeCalls += 1;
     entry.cancelTimer();
     this.#pool.idle.delete(entry);
     try {
       return await work(entry.connection);
     } finally {
-      entry.users -= 1;
-      if (entry.users === 0) this.#release(entry);
+      entry.activeCalls -= 1;
+      if (entry.activeCalls === 0) this.#release(entry);
     }
   }
 
   /** Closes the idle connections now, and the others when their work has ended. */
   close(): void {
     this.#closed = true;
-    for (const entry of this.#entries.values()) if (entry.users === 0) entry.close();
+    for (const entry of this.#entries.values()) if (entry.activeCalls === 0) entry.close();
   }
 
   #add(key: string, target: MemberTarget): PoolEntry {
     const entry: PoolEntry = {
       connection: new MemberConnection(target, this.#context),
-      users: 0,
+      activeCalls: 0,
       untilMs: 0,
       cancelTimer: () => undefined,
       close: () => {

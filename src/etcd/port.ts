@@ -27,7 +27,7 @@ export interface TlsSettings {
   readonly key: Buffer | null;
   /** `{pod}` stands for the pod's name. If null, the endpoint's DNS names and the host of its address are accepted. */
   readonly serverName: string | null;
-  /** Any certificate is accepted. */
+  /** If true, any certificate is accepted. */
   readonly insecureSkipVerify?: boolean;
 }
 
@@ -37,8 +37,8 @@ export interface RoundOptions {
 }
 
 /**
- * Keeps a connection open between two polls of a watched status: up to two seconds of waiting for a silent member, and
- * one second until the next poll.
+ * How long a connection has to stay open to last from one poll of the status to the next: up to two seconds of
+ * waiting for a silent member, and one second until the next poll.
  */
 export const UNTIL_NEXT_POLL_MS = 3_500;
 
@@ -69,7 +69,7 @@ export interface EtcdCluster {
   close(): void;
 }
 
-/** A failed request to etcd. The message is meant for an operator. */
+/** A failed request to etcd. The message is shown to users. */
 export class EtcdRequestError extends Error {
   override readonly name = 'EtcdRequestError';
   readonly code: 'timeout' | 'unreachable' | 'refused';

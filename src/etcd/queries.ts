@@ -93,11 +93,11 @@ function buildAnswer(responses: Responses, connection: Connection, timeoutMs: nu
   const { status, list } = responses;
   if (status?.ok) return { ...status.value, list: list?.ok ? list.value : null };
   if (status?.failure.kind === 'refused') return toRefusedAnswer(status.failure);
-  const silent = buildSilentAnswer(connection, status?.failure, timeoutMs);
+  const silentAnswer = buildSilentAnswer(connection, status?.failure, timeoutMs);
   const otherResponse = describeOtherResponse(responses);
   return otherResponse === null
-    ? silent
-    : { kind: 'refused', cause: `${otherResponse}; then ${silent.cause}` };
+    ? silentAnswer
+    : { kind: 'refused', cause: `${otherResponse}; then ${silentAnswer.cause}` };
 }
 
 export function toRefusedAnswer({ message, rejected }: Failure): Answer {
@@ -134,8 +134,8 @@ export const askProof: MemberQuery<ProofAnswer> = async (connection, context) =>
   const { authentication, window, timeoutMs } = context;
   const responses: { read?: Outcome<IRangeResponse>; status?: Outcome<IStatusResponse> } = {};
   const prove = async (): Promise<void> => {
-    // Sent without a token, so none can be rejected. etcd checks permissions only after it has confirmed the read
-    // index.
+    // Sent without a token, so that the read can't fail because of an invalid one. etcd checks permissions only after
+    // it has confirmed the read index.
     responses.read = await connection.request(LINEARIZABLE_READ, window, null);
     if (!wasServed(responses.read)) return;
     responses.status = await authentication.request(connection, STATUS, window, () => undefined);

@@ -147,7 +147,7 @@ export function buildClientOptions(target: MemberTarget, tls: TlsSettings | null
   };
 }
 
-/** Returns the names that the member's certificate may have. A mismatch error mentions the last one. */
+/** Returns the names that are accepted in the member's certificate. A mismatch error mentions the last one. */
 function getCertificateNames({
   address,
   serverName,

@@ -84,10 +84,10 @@ export class LogOutput {
   }
 
   #writeNotice(): void {
-    const missing = this.#droppedLines;
+    const droppedLines = this.#droppedLines;
     this.#droppedLines = 0;
-    this.#blocked = !this.#stream.write(this.#options.notice(missing), (error) => {
-      if (error) this.#droppedLines += missing;
+    this.#blocked = !this.#stream.write(this.#options.notice(droppedLines), (error) => {
+      if (error) this.#droppedLines += droppedLines;
     });
   }
 

@@ -43,7 +43,7 @@ export interface GuardGauges extends GuardRef {
   readonly reservations: number;
   readonly pods: number;
   readonly suspended: boolean;
-  /** False while the guard allows unverifiable deletions because it has never seen a quorum of its etcd. */
+  /** False while unverifiable deletions are allowed because no quorum of this etcd has ever been seen. */
   readonly inForce: boolean;
   /** The number of pods that will lose their data because their claim is terminating, lost or removed. */
   readonly podsLosingData: number;
@@ -189,9 +189,9 @@ export class Metrics implements EtcdRequestObserver {
     this.#clusters.clear();
   }
 
-  /** Records whether this replica is the one that maintains the status of guards. */
-  setStatusWriter(keeps: boolean): void {
-    this.#metrics.keepsStatus.set(keeps ? 1 : 0);
+  /** Records whether this replica is the one that writes the status of EtcdGuards. */
+  setStatusWriter(isWriter: boolean): void {
+    this.#metrics.keepsStatus.set(isWriter ? 1 : 0);
   }
 
   reviewStarted(): void {
@@ -227,10 +227,10 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /**
-   * Records a cluster view. `lastKnown` is the number of voters in the last agreed member list; it defaults to
+   * Records a cluster view. `lastKnownVoters` is the number of voters in the last agreed member list; it defaults to
    * the number that this replica last saw.
    */
-  recordCluster(guard: GuardRef, view: ClusterView, lastKnown?: number | null): void {
+  recordCluster(guard: GuardRef, view: ClusterView, lastKnownVoters?: number | null): void {
     const labels = getGuardLabels(guard);
     const before = this.#clusters.get(getGuardKey(guard)) ?? NO_HISTORY;
     const leader = view.leader.kind === 'confirmed' ? view.leader.id : null;
@@ -240,7 +240,7 @@ export class Metrics implements EtcdRequestObserver {
     this.#clusters.set(getGuardKey(guard), {
       labels,
       members: view.members,
-      formerVoters: isAgreed ? 0 : ((lastKnown === undefined ? lastAgreedVoters : lastKnown) ?? 0),
+      formerVoters: isAgreed ? 0 : ((lastKnownVoters === undefined ? lastAgreedVoters : lastKnownVoters) ?? 0),
       disruptionsAllowed: countAllowedDisruptions(view),
       hasLeader: leader !== null,
       alarms: isAgreed ? listAlarms(view) : null,
@@ -250,8 +250,8 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   #updateClusterGauges(): void {
-    const { voters, learnerInSync, hasLeader, disruptionsAllowed: allowed } = this.#metrics;
-    for (const gauge of [voters, learnerInSync, hasLeader, allowed]) gauge.reset();
+    const { voters, learnerInSync, hasLeader, disruptionsAllowed } = this.#metrics;
+    for (const gauge of [voters, learnerInSync, hasLeader, disruptionsAllowed]) gauge.reset();
     for (const { labels, members, formerVoters, ...gauges } of this.#clusters.values()) {
       for (const health of METRICS.voters.labels.health) {
         voters.set({ ...labels, health }, health === 'unknown' ? formerVoters : 0);
@@ -262,7 +262,7 @@ export class Metrics implements EtcdRequestObserver {
         else voters.inc({ ...labels, health: health.toLowerCase() });
       }
       hasLeader.set(labels, gauges.hasLeader ? 1 : 0);
-      allowed.set(labels, gauges.disruptionsAllowed);
+      disruptionsAllowed.set(labels, gauges.disruptionsAllowed);
     }
   }
 
@@ -308,14 +308,14 @@ export class Metrics implements EtcdRequestObserver {
    */
   async #forgetRemoved(): Promise<void> {
     const cutoffMs = this.#monotonicMs() - KEPT_AFTER_REMOVAL_MS;
-    const forgotten = new Set(
+    const expiredKeys = new Set(
       [...this.#removedAtMs].filter(([, time]) => time <= cutoffMs).map(([key]) => key),
     );
-    if (forgotten.size === 0) return;
-    for (const key of forgotten) this.#removedAtMs.delete(key);
+    if (expiredKeys.size === 0) return;
+    for (const key of expiredKeys) this.#removedAtMs.delete(key);
     for (const counter of this.#guardCounters) {
       for (const { labels } of (await counter.get()).values) {
-        if (forgotten.has(`${labels.namespace}/${labels.guard}`)) counter.remove(labels);
+        if (expiredKeys.has(`${labels.namespace}/${labels.guard}`)) counter.remove(labels);
       }
     }
   }

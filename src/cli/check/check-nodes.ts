@@ -103,9 +103,9 @@ function formatOrder(nodes: readonly CheckedNode[], order: DrainOrder): string {
   if (nodes.length < 2 || order.length === 0) return '';
   const batches = order.map((batch) => batch.map(({ node }) => node).join(' and '));
   const blockedNodes = nodes.filter(({ decision }) => decision !== 'allow').map(({ node }) => node);
-  const wait = order.length > 1 ? ', each once all members are healthy again' : '';
-  const rest = blockedNodes.length === 0 ? '' : `Not now: ${blockedNodes.join(', ')}.\n`;
-  return `Order: ${batches.join(', then ')}${wait}.\n${rest}`;
+  const waitSuffix = order.length > 1 ? ', each once all members are healthy again' : '';
+  const blockedLine = blockedNodes.length === 0 ? '' : `Not now: ${blockedNodes.join(', ')}.\n`;
+  return `Order: ${batches.join(', then ')}${waitSuffix}.\n${blockedLine}`;
 }
 
 /** Builds the JSON or YAML output. */
@@ -138,7 +138,7 @@ interface CheckedNode {
   readonly hasHiddenMember: boolean;
   /** The most severe result among the pods. */
   readonly decision: CheckResult;
-  /** True if one of the pods is a leader. */
+  /** True if one of the pods runs the leader of its cluster. */
   readonly leads: boolean;
 }
 

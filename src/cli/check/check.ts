@@ -119,11 +119,11 @@ function describeExpectedVoters({ voters, expectedVoters }: ClusterView): string
  */
 function describeRemoval(pod: string, view: ClusterView, healthy: readonly MemberView[]): string {
   const candidateIds = view.candidateMemberIds(pod);
-  const counted = healthy.filter(({ dataLossReason }) => dataLossReason === null);
-  const [{ remaining, needed } = { remaining: counted.length, needed: view.quorum }] = candidateIds
+  const countedVoters = healthy.filter(({ dataLossReason }) => dataLossReason === null);
+  const [{ remaining, needed } = { remaining: countedVoters.length, needed: view.quorum }] = candidateIds
     .map((candidateId) => {
       const removedMember = healthy.find(({ id }) => id === candidateId) ?? null;
-      const remainingCount = counted.filter((member) => member !== removedMember).length;
+      const remainingCount = countedVoters.filter((member) => member !== removedMember).length;
       return { remaining: remainingCount, needed: countVotersToKeep(view, removedMember) };
     })
     .toSorted((a, b) => a.remaining - a.needed - (b.remaining - b.needed));

@@ -78,11 +78,11 @@ export async function dryRunPod(request: DryRunRequest): Promise<DryRunResult | 
   // For an eviction the API server cannot match on the pod's fields, so it always calls the
   // webhook.
   const podsToMatch = request.operation === 'delete' ? [pod] : [];
-  const [result, unprotected] = await Promise.all([
+  const [result, protectionGap] = await Promise.all([
     dryRunInKubernetes(request, api),
     readProtectionGap(api, pod.namespace, discoverWebhookScope(api), podsToMatch),
   ]);
-  return result === null ? null : overrideIfUnprotected(result, pod.name, unprotected);
+  return result === null ? null : overrideIfUnprotected(result, pod.name, protectionGap);
 }
 
 function dryRunInKubernetes(request: DryRunRequest, api: CommandApi): Promise<DryRunResult | null> {
@@ -97,7 +97,7 @@ function dryRunInKubernetes(request: DryRunRequest, api: CommandApi): Promise<Dr
 }
 
 /**
- * Asks etcd directly, and falls back to the API server if that is inconclusive: the guard may reach
+ * Queries etcd directly, and falls back to a server-side dry run if that is inconclusive: the webhook might reach
  * members that this process cannot.
  */
 async function dryRunWithFallback(
@@ -150,9 +150,9 @@ function toUnverifiable(direct: DryRunResult): DryRunResult {
 }
 
 /**
- * Sends a dry-run request to the API server. Returns null if the pod was removed meanwhile. `guard`
- * selects the pod; it is null if no guard does, and undefined if unknown, as for a user who may not
- * read guards.
+ * Sends a dry-run request to the API server. Returns null if the pod was removed meanwhile. `guard` is the EtcdGuard
+ * that selects the pod: null if none does, and undefined if that is unknown, as for a user without permission to read
+ * EtcdGuards.
  */
 export async function dryRunViaApiServer(
   api: Pick<CommandApi, 'dryRun'>,

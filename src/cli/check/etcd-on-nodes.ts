@@ -25,7 +25,7 @@ export interface EtcdPod {
   readonly guard: string | null;
   /** True if the pod is a stand-in for a member that runs directly on the node. */
   readonly standIn: boolean;
-  /** True if the guard's status names this pod as leader. The status may be stale. */
+  /** True if the EtcdGuard's status names this pod as leader. The status may be stale. */
   readonly recordedLeader: boolean;
 }
 

@@ -233,7 +233,7 @@ const POD_READY = 'the pod is Ready once its containers are';
  * also makes a Ready pod unready.
  */
 const POD_NOT_READY = 'the pod is not Ready';
-const UNKNOWN = 'a new pod is not Ready yet, a Ready pod stays Ready';
+const READINESS_UNCHANGED = 'a new pod is not Ready yet, a Ready pod stays Ready';
 
 const READ_MESSAGE_STEP =
   'Read the message: `kubectl get pod POD -n NS -o yaml` has it, under status.conditions.';
@@ -274,20 +274,20 @@ export const GATE_STATES: Explanations = {
     'Otherwise add it again (`etcdctl member add`), and start it with an empty data directory.',
   ],
   NoAnswer: [
-    UNKNOWN,
+    READINESS_UNCHANGED,
     'Its member does not answer etcd-guard, or denies access; the message has the cause. That is normal while etcd starts.',
     READ_MESSAGE_STEP,
     "If it lasts, read etcd's log: `kubectl logs POD -n NS`.",
     `If no member answers etcd-guard, check spec.members of the EtcdGuard (port, TLS, user) and the network: \`${formatGuardCommand('status -A')}\`.`,
   ],
   NoMemberList: [
-    UNKNOWN,
+    READINESS_UNCHANGED,
     'Its member answers, but no quorum of voters agrees on a member list.',
     CLUSTER_STARTUP_STEP,
     `If it lasts, bring back the members that don't answer: \`${formatGuardCommand('status -A')}\`.`,
   ],
   NoLeader: [
-    UNKNOWN,
+    READINESS_UNCHANGED,
     'Its member answers, but no quorum of voters agrees on a leader. During an election that is normal for some seconds.',
     CLUSTER_STARTUP_STEP,
     `If it lasts, bring back the members that don't answer: \`${formatGuardCommand('status -A')}\`.`,

@@ -105,7 +105,7 @@ function resolveAccess(
     (kubeconfigVariable === '' && home !== '' && existsSync(homeKubeconfig)
       ? homeKubeconfig
       : null);
-  // HOME is cleared because its kubeconfig was already considered above.
+  // HOME is passed as empty because its kubeconfig was already considered above.
   const access = findClusterAccess(file, { ...environment, HOME: '' });
   if (access === null || context === null) return access;
   if (access.kind === 'kubeconfig') return { ...access, context };
@@ -118,7 +118,7 @@ async function readGuards(
   guardName: string | null,
 ): Promise<readonly GuardSnapshot[]> {
   const objects = await api.list(guardsIn(searchNamespace), {}, READ_TIMEOUT_MS);
-  const others = objects.filter((object) => isGuarding({ object })).map(toCachedGuard);
+  const namespaceGuards = objects.filter((object) => isGuarding({ object })).map(toCachedGuard);
   // Share reads, so that each namespace and the webhook configuration are fetched once for all
   // guards.
   const reads = withSharedReads(api, Infinity);
@@ -135,7 +135,7 @@ async function readGuards(
       discoverWebhookScope(reads),
       pods,
     );
-    return buildGuardSnapshot({ ...resolved, namespaceGuards: others, unprotected });
+    return buildGuardSnapshot({ ...resolved, namespaceGuards, unprotected });
   };
   const semaphore = new Semaphore(MAX_CONCURRENT_READS);
   const selected = objects.filter(

@@ -30,7 +30,7 @@ export async function openGuards(
   return openKubernetes({ cluster: guards, namespace }, context, NO_CONFIG_HINT);
 }
 
-/** True unless the guard is being deleted, in which case it protects nothing. */
+/** True unless the EtcdGuard is being deleted, in which case it protects nothing. */
 export function isGuarding({ object }: Pick<GuardSnapshot, 'object'>): boolean {
   return object.metadata.deletionTimestamp === undefined;
 }

@@ -77,8 +77,8 @@ async function selectGuard(
 ): Promise<SelectedCluster> {
   const { namespace } = guards;
   const snapshots = listEffectiveGuards(await guards.find(namespace), guard);
-  const named = snapshots.filter(({ cluster }) => guard === null || cluster.guard.name === guard);
-  const candidates = named.filter(
+  const nameMatches = snapshots.filter(({ cluster }) => guard === null || cluster.guard.name === guard);
+  const candidates = nameMatches.filter(
     // A guard that cannot be read might select any pod.
     ({ cluster: { pods, failure } }) =>
       pod === null || failure !== undefined || pods.some(({ name }) => name === pod),
@@ -86,7 +86,7 @@ async function selectGuard(
   const [selected, second] = candidates;
   if (selected === undefined) {
     const subject = guard === null ? 'no EtcdGuard' : `no EtcdGuard '${guard}'`;
-    const withPod = pod === null || named.length === 0 ? '' : ` with a pod ${pod}`;
+    const withPod = pod === null || nameMatches.length === 0 ? '' : ` with a pod ${pod}`;
     throw new CommandError([`${subject}${withPod} in namespace ${namespace}`], 4);
   }
   if (second !== undefined) {
@@ -130,8 +130,8 @@ async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedClust
 }
 
 /**
- * Plans the move again from the current guard, ledger, pods and nodes, read as for a request
- * about the leader's pod. If `to` is null, any eligible member may be chosen.
+ * Reads the EtcdGuard, its ledger, pods and nodes as a review of the leader's pod would, and plans the move again. If
+ * `to` is null, any eligible member may be chosen.
  */
 async function refreshPlan(
   from: Move['from'],
@@ -173,7 +173,7 @@ async function confirm(
   if (!/^\s*y(es)?\s*$/i.test(answer ?? '')) throw new CommandError(['nothing was moved'], 1);
 }
 
-/** Builds the Event recorded on the former leader's pod and on the guard. */
+/** Builds the Event recorded on the former leader's pod and on the EtcdGuard. */
 function buildEvent(
   from: Omit<ObjectReference, 'kind'>,
   to: string,

@@ -12,19 +12,16 @@ const MAX_ATTEMPTS = 10;
 
 /** The inputs of a leadership move. */
 export interface MoveOptions {
-  /**
-   * Reads the guard, ledger and pods again and plans the move. Rejects if the leader has changed.
-   */
+  /** Reads the EtcdGuard, its ledger and its pods again and plans the move. Rejects if the leader has changed. */
   readonly plan: () => Promise<{ readonly cluster: GuardedCluster; readonly plan: Move }>;
   readonly timeoutMs: number;
   readonly stop: AbortSignal;
 }
 
 /**
- * Moves leadership and returns the new leader's pod. Like the guard's own hand-off, it first
- * reserves the leader and names the successor in one compare-and-swap, so that the successor cannot
- * be deleted meanwhile. It releases the reservation once a quorum confirms the new leader or the
- * move fails.
+ * Moves leadership and returns the new leader's pod. Like the webhook's hand-off, it first reserves the leader and
+ * names the successor in one compare-and-swap, so that the successor cannot be deleted meanwhile. It releases the
+ * reservation once a quorum confirms the new leader or the move fails.
  */
 export async function executeMove(options: MoveOptions): Promise<string> {
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {

@@ -30,15 +30,15 @@ export interface Move {
 export type Plan = Move | { readonly kind: 'done'; readonly leader: string };
 
 /**
- * The move that the user asked for. A null `pod` means the current leader; a null `to` lets the
- * guard choose.
+ * The move that the user asked for. A null `pod` means the current leader; a null `to` leaves the choice to
+ * `chooseSuccessor`.
  */
 export interface MoveRequest {
   readonly pod: string | null;
   readonly to: string | null;
 }
 
-/** A guard's cluster and its stored object. */
+/** An EtcdGuard as it is stored, and its etcd cluster. */
 export type SelectedCluster = Pick<GuardSnapshot, 'cluster' | 'object'>;
 
 /**
@@ -99,8 +99,8 @@ function describeUnknownLeader(
   const details = failures.length === 0 ? '' : ` (${failures.slice(0, 5).join(', ')})`;
   if (view.leader.kind === 'leaderless')
     return `voters answer, but none reports a leader${details}`;
-  const noList = describeMissingMemberList(view.list, details);
-  if (noList !== null) return noList;
+  const missingListReason = describeMissingMemberList(view.list, details);
+  if (missingListReason !== null) return missingListReason;
   return view.leader.kind === 'confirmed' ? null : `no quorum agrees on a leader${details}`;
 }
 
@@ -130,7 +130,7 @@ function findObstacle(
 }
 
 /**
- * Returns the requested successor, or the guard's choice. Throws a CommandError if it cannot lead.
+ * Returns the requested successor, or the one that the webhook would choose. Throws a CommandError if it cannot lead.
  */
 function resolveSuccessor(
   { id: leader }: LeaderRef,
@@ -170,16 +170,14 @@ function describeIneligibleMember(member: MemberView): string {
   return `${getMemberName(member)} (${learner ? 'a learner' : reason})`;
 }
 
-/**
- * Returns advice for when no member is reachable from here, based on the guard's recorded status.
- */
+/** Returns advice for when no member is reachable from here, based on the EtcdGuard's recorded status. */
 export function describeManualSteps(selectedCluster: SelectedCluster): string {
   const { cluster, object } = selectedCluster;
-  const { members: recorded = [] } = parseGuardStatus(object);
+  const { members: recordedMembers = [] } = parseGuardStatus(object);
   const fallback = describeEtcdctlFallback(selectedCluster);
   if (fallback !== '') return `Run this where its members can be reached, or ${fallback}`;
   const listCommand = `kubectl get pods -n ${cluster.guard.namespace}`;
-  if (recorded.length > 0 && !recorded.some(({ health }) => health === 'Healthy')) {
+  if (recordedMembers.length > 0 && !recordedMembers.some(({ health }) => health === 'Healthy')) {
     return `Nor does the guard know of a healthy one: bring its members back first (${listCommand}, and their logs).`;
   }
   return `Are its members running (${listCommand})? If so, run this where they can be reached, such as in a pod of the cluster.`;
@@ -190,9 +188,9 @@ export function describeManualSteps(selectedCluster: SelectedCluster): string {
  * lacks a leader or a healthy follower.
  */
 export function describeEtcdctlFallback({ cluster, object }: SelectedCluster): string {
-  const { members: recorded = [] } = parseGuardStatus(object);
-  const leader = recorded.find(({ role }) => role === 'Leader')?.pod;
-  const successor = recorded.find(
+  const { members: recordedMembers = [] } = parseGuardStatus(object);
+  const leader = recordedMembers.find(({ role }) => role === 'Leader')?.pod;
+  const successor = recordedMembers.find(
     ({ role, health, pod, id }) => role === 'Follower' && health === 'Healthy' && pod && id,
   );
   if (!leader || !successor?.id) return '';

@@ -47,7 +47,7 @@ known, 4 no such guard or pod, 130 by Ctrl-C.
   parse(args) {
     /** Null means the current leader. */
     const pod = parsePodName(args.positionals[0], args);
-    /** Null means the successor that the guard would choose. */
+    /** Null means the successor that the webhook would choose. */
     const to = parsePodName(args.getValue('to'), args);
     if (pod !== null && pod === to) {
       args.problems.push(`leadership can't be moved from ${pod} to itself`);
@@ -58,7 +58,7 @@ known, 4 no such guard or pod, 130 by Ctrl-C.
       guards: parseGuardsConfig(args),
       pod,
       to,
-      /** Null means the only guard in the namespace. */
+      /** Null means the only EtcdGuard in the namespace. */
       guard: parseGuardName(args.getValue('guard'), args),
       namespace: parseNamespace(args),
       yes: args.has('yes'),

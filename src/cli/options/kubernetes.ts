@@ -15,8 +15,8 @@ export type GuardsConfig =
 export const VIAS = ['auto', 'direct', 'webhook'] as const;
 
 /**
- * How a dry run is evaluated. `auto` asks etcd directly, and falls back to the API server if that
- * is inconclusive.
+ * How a dry run is evaluated. `auto` queries etcd directly, and falls back to a server-side dry run if that is
+ * inconclusive.
  */
 export type Via = (typeof VIAS)[number];
 

@@ -120,13 +120,13 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       listen: parseListenOption(args, 'listen'),
       metricsListen: parseListenOption(args, 'metrics-listen'),
       /**
-       * If null, a certificate is generated: in memory with guards from files, otherwise stored in
-       * a Secret.
+       * The files of the serving certificate. If null, a certificate is generated: in memory with guards from files,
+       * otherwise stored in a Secret.
        */
       tls: parseTlsFiles(args, 'tls'),
       /** The CA and names required of client certificates. Null accepts all clients. */
       clients: parseClientAuth(args),
-      /** Null means plain HTTP. */
+      /** The certificate files for the metrics port. Null means plain HTTP. */
       metricsTls: parseTlsFiles(args, 'metrics-tls'),
       /** If null, the metrics port requires no token. */
       metricsTokenFile: args.getValue('metrics-token-file'),
@@ -136,7 +136,7 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
         service: parseObjectName(args, 'service') ?? '',
         /** The name of the ValidatingWebhookConfiguration. */
         configuration: parseObjectName(args, 'webhook-configuration') ?? '',
-        /** The namespace of the Secret and the Service. Null means the guard's own namespace. */
+        /** The namespace of the Secret and the Service. Null means the namespace that etcd-guard runs in. */
         namespace: parseObjectName(args, 'namespace'),
       },
       /** The TLS files for this node's control-plane etcd. Null if they are not configured. */
@@ -147,11 +147,11 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       shutdownDelayMs: args.getDuration('shutdown-delay'),
       /** Whether members' pods are labelled with their role. */
       roleLabels: parseKubernetesFlag('role-labels'),
-      /** Null if auto-protect is off. */
+      /** The settings of auto-protect. Null if it is off. */
       autoProtect: parseAutoProtect(args, parseKubernetesFlag('auto-protect')),
       /**
-       * Independent of `autoProtect`, because guards that it created earlier still refer to their
-       * Secrets.
+       * Whether etcd-guard is permitted to read all Secrets. Independent of `autoProtect`, because EtcdGuards that
+       * auto-protect created earlier still refer to their Secrets.
        */
       readsAllSecrets: parseKubernetesFlag('auto-protect-secrets'),
       /** Whether the status page is served at `/` on the metrics port. */

@@ -2,6 +2,7 @@ import { formatHealthyVoters } from '../../status/cluster-status.ts';
 import { formatDeleteVerdict } from './output.ts';
 import type { StatusReport, GuardReport, ObjectReport } from './report.ts';
 
+/** The displayed values of one object, by the label that a change is printed with. */
 type Facts = ReadonlyMap<string, string>;
 
 /**
@@ -57,9 +58,10 @@ const HIGHLIGHT_MS = 10_000;
 interface LeaderHistory {
   /** The last known leader. */
   readonly leader: string | null;
-  readonly from: string | null;
+  readonly previousLeader: string | null;
   readonly changedAtMs: number;
-  readonly known: boolean;
+  /** True if the latest report names a leader. */
+  readonly isConfirmed: boolean;
 }
 
 /** Tracks each cluster's leader, so that a change can be highlighted for a few seconds. */
@@ -79,12 +81,13 @@ export class LeaderTracker {
 
   /** Returns the alerts to display now. */
   listAlerts(nowMs: number): readonly string[] {
-    return [...this.#histories].flatMap(([title, { leader, from, changedAtMs, known }]) => {
-      if (!known && leader !== null) return [`NO LEADER CONFIRMED: ${title} (it was ${leader})`];
+    return [...this.#histories].flatMap(([title, history]) => {
+      const { leader, previousLeader, changedAtMs, isConfirmed } = history;
+      if (!isConfirmed && leader !== null) return [`NO LEADER CONFIRMED: ${title} (it was ${leader})`];
       const ageMs = nowMs - changedAtMs;
-      if (from === null || leader === null || ageMs >= HIGHLIGHT_MS) return [];
+      if (previousLeader === null || leader === null || ageMs >= HIGHLIGHT_MS) return [];
       const ageSeconds = Math.floor(ageMs / 1_000);
-      return [`LEADER CHANGED: ${title} from ${from} to ${leader}, ${ageSeconds} s ago`];
+      return [`LEADER CHANGED: ${title} from ${previousLeader} to ${leader}, ${ageSeconds} s ago`];
     });
   }
 }
@@ -94,8 +97,8 @@ function updateHistory(
   leader: string | null,
   nowMs: number,
 ): LeaderHistory {
-  const known = leader !== null;
-  const hasChanged = known && leader !== before?.leader;
-  if (before !== undefined && !hasChanged) return { ...before, known };
-  return { leader, from: before?.leader ?? null, changedAtMs: nowMs, known };
+  const isConfirmed = leader !== null;
+  const hasChanged = isConfirmed && leader !== before?.leader;
+  if (before !== undefined && !hasChanged) return { ...before, isConfirmed };
+  return { leader, previousLeader: before?.leader ?? null, changedAtMs: nowMs, isConfirmed };
 }

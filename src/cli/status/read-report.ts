@@ -35,16 +35,15 @@ import {
   describeStaleStatus,
 } from './recorded-status.ts';
 
-/** Limits concurrent requests: clusters asked directly, or pods checked through the API server. */
+/** Limits concurrent requests: queries of etcd clusters, or server-side dry runs for pods. */
 const MAX_CONCURRENCY = 8;
 
 /** Selects the guards to show. A null namespace means all namespaces. */
 export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
 
 /**
- * Reads the status of the guards and, unless one guard is named, the add-ons' objects. etcd gets
- * the same time as in a review with `timeoutMs`, which defaults to the API server's default
- * timeout.
+ * Reads the status of the guards and, unless one guard is named, the add-ons' objects. Members get as long to answer
+ * as in a review whose timeout is `timeoutMs` (by default, the API server's default for webhooks).
  */
 export async function readStatusReport(
   guards: GuardAccess,
@@ -134,7 +133,7 @@ async function readViaWebhook(
   return buildRecordedReport(snapshot, why, pods, hint);
 }
 
-/** Builds a report from the status that the guard has written. */
+/** Builds a report from the status that etcd-guard has written to the EtcdGuard. */
 function buildRecordedReport(
   snapshot: GuardSnapshot,
   why: string,
@@ -144,9 +143,9 @@ function buildRecordedReport(
   const { object } = snapshot;
   const status = parseGuardStatus(object);
   const reachable = status.conditions?.find(({ type }) => type === 'Reachable');
-  const lastKnown = reachable?.status === 'True' ? [] : describeLastKnownVoters(object, Date.now());
+  const voterNotes = reachable?.status === 'True' ? [] : describeLastKnownVoters(object, Date.now());
   const notes = hasRecordedStatus(snapshot)
-    ? [describeRecordedStatus(object, why, Date.now()), ...lastKnown]
+    ? [describeRecordedStatus(object, why, Date.now()), ...voterNotes]
     : [`${toSentence(why)} The guard has recorded nothing about the cluster yet, either.`];
   return {
     title: toObjectKey(snapshot.cluster.guard),

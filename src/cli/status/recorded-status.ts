@@ -25,7 +25,7 @@ export function describeLastKnownVoters(object: StoredObject, nowMs: number): re
   return [`${note}, known until ${timestamp} (${formatAge(nowMs - Date.parse(timestamp))} ago).`];
 }
 
-/** Returns a note on the age of a recorded status. `reason` is the reason for showing it. */
+/** Returns a note on the age of a recorded status. `reason` says why no live status is shown. */
 export function describeRecordedStatus(
   object: StoredObject,
   reason: string,
@@ -41,12 +41,12 @@ export function describeRecordedStatus(
   return `${capitalize(reason)}. This is what the guard has recorded${age}; it records changes only.`;
 }
 
-/** A running guard checks more often than this, unless it has thousands of EtcdGuards. */
+/** While it runs, etcd-guard checks each cluster more often than this, unless there are thousands of EtcdGuards. */
 const STALE_AFTER_MS = 600_000;
 
 /**
- * Returns a warning if no guard has checked the object recently. Empty for older versions, which
- * write no lastCheckTime.
+ * Returns a warning if the EtcdGuard's `lastCheckTime` is old. Empty without that field, which older versions of
+ * etcd-guard don't write.
  */
 export function describeStaleStatus(object: StoredObject, nowMs: number): readonly string[] {
   const { lastCheckTime } = parseGuardStatus(object);
@@ -66,7 +66,7 @@ function formatAge(ms: number): string {
   return hours < 48 ? `${hours} h` : `${Math.round(hours / 24)} days`;
 }
 
-/** Returns the ledger field of the stored status, which an observation does not include. */
+/** Returns the stored `status.disruptedPods` (the ledger), which a status built from etcd's answers lacks. */
 export function getDisruptedPodsField({ status }: StoredObject): object {
   const { disruptedPods } = toRecord(status);
   return disruptedPods === undefined ? {} : { disruptedPods };

@@ -30,7 +30,10 @@ export function buildDocument(kind: string, object: StoredObject) {
 /** One guard in the output of `etcd-guard status -o json`. */
 interface GuardItem extends ReturnType<typeof buildDocument> {
   readonly status: DisplayedStatus;
-  /** Present if `status` is the guard's recorded status instead of a live one, with the reason. */
+  /**
+   * Present if `status` is the one stored in the EtcdGuard instead of a live one: when it was written, and why it is
+   * shown.
+   */
   readonly recorded?: { readonly lastWritten: string | null; readonly why: string };
   readonly pods: readonly PodReport[];
 }
@@ -68,6 +71,7 @@ export interface ObjectReport {
 
 export interface StatusReport {
   readonly guards: readonly GuardReport[];
+  /** The objects of add-ons, such as ExclusiveLocks. */
   readonly others: readonly ObjectReport[];
 }
 
@@ -78,7 +82,7 @@ export function buildGuardReport(observation: Observation): GuardReport {
   const memberAnswers = new Map(
     Array.from(answers, ([pod, answer]) => [pod, describeAnswer(answer)]),
   );
-  const isLastKnown = !isAgreed && status.voters !== null;
+  const showsLastKnownVoters = !isAgreed && status.voters !== null;
   return {
     title: toObjectKey(observation.guard),
     item: {
@@ -90,7 +94,7 @@ export function buildGuardReport(observation: Observation): GuardReport {
     leaderless: view?.leader.kind === 'leaderless',
     notes: [
       ...listObservationNotes(observation),
-      ...(isLastKnown ? describeLastKnownVoters(object, Date.now()) : []),
+      ...(showsLastKnownVoters ? describeLastKnownVoters(object, Date.now()) : []),
     ],
     isConclusive: isAgreed && pods.every(hasVerdict),
   };
@@ -115,14 +119,14 @@ function listObservationNotes({
   if (view === null) return [`It can't be asked: ${failure}.`];
   const noPodsCondition = status.conditions.find(({ reason }) => reason === 'NoPodSelected');
   if (noPodsCondition !== undefined) return [toSentence(noPodsCondition.message)];
-  const noList = capitalize(describeMissingMemberList(view.list) ?? '');
+  const missingListNote = capitalize(describeMissingMemberList(view.list) ?? '');
   if (view.list === 'several') {
     const { cause, advice } = describeSeveralClusters(answers);
     return [`${capitalize(cause)}. Next: ${advice}.`];
   }
   const leaderlessNote =
     view.leader.kind === 'leaderless' ? 'Voters answer, but none reports a leader.' : '';
-  if (view.list === 'none') return [`${noList}. ${leaderlessNote}`.trim()];
+  if (view.list === 'none') return [`${missingListNote}. ${leaderlessNote}`.trim()];
   const weaknesses = findWeaknesses(
     view,
     pods.map(({ pod }) => pod),

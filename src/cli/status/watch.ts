@@ -18,14 +18,14 @@ const MIN_SCREEN_SLEEP_MS = 250;
  */
 const WATCH_TIMEOUT_MS = 2_500;
 /**
- * A poll that takes longer is reported while still running, for example while an API server starts.
+ * A poll that takes longer than this is reported as a failure before it ends, for example while an API server starts.
  */
 const SLOW_POLL_MS = 5_000;
 /** Write at least this often, because only a write detects a closed pipe, as with `head`. */
 const HEARTBEAT_MS = 10_000;
 
 interface WatchSource {
-  /** Reads the status. etcd gets the same time as in a review with this timeout. */
+  /** Reads the status. Members get as long to answer as in a review with this timeout. */
   readonly poll: (timeoutMs: number) => Promise<StatusReport>;
   readonly first: StatusReport;
 }
@@ -59,8 +59,8 @@ async function* pollRepeatedly(
     if (stop.aborted) return;
     startedAtMs = performance.now();
     const pending = tryPoll(poll);
-    const slow = AbortSignal.timeout(SLOW_POLL_MS);
-    const earlyResult = await raceWithSignal(pending, slow).catch(() => null);
+    const slowPollSignal = AbortSignal.timeout(SLOW_POLL_MS);
+    const earlyResult = await raceWithSignal(pending, slowPollSignal).catch(() => null);
     if (earlyResult === null) yield { failure: `no answer for ${SLOW_POLL_MS / 1_000} s` };
     yield await pending;
   }
@@ -127,7 +127,7 @@ async function watchStream(
   output: ConfigOf<'status'>['output'],
   streams: Streams,
 ): Promise<void> {
-  const idle = output === 'table' ? 'no change' : '';
+  const heartbeatText = output === 'table' ? 'no change' : '';
   let last = first;
   let writtenAtMs = performance.now();
   const throttle = new ErrorThrottle();
@@ -140,7 +140,7 @@ async function watchStream(
     const update = formatUpdate(last, report, output, time);
     last = report;
     if (update === '' && performance.now() - writtenAtMs < HEARTBEAT_MS) continue;
-    streams.out(update || `${time}${idle}\n`);
+    streams.out(update || `${time}${heartbeatText}\n`);
     writtenAtMs = performance.now();
   }
 }

@@ -63,7 +63,7 @@ async function poll(guards: GuardAccess, config: ConfigOf<'wait'>): Promise<Wait
 }
 
 /**
- * Reached if a delete would be allowed, unless only because the policy allows unverifiable
+ * The condition is met if a delete would be allowed, unless that is only because the policy allows unverifiable
  * deletions.
  */
 async function checkDeletable(
@@ -113,8 +113,8 @@ async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promi
   if (hasNoAnswers(view)) {
     return notReached(`no member answers from here (${pod}: ${describeAnswer(answers.get(pod))})`);
   }
-  const noList = describeMissingMemberList(view.list);
-  if (noList !== null) return notReached(noList);
+  const missingListReason = describeMissingMemberList(view.list);
+  if (missingListReason !== null) return notReached(missingListReason);
   const member = view.members.find(({ pods }) => pods.includes(pod));
   if (member === undefined) return notReached(`${pod} runs no member`);
   if (member.learner) return notReached(`${pod} is a learner`);

@@ -21,8 +21,8 @@ import {
 
 export interface PodDenial extends DenialParts {
   /**
-   * Whether to show the break-glass command. Set it only if there may be no alternative, because
-   * users copy the commands they are shown.
+   * Whether to show the break-glass command. Set it only if the user might have no alternative, because users copy
+   * the commands they are shown.
    */
   readonly offersOverride?: boolean;
 }
@@ -91,13 +91,13 @@ export function describeVoterShortage(
     const cause = `a cluster of ${voters === 1 ? 'one voter' : 'two voters'} can spare none`;
     return { cause, next: [['add members until there are three']], offersOverride: true };
   }
-  const missing = describeMissingVoters(context);
-  if (voters > 2 && !isBelowExpectedQuorum(context)) return missing;
+  const missingVoters = describeMissingVoters(context);
+  if (voters > 2 && !isBelowExpectedQuorum(context)) return missingVoters;
   const tooFewMembers = `only ${voters} of ${expectedVoters} expected voters are members`;
   const lowerExpectedAdvice = `if there are to be fewer, lower the replicas of the StatefulSet or spec.members.voters of EtcdGuard ${formatGuardName(context)}`;
   return {
-    cause: missing.cause === '' ? tooFewMembers : `${missing.cause}; ${tooFewMembers}`,
-    next: [...missing.next, buildRejoinAdvice(context), [lowerExpectedAdvice]],
+    cause: missingVoters.cause === '' ? tooFewMembers : `${missingVoters.cause}; ${tooFewMembers}`,
+    next: [...missingVoters.next, buildRejoinAdvice(context), [lowerExpectedAdvice]],
     offersOverride: true,
   };
 }
@@ -108,10 +108,10 @@ function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
   const podsWithoutVoter = situation.pods
     .map(({ name }) => name)
     .filter((name) => !voters.some(({ pods }) => pods.includes(name)));
-  const awaited =
+  const awaitedNames =
     podsWithoutVoter.length === 0 ? 'the members that restart' : formatNames(podsWithoutVoter);
   return [
-    `wait for ${awaited} to join again. If that does not happen, add the missing voters to etcd`,
+    `wait for ${awaitedNames} to join again. If that does not happen, add the missing voters to etcd`,
   ];
 }
 

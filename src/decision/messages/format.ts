@@ -11,8 +11,8 @@ export function getTargetName({ situation: { target } }: RuleContext): string {
 }
 
 /**
- * Returns the subject and verb that describe the request in a message. For the eviction of a
- * stand-in the subject is the node, because the caller is draining it.
+ * Returns the subject and verb that describe the request in a message. For the eviction of a stand-in the subject is
+ * the node, because the user is draining it.
  */
 export function describeRequest({ guard, situation: { request, target } }: RuleContext) {
   if (request.operation === 'delete') return { subject: target.name, verb: 'deleted' };
@@ -46,7 +46,7 @@ export function formatClusterName(context: RuleContext): string {
   return `etcd cluster ${formatGuardName(context)}`;
 }
 
-/** Returns, for example, `default/etcd`. Messages use this name for both the guard and its cluster. */
+/** Returns, for example, `default/etcd`. Messages use this name for both the EtcdGuard and its cluster. */
 export function formatGuardName({ guard, situation: { target } }: RuleContext): string {
   return `${guard?.namespace ?? target.namespace}/${guard?.name ?? '?'}`;
 }

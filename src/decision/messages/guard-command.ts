@@ -1,9 +1,8 @@
 import type { Guard } from '../situation.ts';
 
 /**
- * Formats an etcd-guard command that runs in the guard's own pod, so that it needs only kubectl.
- * For guards loaded from files it formats a plain command: there may be no such pod, but the user
- * has the binary.
+ * Formats an etcd-guard command that runs in etcd-guard's own pod, so that it needs only kubectl. For EtcdGuards
+ * loaded from files it formats a plain command: there might be no such pod, but the user has the binary.
  */
 export function formatGuardCommand(
   args: string,
@@ -13,7 +12,7 @@ export function formatGuardCommand(
   return `${inPod ? 'kubectl exec -n etcd-guard deploy/etcd-guard -- ' : ''}etcd-guard ${args}`;
 }
 
-/** Returns the command that suspends a guard, so that its cluster can be shut down. */
+/** Returns the command that suspends an EtcdGuard, so that its cluster can be shut down. */
 export function formatSuspendCommand({
   namespace,
   name,

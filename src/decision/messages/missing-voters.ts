@@ -166,8 +166,8 @@ function describeMemberWithoutPod(member: MemberView, context: RuleContext): Mis
 }
 
 /**
- * Describes a voter that matches none of the guard's pods. Only the user can know whether its pod
- * will be recreated.
+ * Describes a voter that matches none of the EtcdGuard's pods. Only the user can know whether its pod will be
+ * recreated.
  */
 function describeUnselectedMember(member: MemberView, context: RuleContext): MissingVoter {
   const name = getMemberName(member);
@@ -190,8 +190,8 @@ function describeUnselectedMember(member: MemberView, context: RuleContext): Mis
 }
 
 /**
- * Returns a warning if the leader has no pod, or an empty string. Most likely the pod exists but
- * the guard does not select it.
+ * Returns a warning if the leader has no pod, or an empty string. Most likely the pod exists but the EtcdGuard does
+ * not select it.
  */
 export function describeLeaderWithoutPod(context: RuleContext): string {
   const leader = context.view?.members.find(({ id }) => isLeader(context.view, id));

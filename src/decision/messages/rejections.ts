@@ -8,21 +8,21 @@ import { formatRepairLink } from './repair-page.ts';
 const LINK = formatRepairLink('the-certificate-authority-or-the-password-changes');
 
 /**
- * Explains why members that the guard once reached now reject its certificate or its login. Returns null if none does,
- * or if the settings may never have been right.
+ * Explains why members that etcd-guard once reached now reject its certificate or its login. Returns null if none
+ * does, or if the settings might never have been right.
  */
 export function describeChangedCredentials(
   context: RuleContext,
 ): { readonly why: string; readonly next: readonly Advice[] } | null {
   const { guard, situation } = context;
-  // Guards from files don't record whether they have seen a quorum, and can't be suspended with kubectl.
+  // EtcdGuards from files don't record whether they have seen a quorum, and can't be suspended with kubectl.
   if (guard === null || guard.neverSeen === true || guard.podsFrom === 'addresses') return null;
-  const rejected = new Set([...(situation.answers?.values() ?? [])].map(getRejectedSetting));
+  const rejectedSettings = new Set([...(situation.answers?.values() ?? [])].map(getRejectedSetting));
   const retry = [
     'then make its controller retry at once',
     formatRetryCommand(situation.target),
   ] as const;
-  if (rejected.has('tls') && guard.usesTls === true) {
+  if (rejectedSettings.has('tls') && guard.usesTls === true) {
     return {
       why: 'TLS worked before, so the certificate authority has changed, a certificate has expired, or spec.members.tls was edited.',
       next: [
@@ -34,7 +34,7 @@ export function describeChangedCredentials(
       ],
     };
   }
-  if (!rejected.has('login')) return null;
+  if (!rejectedSettings.has('login')) return null;
   return {
     why: 'The login worked before, so the user or the password has changed, in etcd or in the Secret.',
     next: [

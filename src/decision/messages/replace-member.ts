@@ -10,7 +10,10 @@ import { formatRepairLink } from './repair-page.ts';
 interface ReplaceContext {
   readonly situation: Pick<Evidence, 'guards' | 'pods'>;
   readonly view: ClusterView | null;
-  /** Absent if the StatefulSet was not read, or a change of its template would not reach the member's next pod. */
+  /**
+   * When an edit of the StatefulSet's template would apply to the member's next pod. Absent if it would not, or if
+   * the StatefulSet was not read.
+   */
   readonly templateUpdate?: TemplateUpdate | undefined;
 }
 
@@ -52,7 +55,7 @@ function formatReplacement(member: MemberView, context: ReplaceContext): string 
     ...(needsMemberAdd ? [etcdctl(add)] : []),
     ...templateChanges.map(kubectl),
     // No grace period: a restarted container's start script could add the member again, on the old volume.
-    // No wait: kubectl may take the new pod for the old one, and never end.
+    // No wait: kubectl might mistake the new pod for the old one, and wait forever.
     kubectl(['delete', 'pod', pod, '--now', '--ignore-not-found', '--wait=false']),
   ].join(' && ');
 }
@@ -71,8 +74,8 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
 }
 
 /**
- * Returns the pod of another voter. Returns undefined unless all others are healthy and keep their data: etcd adds no
- * member while one is down, and a rollout would empty those whose claims are being deleted.
+ * Returns the pod of another voter. Returns undefined unless all others are healthy and not about to lose their data:
+ * etcd adds no member while one is down, and a rollout would empty those whose claims are being deleted.
  */
 function findPodForEtcdctl(member: MemberView, view: ClusterView): string | undefined {
   const others = view.members.filter(({ id, learner }) => !learner && id !== member.id);

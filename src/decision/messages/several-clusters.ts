@@ -3,13 +3,13 @@ import type { Answer, StatusAnswer } from '../situation.ts';
 import { formatNames } from './format.ts';
 import { formatRepairLink } from './repair-page.ts';
 
-/** The pods that answer for one cluster, and one of their answers. */
+/** The pods whose members report the same cluster id and member list, and one of their answers. */
 interface Group {
   readonly pods: readonly string[];
   readonly answer: StatusAnswer;
 }
 
-/** Says which pod answers for which cluster, and what to do about it. */
+/** Says which pod belongs to which cluster, and what to do about it. */
 export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | null): {
   readonly cause: string;
   readonly advice: string;
@@ -44,8 +44,8 @@ function groupByCluster(answers: ReadonlyMap<string, Answer>): readonly Group[] 
 }
 
 /**
- * True if `other` lists the group's pods as members, but they answer for a new cluster. A group with the same cluster id
- * does not count: it was started with `--force-new-cluster`, and may have the best data.
+ * True if `other` lists the group's pods as members, but they report a new cluster id. A group with the same cluster
+ * id does not count: it was started with `--force-new-cluster`, and may have the best data.
  */
 function hasFoundedOwnCluster(group: Group, other: Group): boolean {
   const hasOwnId = group.answer.clusterId !== other.answer.clusterId;

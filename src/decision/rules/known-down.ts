@@ -16,7 +16,7 @@ export const rule: Rule = {
   // If the claim is deleted too, later rules must require a proof: the other members may lag behind
   // this one.
   applies: (context) =>
-    isProvenDown(context) && !losesVolume(context) && evaluateAfterQuery(context, canBeReplaced),
+    isKnownDown(context) && !losesVolume(context) && evaluateAfterQuery(context, canBeReplaced),
   outcome: () => allow('KnownDown', 'ifPossible'),
 };
 
@@ -25,14 +25,14 @@ export const garbageCollectionRule: Rule = {
   reason: 'KnownDown',
   why: 'it is down, the garbage collector deletes it after the custom resource that controls it, no pod of its etcd answers or is Ready, and `shutdown: Allow`',
   applies: (context) =>
-    isProvenDown(context) &&
+    isKnownDown(context) &&
     context.situation.target.customOwner !== undefined &&
     isGarbageCollectionAllowed(context.situation) &&
     evaluateAfterQuery(context, isEtcdStopped),
   outcome: () => allow('KnownDown', 'ifPossible'),
 };
 
-/** A Ready pod may be serving clients even if the guard can't talk to it. */
+/** True if no member answers and no pod is Ready. A Ready pod might serve clients even if etcd-guard can't reach it. */
 function isEtcdStopped({ situation: { answers, pods } }: RuleContext): boolean {
   return (
     [...(answers?.values() ?? [])].every(({ kind }) => kind === 'silent') &&
@@ -41,7 +41,7 @@ function isEtcdStopped({ situation: { answers, pods } }: RuleContext): boolean {
 }
 
 /** True if the member is known to be down. A stand-in's container state says nothing about its member. */
-function isProvenDown({ guard, situation: { target } }: RuleContext): boolean {
+function isKnownDown({ guard, situation: { target } }: RuleContext): boolean {
   return (
     target.down === 'NodeOutOfService' ||
     (target.down !== null && guard?.membersRunOnNodes !== true)

@@ -104,7 +104,7 @@ function getsHandOff({ guard, situation }: RuleContext): boolean {
 }
 
 function canTransferLeadership(context: RuleContext): boolean {
-  // The successor may be the damaged member.
+  // A CORRUPT alarm names no member, so the successor might be the damaged one.
   if (context.view?.corruptUnnamed === true) return false;
   return (
     context.answer?.kind === 'status' &&
@@ -209,10 +209,10 @@ function describeAnsweringLeader(
   };
 }
 
-/** Suggests `etcd-guard handoff`. Unlike etcdctl, it takes the certificates, keys and user from the guard. */
+/** Suggests `etcd-guard handoff`. Unlike etcdctl, it takes the certificates, keys and user from the EtcdGuard. */
 function buildHandOffAdvice(context: RuleContext): Advice {
   const { namespace, name } = context.situation.target;
-  // The guard's pod has no terminal for a confirmation prompt.
+  // The command runs in etcd-guard's pod, without a terminal for a confirmation prompt.
   const flags = context.guard?.podsFrom === 'addresses' ? '--guards FILE' : '--yes';
   const command = formatGuardCommand(`handoff ${name} -n ${namespace} ${flags}`, context.guard);
   return [`move leadership${formatRetrySuffix(context)}`, command];

@@ -7,6 +7,7 @@ import type { Allow, QueryStep, Deny, HandOffStep, ProofStep } from '../verdict.
 export interface Rule {
   readonly id: string;
   readonly reason: Reason;
+  /** The rule's condition in words. */
   readonly why: string;
   /** Returns whether the rule matches, or the step that is needed to find out. */
   readonly applies: (context: RuleContext) => boolean | QueryStep | ProofStep;
@@ -18,8 +19,8 @@ export type RuleResult = AllowOutcome | Pick<Deny, 'kind' | 'reason'>;
 export type AllowOutcome = Pick<Allow, 'kind' | 'reason' | 'reserve' | 'successor'>;
 
 /**
- * The message builders for one reason. An allow is one sentence; a denial is built with
- * `formatPodDenial`.
+ * The message builders for one reason. The message for an allowed request is one sentence; that for a denial is built
+ * with `formatPodDenial`.
  */
 export interface RuleMessages {
   readonly message: (context: RuleContext) => string;

@@ -54,8 +54,8 @@ export const onlyVoterHangs: Rule = {
 };
 
 /**
- * True if the target is the single voter, shows no quorum, and deleting it risks only downtime that the
- * policy accepts. There may be no member list, so all other evidence must agree that there is one voter.
+ * True if the target is the single voter, no quorum is confirmed, and deleting it risks only downtime that the
+ * policy accepts. There might be no member list, so all other evidence must agree that there is one voter.
  */
 function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): boolean {
   if (guard?.policy.quorum !== 'Warn' || view === null || hasQuorum(view)) return false;
@@ -123,10 +123,9 @@ export const unproven: Rule = {
 };
 
 /**
- * Applies `policy.unknown`. Two cases are denied even under `Allow`: an unconfirmed hand-off,
- * because the target was the leader, and a pod whose claim would be deleted too, because it may
- * hold the last copy. The second case does not apply under `AllowUntilSeen` to a guard that has
- * never seen a quorum.
+ * Applies `policy.unknown`. Two cases are denied even under `Allow`: an unconfirmed hand-off, because the target was
+ * the leader, and a pod whose claim would be deleted too, because it may hold the last copy. The second case does not
+ * apply under `AllowUntilSeen` if no quorum of the cluster has ever been seen.
  */
 export function applyUnknownPolicy(context: RuleContext): RuleResult {
   const { guard, situation } = context;
@@ -198,7 +197,7 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
   };
 }
 
-/** Replaces the advice if there is no member list because members reject the guard's certificate or login. */
+/** Replaces the advice if there is no member list because members reject etcd-guard's certificate or login. */
 function withCredentialsAdvice(denial: PodDenial, context: RuleContext): PodDenial {
   const isListMissing = context.view?.list === 'none' && context.situation.obstacle === null;
   const change = isListMissing ? describeChangedCredentials(context) : null;

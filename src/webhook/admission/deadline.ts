@@ -1,4 +1,4 @@
-/** The upper limit of the timeout for one member, however long the review may take. */
+/** The upper limit of the timeout for one member, however long the review's own timeout is. */
 const MAX_MEMBER_TIMEOUT_MS = 2_000;
 
 /** The time budget of one review, and the timeouts derived from it. */

@@ -26,7 +26,7 @@ export interface DecisionRecord {
   readonly operation: Operation;
   readonly namespace: string;
   readonly pod: string;
-  /** Null if the review failed, in which case it is unknown whether a guard selects the pod. */
+  /** The EtcdGuard that selects the pod. Null if the review failed, in which case that is unknown. */
   readonly guard: Pick<Guard, 'namespace' | 'name'> | null;
   readonly decision: 'allow' | 'deny' | 'error';
   readonly reason: Reason | 'InternalError';

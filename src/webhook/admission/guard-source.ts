@@ -13,7 +13,7 @@ import type {
 import type { EtcdCluster, MemberEndpoint } from '../../etcd/port.ts';
 import type { TargetPod } from './request.ts';
 
-/** How guards and pods are read: by name, which may miss some, or by listing them, which misses none. */
+/** How guards and pods are read: by name, which might miss some, or by listing them, which misses none. */
 export type ReadBy = 'name' | 'list';
 
 /** Provides guards, their pods and their ledgers, from files or from the Kubernetes API. */
@@ -30,7 +30,7 @@ export class GuardSourceError extends Error {
   override readonly name = 'GuardSourceError';
 }
 
-/** The target pod and the guards that select it. */
+/** The target pod and the EtcdGuards that select it. */
 export interface GuardedTarget {
   readonly target: TargetFacts;
   /** A cluster for each guard that selects the target. */
@@ -66,13 +66,13 @@ export interface GuardedCluster {
   readonly guard: Guard;
   /** The UID of the EtcdGuard; absent for a guard from a file. */
   readonly uid?: string;
-  /** Why etcd can't be queried, whatever its state: for example, a Secret is missing or the guard is invalid. */
+  /** Why etcd can't be queried, whatever its state: for example, a Secret is missing or the EtcdGuard is invalid. */
   readonly failure?: string;
   /** True if that failure may go away by itself, so that the caller is told to retry. */
   readonly isTransient?: boolean;
   /** True if the pods were read by name, so that some may be missing. */
   readonly mayLackPods?: boolean;
-  /** The guard's pods. None is marked as cordoned or outdated; see `withSuccessorFacts`. */
+  /** The pods that the EtcdGuard selects. None is marked as cordoned or outdated; see `withSuccessorFacts`. */
   readonly pods: readonly PodFacts[];
   /**
    * Returns `pods` with the facts by which a successor is chosen, for all but the target. Never rejects. Absent if the
@@ -80,8 +80,8 @@ export interface GuardedCluster {
    */
   readonly withSuccessorFacts?: (timeoutMs: number) => Promise<readonly PodFacts[]>;
   /**
-   * How many voters the cluster has had, and a function that reads the current replicas of its StatefulSets (it returns
-   * null on failure and never rejects). Absent if the count is unknown or the guard specifies it.
+   * How many voters the cluster has had, and a function that reads the current replicas of its StatefulSets (it
+   * returns null on failure and never rejects). Absent if the count is unknown or the EtcdGuard specifies it.
    */
   readonly formerVoters?: {
     readonly count: number;
@@ -96,19 +96,19 @@ export interface GuardedCluster {
   /** Writes the entry if the ledger is unchanged since it was read (compare-and-swap). Rejects if the write fails. */
   reserve(entry: NewReservation): Promise<OwnReservation | 'conflict'>;
   /**
-   * Confirms that the target's existing reservation is still as it was read, and keeps its writer from releasing it.
-   * Called before the target is allowed again. Returns `conflict` if the reservation has ended or been replaced, and
-   * rejects if that can't be determined.
+   * Confirms that the target's existing reservation is still as it was read, and prevents the review that wrote it
+   * from releasing it. Called before the target is allowed again. Returns `conflict` if the reservation has ended or
+   * been replaced, and rejects if that can't be determined.
    */
   confirmReservation(): Promise<'kept' | 'conflict'>;
   /**
-   * Records permanently that a quorum was seen, unless the guard has changed since it was read. Rejects if the write
-   * fails. Absent if a quorum was seen before or nothing depends on it.
+   * Records permanently that a quorum was seen, unless the EtcdGuard has changed since it was read. Rejects if the
+   * write fails. Absent if a quorum was seen before or nothing depends on it.
    */
   readonly recordQuorum?: () => Promise<'recorded' | 'conflict'>;
   /**
-   * Called after each round that queried all members. Guards from files end reservations based on the answers;
-   * EtcdGuards end theirs based on their pods alone. Returns true if any of `reservations` has ended, so that the
+   * Called after each round that queried all members. With guards from files, reservations end based on the answers;
+   * in Kubernetes they end based on the pods alone. Returns true if any of `reservations` has ended, so that the
    * review has to read again.
    */
   endReservations(answers: ReadonlyMap<string, Answer>, view: ClusterView): boolean;

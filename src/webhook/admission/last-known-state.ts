@@ -4,9 +4,9 @@ import type { Obstacle, Situation } from '../../decision/situation.ts';
 const STOPPED_ANSWERING: Obstacle = { kind: 'Unread', cause: 'its members have stopped answering' };
 
 /**
- * The last clear state of etcd seen in one review: a known leader, or no leader. If a later read or round fails, this
- * state can still deny the request, so that `unknown: Allow` does not allow removing a member that was just seen to be
- * the leader or to be needed for the quorum.
+ * The last situation in one review in which etcd had a confirmed leader, or was known to have none. If a later read
+ * or round fails, this situation can still deny the request, so that `unknown: Allow` does not allow removing a
+ * member that was just seen to be the leader or to be needed for the quorum.
  */
 export class LastKnownState {
   #recorded: Situation | null = null;

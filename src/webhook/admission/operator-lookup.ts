@@ -2,14 +2,17 @@ import { mayBeAllowedAsOperator } from '../../decision/operator.ts';
 import type { Caller, CustomOwner, OperatorCheck, Situation } from '../../decision/situation.ts';
 import type { Deadline } from './deadline.ts';
 
-/** A caller, and the custom resource whose operator it may be. */
+/** A caller, and the custom resource whose operator it might be. */
 export interface OperatorQuery {
   readonly caller: Caller;
   readonly namespace: string;
   readonly owner: CustomOwner;
 }
 
-/** Checks whether the caller is the operator of the owner. Keeps to the timeout; a failure is part of the result. */
+/**
+ * Checks whether the caller is the operator of the owner. Returns within the timeout; a failure is part of the
+ * result.
+ */
 export type CheckOperator = (query: OperatorQuery, timeoutMs: number) => Promise<OperatorCheck>;
 
 type OperatorSituation = Pick<Situation, 'guards' | 'operatorCheck'> & {

@@ -27,7 +27,7 @@ export interface PodHandlerContext extends PodReviewContext {
   readonly metrics: Metrics;
   readonly log: Logger;
   readonly recordEvent: RecordEvent;
-  /** Adds a decision to the list of recent ones, without blocking. Absent if no such list is kept. */
+  /** Adds a decision to the list of recent ones, without blocking. Absent if there is no such list. */
   readonly keepDecision?: (record: DecisionRecord) => void;
   /** A monotonic clock in milliseconds; the same one that `arrivedAtMs` was read from. */
   readonly monotonicMs: () => number;

@@ -60,7 +60,7 @@ export interface TargetPod {
   readonly name: string;
   /** The pod as sent with a DELETE; null if the request only names it. */
   readonly pod: PodSnapshot | null;
-  /** Absent if the pod is read outside of a review. */
+  /** The user who made the request. Absent if the pod is read outside of a review. */
   readonly user?: Caller;
 }
 

@@ -15,9 +15,9 @@ export function buildReservation(
 }
 
 /**
- * Writes or confirms the ledger entry that an allow depends on. Returns `conflict` if the ledger
- * has changed since it was read, and an obstacle if it can't be written. An `ifPossible` write that
- * fails still returns `persisted`.
+ * Writes or confirms the ledger entry that an allowed request depends on. Returns `conflict` if the ledger has
+ * changed since it was read, and an obstacle if it can't be written. An `ifPossible` write that fails still returns
+ * `persisted`.
  */
 export async function persistReservation(
   allow: Allow,

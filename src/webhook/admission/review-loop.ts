@@ -32,7 +32,7 @@ export interface CustomStep<S> {
 /** The part of a review that depends on the kind of object: pod, claim or StatefulSet. */
 export interface ReviewKind<R extends ReviewSnapshot, S extends Evidence, Result> {
   readonly dryRun: boolean;
-  /** If set, members that timed out are asked again after each new read. */
+  /** If set, members that timed out are queried again after each new read from Kubernetes. */
   readonly asksAllAfterReread?: true;
   /** Reads the guards with their ledgers, then their pods. Rejects with a GuardSourceError. */
   read(): Promise<R>;
@@ -42,7 +42,7 @@ export interface ReviewKind<R extends ReviewSnapshot, S extends Evidence, Result
    */
   prepare?(situation: S, snapshot: R): Promise<S | 'reread'>;
   decide(situation: S, snapshot: R): QueryStep | ProofStep | CustomStep<S> | Conclusion<Result>;
-  /** Called after each round, even one that was cut short. */
+  /** Called after each round, even one that the deadline cut short. */
   onAnswers?(situation: S): void;
   /**
    * True if etcd's answers show that the read from Kubernetes was incomplete and must be repeated.
@@ -179,9 +179,9 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
   }
 
   /**
-   * Records that the guard has seen a quorum for the first time. This happens before the decision,
-   * so that no later review treats the cluster as never reached. A failed write is ignored. Returns
-   * true if the guard has changed and must be read again.
+   * Records in the EtcdGuard that a quorum was seen for the first time. This happens before the decision, so that no
+   * later review treats the cluster as never reached. A failed write is ignored. Returns true if the EtcdGuard has
+   * changed and must be read again.
    */
   async #recordFirstQuorum({ recordQuorum }: GuardedCluster, view: ClusterView): Promise<boolean> {
     if (recordQuorum === undefined || this.#kind.dryRun || !hasQuorum(view)) return false;

@@ -43,8 +43,8 @@ export class ReviewRounds {
       const answer = newAnswers.get(endpoint.pod);
       if (answer?.kind !== 'silent' || !answer.timedOut) continue;
       this.#isCutShort = timeoutMs < this.#deadline.memberTimeoutMs;
-      const inconclusive = { kind: 'refused', cause: answer.cause } as const;
-      this.#timedOut.set(getEndpointKey(endpoint), this.#isCutShort ? inconclusive : answer);
+      const inconclusiveAnswer = { kind: 'refused', cause: answer.cause } as const;
+      this.#timedOut.set(getEndpointKey(endpoint), this.#isCutShort ? inconclusiveAnswer : answer);
     }
     if (this.queriesAllMembers) return newAnswers;
     const answers = endpoints.flatMap((endpoint) => {

@@ -42,13 +42,16 @@ export interface ReviewResult {
 /** The dependencies of a pod review. */
 export interface PodReviewContext {
   readonly guards: GuardSource;
-  /** Absent if the guards come from files. */
+  /** Checks whether the caller is etcd's operator. Absent if the guards come from files. */
   readonly checkOperator?: CheckOperator | undefined;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: () => number;
 }
 
-/** How soon a new activeDeadlineSeconds must end the pod. Its reservation lasts only two minutes. */
+/**
+ * A new activeDeadlineSeconds must end the pod within this time, because the pod's reservation lasts only two
+ * minutes.
+ */
 const MAX_END_DELAY_MS = 30_000;
 const ENDS_TOO_LATE: Obstacle = {
   kind: 'Misconfigured',
@@ -140,9 +143,9 @@ class PodReview implements PodReviewKind {
       return 'reread' as const;
     }
     const prepared = await this.#withSuccessorFacts(cluster, situation);
-    const fallback = this.#lastKnownState.fallback(prepared);
-    // Earlier answers may deny a request that the current ones did not.
-    return fallback === prepared ? prepared : this.#operator.addTo(fallback, target);
+    const withFallback = this.#lastKnownState.fallback(prepared);
+    // Earlier answers might deny a request that the current ones did not.
+    return withFallback === prepared ? prepared : this.#operator.addTo(withFallback, target);
   }
 
   decide(situation: Situation, snapshot: GuardedTarget): ReturnType<PodReviewKind['decide']> {

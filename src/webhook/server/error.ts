@@ -5,7 +5,7 @@ type ServerErrorCode =
   | 'certificate-invalid'
   | 'token-invalid';
 
-/** An error in setting up a server. `message` is for the operator; `cause` is the underlying error. */
+/** An error in setting up a server. `message` is shown to the user; `cause` is the underlying error. */
 export class ServerError extends Error {
   readonly code: ServerErrorCode;
 

@@ -19,7 +19,7 @@ interface ObservabilityOptions {
   readonly page?: express.Handler | undefined;
   /** Authorizes requests other than health probes. If absent, all requests are allowed. */
   readonly admits?: (authorization: string | undefined) => boolean;
-  /** If absent, the server uses plain HTTP. */
+  /** The serving certificate. If absent, the server uses plain HTTP. */
   readonly certificate?: ServingCertificate;
   /** Called with the error behind each HTTP 500. Must not throw. */
   readonly onFailed?: (error: unknown) => void;
@@ -45,9 +45,9 @@ const CONTENT_SECURITY_POLICY = [
 /** Creates the server for `/metrics`, `/healthz`, `/readyz` and the status page. It accepts only GET and HEAD. */
 export function createObservabilityServer(options: ObservabilityOptions): Server | TlsServer {
   const app = createExpressApp();
-  const limitUnread = createUnreadLimiter();
+  const limitUnreadResponses = createUnreadLimiter();
   app.use((request, response, next) => {
-    limitUnread(request.socket);
+    limitUnreadResponses(request.socket);
     response.setHeader('X-Content-Type-Options', 'nosniff');
     response.setHeader('Cache-Control', 'no-store');
     if (request.method === 'GET' || request.method === 'HEAD') next();
@@ -103,8 +103,8 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
   );
 }
 
-function renderIndexPage(version: string, unready: string | null): string {
-  const state = unready === null ? 'ready' : `not ready: ${unready}`;
+function renderIndexPage(version: string, unreadyReason: string | null): string {
+  const state = unreadyReason === null ? 'ready' : `not ready: ${unreadyReason}`;
   return `<!doctype html>
 <html lang="en">
 <head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>etcd-guard</title><style>${STYLE}</style></head>

@@ -44,7 +44,7 @@ export async function loadFiles<T>(
           const contents = await read();
           version = contents.join('\0');
           if (version !== appliedVersion) onReloaded(parse(contents));
-          // Set only after the reload succeeded, or the next poll would take invalid contents for unchanged.
+          // Set only after the reload succeeded, or the next poll would treat invalid contents as unchanged.
           appliedVersion = version;
           failedVersion = null;
           reportedVersion = null;

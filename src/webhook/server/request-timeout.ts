@@ -32,9 +32,9 @@ export function parseGoDuration(text: string): number | null {
 const ROUNDING_MS = 1_000;
 
 /**
- * Estimates how long the callers of one webhook wait. The API server sends its request's remaining time,
- * rounded up to whole seconds and capped at `timeoutSeconds`. The longest timeout seen is taken to be that
- * cap, which is exact; a shorter one may expire up to a second early.
+ * Estimates how long the callers of one webhook wait. The API server sends its request's remaining time, rounded up
+ * to whole seconds and capped at `timeoutSeconds`. The longest timeout seen is assumed to be that cap, and so not
+ * rounded; a shorter one might expire up to a second early.
  */
 export class RequestTimeouts {
   #longestMs = 0;

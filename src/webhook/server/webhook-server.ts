@@ -97,7 +97,7 @@ export class WebhookServer {
   readonly #events: NonNullable<WebhookOptions['events']>;
   readonly #limits: typeof LIMITS;
   readonly #budget = new ByteBudget(BODY_BUDGET_BYTES);
-  /** Null if all clients are accepted. */
+  /** Checks client certificates. Null if all clients are accepted. */
   readonly #gate: ClientGate | null;
   #clientCa: string | null;
   #certificate: ServingCertificate | null = null;
