@@ -6,7 +6,7 @@ const LOOPBACK_URL = /^(https?):\/\/(?:0\.0\.0\.0|127\.0\.0\.1|localhost|\[::\])
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:2379';
 
-/** Derives etcdctl's flags from the options of the etcd in the container. They are null if the pod does not show these. */
+/** Derives etcdctl's flags from the options of the container's etcd. `flags` is null if the pod does not show them. */
 export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup) {
   // etcdctl exits if an option is given both as a flag and as a variable.
   const isSetInEnvironment = (flag: string): boolean => {

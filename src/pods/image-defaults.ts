@@ -8,7 +8,7 @@ export interface ImageDefaults {
   readonly addsMember?: true;
 }
 
-const UNKNOWN: ImageDefaults = { workingDir: null, dataDir: null };
+const UNKNOWN_DEFAULTS: ImageDefaults = { workingDir: null, dataDir: null };
 
 /** The entrypoint of Bitnami's image exports the data directory. */
 const BITNAMI: ImageDefaults = {
@@ -29,11 +29,11 @@ export function getImageDefaults({
   const { repository, tag } = parseImage(image);
   const words = [...command, ...args];
   // A script that calls `cd` may leave the image's working directory.
-  if (words.some((word) => /(^|[\s;&])cd\s/.test(word))) return UNKNOWN;
-  if (isBitnami(repository, tag)) return command.length === 0 ? BITNAMI : UNKNOWN;
+  if (words.some((word) => /(^|[\s;&])cd\s/.test(word))) return UNKNOWN_DEFAULTS;
+  if (isBitnami(repository, tag)) return command.length === 0 ? BITNAMI : UNKNOWN_DEFAULTS;
   return OFFICIAL_IMAGE.test(repository)
     ? { workingDir: getWorkingDir(tag), dataDir: null }
-    : UNKNOWN;
+    : UNKNOWN_DEFAULTS;
 }
 
 function parseImage(image: string): { repository: string; tag: string } {
@@ -48,13 +48,13 @@ function isBitnami(repository: string, tag: string): boolean {
 }
 
 /**
- * Returns the image's working directory. etcd sets one since 3.4.24 and 3.5.7; Kubernetes' builds, such as
+ * Returns the image's working directory. etcd's images set one since 3.4.24 and 3.5.7; Kubernetes' builds, such as
  * 3.5.6-0, use `/`.
  */
 function getWorkingDir(tag: string): string | null {
   if (/^3\.\d+\.\d+-\d+$/.test(tag)) return '/';
   const [, minor, patch] = /^v3\.(\d+)\.(\d+)(-(amd64|arm64|ppc64le|s390x))?$/.exec(tag) ?? [];
   if (minor === undefined) return null;
-  const since = { '4': 24, '5': 7 }[minor] ?? (Number(minor) > 5 ? 0 : Infinity);
-  return Number(patch) >= since ? '/var/lib/etcd' : '/';
+  const firstPatch = { '4': 24, '5': 7 }[minor] ?? (Number(minor) > 5 ? 0 : Infinity);
+  return Number(patch) >= firstPatch ? '/var/lib/etcd' : '/';
 }

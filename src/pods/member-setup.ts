@@ -8,7 +8,10 @@ import { getRejoinRequirements } from './rejoin.ts';
 import { hasSignOfEtcd } from './signs.ts';
 import { findContainingMount, getMounts } from './volumes.ts';
 
-/** Returns the settings that the commands in messages need, for each container that looks like etcd. */
+/**
+ * Returns, for each container that looks like etcd, the settings from which denials build their suggested commands:
+ * etcdctl's flags, the steps to rejoin, and the data claims.
+ */
 export function listMemberSetups(pod: Pod) {
   return getLongRunningContainers(pod.spec)
     .filter(hasSignOfEtcd)

@@ -7,7 +7,7 @@ import { getImageDefaults } from './image-defaults.ts';
 import { hasSignOfEtcd } from './signs.ts';
 import { getMounts, type Mount } from './volumes.ts';
 
-/** The parts of a container that a guard needs. Ports without a number are left out. */
+/** The parts of a container that etcd-guard needs. Ports without a number are left out. */
 export interface ContainerSnapshot {
   readonly name: string;
   readonly ports: readonly number[];

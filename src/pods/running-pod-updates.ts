@@ -12,13 +12,13 @@ import { getLongRunningContainers, runsEtcd } from './containers.ts';
  * RestartContainer. If no container is known to run etcd, all containers count.
  */
 export function restartsEtcd(before: Pod, after: Pod): boolean {
-  const updated = new Map(
+  const updatedByName = new Map(
     getLongRunningContainers(after.spec).map((container) => [container.name, container]),
   );
   const containers = getLongRunningContainers(before.spec);
-  const members = containers.filter(runsEtcd);
-  return (members.length > 0 ? members : containers).some((container) => {
-    const changed = updated.get(container.name);
+  const etcdContainers = containers.filter(runsEtcd);
+  return (etcdContainers.length > 0 ? etcdContainers : containers).some((container) => {
+    const changed = updatedByName.get(container.name);
     if (changed === undefined) return false;
     return (
       container.image !== changed.image ||

@@ -51,7 +51,7 @@ export interface AddOnContext extends Telemetry {
   readonly isRecordedVolume: (namespace: string, uid: string) => boolean;
 }
 
-/** A started add-on. All members are optional, since a disabled add-on does nothing. */
+/** A started add-on. All fields are optional, since a disabled add-on does nothing. */
 export interface RunningAddOn {
   /** The path of the add-on's webhook; `handle` serves it. */
   readonly path?: string;

@@ -5,10 +5,10 @@ import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { StatusSource } from '../status/observation.ts';
 import type { CertificateStorage } from './serving-certificate.ts';
 
-/** The source of guards for `serve`: Kubernetes or files. */
+/** The source of EtcdGuards for `serve`: Kubernetes or files. */
 export interface Backend {
   readonly source: GuardSource;
-  /** Absent if guards come from files. */
+  /** Checks whether a caller is the operator of the custom resource that owns a pod. Absent if guards come from files. */
   readonly checkOperator?: CheckOperator;
   readonly recordEvent: RecordEvent;
   /** Handlers other than `/validate`, by path. */

@@ -16,6 +16,7 @@ interface ControllersContext
   extends Omit<AddOnContext, 'mayWrite' | 'isRecordedVolume'>, Pick<CommandContext, 'environment'> {
   /** The namespace of this pod and of the Lease, or null outside a pod. */
   readonly namespace: string | null;
+  /** The add-ons that have been started. */
   readonly running: readonly RunningAddOn[];
 }
 

@@ -157,8 +157,8 @@ function createStatusSource(
       const scope = readWebhookScope(configurationReads, webhookConfiguration);
       const pods = resolved.reading?.livePods ?? [];
       const unprotected = await readProtectionGap(reader.reads, namespace, scope, pods);
-      const read = { ...resolved, namespaceGuards: listGuards(), unprotected };
-      return observe(buildGuardSnapshot(read), { source });
+      const guardWithContext = { ...resolved, namespaceGuards: listGuards(), unprotected };
+      return observe(buildGuardSnapshot(guardWithContext), { source });
     },
     close: () => reader.close(),
   };

@@ -29,7 +29,7 @@ interface ServeDependencies extends CommandContext {
   readonly addOns: readonly AddOn[];
 }
 
-/** Runs `etcd-guard serve` until it is asked to stop, and returns the exit code. */
+/** Runs `etcd-guard serve` until it gets the stop signal, and returns the exit code. */
 export async function serve(
   config: ServeConfig,
   { streams, version, stdout, environment, addOns }: ServeDependencies,
@@ -86,7 +86,7 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
   const { listen, metricsListen } = config;
   const servers = await startServers({ webhook, observability, listen, metricsListen });
   await listenForService(servers, config, context);
-  const files = access.watch({ webhook, observability });
+  const fileWatch = access.watch({ webhook, observability });
   backend.start();
   const stopped = streams.stop.aborted ? null : once(streams.stop, 'abort');
   await Promise.race([certificate.served, stopped]);
@@ -96,7 +96,7 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
   await stopped;
   log.info({ delayMs: config.shutdownDelayMs }, 'stopping');
   certificate.stop();
-  files.stop();
+  fileWatch.stop();
   await servers.shutdown(config.shutdownDelayMs);
   rejectionLog.close();
   page?.stop();

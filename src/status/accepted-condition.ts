@@ -13,7 +13,7 @@ import type { CachedGuard } from './watched-guards.ts';
 
 /** A resolved EtcdGuard, with the context needed to compute its conditions. */
 export interface GuardWithContext extends ResolvedGuard {
-  /** All guards of its namespace. May include those of other namespaces. */
+  /** All guards of its namespace. Any guards of other namespaces in the list are ignored. */
   readonly namespaceGuards: readonly CachedGuard[];
   /** Why deletions in its namespace are not reviewed. Null if they are or it is unknown. */
   readonly unprotected: ProtectionGap | null;

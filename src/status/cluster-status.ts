@@ -35,7 +35,7 @@ type NullWhereUnknown<T> = {
 /** One entry of an EtcdGuard's `status.members`: a member, or a pod that matches no member. */
 export type ObservedMember = NullWhereUnknown<MemberStatus>;
 
-/** The condition types in stored order. Clients may rely on the positions of the first three. */
+/** The condition types in stored order. Clients might rely on the positions of the first three. */
 const CONDITION_TYPES = [
   'Reachable',
   'Healthy',
@@ -93,14 +93,14 @@ export function formatHealthyVoters({ voters, healthyVoters }: DisplayedStatus):
   return `${healthyVoters ?? '?'}/${voters}`;
 }
 
-/** The answers of a cluster, and the pods that were asked. */
+/** The members' answers in one round, and the pods that etcd-guard queried. */
 interface ObservedCluster extends RoundResult {
   readonly pods: readonly Pick<PodFacts, 'name' | 'dataLossReason'>[];
   /** The guard's selector in `kubectl get -l` syntax, if it has one. */
   readonly selector?: string | null;
 }
 
-/** The conditions that only the Lease holder determines. Each is null unless it is False. */
+/** The conditions that only the Lease holder determines. Each is null unless its status is False. */
 export interface WorkloadConditions {
   readonly Progressing: ConditionState | null;
   readonly ServiceFound: ConditionState | null;
@@ -114,7 +114,7 @@ interface ExtraConditions extends WorkloadConditions {
   readonly hasSeenQuorum: boolean;
 }
 
-/** A cluster that could not be asked, and the reason. */
+/** A cluster whose members etcd-guard could not query, and the reason. */
 interface UnobservedCluster {
   readonly failure: string;
   readonly pods?: ObservedCluster['pods'];
@@ -216,9 +216,9 @@ export function withTransitionTimes(
 
 /**
  * Condition types and two reasons of Healthy, most severe first. Imminent data loss is the worst. A
- * guard that is not accepted or not in force may protect nothing. A held rollout's reason also
- * names the problem behind it, so it comes before those. The health of an unreachable cluster is
- * unknown. A missing Service makes voters unhealthy, but must not hide a lost quorum.
+ * guard that is not accepted or not in force might protect nothing. A held rollout's reason also
+ * names its cause, so it precedes the conditions about etcd's health. The health of an unreachable
+ * cluster is unknown. A missing Service makes voters unhealthy, but must not hide a lost quorum.
  */
 const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'LeaderUnclear')[] = [
   'DataKept',
@@ -234,7 +234,7 @@ const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'Leader
   'Resilient',
   'Injects',
 ];
-/** The order for a guard that has never seen a quorum, which may exist only for injection. */
+/** The order for a guard that has never seen a quorum, which might be used only for injection. */
 const SEVERITY_ORDER_BEFORE_QUORUM = SEVERITY_ORDER.toSpliced(3, 0, 'Injects');
 
 function findMostSevereReason(

@@ -37,7 +37,7 @@ export function withAssumedDeletions(
 }
 
 /**
- * Groups nodes into rounds. The nodes of a round can be drained together; the next round can start
+ * Groups nodes into batches. The nodes of a batch can be drained together; the next batch can start
  * once the members of the previous one are healthy again. Nodes that host a leader come last, so
  * that leadership moves to a node that is already drained.
  */
@@ -45,17 +45,17 @@ export async function planDrainRounds<Node extends { readonly leads: boolean }>(
   nodes: readonly Node[],
   canDrainTogether: (node: Node, otherNodes: readonly Node[]) => Promise<boolean>,
 ): Promise<readonly (readonly Node[])[]> {
-  const rounds: Node[][] = [];
+  const batches: Node[][] = [];
   for (const node of nodes.toSorted((a, b) => Number(a.leads) - Number(b.leads))) {
-    const candidateRounds = node.leads ? rounds.slice(-1) : rounds;
-    let chosenRound: Node[] | undefined;
-    for (const round of candidateRounds) {
-      if (!(await canDrainTogether(node, round))) continue;
-      chosenRound = round;
+    const candidateBatches = node.leads ? batches.slice(-1) : batches;
+    let chosenBatch: Node[] | undefined;
+    for (const batch of candidateBatches) {
+      if (!(await canDrainTogether(node, batch))) continue;
+      chosenBatch = batch;
       break;
     }
-    if (chosenRound === undefined) rounds.push([node]);
-    else chosenRound.push(node);
+    if (chosenBatch === undefined) batches.push([node]);
+    else chosenBatch.push(node);
   }
-  return rounds;
+  return batches;
 }

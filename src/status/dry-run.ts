@@ -11,12 +11,12 @@ import { toSentence } from '../text/sentence.ts';
 /** The result of a dry run, evaluated locally or through the API server. */
 export interface DryRunResult {
   readonly decision: 'allow' | 'deny';
-  /** Null if the API server allowed or denied the request without a reason from etcd-guard. */
+  /** etcd-guard's reason. Null if the API server allowed or denied the request without one. */
   readonly reason: Reason | null;
   readonly message: string;
   readonly warnings: readonly string[];
   readonly guard: Guard | null;
-  /** Null if this process did not ask etcd. */
+  /** The cluster as its members report it. Null if this process did not query them. */
   readonly view: ClusterView | null;
   readonly via: 'direct' | 'webhook';
   /**
@@ -29,7 +29,7 @@ const WEBHOOK_NOT_CALLED_HINT =
   'its webhook is not registered, does not run and is registered to fail open, or is older than this program.';
 
 /**
- * Converts the API server's answer to a dry run into a result. `mustBeReviewed` means that a guard
+ * Converts the API server's answer to a dry run into a result. `mustBeReviewed` means that an EtcdGuard
  * selects the pod or might, so an allow without a reason from etcd-guard is reported as
  * Unverifiable.
  */
@@ -99,7 +99,7 @@ export function overrideIfUnprotected(
   if (unprotected === null || guard === null || !isUnprotected(pod, unprotected)) return result;
   if (via === 'webhook' && reason !== null && reason !== 'Unverifiable') return result;
   const explanation = toSentence(unprotected.message);
-  // Something else denies the request, or the pod is already terminating: the guard has no effect.
+  // Something else denies the request, or the pod is already terminating: etcd-guard has no effect.
   if (reason === null || reason === 'AlreadyGoing') {
     return { ...result, warnings: [...result.warnings, explanation] };
   }

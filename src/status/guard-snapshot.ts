@@ -57,7 +57,7 @@ export function buildGuardStatus(
     Injects: buildInjectsCondition(resolved),
     hasSeenQuorum,
   };
-  const status = withLastKnown(
+  const status = withLastKnownVoters(
     buildClusterStatus(cluster, buildAcceptedCondition(resolved), now, extraConditions),
     resolved,
   );
@@ -79,13 +79,13 @@ export function getStoredWorkloadConditions({ recorded }: ResolvedGuard): Worklo
  */
 function getQuorumSeenTime(
   { guard, recorded }: ResolvedGuard,
-  hasSeenQuorum: boolean,
+  hasQuorumNow: boolean,
   now: string,
 ): string | null {
   const { quorumSeenTime, voters, lastCheckTime = now } = recorded;
   if (quorumSeenTime !== undefined) return quorumSeenTime;
   if (voters !== undefined) return lastCheckTime;
-  return hasSeenQuorum || guard?.hasSeenQuorum === true ? now : null;
+  return hasQuorumNow || guard?.hasSeenQuorum === true ? now : null;
 }
 
 /**
@@ -93,7 +93,7 @@ function getQuorumSeenTime(
  * is 0 if the members were asked, and unknown otherwise. Keeping them also preserves the former voter count for
  * `getFormerVoters`.
  */
-function withLastKnown(status: ClusterStatus, resolved: GuardWithContext): ClusterStatus {
+function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext): ClusterStatus {
   const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = resolved.recorded;
   if (status.voters !== null || voters === 0 || !isSameCluster(resolved)) return status;
   const formerMembers = members.filter(({ id }) => id !== undefined).map(toUnknownMember);
@@ -109,7 +109,7 @@ function withLastKnown(status: ClusterStatus, resolved: GuardWithContext): Clust
 }
 
 /**
- * True if etcd was asked. A guard that is unusable or selects no pod says nothing about its health.
+ * True if etcd's members were queried. An unusable guard, or one that selects no pod, says nothing about etcd's health.
  */
 function wasAsked({ conditions }: ClusterStatus, { reading }: GuardWithContext): boolean {
   const hasPods = reading !== null && reading.livePods.length > 0;

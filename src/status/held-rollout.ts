@@ -130,9 +130,9 @@ const HELD_REASONS: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason
 };
 
 /**
- * Builds the Progressing=False condition. Returns null if the guard allows the deletion and has not held
- * it up before, since the cause is then elsewhere. `result` is null if the API server does not ask the
- * guard about the pod.
+ * Builds the Progressing=False condition. Returns null if etcd-guard allows the deletion and has not held
+ * it up before, since the cause is then elsewhere. `result` is null if the API server does not call the
+ * webhook for the pod.
  */
 function buildProgressingCondition(
   { statefulSet, pod }: PendingDeletion,

@@ -29,7 +29,7 @@ function rejects(answer: FailedAnswer, setting: RejectedSetting): boolean {
 const NEVER_SEEN_MESSAGE =
   "no quorum of its etcd has ever been seen, so pods that can't be judged may go";
 
-/** The members' answers, or the reason why they could not be asked. */
+/** The members' answers, or the reason why etcd-guard could not query them. */
 type AnswersOrFailure =
   { readonly answers: ReadonlyMap<string, Answer> } | { readonly failure: string };
 
@@ -38,11 +38,11 @@ type AnswersOrFailure =
  * can't verify only after it has seen a quorum. Returns null for any other policy.
  */
 export function buildInForceCondition(
-  { unknown }: Pick<Policy, 'unknown'>,
+  { unknown: unknownPolicy }: Pick<Policy, 'unknown'>,
   hasSeenQuorum: boolean,
   result: AnswersOrFailure,
 ): ConditionState | null {
-  if (unknown !== 'AllowUntilSeen') return null;
+  if (unknownPolicy !== 'AllowUntilSeen') return null;
   if (hasSeenQuorum) return buildTrueCondition('QuorumSeen', 'a quorum of its etcd has been seen');
   if ('failure' in result)
     return buildFalseCondition('NotInForceNotAsked', `${NEVER_SEEN_MESSAGE}: ${result.failure}`);

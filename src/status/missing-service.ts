@@ -6,7 +6,7 @@ import type { ClusterReading } from '../kubernetes/guards/cluster-reader.ts';
 
 /**
  * Returns the ServiceFound=False condition if a Service that gives the pods their DNS names does not
- * exist. Returns null if all exist or may not be read, and rejects with any other ApiError.
+ * exist. Returns null if all exist or reading them is forbidden, and rejects with any other ApiError.
  */
 export async function readServiceFoundCondition(
   { guard, livePods }: Pick<ClusterReading, 'guard' | 'livePods'>,

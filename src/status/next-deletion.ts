@@ -9,7 +9,7 @@ import type { StatefulSet } from '../objects/kinds.ts';
 
 /**
  * Returns the pod that the StatefulSet controller is trying to delete, to update it or to scale down.
- * Returns null if it has nothing to delete, or waits for a pod to start or to end. This follows
+ * Returns null if it has nothing to delete, or waits for a pod to start or to end. This mirrors
  * `updateStatefulSet` in Kubernetes' pkg/controller/statefulset.
  */
 export function findNextDeletion(set: StatefulSet, pods: readonly LivePod[]): LivePod | null {

@@ -33,7 +33,7 @@ export interface GuardSnapshot {
   readonly cluster: GuardedCluster;
   /** The pods that the guard selects. */
   readonly pods: readonly PodSnapshot[];
-  /** Null if the API server calls the webhook for these pods, as far as is known. */
+  /** Why deletions of these pods are not reviewed. Null if they are, as far as is known. */
   readonly unprotected: ProtectionGap | null;
   readonly accepted: AcceptedCondition;
   /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
@@ -51,7 +51,7 @@ export interface BriefVerdict {
 /** The verdict that deleting a pod would get at the time of the observation. */
 export interface PodVerdict extends BriefVerdict {
   readonly pod: string;
-  /** Null if the pod is not scheduled or its node is unknown. */
+  /** The name of the pod's node. Null if the pod is not scheduled or its node is unknown. */
   readonly node: string | null;
   /** The verdict on an eviction during a drain. Null if a drain leaves the pod on its node. */
   readonly drain: BriefVerdict | null;
@@ -65,10 +65,10 @@ export interface PodVerdict extends BriefVerdict {
 /** A guard and its cluster at one moment. The CLI and the status page are rendered from this. */
 export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'buildStatus'> {
   readonly guard: Guard;
-  /** Why the cluster could not be asked, or null if it was asked. */
+  /** Why etcd-guard could not query the members, or null if it did. */
   readonly failure: string | null;
   readonly status: ClusterStatus;
-  /** Null if etcd was not asked. */
+  /** The cluster as its members report it. Null if they were not queried. */
   readonly view: ClusterView | null;
   readonly answers: ReadonlyMap<string, Answer>;
   readonly pods: readonly PodVerdict[];
@@ -129,9 +129,9 @@ async function dryRunVerdicts(
     const { decision, reason, message } = isReviewed
       ? result
       : overrideIfUnprotected(result, name, unprotected);
-    return { finding: result, verdict: { decision, reason: reason ?? result.reason, message } };
+    return { result, verdict: { decision, reason: reason ?? result.reason, message } };
   };
-  const { finding: result, verdict } = await dryRun('delete');
+  const { result, verdict } = await dryRun('delete');
   // These are the only cases in which a delete and an eviction get different verdicts.
   const mayDiffer = result.reason === 'LeaderProtected' || unprotected?.pods?.includes(name);
   const evictionVerdict =

@@ -24,7 +24,7 @@ interface NamespaceEvents {
   readonly onFailed: (error: ApiError) => void;
 }
 
-/** How often the webhook configuration is polled. Not every installation's role may watch it. */
+/** How often the webhook configuration is polled. Some installations lack the permission to watch it. */
 const POLL_INTERVAL_MS = 30_000;
 /** The poll interval while the configuration is missing, as it is during installation. */
 const MISSING_POLL_INTERVAL_MS = 2_000;
@@ -78,7 +78,7 @@ export class ProtectedNamespaces {
 
   /**
    * Resolves once the initial reads have finished, failed or timed out. Never rejects. A missing
-   * configuration is read again, because it may have been applied just before the guard.
+   * configuration is read again, because it may have been applied just before an EtcdGuard.
    */
   async waitForSync(): Promise<void> {
     await this.#synced.promise;

@@ -5,7 +5,7 @@ import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 /** Lets an add-on act on the result of each reconcile. Runs only on the Lease holder. */
 export interface ReconcileHook {
   /**
-   * Called after each reconcile. Returns true if work is pending and another should follow soon.
+   * Called after each reconcile. Returns true if work is pending and the next reconcile should come soon.
    */
   onReconciled(
     key: string,

@@ -50,6 +50,7 @@ interface ReconcilerContext extends WriteContext {
   readonly guards: WatchedGuards;
   /** The name of etcd-guard's ValidatingWebhookConfiguration. */
   readonly webhookConfiguration: string;
+  /** True if pods are labelled with their member's role. */
   readonly roleLabels: boolean;
   /** True if the injection component is installed. */
   readonly isInjectionInstalled: boolean;
@@ -70,7 +71,7 @@ interface GuardState extends ReconcileSchedule {
   readonly rollouts: RolloutMonitor;
 }
 
-/** An annotation with a time. Until then, the guard is reconciled every second. */
+/** The EtcdGuard is reconciled every second until the time in this annotation. */
 const WATCH_UNTIL_ANNOTATION = 'etcd-guard.io/watch-until';
 /**
  * The minimum time between writes that change only messages. An unreachable member's error may
@@ -261,7 +262,7 @@ export class StatusReconciler {
     const { reader, onFailed } = this.#context;
     const { namespace, name } = parseObjectKey(key);
     const state = this.#getOrCreateState(key);
-    // Wait for the namespaces, or an unprotected guard would be reported as accepted.
+    // Wait for the namespaces, or a guard in an unprotected namespace would be reported as accepted.
     await this.#namespaces.waitForSync();
     try {
       const object = await reader.reads.get(guardsIn(namespace), name, API_TIMEOUT_MS);
@@ -286,6 +287,7 @@ export class StatusReconciler {
       createTimeBudget(RECONCILE_TIMEOUT_MS, API_TIMEOUT_MS),
     );
     const { guard, failure } = resolved.cluster;
+    // Leave the etcd connections open if the next reconcile comes soon.
     const keepMs = this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
     const unprotected = this.#namespaces.findProtectionGap(
       guard.namespace,

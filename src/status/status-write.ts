@@ -84,7 +84,7 @@ function getUnknownFields(object: KubernetesObject): Json {
 
 const MAX_MESSAGE_LENGTH = 1_024;
 
-/** Converts a status to its stored form, which omits unknown values. */
+/** Converts a status to its stored form, which omits null values. */
 function toStoredStatus({ object, status }: StatusUpdate): GuardStatus {
   const { generation: observedGeneration = 0 } = object.metadata;
   const conditions = status.conditions.map((condition) => ({

@@ -18,7 +18,7 @@ export interface CachedGuard extends GuardName {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation: number;
-  /** Null if the selector is invalid. */
+  /** `spec.selector`, or null if it is invalid. */
   readonly selector: LabelSelector | null;
   readonly autoMade: boolean;
   /** True if the guard has seen a quorum or is suspended. */

@@ -12,6 +12,7 @@ export interface DenialParts {
   readonly why: readonly string[];
   /** Suggested steps: the best first, the override last. */
   readonly next: readonly Advice[];
+  /** The figures behind the denial, such as the voter counts. Printed last, in brackets. */
   readonly numbers?: string;
 }
 

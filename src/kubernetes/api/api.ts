@@ -65,7 +65,7 @@ export interface WriteParameters {
 
 /**
  * The client interface of the API server: live reads (unless a list is `cached`), writes that are conditional on a
- * resourceVersion, and watches. Every request keeps to its timeout and rejects with an ApiError. Reviews only read
+ * resourceVersion, and watches. A request that fails or times out rejects with an ApiError. Reviews only read objects
  * and write reservations; `create`, `patch`, `delete` and `watch` serve background work such as Events, the Lease and
  * status.
  */

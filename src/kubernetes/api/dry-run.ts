@@ -21,17 +21,17 @@ export interface DryRunRequest {
   readonly operation: Operation;
 }
 
-/** The result of the whole admission chain, including the guard's webhook. */
+/** The result of the whole admission chain, including etcd-guard's webhook. */
 export type DryRunAnswer =
   | {
       readonly kind: 'allowed';
       readonly warnings: readonly string[];
-      /** The guard's reason, or null if the guard was not called or no guard selects the pod. */
+      /** etcd-guard's reason, or null if its webhook was not called or no EtcdGuard selects the pod. */
       readonly reason: Reason | null;
     }
   | {
       readonly kind: 'refused';
-      /** The guard's reason, or null if something else denied the request. */
+      /** etcd-guard's reason, or null if something else denied the request. */
       readonly reason: Reason | null;
       readonly message: string;
       readonly warnings: readonly string[];
@@ -128,9 +128,9 @@ function parseDenial(
   }
   if (!byWebhook && !causes.has('DisruptionBudget') && !isPolicyDenial(response, text)) return null;
   const reason = REASONS.find((candidate) => byWebhook && causes.has(candidate)) ?? null;
-  // Keep line breaks only in the guard's own messages.
-  const shown = reason === null ? toSingleLine(message) : message;
-  return { kind: 'refused', reason, message: shown, warnings: parseWarnings(response) };
+  // Keep line breaks only in etcd-guard's own messages.
+  const shownMessage = reason === null ? toSingleLine(message) : message;
+  return { kind: 'refused', reason, message: shownMessage, warnings: parseWarnings(response) };
 }
 
 /** True if built-in admission denied the request, such as a quota or a ValidatingAdmissionPolicy. */

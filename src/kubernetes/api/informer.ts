@@ -12,7 +12,7 @@ type ObjectName = Pick<ObjectMeta, 'namespace' | 'name'>;
 /** The callbacks of an informer. Each change is reported once, whether a watch event or a list revealed it. */
 export interface InformerEvents<T> {
   /** `before` is null for a new object. An object that is recreated under the same name counts as changed. */
-  readonly onChanged: (now: T, before: T | null) => void;
+  readonly onChanged: (current: T, before: T | null) => void;
   readonly onDeleted: (last: T) => void;
   /** Called after all objects of a list have been reported. */
   readonly onListed?: () => void;

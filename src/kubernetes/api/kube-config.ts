@@ -126,7 +126,7 @@ type Cluster = NonNullable<Kubeconfig['clusters']>[number]['cluster'];
 
 async function readKubeconfig({
   files,
-  context: wanted = '',
+  context: requestedName = '',
   environment = {},
 }: Extract<ClusterAccess, { kind: 'kubeconfig' }>): Promise<ResolvedConfig> {
   const location = files.join(delimiter);
@@ -134,7 +134,7 @@ async function readKubeconfig({
   const parsed = kubeconfigs.filter((item) => item !== null);
   if (parsed.length === 0)
     throw buildKubeconfigError(location, `none of these files is there; ${KUBECONFIG_HINT}`);
-  const { context } = selectContext(parsed, wanted, location);
+  const { context } = selectContext(parsed, requestedName, location);
   const clusters = parsed.flatMap((item) => item.clusters ?? []);
   const users = parsed.flatMap((item) => item.users ?? []);
   const { cluster } = getEntry('cluster', context.cluster, clusters, location);
@@ -169,11 +169,11 @@ function checkUrls({ server, 'proxy-url': proxy }: Cluster, location: string): v
 
 function selectContext(
   parsed: readonly Kubeconfig[],
-  wanted: string,
+  requestedName: string,
   location: string,
 ): Contexts[number] {
   const contexts = parsed.flatMap((item) => item.contexts ?? []);
-  const name = wanted || parsed.map((item) => item['current-context']).find(Boolean);
+  const name = requestedName || parsed.map((item) => item['current-context']).find(Boolean);
   if (!name) {
     throw buildKubeconfigError(
       location,
@@ -182,7 +182,7 @@ function selectContext(
   }
   const context = contexts.find((entry) => entry.name === name);
   if (context !== undefined) return context;
-  const origin = wanted === '' ? ', which its current-context names' : '';
+  const origin = requestedName === '' ? ', which its current-context names' : '';
   throw buildKubeconfigError(
     location,
     `it has no context '${name}'${origin}; ${describeContexts(contexts)}`,

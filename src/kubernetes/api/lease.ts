@@ -100,8 +100,8 @@ export class Lease {
   #reportFailure(error: unknown): void {
     const failure = toApiError(error, 'the Lease could not be used');
     // Another replica was quicker.
-    const lost = failure.code === 'conflict' || failure.code === 'exists';
-    if (!lost && !this.#stopped) this.#events.onFailed(failure);
+    const hasLostRace = failure.code === 'conflict' || failure.code === 'exists';
+    if (!hasLostRace && !this.#stopped) this.#events.onFailed(failure);
   }
 
   async #acquireOrRenew(): Promise<void> {

@@ -81,16 +81,16 @@ export async function listAll<T extends KubernetesObject>(
 ): Promise<ListResult<T>> {
   let collector = new ListCollector(call.resource, options);
   const { labelSelector, fieldSelector, bound } = options;
-  const selected = { labelSelector, fieldSelector };
+  const selectors = { labelSelector, fieldSelector };
   const accept = options.metadataOnly === true ? METADATA_ONLY : undefined;
   const pageCall = { ...call, accept, maxResponseBytes: bound?.maxBytes };
-  let query: Query = { ...selected, ...buildFirstPageQuery(options) };
+  let query: Query = { ...selectors, ...buildFirstPageQuery(options) };
   for (;;) {
     const response = await transport.exchange({ ...pageCall, query }, deadline);
     if (response.status === 410 && query['continue'] !== undefined) {
       // The continue token has expired. Start again without paging, which can't expire.
       collector = new ListCollector(call.resource, options);
-      query = selected;
+      query = selectors;
       continue;
     }
     const { objects, resourceVersion, next, remainingCount } = parsePage(call, response);

@@ -43,10 +43,10 @@ function isExempt(server: URL, noProxy: string): boolean {
 
 function matches({ host, port }: Target, entry: string): boolean {
   if (entry === '*') return true;
-  const parts = /^(?:\[(?<six>.*)\]|(?<name>[^:]*)):(?<port>[^:]*)$/.exec(entry)?.groups ?? {};
-  const wanted = parts['port'] || port;
-  const name = parts['six'] ?? parts['name'] ?? entry;
-  return wanted === port && (isInRange(host, name) || isInDomain(host, name));
+  const parts = /^(?:\[(?<ipv6>.*)\]|(?<name>[^:]*)):(?<port>[^:]*)$/.exec(entry)?.groups ?? {};
+  const entryPort = parts['port'] || port;
+  const name = parts['ipv6'] ?? parts['name'] ?? entry;
+  return entryPort === port && (isInRange(host, name) || isInDomain(host, name));
 }
 
 /** `example.com` matches that domain and its subdomains; `.example.com` and `*.example.com` match only subdomains. */

@@ -100,8 +100,8 @@ export class Watch<T extends KubernetesObject> {
     try {
       if (this.#resourceVersion !== null) await this.#watch(this.#resourceVersion);
     } finally {
-      const [, longest] = this.#config.timing.backoffMs;
-      if (performance.now() - startedAt >= longest) this.#attempts = 0;
+      const [, maxBackoffMs] = this.#config.timing.backoffMs;
+      if (performance.now() - startedAt >= maxBackoffMs) this.#attempts = 0;
     }
   }
 
@@ -128,8 +128,8 @@ export class Watch<T extends KubernetesObject> {
   async #watch(resourceVersion: string): Promise<void> {
     const { resource, options, timing } = this.#config;
     const untilRelist = (this.#relistAt - performance.now()) / 1_000;
-    const longest = Math.min(pickRandom(timing.watchSeconds), untilRelist);
-    const seconds = Math.max(1, Math.ceil(longest));
+    const maxSeconds = Math.min(pickRandom(timing.watchSeconds), untilRelist);
+    const seconds = Math.max(1, Math.ceil(maxSeconds));
     const query = {
       labelSelector: options.labelSelector,
       fieldSelector: options.fieldSelector,
@@ -142,7 +142,7 @@ export class Watch<T extends KubernetesObject> {
     const response = await this.#open(call);
     if (response === null) return;
     const limitMs = seconds * 1_000 + timing.overdueMs;
-    const overdue = setTimeout(() => {
+    const overdueTimer = setTimeout(() => {
       const message = `the API server neither went on with a watch nor ended it within ${Math.ceil(limitMs / 1_000)} s`;
       response.destroy(new ApiError('timeout', message));
     }, limitMs);
@@ -155,7 +155,7 @@ export class Watch<T extends KubernetesObject> {
     } catch (error) {
       throw this.#transport.toApiError(call, error);
     } finally {
-      clearTimeout(overdue);
+      clearTimeout(overdueTimer);
       removeListener();
       response.destroy();
     }
@@ -163,7 +163,7 @@ export class Watch<T extends KubernetesObject> {
 
   /** Opens the event stream. Returns null if the resourceVersion is too old. */
   async #open(call: Call): Promise<IncomingMessage | null> {
-    const head = await this.#transport.withDeadline(
+    const streamOrReply = await this.#transport.withDeadline(
       call,
       OPEN_TIMEOUT_MS,
       ({ signal }) =>
@@ -172,8 +172,8 @@ export class Watch<T extends KubernetesObject> {
         ),
       this.#stopped,
     );
-    if (head instanceof IncomingMessage) return head;
-    if (head.status !== 410) throw buildResponseError(call, head);
+    if (streamOrReply instanceof IncomingMessage) return streamOrReply;
+    if (streamOrReply.status !== 410) throw buildResponseError(call, streamOrReply);
     this.#resourceVersion = null;
     return null;
   }
@@ -238,8 +238,8 @@ export class Watch<T extends KubernetesObject> {
 
   async #backOff(): Promise<void> {
     if (this.#attempts === 0) return;
-    const [first, longest] = this.#config.timing.backoffMs;
-    const ms = Math.min(longest, first * 2 ** Math.min(this.#attempts - 1, 20));
+    const [initialMs, maxMs] = this.#config.timing.backoffMs;
+    const ms = Math.min(maxMs, initialMs * 2 ** Math.min(this.#attempts - 1, 20));
     const signal = this.#stopped;
     await delay(pickRandom([ms / 2, ms]), undefined, { signal }).catch(() => undefined);
   }

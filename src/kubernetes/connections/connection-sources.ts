@@ -14,7 +14,7 @@ export interface Source {
   readonly title: string;
 }
 
-/** The contents of the objects that a guard references. */
+/** The contents of the Secrets and ConfigMaps that an EtcdGuard references. */
 export interface Sources {
   /**
    * Returns the content, or null if the key is missing or empty. Throws a `SettingsError` if the object is missing or
@@ -120,7 +120,7 @@ function getValue(data: Contents['data'], key: string): string {
 const MAX_LISTED_KEYS = 8;
 
 /**
- * Lists the non-empty keys for an error message. Usually the guard names the wrong key, and the right one is among
+ * Lists the non-empty keys for an error message. Usually the EtcdGuard names the wrong key, and the right one is among
  * them.
  */
 function describeExistingKeys(object: Contents): string {
@@ -153,7 +153,7 @@ export function createNodeFilesReader({ caFile, certFile, keyFile }: NodeFiles):
   };
 }
 
-/** The reader for CLI commands, and for a server that has no access to the node's files. Always rejects. */
+/** The reader for CLI commands, and for a webhook that has no access to the node's files. Always rejects. */
 export function rejectNodeFiles(): Promise<never> {
   const message =
     'only a guard that runs on the control plane has them (the component control-plane); commands ask it with --via=webhook';

@@ -25,7 +25,7 @@ interface PooledConnection {
   readonly timer: NodeJS.Timeout;
 }
 
-/** Returns why the guard may not use the node's certificates, or null if it may or does not ask for them. */
+/** Returns why the EtcdGuard is forbidden to use the node's certificates. Null if it is allowed or does not use them. */
 export function findFromNodeProblem({
   namespace,
   spec,
@@ -42,7 +42,7 @@ export function findFromNodeProblem({
 const PASSWORD_NOT_ALLOWED =
   'no password is sent to spec.members.addresses while etcd-guard may read all Secrets (autoProtect.secrets): leave out the addresses, or use a client certificate';
 
-/** How long idle connections to a guard are kept. */
+/** How long idle connections to a guard's etcd stay open. */
 const IDLE_TIMEOUT_MS = 15 * 60_000;
 
 /**
@@ -75,8 +75,8 @@ export class Connections {
       return { failure: PASSWORD_NOT_ALLOWED, isTransient: false };
     }
     const references = getSourceReferences(namespace, spec.members);
-    const configured = Object.values(references).filter((source) => source !== null);
-    const sources = await readSources(this.#readers, namespace, configured, timeoutMs);
+    const usedReferences = Object.values(references).filter((source) => source !== null);
+    const sources = await readSources(this.#readers, namespace, usedReferences, timeoutMs);
     try {
       const settings = buildSettings(spec.members, references, sources, this.#readsAllSecrets);
       return { etcd: this.#getOrConnect(guard.uid, settings, references) };
@@ -207,13 +207,13 @@ function buildTlsSettings(tls: Tls, references: SourceReferences, sources: Sourc
     source && sources.require(source);
   const ca = requireIfConfigured(references.ca);
   // The Secret with the standard keys may omit the client certificate and its key, but not just one of them.
-  const isMissing =
+  const hasNoClientCert =
     tls.secretName !== undefined &&
     [references.cert, references.key].every(
       (source) => source === null || sources.find(source) === null,
     );
-  const cert = requireIfConfigured(isMissing ? null : references.cert);
-  const key = requireIfConfigured(isMissing ? null : references.key);
+  const cert = requireIfConfigured(hasNoClientCert ? null : references.cert);
+  const key = requireIfConfigured(hasNoClientCert ? null : references.key);
   const { serverName = null, insecureSkipVerify = false } = tls;
   return { ca, cert, key, serverName, ...(insecureSkipVerify && { insecureSkipVerify }) };
 }
@@ -227,6 +227,7 @@ function checkTls(tls: TlsSettings, references: SourceReferences): void {
   throw new SettingsError(`${source?.title} has an unusable ${source?.key}: ${reason}`);
 }
 
+/** Plain explanations of OpenSSL's error messages. */
 const REASONS: readonly (readonly [RegExp, string])[] = [
   [/no start line|DECODER routines::unsupported/i, 'it holds none in PEM (-----BEGIN …)'],
   [

@@ -36,9 +36,9 @@ const API_VERSIONS: Readonly<Record<string, string>> = {
 
 /** Generates a unique name for an Event on this object. */
 export function generateEventName({ name }: ObjectReference): string {
-  const legal = name.toLowerCase().replaceAll(/[^-.a-z0-9]+/g, '-');
+  const sanitizedName = name.toLowerCase().replaceAll(/[^-.a-z0-9]+/g, '-');
   // The part before a dot must end in a letter or digit.
-  const head = legal.slice(0, MAX_NAME_LENGTH).replace(/[^a-z0-9]+$/, '');
+  const head = sanitizedName.slice(0, MAX_NAME_LENGTH).replace(/[^a-z0-9]+$/, '');
   return `${head}.${randomBytes(8).toString('hex')}`;
 }
 
@@ -77,7 +77,7 @@ export function buildEventPatch({ newEvent, lastMs, count }: EventSeries): Event
   };
 }
 
-/** Fits a message into an Event. A denial is shortened by whole steps, since a truncated command may do harm. */
+/** Fits a message into an Event. A denial loses whole suggested steps, since a truncated command may do harm. */
 function formatMessage(message: string): string {
   const hasCommand = message.includes('\n  ');
   const line = hasCommand ? shortenDenial(message, MAX_MESSAGE_BYTES) : flattenDenial(message);

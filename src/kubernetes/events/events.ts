@@ -59,7 +59,7 @@ export class Events {
   /** The series by object, reason and type, least recently used first. */
   readonly #entries = new Map<string, QueuedSeries>();
   #closing = false;
-  #dropped = 0;
+  #droppedCount = 0;
   #failing = false;
   #reportedAtMs = -Infinity;
 
@@ -200,8 +200,8 @@ export class Events {
   }
 
   #drop(newEvent: NewEvent): void {
-    this.#dropped += 1;
-    this.#observer.onDropped(newEvent, this.#dropped);
+    this.#droppedCount += 1;
+    this.#observer.onDropped(newEvent, this.#droppedCount);
   }
 
   #recordFailure(error: unknown): void {

@@ -35,7 +35,7 @@ export function preferUserGuards<T extends HasGuardObject>(guards: readonly T[])
   return userGuards.length > 0 ? userGuards : guards;
 }
 
-/** True if another guard of the same pods may take precedence over this one, with a ledger of its own. */
+/** True if another guard of the same pods might take precedence over this one, with a ledger of its own. */
 export function mayYield({
   object,
   guard,
@@ -50,8 +50,8 @@ export function isEstablished({ object }: HasGuardObject): boolean {
 }
 
 /**
- * Returns the pods with only the IPs that the guard may connect to. An auto-made guard gets none for pods on the host
- * network, so that a tenant's pod can't point it at the ports of a node.
+ * Returns the pods with only the IPs that etcd-guard is allowed to connect to. Under an auto-made EtcdGuard, pods on
+ * the host network have none, so that a tenant's pod can't point etcd-guard at the ports of a node.
  */
 export function hideHostNetworkIps(
   { metadata }: KubernetesObject,

@@ -59,7 +59,7 @@ export interface ClusterReaderContext {
   readonly readsAllSecrets?: boolean | undefined;
   /** Wall-clock time in milliseconds since the epoch, so that replicas can compare timestamps. */
   readonly nowMs: () => number;
-  /** Called with the view from every round. */
+  /** Called with the cluster view after each round of a review. */
   readonly onView: (guard: Guard, view: ClusterView) => void;
 }
 
@@ -69,6 +69,7 @@ const NODE_TIMEOUT_MS = 1_000;
 /** A guard, and the pods and connection settings that were read after it. */
 export interface ClusterReading extends LedgerReading {
   readonly livePods: readonly LivePod[];
+  /** True if the pods were read by name instead of listed, so that some might be missing. */
   readonly mayLackPods: boolean;
   readonly connection: Awaited<ReturnType<Connections['connectTo']>>;
   /** For each pod whose data would be lost with it, the reason, by pod name. */
@@ -83,9 +84,9 @@ const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 export interface ResolvedGuard extends GuardCandidate {
   /** The stored status. */
   readonly recorded: EtcdGuard['status'];
-  /** The cluster. If it can't be asked, its `failure` says why. */
+  /** The etcd cluster. If etcd-guard can't query its members, its `failure` says why. */
   readonly cluster: GuardedCluster;
-  /** Null if the guard is invalid or its pods can't be read. */
+  /** The guard's pods and connection. Null if the guard is invalid or its pods can't be read. */
   readonly reading: ClusterReading | null;
 }
 
@@ -125,13 +126,13 @@ export class ClusterReader {
   async resolve(object: KubernetesObject, remainingMs: TimeBudget): Promise<ResolvedGuard> {
     const readAtMs = this.#context.nowMs();
     const { guard = null, problem = '' } = parseGuard(object);
-    const decoded = { object, guard, problem, recorded: guard?.status ?? parseGuardStatus(object) };
-    if (guard === null) return { ...decoded, cluster: buildUnreadCluster(decoded), reading: null };
+    const parsed = { object, guard, problem, recorded: guard?.status ?? parseGuardStatus(object) };
+    if (guard === null) return { ...parsed, cluster: buildUnreadCluster(parsed), reading: null };
     const loadedGuard = { object, guard, readAtMs };
     const reading = await this.read(loadedGuard, remainingMs);
     return reading instanceof ApiError
-      ? { ...decoded, cluster: buildClusterWithoutPods(loadedGuard, reading), reading: null }
-      : { ...decoded, cluster: this.buildCluster(reading), reading };
+      ? { ...parsed, cluster: buildClusterWithoutPods(loadedGuard, reading), reading: null }
+      : { ...parsed, cluster: this.buildCluster(reading), reading };
   }
 
   /**
@@ -182,12 +183,12 @@ export class ClusterReader {
   buildCluster(reading: ClusterReading, target: ReservationTarget = NO_TARGET): GuardedCluster {
     const { guard, livePods, connection, readAtMs } = reading;
     const guardFacts = toDecisionGuard(guard);
-    const askablePods = withoutReusedIps(
+    const podsWithSafeIps = withoutReusedIps(
       hideHostNetworkIps(reading.object, livePods),
       guardFacts.membersRunOnNodes,
     );
     const records = parseVolumeRecords(reading.object);
-    const pods = askablePods.map((pod) => {
+    const pods = podsWithSafeIps.map((pod) => {
       const dataLossReason = reading.dataLossReasons.get(pod.name);
       const recorded = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
       return {
@@ -211,7 +212,7 @@ export class ClusterReader {
       endpoints: pods.map(({ name, address }, index) => ({
         pod: name,
         address,
-        dnsNames: askablePods[index]?.dnsNames ?? [],
+        dnsNames: podsWithSafeIps[index]?.dnsNames ?? [],
       })),
       ...(connection.failure === undefined
         ? {

@@ -1,4 +1,4 @@
-/** Uniquely identifies a guard. */
+/** Uniquely identifies an EtcdGuard. */
 export interface GuardName {
   readonly namespace: string;
   readonly name: string;

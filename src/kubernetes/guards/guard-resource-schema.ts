@@ -27,8 +27,8 @@ const isAnySet = (...fields: readonly unknown[]): boolean =>
   fields.some((field) => field !== undefined);
 
 /**
- * `spec.members.tls`: one Secret with the usual keys, or the fields of prometheus-operator's
- * SafeTLSConfig.
+ * `spec.members.tls`: one Secret with ca.crt, tls.crt and tls.key, or the fields of
+ * prometheus-operator's SafeTLSConfig.
  */
 const tls = z
   .strictObject({
@@ -73,8 +73,8 @@ const tls = z
   );
 
 /**
- * `spec.members.auth`: one Secret with the usual keys, or the fields of prometheus-operator's
- * BasicAuth.
+ * `spec.members.auth`: one Secret with username and password, or the fields of
+ * prometheus-operator's BasicAuth.
  */
 const auth = z
   .strictObject({
@@ -162,7 +162,7 @@ const inject = z.strictObject({
 
 /** `spec`. The port has no default, because it is detected from each pod if the spec omits it. */
 export const guardSpec = z.strictObject({
-  // An empty selector is rejected, because it would also guard pods that are not etcd.
+  // An empty selector is rejected, because it would also protect pods that are not etcd.
   selector: nonEmptySelector.superRefine(requireSatisfiable('pod')),
   // No default, or older versions would report the field as ignored.
   suspend: z.boolean().optional(),

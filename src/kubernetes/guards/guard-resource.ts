@@ -32,6 +32,7 @@ export type MemberStatus = NonNullable<GuardStatus['members']>[number];
 /** metav1.Condition */
 export type Condition = NonNullable<GuardStatus['conditions']>[number];
 
+/** A valid EtcdGuard, parsed. Names and comments call it a guard for short. */
 export interface EtcdGuard {
   readonly namespace: string;
   readonly name: string;

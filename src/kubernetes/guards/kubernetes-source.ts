@@ -36,8 +36,8 @@ import { isSuspended, findSelectingGuards } from './selecting-guards.ts';
 import { podsIn } from '../api/resources.ts';
 
 /**
- * The share of the timeout that reads may use. The rest lets the error name the read that timed
- * out.
+ * The share of the timeout that reads get. They time out before the review does, so that the error
+ * can name the read.
  */
 const READ_TIMEOUT_SHARE = 0.9;
 
@@ -71,8 +71,8 @@ export class KubernetesSource implements GuardSource {
   }
 
   async #read(subject: TargetPod, remainingMs: TimeBudget, readBy: ReadBy): Promise<GuardedTarget> {
-    const cached = readBy === 'name';
-    const objects = await this.#listGuards(subject, cached, remainingMs);
+    const useCache = readBy === 'name';
+    const objects = await this.#listGuards(subject, useCache, remainingMs);
     const pod = await this.#readTargetPod(subject, remainingMs);
     // The pod to evict does not exist. The API server reports that itself.
     if (pod === null)
@@ -80,7 +80,7 @@ export class KubernetesSource implements GuardSource {
     if (isJobPod(pod)) return { target: getTargetFacts(pod, null), clusters: [] };
     const selectingGuards = findSelectingGuards(objects, pod);
     const params = { subject, pod, remainingMs, readBy };
-    if (!cached || isAlwaysAllowed(pod)) return this.#readGuarded(selectingGuards, params);
+    if (!useCache || isAlwaysAllowed(pod)) return this.#readGuarded(selectingGuards, params);
     const result = await this.#readIfCurrent(selectingGuards, params);
     return result === null || mayAllowWithoutEtcd(result)
       ? this.#read(subject, remainingMs, 'list')
@@ -91,11 +91,11 @@ export class KubernetesSource implements GuardSource {
    * Lists the namespace's guards. On failure, returns none for a pod that is always allowed, so
    * that the kubelet's final DELETE is not blocked.
    */
-  async #listGuards({ namespace, pod }: TargetPod, cached: boolean, remainingMs: TimeBudget) {
+  async #listGuards({ namespace, pod }: TargetPod, useCache: boolean, remainingMs: TimeBudget) {
     try {
       return await this.#reader.reads.list(
         guardsIn(namespace),
-        cached ? { cached } : {},
+        useCache ? { cached: true } : {},
         remainingMs(),
       );
     } catch (error) {
@@ -128,7 +128,7 @@ export class KubernetesSource implements GuardSource {
   }
 
   /**
-   * Reads the cluster if exactly one valid guard selects the pod. Otherwise only names the guards.
+   * Reads the cluster if exactly one valid guard selects the pod. Otherwise returns the guards without pods.
    */
   async #readGuarded(
     selectingGuards: readonly GuardCandidate[],
@@ -148,15 +148,15 @@ export class KubernetesSource implements GuardSource {
     const mayShutDown = selectingGuards.some(
       (candidate) => candidate.guard?.spec.policy.shutdown === 'Allow',
     );
-    const [isTerminating, shutdown, result] = await Promise.all([
+    const [namespaceIsTerminating, shutdown, result] = await Promise.all([
       isNamespaceTerminating(reads, pod.namespace, remainingMs()),
       mayShutDown ? readShutdown(pod, params.subject.user, reads, remainingMs()) : null,
       second !== undefined || guard === null
         ? unreadResult
         : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, params),
     ]);
-    // Guard nothing in a terminating namespace, or it would never finish terminating.
-    if (isTerminating)
+    // Protect nothing in a terminating namespace, or it would never finish terminating.
+    if (namespaceIsTerminating)
       return { target: { ...unreadResult.target, looksLikeEtcd: false }, clusters: [] };
     return withShutdown(result, shutdown);
   }
@@ -275,7 +275,7 @@ const DEFAULT_ADVICE: AdviceByCode = {
  */
 export async function denyOnApiError<T>(
   request: Promise<T>,
-  subject = 'what is guarded',
+  whatWasRead = 'what is guarded',
   adviceByCode: AdviceByCode = DEFAULT_ADVICE,
 ): Promise<T> {
   try {
@@ -283,7 +283,7 @@ export async function denyOnApiError<T>(
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     const advice = adviceByCode[error.code] ?? 'retry once the API server answers.';
-    const message = `Refused, since etcd-guard can't find out ${subject}: ${error.message}. Next: ${advice}`;
+    const message = `Refused, since etcd-guard can't find out ${whatWasRead}: ${error.message}. Next: ${advice}`;
     throw new GuardSourceError(message, { cause: error });
   }
 }

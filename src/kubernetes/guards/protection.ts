@@ -81,9 +81,7 @@ export interface WebhookScope {
 }
 
 const MATCH_ALL_RULE = { apiGroups: ['*'], operations: ['*'], resources: ['*'] };
-/**
- * etcd-guard sets `auto` itself. Pods in those namespaces can be deleted while the webhook is down.
- */
+/** etcd-guard itself sets the value `auto`. Pods in such namespaces can be deleted while the webhook is down. */
 const PROTECTED_NAMESPACE_SELECTOR = {
   matchExpressions: [{ key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] }],
 };
@@ -141,8 +139,8 @@ export async function discoverWebhookScope(api: ApiReader): Promise<WebhookScope
   const configurations = await orApiError(api.list(VALIDATING_WEBHOOKS, {}, API_TIMEOUT_MS));
   if (configurations instanceof ApiError) {
     const fallback = { configuration, webhooks: [buildAssumedWebhook('reviews')] };
-    // Commands run in the guard's pod use its service account, which may read only its own
-    // configuration.
+    // CLI commands that run in etcd-guard's pod use its service account, which is allowed to read
+    // only etcd-guard's own configuration.
     return configurations.code === 'forbidden'
       ? readWebhookScope(api, configuration).catch(onApiError(fallback))
       : fallback;

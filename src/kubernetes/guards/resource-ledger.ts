@@ -47,6 +47,7 @@ type LedgerApi = Pick<KubernetesApi, 'get' | 'replace'>;
 
 interface WrittenEntry {
   readonly entry: LedgerEntry;
+  /** The earlier entry for the same uid, which a release restores. */
   readonly replaced: LedgerEntry | undefined;
 }
 
@@ -151,7 +152,7 @@ export class ResourceLedger {
   }
 
   /**
-   * Writes the ledger if the guard is unchanged since it was read. Only one write per
+   * Writes the ledger and returns 'kept' if the guard is unchanged since it was read. Only one write per
    * resourceVersion can succeed, so concurrent ones wait for the first and then return 'conflict'.
    */
   #compareAndSwap(

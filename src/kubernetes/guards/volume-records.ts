@@ -92,7 +92,7 @@ export async function updateVolumeRecords(
       if (volume === null || volume === 'unreadable') return {};
       return { [volume.metadata.uid]: { ...record, claim } };
     });
-    // A claim that only may hold the data can be shared by all pods, so the pod gets a record of its own.
+    // A claim that is not known to hold the data might be shared by all pods, so the pod also gets its own record.
     const isOnClaim = claims.length > 0 && getDataLocation(pod, port).kind === 'stays';
     return isOnClaim ? claimRecords : [...claimRecords, Promise.resolve({ [pod.uid]: record })];
   });

@@ -23,9 +23,9 @@ export async function readDataLocation(
   memberPort: number,
   readConfigMap: ReadConfigMap,
 ): Promise<DataLocation> {
-  const configured = await applyConfigFile(pod, memberPort, readConfigMap);
-  if (configured instanceof Error) return { kind: 'unknown', why: configured.message };
-  return getDataLocation(configured, memberPort);
+  const configuredPod = await applyConfigFile(pod, memberPort, readConfigMap);
+  if (configuredPod instanceof Error) return { kind: 'unknown', why: configuredPod.message };
+  return getDataLocation(configuredPod, memberPort);
 }
 
 /**

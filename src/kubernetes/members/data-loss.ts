@@ -41,9 +41,9 @@ export async function readCurrentDataLocation(
   const readConfigMap = (name: string) =>
     reads.get(configMapsIn(pod.namespace), name, remainingMs());
   if (!allOutlivePod(claimStates)) {
-    const configured = await applyConfigFile(pod, port, readConfigMap);
+    const configuredPod = await applyConfigFile(pod, port, readConfigMap);
     return getDataLocationFromClaims(
-      configured instanceof Error ? pod : configured,
+      configuredPod instanceof Error ? pod : configuredPod,
       port,
       claimStates,
     );

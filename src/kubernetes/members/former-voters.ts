@@ -19,11 +19,11 @@ export function getFormerVoters(
 ): Pick<GuardedCluster, 'formerVoters'> {
   const { voters = 0, expectedVoters: count = voters } = status;
   if (spec.members.voters !== undefined || count === 0) return {};
-  const replicas = (timeoutMs: number) =>
+  const readReplicas = (timeoutMs: number) =>
     readOwnerReplicas(pods, (name) =>
       reads.get(statefulSetsIn(namespace), name, Math.min(STATEFUL_SET_TIMEOUT_MS, timeoutMs)),
     ).catch(() => null);
-  return { formerVoters: { count, readReplicas: replicas } };
+  return { formerVoters: { count, readReplicas } };
 }
 
 /** Sums the replicas of the pods' StatefulSets. Returns 0 if there is none, or if one is missing or forbidden. */

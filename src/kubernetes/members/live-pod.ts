@@ -11,7 +11,7 @@ import { formatAddress } from '../../webhook/server/listen.ts';
 import { getEtcdContainers } from './data-location.ts';
 import { explainStoppedMember, type Explanation } from './stopped-member.ts';
 
-/** The client port if neither the guard nor the pod names one. */
+/** The client port if neither the EtcdGuard nor the pod names one. */
 const CLIENT_PORT = 2379;
 
 /** The default cluster domain. Where the domain differs, certificates usually also list the name without it. */
@@ -35,7 +35,7 @@ export interface LivePod extends PodSnapshot {
   readonly hostNetwork?: true;
   /** When the pod was created, in milliseconds since the epoch. */
   readonly createdAtMs?: number;
-  /** One for each container that looks like etcd. */
+  /** The settings for suggested repair commands, one entry for each container that looks like etcd. */
   readonly setups?: ReturnType<typeof listMemberSetups>;
 }
 
@@ -83,7 +83,7 @@ export function findCondition({ status }: Pod | Node | LivePod, type: string) {
     : { status: condition.status, reason: condition.reason ?? '' };
 }
 
-/** Returns the member's client port: the guard's if it names one, then the pod's, then etcd's default. */
+/** Returns the member's client port: the EtcdGuard's if it names one, then the pod's, then etcd's default. */
 export function getMemberPort(
   { members }: Pick<GuardSpec, 'members'>,
   { containers, namedPort }: LivePod,
@@ -102,13 +102,13 @@ export function isUnready(pod: LivePod): boolean {
 export function getPodFacts(pod: LivePod, spec: GuardSpec): PodFacts {
   const { name, terminating } = pod;
   const port = getMemberPort(spec, pod);
-  const configured = findConfiguredAddress(pod, spec);
+  const configuredAddress = findConfiguredAddress(pod, spec);
   const [ip] = pod.podIps;
   const podAddress = ip === undefined ? null : formatAddress({ host: ip, port });
-  const host = configured === null ? null : parseHost(configured);
+  const host = configuredAddress === null ? null : parseHost(configuredAddress);
   return {
     name,
-    address: configured === null ? podAddress : withDefaultPort(configured, port),
+    address: configuredAddress === null ? podAddress : withDefaultPort(configuredAddress, port),
     hosts: [...new Set([...pod.podIps, ...(host === null ? [] : [host]), name])],
     terminating,
     cordoned: false,
@@ -184,11 +184,11 @@ export function areContainersDown(pod: LivePod, port: number): boolean {
 }
 
 function getMemberContainers({ containers }: PodSnapshot, port: number): PodSnapshot['containers'] {
-  const declaring = containers.filter(({ ports }) => ports.includes(port));
-  return declaring.length > 0 ? declaring : containers;
+  const declaringPort = containers.filter(({ ports }) => ports.includes(port));
+  return declaringPort.length > 0 ? declaringPort : containers;
 }
 
-/** Returns, by pod name, the reasons in the pods' status why their members may not answer. */
+/** Returns, by pod name, the reasons in the pods' status why their members might not answer. */
 export function explainStoppedMembers(
   pods: readonly LivePod[],
   spec: GuardSpec,
@@ -199,8 +199,8 @@ export function explainStoppedMembers(
     const port = getMemberPort(spec, pod);
     // A stand-in's containers do not run the member.
     const hasStopped = spec.members.runOn !== 'Nodes' && areContainersDown(pod, port);
-    const stopped = hasStopped ? getMemberContainers(pod, port).map(({ name }) => name) : [];
-    const explanation = explainStoppedMember(pod.status, new Set(stopped), nowMs);
+    const stoppedNames = hasStopped ? getMemberContainers(pod, port).map(({ name }) => name) : [];
+    const explanation = explainStoppedMember(pod.status, new Set(stoppedNames), nowMs);
     if (explanation !== null) explanations.set(pod.name, explanation);
   }
   return explanations;

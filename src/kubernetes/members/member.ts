@@ -52,8 +52,8 @@ export function findMember(object: Pod, configMaps: ConfigMaps): Member | null {
       const settings = getEtcdSettings(container, object, configMaps);
       return { pod, object, container, settings, owner, certain: isServer(container, settings) };
     });
-  const certain = candidates.find((candidate) => candidate.certain);
-  if (certain !== undefined || !restartsAlways(object)) return certain ?? null;
+  const certainMember = candidates.find((candidate) => candidate.certain);
+  if (certainMember !== undefined || !restartsAlways(object)) return certainMember ?? null;
   return candidates.find(({ container }) => hasMemberSigns(container, pod)) ?? null;
 }
 

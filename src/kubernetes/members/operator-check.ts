@@ -9,7 +9,7 @@ import type { ResourceDiscovery } from '../api/discovery.ts';
 const UNUSED_GROUP = 'unused.etcd-guard.io';
 
 /**
- * Creates the check for a custom resource's operator. A caller counts as the operator if it may update that
+ * Creates the check for a custom resource's operator. A caller counts as the operator if it is allowed to update that
  * resource's status, unless it has that right in every API group, as administrators and deployment tools do.
  */
 export function createOperatorCheck(api: AccessReviews & ResourceDiscovery): CheckOperator {

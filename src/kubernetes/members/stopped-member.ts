@@ -27,7 +27,7 @@ export function explainStoppedMember(
   const stopped = listContainerStatuses(status).find(
     (container) => names.has(container.name) && isStopped(container),
   );
-  // NaN if the time is missing or malformed; NaN never counts as long.
+  // NaN if the time is missing or malformed; NaN never reaches STUCK_AFTER_MS.
   const unreadySinceMs = Date.parse(findFalseCondition(status, 'Ready')?.lastTransitionTime ?? '');
   return stopped === undefined ? null : explainStoppedContainer(stopped, nowMs - unreadySinceMs);
 }

@@ -46,8 +46,8 @@ export class CaBundles {
     const results = await Promise.allSettled(this.#configurations.map((item) => item.read()));
     const failed = results.find((result) => result.status === 'rejected');
     if (failed !== undefined) throw failed.reason;
-    // Ignore configurations that we may not write, so that they don't block rotation. If none is
-    // writable, consider all of them.
+    // Ignore configurations whose last write was rejected, so that they don't block rotation. If
+    // none is writable, consider all of them.
     const writableConfigurations = this.#configurations.filter(
       ({ isWriteRejected }) => !isWriteRejected,
     );
@@ -118,7 +118,7 @@ interface OwnWebhook {
 
 /** Reads and writes the caBundles of one webhook configuration. */
 class ConfigurationBundles {
-  /** Our webhooks. Empty if the configuration is missing or we may not read it. */
+  /** Our webhooks. Empty if the configuration is missing or reading it is forbidden. */
   webhooks: readonly OwnWebhook[] = [];
   /** True if the API server rejected the last write. */
   isWriteRejected = false;
@@ -224,8 +224,8 @@ class ConfigurationBundles {
 }
 
 /**
- * Returns the webhooks that call this guard: those that name our Service, and those with a URL, which is how a
- * guard outside Kubernetes is registered.
+ * Returns the webhooks that call etcd-guard: those that name our Service, and those with a URL, which is how
+ * etcd-guard is registered when it runs outside Kubernetes.
  */
 function findOwnWebhooks(
   configuration: Stored<WebhookConfiguration>,

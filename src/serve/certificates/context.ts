@@ -1,7 +1,7 @@
 import type { KubernetesApi } from '../../kubernetes/api/api.ts';
 import type { ServingCertificate } from '../../webhook/server/certificate.ts';
 
-/** A webhook configuration that points to this guard. */
+/** A webhook configuration that points to etcd-guard. */
 export interface WebhookConfigurationRef {
   readonly kind: 'ValidatingWebhookConfiguration' | 'MutatingWebhookConfiguration';
   readonly name: string;

@@ -55,7 +55,7 @@ export async function planNextChange(state: RotationState): Promise<SecretChange
   if (renewalReason !== null) return planNewAuthority(renewalReason, state);
   const why = findReissueReason(state, signer);
   if (why === null) return planRetirement(state, signer);
-  // The next certificate can't be issued before callers trust its authority.
+  // The next certificate can't be issued before the webhooks trust its CA.
   return canSign(state, signer)
     ? planNewCertificate(why, { certificate: signer, key }, state)
     : null;

@@ -122,7 +122,7 @@ function toBase64(text: string): string {
 
 /** The Secret as it was read. `stored` is null if another program owns the Secret. */
 export interface SecretSnapshot {
-  /** Null if the Secret does not exist. */
+  /** The Secret from the API server. Null if it does not exist. */
   readonly object: Stored<Secret> | null;
   readonly stored: SecretContent | null;
 }
