@@ -31,7 +31,7 @@ export interface MemberView {
   /** A short explanation if the member's pod is terminating or reserved; otherwise null. */
   readonly disruptionReason: string | null;
   /** Where the member's data is, if it is known to be lost when the pod is next deleted; otherwise null. */
-  readonly dataLossReason: string | null;
+  readonly dataAtRisk: string | null;
   readonly namesItselfLeader: boolean;
 }
 
@@ -321,15 +321,15 @@ function buildMemberView(member: ListedMember, context: HealthContext): MemberVi
   const isOnlyLagging = problems.length === 0 && lagging;
   const namesItselfLeader = memberStatuses.some(({ leader }) => leader === id);
   const memberPods = context.pods.filter((pod) => pods.includes(pod.name));
-  const dataLossReason =
-    memberPods.find((pod) => pod.dataLossReason !== undefined)?.dataLossReason ?? null;
+  const dataAtRisk =
+    memberPods.find((pod) => pod.dataAtRisk !== undefined)?.dataAtRisk ?? null;
   const identity = { id, name, learner, peerUrls, pods };
   const partialView = {
     ...identity,
     lag,
     isOnlyLagging,
     disruptionReason,
-    dataLossReason,
+    dataAtRisk,
     namesItselfLeader,
   };
   if (memberStatuses.length === 0)

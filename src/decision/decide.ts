@@ -76,7 +76,7 @@ function buildRuleContexts(situation: Situation): readonly RuleContext[] {
   return ids.map((memberId) => {
     // Members whose volume is being deleted don't count towards the quorum.
     const otherVoters = (view?.members ?? []).filter(
-      ({ id, learner, dataLossReason }) => !learner && id !== memberId && dataLossReason === null,
+      ({ id, learner, dataAtRisk }) => !learner && id !== memberId && dataAtRisk === null,
     );
     return {
       ...common,

@@ -62,7 +62,7 @@ export function isConfirmedLeader({ view, memberId }: RuleContext): boolean {
  * unavailable ledger.
  */
 export function hasNeverSeenQuorum({ guard, view, situation: { obstacle } }: RuleContext): boolean {
-  if (guard?.neverSeen !== true || (view !== null && hasQuorum(view))) return false;
+  if (guard?.neverSawQuorum !== true || (view !== null && hasQuorum(view))) return false;
   return obstacle === null || obstacle.kind === 'Misconfigured';
 }
 
@@ -87,7 +87,7 @@ export function isBelowExpectedQuorum(context: RuleContext): boolean {
  * True if the target's data is on a volume that should outlive the pod, but whose claim will or might be deleted too.
  */
 export function losesVolume({ situation: { target } }: Pick<RuleContext, 'situation'>): boolean {
-  return target.data.kind !== 'stays' && target.data.byClaim === true;
+  return target.data.kind !== 'stays' && target.data.viaClaimDeletion === true;
 }
 
 /**

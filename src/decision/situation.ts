@@ -77,7 +77,7 @@ export interface Guard {
   /** Set if the EtcdGuard is suspended because etcd is being shut down on purpose. */
   readonly suspended?: true;
   /** Set only if it is certain that no quorum of this cluster has ever been seen. */
-  readonly neverSeen?: true;
+  readonly neverSawQuorum?: true;
   /** The expected number of voters. Defaults to the current number. */
   readonly voters?: number;
   /** Set if the cluster had, and was expected to have, a single voter when it was last seen. */
@@ -131,7 +131,7 @@ export interface TargetFacts {
 }
 
 /**
- * What happens to a pod's data when the pod is deleted. `byClaim` is set if the data is on a volume that should
+ * What happens to a pod's data when the pod is deleted. `viaClaimDeletion` is set if the data is on a volume that should
  * outlive the pod, but whose claim will or might be deleted too.
  */
 export type DataLocation =
@@ -144,13 +144,13 @@ export type DataLocation =
   | {
       readonly kind: 'goes';
       readonly where: string;
-      readonly byClaim?: true;
+      readonly viaClaimDeletion?: true;
       readonly inContainer?: true;
     }
   | {
       readonly kind: 'unknown';
       readonly why: string;
-      readonly byClaim?: true;
+      readonly viaClaimDeletion?: true;
       readonly inContainer?: true;
     };
 
@@ -180,7 +180,7 @@ export interface PodFacts {
    * Set if the pod's data is on a persistent volume but will still be lost when the pod is next
    * deleted. The text says where the data is. Absent if the data is safe or this was not checked.
    */
-  readonly dataLossReason?: string;
+  readonly dataAtRisk?: string;
   /** Set if the pod's Ready condition is True. */
   readonly ready?: true;
   /** The last recorded state of the pod's data; absent if its volume has no record. */

@@ -28,7 +28,7 @@ const ROWS: readonly (readonly Rule[])[] = [
   [notGuarded.rule],
   [alreadyGoing.rule],
   [suspended.rule, suspended.withStatefulSet],
-  [notRunningHere.neverRan, notRunningHere.finished],
+  [notRunningHere.mirrorOrUnscheduled, notRunningHere.finished],
   [preconditionStale.rule],
   [breakGlass.rule],
   [exemptCaller.rule],

@@ -59,7 +59,7 @@ export function connectEtcd(
     query: MemberQuery<A>,
     endpoints: readonly MemberEndpoint[],
     timeoutMs: number,
-    keepMs: number,
+    keepOpenMs: number,
   ): Promise<ReadonlyMap<string, A>> {
     const window = createRequestWindow(clock, clock.now() + timeoutMs);
     const { promise: timeUp, resolve } = Promise.withResolvers<void>();
@@ -69,7 +69,7 @@ export function connectEtcd(
       const answer =
         address === null
           ? query(null, shared)
-          : connections.use({ ...endpoint, address }, keepMs, (connection) =>
+          : connections.use({ ...endpoint, address }, keepOpenMs, (connection) =>
               query(connection, shared),
             );
       return [endpoint.pod, await answer];
@@ -83,10 +83,10 @@ export function connectEtcd(
     return (
       endpoints: readonly MemberEndpoint[],
       timeoutMs: number,
-      { keepMs = IDLE_TIMEOUT_MS }: RoundOptions = {},
+      { keepOpenMs = IDLE_TIMEOUT_MS }: RoundOptions = {},
     ): Promise<ReadonlyMap<string, A>> => {
       const key = [timeoutMs, ...endpoints.map(({ pod, address }) => `${pod} ${address}`)].join();
-      return flights.join(key, () => runRound(query, endpoints, timeoutMs, keepMs));
+      return flights.join(key, () => runRound(query, endpoints, timeoutMs, keepOpenMs));
     };
   }
 

@@ -30,16 +30,16 @@ export class MemberConnections {
     this.#pool = pool;
   }
 
-  /** Runs `work` with the member's connection, which then stays open for at least `keepMs` unless the pool is full. */
+  /** Runs `work` with the member's connection, which then stays open for at least `keepOpenMs` unless the pool is full. */
   async use<T>(
     { pod, address, dnsNames = [] }: MemberEndpoint & { readonly address: string },
-    keepMs: number,
+    keepOpenMs: number,
     work: (connection: MemberConnection) => Promise<T>,
   ): Promise<T> {
     const serverName = this.#context.tls?.serverName?.replaceAll('{pod}', pod) ?? null;
     const key = `${address} ${serverName ?? dnsNames[0] ?? ''}`;
     const entry = this.#entries.get(key) ?? this.#add(key, { address, serverName, dnsNames });
-    entry.untilMs = Math.max(entry.untilMs, this.#context.clock.now() + keepMs);
+    entry.untilMs = Math.max(entry.untilMs, this.#context.clock.now() + keepOpenMs);
     entry.activeCalls += 1;
     entry.cancelTimer();
     this.#pool.idle.delete(entry);

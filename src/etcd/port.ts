@@ -33,7 +33,7 @@ export interface TlsSettings {
 
 export interface RoundOptions {
   /** The minimum time for which the connections stay open. Defaults to the idle timeout of reviews. */
-  readonly keepMs?: number;
+  readonly keepOpenMs?: number;
 }
 
 /**

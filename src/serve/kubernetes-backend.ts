@@ -146,7 +146,7 @@ function createStatusSource(
   return {
     // Lower than in file mode, since each observation costs about ten API reads.
     observationsPerSecond: 10,
-    listGuards: listGuards,
+    listGuards,
     async observe({ namespace, name }) {
       const object = await reader.reads.get(guardsIn(namespace), name, API_TIMEOUT_MS);
       if (object === null || object.metadata.deletionTimestamp !== undefined) return null;

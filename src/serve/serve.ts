@@ -125,7 +125,7 @@ async function listenForService(
 
 function createWebhookServer(
   { source, checkOperator, recordEvent, extraHandlers }: Backend,
-  keepDecision: (record: DecisionRecord) => void,
+  recordDecision: (record: DecisionRecord) => void,
   rejectionLog: RejectionLog,
   { metrics, log, traces, clients }: ServeContext & Pick<Access, 'clients'>,
 ): WebhookServer {
@@ -135,7 +135,7 @@ function createWebhookServer(
     metrics,
     log,
     recordEvent,
-    keepDecision,
+    recordDecision,
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),
   });

@@ -95,7 +95,7 @@ export function formatHealthyVoters({ voters, healthyVoters }: DisplayedStatus):
 
 /** The members' answers in one round, and the pods that etcd-guard queried. */
 interface ObservedCluster extends RoundResult {
-  readonly pods: readonly Pick<PodFacts, 'name' | 'dataLossReason'>[];
+  readonly pods: readonly Pick<PodFacts, 'name' | 'dataAtRisk'>[];
   /** The guard's selector in `kubectl get -l` syntax, if it has one. */
   readonly selector?: string | null;
 }

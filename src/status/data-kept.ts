@@ -8,10 +8,10 @@ import { buildFalseCondition, type ConditionState } from '../kubernetes/api/meta
  * otherwise.
  */
 export function buildDataKeptCondition(
-  pods: readonly Pick<PodFacts, 'name' | 'dataLossReason'>[],
+  pods: readonly Pick<PodFacts, 'name' | 'dataAtRisk'>[],
 ): ConditionState | null {
-  const affectedPods = pods.flatMap(({ name, dataLossReason }) =>
-    dataLossReason === undefined ? [] : `${name} (${dataLossReason})`,
+  const affectedPods = pods.flatMap(({ name, dataAtRisk }) =>
+    dataAtRisk === undefined ? [] : `${name} (${dataAtRisk})`,
   );
   if (affectedPods.length === 0) return null;
   const message = `data is lost with the next end of these pods: ${formatNames(affectedPods)}. Save a snapshot, then replace them one by one: ${formatGuardCommand('explain ClaimTerminating')}`;

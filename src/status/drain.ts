@@ -41,7 +41,7 @@ export function withAssumedDeletions(
  * once the members of the previous one are healthy again. Nodes that host a leader come last, so
  * that leadership moves to a node that is already drained.
  */
-export async function planDrainRounds<Node extends { readonly leads: boolean }>(
+export async function planDrainBatches<Node extends { readonly leads: boolean }>(
   nodes: readonly Node[],
   canDrainTogether: (node: Node, otherNodes: readonly Node[]) => Promise<boolean>,
 ): Promise<readonly (readonly Node[])[]> {

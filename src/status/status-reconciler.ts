@@ -288,13 +288,13 @@ export class StatusReconciler {
     );
     const { guard, failure } = resolved.cluster;
     // Leave the etcd connections open if the next reconcile comes soon.
-    const keepMs = this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
+    const keepOpenMs = this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
     const unprotected = this.#namespaces.findProtectionGap(
       guard.namespace,
       resolved.reading?.livePods ?? [],
     );
     const [roundResult, workload] = await Promise.all([
-      askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepMs }),
+      askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs }),
       this.#readWorkloadConditions(resolved, unprotected, state),
     ]);
     // Stop if the guard was deleted meanwhile, or its metrics would be recreated.
@@ -407,7 +407,7 @@ function toClusterMetrics(
     reservations: cluster.reservations.length,
     pods: cluster.pods.length,
     suspended: cluster.guard.suspended === true,
-    podsLosingData: cluster.pods.filter(({ dataLossReason }) => dataLossReason !== undefined)
+    podsLosingData: cluster.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined)
       .length,
     inForce: !status.conditions.some(
       (condition) => condition.type === 'InForce' && condition.status === 'False',

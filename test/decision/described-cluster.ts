@@ -152,7 +152,7 @@ function situationOf(
       ...(words.has('hadOneVoter') && { hadOneVoter: true as const }),
       ...(words.has('replicas') && { statefulSets: [buildStatefulSet(words)] }),
       ...(words.has('usesTls') && { usesTls: true as const }),
-      ...(words.has('neverSeen') && { neverSeen: true as const }),
+      ...(words.has('neverSawQuorum') && { neverSawQuorum: true as const }),
     })),
     pods: pods.map((pod) => podOf(words, pod)),
     reservations: reservationsOf(words, name),
@@ -213,9 +213,9 @@ function downCause(words: Words): DownCause | null {
 function dataOf(words: Words): DataLocation {
   const on = 'on claim data, which';
   if (words.has('claimGoes'))
-    return { kind: 'goes', where: `${on} is being deleted`, byClaim: true };
+    return { kind: 'goes', where: `${on} is being deleted`, viaClaimDeletion: true };
   if (words.has('claimUnread')) {
-    return { kind: 'unknown', why: `it is ${on} can't be read`, byClaim: true };
+    return { kind: 'unknown', why: `it is ${on} can't be read`, viaClaimDeletion: true };
   }
   const why = words.text('dataUntold');
   if (why !== null) return { kind: 'unknown', why };
@@ -257,7 +257,7 @@ function podOf(words: Words, name: string): PodFacts {
     terminating: words.lists('terminating', name),
     ...getSuccessorFacts(words, name),
     ...(words.lists('pending', name) && { pending: true as const }),
-    ...(words.lists('losing', name) && { dataLossReason: 'on its claim, which is being deleted' }),
+    ...(words.lists('losing', name) && { dataAtRisk: 'on its claim, which is being deleted' }),
     ...(words.lists('ready', name) && { ready: true as const }),
     ...(words.lists('recorded', name) && { recorded: buildRecord(words, name) }),
     setup: {

@@ -82,7 +82,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   looksLikeEtcd: 'the target is labelled as etcd',
   noSign: 'nothing in the target hints at etcd',
   usesTls: 'the guard connects with TLS',
-  neverSeen: 'the guard has never seen a quorum',
+  neverSawQuorum: 'the guard has never seen a quorum',
   hadOneVoter: 'the status says that the cluster has one voter',
   replicas: 'replicas of the StatefulSet etcd, if it was read',
   recreating: 'that StatefulSet has updateStrategy Recreate and outdated pods',

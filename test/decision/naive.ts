@@ -107,7 +107,7 @@ export function withoutEtcdOrPhase(s: Situation, id: Reading = null): Core | nul
 
 /** Of several guards each has to say so. */
 function volumeGoes({ target: { data } }: Situation): boolean {
-  return 'byClaim' in data;
+  return 'viaClaimDeletion' in data;
 }
 
 function mayAlways({ guards, request }: Situation): boolean {
@@ -352,7 +352,7 @@ interface After {
 
 function afterwards(w: World, id: Reading): After {
   const voters = votersOf(w.list ?? []);
-  const mayForget = w.s.pods.filter(({ dataLossReason }) => dataLossReason !== undefined);
+  const mayForget = w.s.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined);
   const others = voters.filter(
     (voter) => voter !== id && !mayForget.some((pod) => claims(w, pod).includes(voter)),
   );
@@ -489,7 +489,7 @@ export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: Da
 function wasNeverSeen(s: Situation, guard: Guard, w: World | null): boolean {
   const isSeenNow = w !== null && w.list !== null && w.leader !== null;
   const passes = ['OutOfTime', 'LedgerUnavailable', 'Unread'].includes(s.obstacle?.kind ?? '');
-  return guard.neverSeen === true && !isSeenNow && !passes;
+  return guard.neverSawQuorum === true && !isSeenNow && !passes;
 }
 
 /** Row 10: no sign of etcd in the pod, nor from any other. */

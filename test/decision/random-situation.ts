@@ -157,9 +157,9 @@ const targetSketch = fc.record({
   data: weighted(
     [4, { kind: 'stays' as const }],
     [1, { kind: 'goes' as const, where: 'on an emptyDir' }],
-    [1, { kind: 'goes' as const, where: 'on claim data', byClaim: true as const }],
+    [1, { kind: 'goes' as const, where: 'on claim data', viaClaimDeletion: true as const }],
     [1, { kind: 'unknown' as const, why: 'its pod does not tell' }],
-    [1, { kind: 'unknown' as const, why: 'it is on claim data', byClaim: true as const }],
+    [1, { kind: 'unknown' as const, why: 'it is on claim data', viaClaimDeletion: true as const }],
   ),
   looksLikeEtcd: fc.boolean(),
   hasSign: weighted([4, true], [1, false]),
@@ -182,7 +182,7 @@ function scenesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<Scene> {
       policy: policySketch,
       expected: weighted([6, null], [1, 3], [1, 5], [1, 7]),
       standIns: oneIn(4),
-      neverSeen: oneIn(4),
+      neverSawQuorum: oneIn(4),
       hadOneVoter: fc.boolean(),
       shutDown: oneIn(12),
       operatorCheck: operatorChecks,
@@ -224,7 +224,7 @@ interface SceneSketch {
   readonly policy: Situation['guards'][number]['policy'];
   readonly expected: number | null;
   readonly standIns: boolean;
-  readonly neverSeen: boolean;
+  readonly neverSawQuorum: boolean;
   readonly hadOneVoter: boolean;
   readonly shutDown: boolean;
   readonly operatorCheck: OperatorCheck | null;
@@ -274,7 +274,7 @@ function buildScene(sketch: SceneSketch): Scene {
         ...(sketch.expected !== null && { voters: sketch.expected }),
         ...(sketch.standIns && { membersRunOnNodes: true as const }),
         ...(sketch.hadOneVoter && { hadOneVoter: true as const }),
-        ...(sketch.neverSeen && { neverSeen: true as const }),
+        ...(sketch.neverSawQuorum && { neverSawQuorum: true as const }),
       })),
       pods: numbers.map((i) => podFacts(sketch, i, size)),
       reservations: reservationsOf(world, numbers, target),
@@ -336,7 +336,7 @@ function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
     terminating,
     ...getSuccessorFacts(pod(sketch, i)),
     ...(sketch.standIns && pending && { pending: true as const }),
-    ...(losing && { dataLossReason: 'on claim data' }),
+    ...(losing && { dataAtRisk: 'on claim data' }),
     ...(ready && { ready: true as const }),
     ...(record !== 'none' && { recorded: { member: idOf(i), ...RECORDS[record] } }),
   };

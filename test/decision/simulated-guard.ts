@@ -61,7 +61,7 @@ export interface Surroundings {
   /** Members keep their data on emptyDirs. */
   readonly onEmptyDirs?: true;
   /** Guards have never seen a quorum, and begin without a way to any member. */
-  readonly neverSeen?: true;
+  readonly neverSawQuorum?: true;
   /** Guards have `quorum: Warn`, and know whether their cluster has one voter. */
   readonly acceptsDowntime?: true;
   /** `policy.shutdown`, of a StatefulSet that is scaled to 0 now and then, and up again. */
@@ -267,15 +267,15 @@ export class SimulatedGuard {
       const policy = { ...POLICY, quorum: 'Warn' } as const;
       return { ...guard, policy, ...(isOfOne && { hadOneVoter: true }) };
     }
-    if (this.#world.surroundings.neverSeen !== true) return guard;
+    if (this.#world.surroundings.neverSawQuorum !== true) return guard;
     const policy = { ...POLICY, unknown: 'AllowUntilSeen' } as const;
-    return { ...guard, policy, ...(!quorumSeen && { neverSeen: true }) };
+    return { ...guard, policy, ...(!quorumSeen && { neverSawQuorum: true }) };
   }
 
   /** True: it is written down before anything is decided by it. */
   *#sawFirstQuorum(situation: Situation): Generator<void, boolean> {
     const view = getClusterView(situation);
-    if (situation.guards[0]?.neverSeen !== true || view === null || !hasQuorum(view)) return false;
+    if (situation.guards[0]?.neverSawQuorum !== true || view === null || !hasQuorum(view)) return false;
     yield* this.#pause();
     const world = this.#world;
     if (world.version === this.#version) {

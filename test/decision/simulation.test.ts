@@ -44,7 +44,7 @@ test('nor does what is permitted without asking a silent member again', () => {
 }, 600_000);
 
 test('nor does anything go unjudged by guards that have never seen a quorum, once one of them has', () => {
-  const surroundings = { ...USUAL, neverSeen: true } as const;
+  const surroundings = { ...USUAL, neverSawQuorum: true } as const;
   expect(breakOf(WHOLE, RUNS, surroundings)).toBeNull();
   const reasons = seeds(100).flatMap((seed) => [...simulate(seed, WHOLE, surroundings).reasons]);
   const count = (wanted: string): number =>

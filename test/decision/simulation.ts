@@ -83,7 +83,7 @@ class Simulation {
   constructor(seed: number, design: Design, surroundings: Surroundings) {
     this.#dice = new Dice(seed);
     this.#cluster = new SimulatedCluster(this.#dice.pick([1, 2, 3, 3, 3, 4, 5, 5]));
-    const cutOff = surroundings.neverSeen ? this.#cluster.members.map(({ index }) => index) : [];
+    const cutOff = surroundings.neverSawQuorum ? this.#cluster.members.map(({ index }) => index) : [];
     this.#world = {
       cluster: this.#cluster,
       dice: this.#dice,
@@ -94,7 +94,7 @@ class Simulation {
       entries: [],
       version: 0,
       atZeroUntilMs: 0,
-      quorumSeen: surroundings.neverSeen !== true,
+      quorumSeen: surroundings.neverSawQuorum !== true,
       cutOff: [new Set(cutOff), new Set(cutOff)],
       containersDown: new Set(),
       note: (text) => this.#note(text),

@@ -20,8 +20,8 @@ function cluster(pool = poolOf(10), serverName: string | null = null) {
     { tls, clock, observer: new Observations(), lookup },
     pool,
   );
-  const use = (keepMs: number, endpoint = ENDPOINT) =>
-    connections.use(endpoint, keepMs, async (connection) => connection);
+  const use = (keepOpenMs: number, endpoint = ENDPOINT) =>
+    connections.use(endpoint, keepOpenMs, async (connection) => connection);
   return { clock, connections, use };
 }
 

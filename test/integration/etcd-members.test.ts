@@ -127,7 +127,7 @@ describe('a plain cluster', () => {
     await clock.advance(299_000);
     expect(forwarder.open).toBe(1);
     // A refresh of the status is no review.
-    await etcd.ask(endpoints, 5000, { keepMs: UNTIL_NEXT_POLL_MS });
+    await etcd.ask(endpoints, 5000, { keepOpenMs: UNTIL_NEXT_POLL_MS });
     expect(forwarder.accepted).toBe(1);
     await clock.advance(10_000);
     await until('the connection closed', () => forwarder.open === 0);
@@ -141,7 +141,7 @@ describe('a plain cluster', () => {
     connectAnew({ clock });
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
-    expect(kindsOf(await etcd.ask(endpoints, 5000, { keepMs: 0 }))).toEqual({ 'etcd-0': 'status' });
+    expect(kindsOf(await etcd.ask(endpoints, 5000, { keepOpenMs: 0 }))).toEqual({ 'etcd-0': 'status' });
     expect(forwarder.accepted).toBe(1);
     await clock.advance(1);
     await until('the connection closed', () => forwarder.open === 0);
@@ -154,7 +154,7 @@ describe('a plain cluster', () => {
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
     const look = async () =>
-      kindsOf(await etcd.ask(endpoints, 2000, { keepMs: UNTIL_NEXT_POLL_MS }));
+      kindsOf(await etcd.ask(endpoints, 2000, { keepOpenMs: UNTIL_NEXT_POLL_MS }));
     expect(await look()).toEqual({ 'etcd-0': 'status' });
     await clock.advance(3_499);
     expect(await look()).toEqual({ 'etcd-0': 'status' });

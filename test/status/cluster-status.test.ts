@@ -70,7 +70,7 @@ test('Reachable says why there is no member list in the words that refusals have
 
 test('a member whose claim goes is told of first, also of an etcd that is being shut down', () => {
   const losing = 'on claim data-etcd-0, which is being deleted';
-  const pods = [{ name: 'etcd-0', dataLossReason: losing }, { name: 'etcd-1' }];
+  const pods = [{ name: 'etcd-0', dataAtRisk: losing }, { name: 'etcd-1' }];
   const suspended = { status: 'False', reason: 'Suspended', message: '' } as const;
   const now = '2030-01-31T12:00:00Z';
   const { reason, conditions } = buildClusterStatus({ failure: 'not asked', pods }, suspended, now);

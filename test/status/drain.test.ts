@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { planDrainRounds } from '../../src/status/drain.ts';
+import { planDrainBatches } from '../../src/status/drain.ts';
 
 /** Nodes with a member of one cluster each, of which so many can be away at once. */
 async function rounds(names: string, leader: string, spare: number): Promise<string> {
   const nodes = names.split('').map((name) => ({ name, leads: name === leader }));
-  const found = await planDrainRounds(nodes, async (_, besides) => besides.length < spare);
+  const found = await planDrainBatches(nodes, async (_, besides) => besides.length < spare);
   return found.map((round) => round.map(({ name }) => name).join('')).join(' ');
 }
 

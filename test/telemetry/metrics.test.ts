@@ -20,7 +20,7 @@ function viewLedBy(leader: string | null): ClusterView {
     lag: 0n,
     isOnlyLagging: false,
     disruptionReason: null,
-    dataLossReason: null,
+    dataAtRisk: null,
     peerUrls: [],
     namesItselfLeader: id === leader,
   }));

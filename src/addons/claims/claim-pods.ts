@@ -80,12 +80,12 @@ export async function keepsDataOn(
     reads,
     remainingMs,
   );
-  return data.kind !== 'stays' && data.byClaim === true;
+  return data.kind !== 'stays' && data.viaClaimDeletion === true;
 }
 
 /**
  * True if the pod is already certain to lose its data with a claim. A possible loss is enough to leave the member out
- * of the remaining voters (`PodFacts.dataLossReason`), but is no reason to delete its data.
+ * of the remaining voters (`PodFacts.dataAtRisk`), but is no reason to delete its data.
  */
 export async function losesDataAnyway({
   pod,
@@ -103,7 +103,7 @@ export async function losesDataAnyway({
     reads,
     remainingMs,
   );
-  return data.kind === 'goes' && data.byClaim === true;
+  return data.kind === 'goes' && data.viaClaimDeletion === true;
 }
 
 /**
@@ -127,7 +127,7 @@ export async function readPodFromTemplate(
 }
 
 /** True if the claim is named after a StatefulSet that has replicas and is not being deleted. */
-export async function hasReplicas(
+export async function hasLiveStatefulSet(
   namespace: string,
   claim: string,
   reads: ApiGetter,

@@ -211,7 +211,7 @@ function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
   const descriptions = others.flatMap((member) => {
     const why =
       member.health === 'Healthy'
-        ? member.dataLossReason && `its data is ${member.dataLossReason}`
+        ? member.dataAtRisk && `its data is ${member.dataAtRisk}`
         : member.why;
     return why === null ? [] : `${getMemberName(member)} (${why})`;
   });

@@ -21,7 +21,7 @@ import { createTimeBudget, type TimeBudget } from '../../webhook/admission/deadl
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import type { ClaimRequest } from './claim-request.ts';
 import {
-  hasReplicas,
+  hasLiveStatefulSet,
   keepsDataOn,
   listMountingPods,
   losesDataAnyway,
@@ -192,7 +192,7 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimReading> {
   const { cluster, reading } = await resolveGuard(guard, record.pod, context);
   const isShutDown =
     reading?.livePods.every(({ terminating }) => terminating) === true &&
-    !(await hasReplicas(request.namespace, request.name, reader.reads, context.remainingMs));
+    !(await hasLiveStatefulSet(request.namespace, request.name, reader.reads, context.remainingMs));
   return { clusters: [cluster], facts: { ...facts, ...(isShutDown && { shutDown: true }) } };
 }
 

@@ -127,7 +127,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'BreakGlass',
-    when: 'an operator annotated the claim itself with a reason, and that has not expired',
+    when: 'a person annotated the claim itself with a reason, and that has not expired',
     kind: 'allow',
     applies: ({ situation: { claim, nowMs } }) => isBreakGlassActive(claim.breakGlass, nowMs),
   },
@@ -263,7 +263,7 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
   const ids = new Set(getMemberIds(claim, view));
   const members = view.members.filter(({ id }) => ids.has(id));
   const others = view.members.filter(
-    ({ id, learner, dataLossReason }) => !learner && !ids.has(id) && dataLossReason === null,
+    ({ id, learner, dataAtRisk }) => !learner && !ids.has(id) && dataAtRisk === null,
   );
   const remainingHealthyVoters = others.filter(({ health }) => health === 'Healthy');
   // The pod that an unused claim is named after may be running on another volume by now.
@@ -298,7 +298,7 @@ export function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boo
  */
 function isNeverSeen({ situation, view }: ClaimEvaluation): boolean | QueryStep {
   const { guards, obstacle } = situation;
-  if (guards[0]?.neverSeen !== true) return false;
+  if (guards[0]?.neverSawQuorum !== true) return false;
   // After a transient failure, the next attempt may well see a quorum.
   if (obstacle !== null && obstacle.kind !== 'Misconfigured') return false;
   if (view === null) return obstacle === null ? QUERY_STEP : true;
@@ -343,7 +343,7 @@ function getLaggingVoters({ view, members }: ClaimEvaluation): readonly MemberVi
     (member) =>
       member.isOnlyLagging &&
       !member.learner &&
-      member.dataLossReason === null &&
+      member.dataAtRisk === null &&
       !members.includes(member),
   );
 }
@@ -384,7 +384,7 @@ function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null
       request: { ...situation.request, operation: 'delete', preconditionUid: null },
       target: {
         ...getFactsByName(namespace, pod),
-        data: { kind: 'goes', where: `on claim ${name}`, byClaim: true },
+        data: { kind: 'goes', where: `on claim ${name}`, viaClaimDeletion: true },
       },
       handOff: { kind: 'none' },
     },

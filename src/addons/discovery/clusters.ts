@@ -6,7 +6,7 @@ import {
 import { compareNames } from '../../text/compare-names.ts';
 import type { ConfigMaps } from '../../kubernetes/members/etcd-settings.ts';
 import { getLabels, findMember, type Member } from '../../kubernetes/members/member.ts';
-import { getHeadlessSelector, getServiceName } from './operators.ts';
+import { getHeadlessSelector, getOperatorServiceName } from './operators.ts';
 import { getInitialHosts, getPeerHosts, isSameHost } from './peers.ts';
 import type { Service } from '../../objects/kinds.ts';
 import type { Pod } from '../../objects/pod.ts';
@@ -60,7 +60,7 @@ function findServiceSelector(
   others: readonly Labels[],
   services: readonly Service[],
 ): LabelSelector | null {
-  const name = getServiceName(members[0].object);
+  const name = getOperatorServiceName(members[0].object);
   const service = services.find(({ metadata }) => metadata?.name === name);
   const serviceSelector = service === undefined ? null : getHeadlessSelector(service);
   if (serviceSelector === null) return null;
@@ -99,10 +99,10 @@ function belongTogether(member: Member, other: Member): boolean {
 }
 
 function shareOwnerOrService(member: Member, other: Member): boolean {
-  const service = getServiceName(member.object);
+  const service = getOperatorServiceName(member.object);
   return (
     (member.owner !== null && member.owner === other.owner) ||
-    (service !== null && service === getServiceName(other.object))
+    (service !== null && service === getOperatorServiceName(other.object))
   );
 }
 
@@ -137,7 +137,7 @@ function listsAsPeer(member: Member, other: Member): boolean {
 }
 
 function deriveClusterName({ pod, object, owner }: Member): string {
-  const service = getServiceName(object);
+  const service = getOperatorServiceName(object);
   if (service !== null) return service;
   // The kubelet appends the node name to the name of a static pod.
   if (pod.mirror) return trimSuffix(pod.name, pod.nodeName);

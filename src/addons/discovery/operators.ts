@@ -26,7 +26,7 @@ export function isOwnedByOperator(object: AnyObject): boolean {
  * Returns the name of the Service that gives an operator's pod its DNS name, or null for other pods. That Service
  * identifies the etcd. Owners and labels don't: they may differ for each member, and change while a member joins.
  */
-export function getServiceName(pod: Pod): string | null {
+export function getOperatorServiceName(pod: Pod): string | null {
   return isOwnedByOperator(pod) ? nonEmpty(pod.spec?.subdomain) : null;
 }
 

@@ -41,8 +41,8 @@ function isUrgent({ ledger }: FileGuard): boolean {
 
 async function pollCluster(guard: FileGuard): Promise<void> {
   const cluster = guard.getCluster(null);
-  const keepMs = isUrgent(guard) ? UNTIL_NEXT_POLL_MS : 0;
-  const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS, { keepMs });
+  const keepOpenMs = isUrgent(guard) ? UNTIL_NEXT_POLL_MS : 0;
+  const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS, { keepOpenMs });
   // Read the ledger again after the answers, so that reservations made in the meantime count.
   const { reservations } = guard.getCluster(null);
   cluster.endReservations(answers, buildClusterView({ ...cluster, reservations }, answers));

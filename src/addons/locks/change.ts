@@ -62,7 +62,7 @@ export function parseResourceName(name: string): Pick<ObjectLocation, 'group' | 
 }
 
 /** Formats the resource with its subresource: `pods/status`. */
-export function formatTarget({ location, subresource }: Change): string {
+export function formatResourceWithSubresource({ location, subresource }: Change): string {
   return `${formatResourceName(location)}${subresource === '' ? '' : `/${subresource}`}`;
 }
 

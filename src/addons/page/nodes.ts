@@ -12,7 +12,7 @@ interface DrainedPod extends BriefVerdict {
   readonly pod: string;
 }
 
-export interface DrainedNode {
+export interface NodeDrainVerdict {
   readonly node: string;
   /** `deny` if any pod's eviction would be denied, which blocks the drain. */
   readonly decision: 'allow' | 'deny';
@@ -20,7 +20,7 @@ export interface DrainedNode {
 }
 
 /** Groups the observed pods by node, sorted by name. Omits pods that a drain skips. */
-export function groupByNode(observations: readonly Observation[]): readonly DrainedNode[] {
+export function groupByNode(observations: readonly Observation[]): readonly NodeDrainVerdict[] {
   const entries = observations.flatMap(({ guard, pods }) =>
     pods.flatMap(({ pod, node, drain }) =>
       node === null || drain === null
@@ -29,7 +29,7 @@ export function groupByNode(observations: readonly Observation[]): readonly Drai
     ),
   );
   return [...Map.groupBy(entries, ({ node }) => node)]
-    .map(([node, nodeEntries]): DrainedNode => {
+    .map(([node, nodeEntries]): NodeDrainVerdict => {
       const pods = nodeEntries.map(({ drained }) => drained);
       const isDenied = pods.some(({ decision }) => decision === 'deny');
       return { node, decision: isDenied ? 'deny' : 'allow', pods };
@@ -43,11 +43,11 @@ const MAX_ROWS = 100;
 const COLUMNS = ['Node', 'Pod', 'May it be drained now?', 'What the drain would read'];
 
 /** Renders the node table. It is empty if no nodes are known, as with guards from files. */
-export function renderNodeTable(nodes: readonly DrainedNode[]): Html {
+export function renderNodeTable(nodes: readonly NodeDrainVerdict[]): Html {
   return html`<div id="nodes">${nodes.length > 0 && renderNodesSection(nodes)}</div>`;
 }
 
-function renderNodesSection(nodes: readonly DrainedNode[]): Html {
+function renderNodesSection(nodes: readonly NodeDrainVerdict[]): Html {
   const omittedCount = nodes.length - MAX_ROWS;
   const visibleNodes = nodes.slice(0, MAX_ROWS);
   const rows = visibleNodes.flatMap(({ node, pods }) => pods.map((pod) => renderRow(node, pod)));

@@ -10,7 +10,7 @@ import { ExpiringCache } from '../../concurrency/expiring-cache.ts';
 import { filterDecisions, renderDecisionTable, DecisionLog } from './decisions.ts';
 import { EventStreams } from './event-streams.ts';
 import { ObservationCache, type ObservationResult } from './observation-cache.ts';
-import { groupByNode, renderNodeTable, type DrainedNode } from './nodes.ts';
+import { groupByNode, renderNodeTable, type NodeDrainVerdict } from './nodes.ts';
 import {
   CONTENT_SECURITY_POLICY,
   renderGuardList,
@@ -130,7 +130,7 @@ class StatusPage {
   }
 
   /** Returns the nodes from the last observations of these guards. */
-  #getNodes(guards: readonly ListedGuard[]): readonly DrainedNode[] {
+  #getNodes(guards: readonly ListedGuard[]): readonly NodeDrainVerdict[] {
     return groupByNode(guards.flatMap((guard) => this.#observations.get(guard)?.observation ?? []));
   }
 

@@ -124,7 +124,7 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
  * replicas, the reviews of the claims themselves only warn.
  */
 function mayDeleteData({ deletesClaims, from, guards }: Shrink, view: ClusterView): boolean {
-  const hasSeenEtcd = guards[0].neverSeen !== true || view.leader.kind === 'leaderless';
+  const hasSeenEtcd = guards[0].neverSawQuorum !== true || view.leader.kind === 'leaderless';
   return deletesClaims === true && from > 0 && hasSeenEtcd;
 }
 
@@ -141,7 +141,7 @@ function decideByVoters(
   const remainingVoters = view.members.filter((member) => isRemainingVoter(member, removedVoters));
   // As in pod reviews, members whose volume is being deleted don't count towards the quorum.
   const votersLosingData = remainingVoters
-    .filter((member) => member.dataLossReason !== null)
+    .filter((member) => member.dataAtRisk !== null)
     .map(getMemberName);
   const remainingCount = remainingVoters.length - votersLosingData.length;
   const requiredCount = Math.max(...removedVoters.map((member) => countVotersToKeep(view, member)));
@@ -200,13 +200,13 @@ function mayRemoveOnlyVoter(
 }
 
 function canAllowUnverified(
-  { guards: [{ policy, neverSeen }], deletesClaims }: Shrink,
+  { guards: [{ policy, neverSawQuorum }], deletesClaims }: Shrink,
   { view, isTransient }: ClusterObservation,
 ): boolean {
   if (policy.unknown === 'Allow') return !deletesClaims;
   // Data might exist if members answer without a leader, or if etcd-guard itself failed to query them.
   if (deletesClaims && (isTransient === true || view.leader.kind === 'leaderless')) return false;
-  return policy.unknown === 'AllowUntilSeen' && neverSeen === true;
+  return policy.unknown === 'AllowUntilSeen' && neverSawQuorum === true;
 }
 
 /** Returns the voters that run, or may run, in these pods. */

@@ -107,7 +107,7 @@ export function serveCluster(
  * True if there is no sign of etcd and the EtcdGuard has never seen a quorum. It might exist only to inject files.
  */
 function runsNoEtcd({ facts, clusters: [{ guard }] }: GuardedStatefulSet): boolean {
-  return facts.noSignOfEtcd && guard.neverSeen === true;
+  return facts.noSignOfEtcd && guard.neverSawQuorum === true;
 }
 
 /** Reads the StatefulSet and its guards from the API server, uncached. Returns null if no guard selects its pods. */
@@ -241,7 +241,7 @@ function addDataLossWarning(
   { removedPods, clusters: [{ pods }] }: GuardedStatefulSet,
 ): ShrinkVerdict {
   const podsLosingData = pods.filter(
-    (pod) => pod.dataLossReason !== undefined && removedPods?.has(pod.name),
+    (pod) => pod.dataAtRisk !== undefined && removedPods?.has(pod.name),
   );
   if (verdict.kind === 'deny' || podsLosingData.length === 0) return verdict;
   const podNames = formatNames(podsLosingData.map(({ name }) => name));

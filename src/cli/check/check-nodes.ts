@@ -1,5 +1,5 @@
 import type { ConfigOf } from '../options.ts';
-import { withAssumedDeletions, planDrainRounds, isSkippedByDrain } from '../../status/drain.ts';
+import { withAssumedDeletions, planDrainBatches, isSkippedByDrain } from '../../status/drain.ts';
 import { type DryRunResult, reviewLocally } from '../../status/dry-run.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { toSingleLine, stripControlCharacters } from '../../text/sanitize.ts';
@@ -172,13 +172,13 @@ export async function checkNode(
   return { node, pods, hasHiddenMember, decision, leads: pods.some(isLeader) };
 }
 
-/** Groups the nodes that can be drained now into batches; see `planDrainRounds`. */
+/** Groups the nodes that can be drained now into batches; see `planDrainBatches`. */
 export function planDrainOrder(
   nodes: readonly CheckedNode[],
   context: DrainContext,
 ): Promise<DrainOrder> {
   const drainable = nodes.filter(({ decision }) => decision === 'allow');
-  return planDrainRounds(drainable, async (node, sameBatch) => {
+  return planDrainBatches(drainable, async (node, sameBatch) => {
     const evicted = sameBatch.flatMap(({ pods }) => pods);
     for (const pod of node.pods) {
       if (toCheckResult(await checkAfterEvictions(evicted, pod, context)) !== 'allow') return false;

@@ -86,7 +86,7 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
     .filter(({ health }) => health !== 'Healthy')
     .map((member) => `${formatMemberName(member)} (${toSingleLine(member.why)})`);
   // As in the decision, members whose volume is being deleted don't count towards the quorum.
-  const losingData = healthy.filter(({ dataLossReason }) => dataLossReason !== null);
+  const losingData = healthy.filter(({ dataAtRisk }) => dataAtRisk !== null);
   const losingDataNames = formatNames(losingData.map(formatMemberName), MAX_NAMES);
   return [
     `leader: ${describeLeader(view)}`,
@@ -119,7 +119,7 @@ function describeExpectedVoters({ voters, expectedVoters }: ClusterView): string
  */
 function describeRemoval(pod: string, view: ClusterView, healthy: readonly MemberView[]): string {
   const candidateIds = view.candidateMemberIds(pod);
-  const countedVoters = healthy.filter(({ dataLossReason }) => dataLossReason === null);
+  const countedVoters = healthy.filter(({ dataAtRisk }) => dataAtRisk === null);
   const [{ remaining, needed } = { remaining: countedVoters.length, needed: view.quorum }] = candidateIds
     .map((candidateId) => {
       const removedMember = healthy.find(({ id }) => id === candidateId) ?? null;

@@ -40,7 +40,8 @@ _etcd_guard() {
   directive=$lines[-1]
   lines[-1]=()
   if [[ $directive == :0 ]]; then
-    if compset -P '*='; then _files; else _files; fi
+    compset -P '*='
+    _files
     return
   fi
   compadd -a lines

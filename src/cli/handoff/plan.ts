@@ -141,8 +141,8 @@ function resolveSuccessor(
   const others = members.filter(({ id }) => id !== leader);
   const candidates = to === null ? others : others.filter(({ pods }) => pods.includes(to));
   const healthyVoters = candidates.filter(
-    ({ learner, health, dataLossReason }) =>
-      !learner && health === 'Healthy' && dataLossReason === null,
+    ({ learner, health, dataAtRisk }) =>
+      !learner && health === 'Healthy' && dataAtRisk === null,
   );
   const candidate = chooseSuccessor(healthyVoters, cluster.pods);
   if (candidate !== null) return candidate;
@@ -164,9 +164,9 @@ function describeIneligibleTarget(pod: string, [member]: readonly MemberView[]):
 
 /** `etcd-1 (connection refused)` */
 function describeIneligibleMember(member: MemberView): string {
-  const { learner, health, why, dataLossReason } = member;
-  const isLosingData = health === 'Healthy' && dataLossReason !== null;
-  const reason = isLosingData ? `its data is ${dataLossReason}` : why || health.toLowerCase();
+  const { learner, health, why, dataAtRisk } = member;
+  const isLosingData = health === 'Healthy' && dataAtRisk !== null;
+  const reason = isLosingData ? `its data is ${dataAtRisk}` : why || health.toLowerCase();
   return `${getMemberName(member)} (${learner ? 'a learner' : reason})`;
 }
 

@@ -221,7 +221,7 @@ function describeUnhealthyMember(member: MemberView, context: RuleContext): Miss
     return { cause, next: [[`retry once ${name} is healthy again`]], hasGenericAdvice: true };
   }
   return {
-    cause: `${name} would lose its data with its pod (${member.dataLossReason})`,
+    cause: `${name} would lose its data with its pod (${member.dataAtRisk})`,
     next: [
       [
         `replace ${name} first. The steps`,

@@ -80,7 +80,7 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
 function findPodForEtcdctl(member: MemberView, view: ClusterView): string | undefined {
   const others = view.members.filter(({ id, learner }) => !learner && id !== member.id);
   const areOthersHealthy = others.every(
-    ({ health, dataLossReason }) => health === 'Healthy' && dataLossReason === null,
+    ({ health, dataAtRisk }) => health === 'Healthy' && dataAtRisk === null,
   );
   // A leader that does not answer can't hand leadership over.
   const isSilentLeader = isLeader(view, member.id) && member.lag === null;

@@ -18,7 +18,8 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   const parts = groups.map(
     ({ pods, answer }) => `${formatNames(pods)} for cluster id ${answer.clusterId}`,
   );
-  const count = groups.length > 2 ? groups.length : 'two';
+  const clusters = groups.filter(isQuorum).length;
+  const count = clusters > 2 ? clusters : 'two';
   const cause = `its pods answer for ${count} clusters, each with a quorum (${parts.join('; ')})`;
   const link = formatRepairLink('a-member-has-founded-its-own-cluster');
   const founders = groups.flatMap((group) =>
@@ -30,6 +31,10 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
       ? `check that the others have the data, then replace ${formatNames(founders)}, which has founded its own cluster: see ${link}`
       : `if they are ${count} etcds, make the EtcdGuard's selector match the pods of one. If a member has founded its own cluster, see ${link}`;
   return { cause, advice };
+}
+
+function isQuorum({ pods, answer: { list } }: Group): boolean {
+  return 2 * pods.length > (list ?? []).filter(({ learner }) => !learner).length;
 }
 
 /** Groups by the member list, too: `--force-new-cluster` keeps the cluster id. */

@@ -2,7 +2,7 @@ import { losesVolume, type RuleContext } from '../rule-context.ts';
 import { getTargetName } from '../messages/format.ts';
 import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.ts';
 
-export const neverRan: Rule = {
+export const mirrorOrUnscheduled: Rule = {
   id: 'not-running-here',
   reason: 'NotRunningHere',
   why: 'a mirror pod, or never scheduled',

@@ -27,7 +27,7 @@ export interface Sources {
 
 /** The connection settings can't be built. The message is safe to show in a denial. */
 export class SettingsError extends Error {
-  override readonly name = 'Unusable';
+  override readonly name = 'SettingsError';
   /** True if the cause may go away by itself, such as a slow API server. */
   readonly isTransient: boolean;
 

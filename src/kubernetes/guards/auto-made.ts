@@ -36,7 +36,7 @@ export function preferUserGuards<T extends HasGuardObject>(guards: readonly T[])
 }
 
 /** True if another guard of the same pods might take precedence over this one, with a ledger of its own. */
-export function mayYield({
+export function mayBeSuperseded({
   object,
   guard,
 }: HasGuardObject & { readonly guard: EtcdGuard | null }): boolean {

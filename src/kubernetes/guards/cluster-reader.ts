@@ -73,7 +73,7 @@ export interface ClusterReading extends LedgerReading {
   readonly mayLackPods: boolean;
   readonly connection: Awaited<ReturnType<Connections['connectTo']>>;
   /** For each pod whose data would be lost with it, the reason, by pod name. */
-  readonly dataLossReasons: ReadonlyMap<string, string>;
+  readonly dataAtRiskByPod: ReadonlyMap<string, string>;
   /** An API reader that reuses the claims already read with the pods. */
   readonly reads: ApiGetter;
 }
@@ -160,14 +160,14 @@ export class ClusterReader {
       (pod) => !isJobPod(pod) && (names === null || matchesLabels(selector, pod.labels)),
     );
     const livePods = target === null ? selected : withTarget(selected, target);
-    const dataLossReasons = await readDataLossReasons(livePods, loadedGuard, claims, remainingMs);
+    const dataAtRiskByPod = await readDataLossReasons(livePods, loadedGuard, claims, remainingMs);
     // Include unselected pods: one that lost its labels may still have a reservation.
     const pods = [...fetchedPods, ...livePods];
     return {
       ...loadedGuard,
       pods,
       livePods,
-      dataLossReasons,
+      dataAtRiskByPod,
       reads: claims,
       connection,
       mayLackPods: names !== null,
@@ -189,11 +189,11 @@ export class ClusterReader {
     );
     const records = parseVolumeRecords(reading.object);
     const pods = podsWithSafeIps.map((pod) => {
-      const dataLossReason = reading.dataLossReasons.get(pod.name);
+      const dataAtRisk = reading.dataAtRiskByPod.get(pod.name);
       const recorded = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
       return {
         ...getPodFacts(pod, guard.spec),
-        ...(dataLossReason !== undefined && { dataLossReason }),
+        ...(dataAtRisk !== undefined && { dataAtRisk }),
         ...(recorded !== null && { recorded }),
       };
     });
@@ -325,7 +325,7 @@ function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdG
     name,
     policy: spec.policy,
     ...(spec.suspend === true && { suspended: true }),
-    ...(!hasSeenQuorum && { neverSeen: true }),
+    ...(!hasSeenQuorum && { neverSawQuorum: true }),
     ...(voters !== undefined && { voters }),
     ...((status.expectedVoters ?? status.voters) === 1 && { hadOneVoter: true }),
     ...(runOn === 'Nodes' && { membersRunOnNodes: true }),

@@ -19,7 +19,7 @@ import { readClaimStates } from '../members/claims.ts';
 import { readCurrentDataLocation, type PodState } from '../members/data-loss.ts';
 import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
-import { mayYield } from './auto-made.ts';
+import { mayBeSuperseded } from './auto-made.ts';
 import { getKnownPodNames } from './pod-names.ts';
 import {
   areContainersDown,
@@ -114,7 +114,7 @@ export class KubernetesSource implements GuardSource {
     params: ReadParams,
   ): Promise<GuardedTarget | null> {
     if (!cached?.guard || second !== undefined || isSuspended(cached)) return null;
-    if (mayYield(cached) || getKnownPodNames(cached.guard, params.pod.name) === null) return null;
+    if (mayBeSuperseded(cached) || getKnownPodNames(cached.guard, params.pod.name) === null) return null;
     const { namespace, name } = cached.guard;
     const [liveGuard, result] = await Promise.all([
       this.#reader.reads.get(guardsIn(namespace), name, params.remainingMs()),

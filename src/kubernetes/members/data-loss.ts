@@ -63,7 +63,7 @@ function getDataLocationFromClaims(
   const declared = getDataLocation(pod, port);
   if (declared.kind === 'stays') {
     const actual = getDataLocation(withClaimStates(pod, claimStates), port);
-    return actual.kind === 'stays' ? actual : { ...actual, byClaim: true };
+    return actual.kind === 'stays' ? actual : { ...actual, viaClaimDeletion: true };
   }
   const [claim] = getClaimNames(pod, port).flatMap((name) => claimStates.get(name) ?? []);
   if (claim === undefined) return declared;
@@ -71,7 +71,7 @@ function getDataLocationFromClaims(
   return {
     kind: 'unknown',
     why,
-    byClaim: true,
+    viaClaimDeletion: true,
     ...(declared.inContainer && { inContainer: true }),
   };
 }
@@ -100,7 +100,7 @@ export async function readDataLossReasons(
         reads,
         remainingMs,
       );
-      if (data.kind === 'stays' || data.byClaim !== true) return [];
+      if (data.kind === 'stays' || data.viaClaimDeletion !== true) return [];
       return [[pod.name, data.kind === 'goes' ? data.where : data.why]];
     },
   );

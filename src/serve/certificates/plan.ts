@@ -33,7 +33,7 @@ interface SecretChange {
   /** Logs the update after it is written. `fields` name the Secret and the signing CA. */
   readonly logChange: (log: CertificateLog, fields: { readonly secret: string }) => void;
   /** If set, the caBundles must not change until this update is written. */
-  readonly keepsTrust?: true;
+  readonly freezesCaBundles?: true;
 }
 
 /** Margin for clock skew: a certificate that has expired here may still be valid on a replica that serves it. */
@@ -115,7 +115,7 @@ function buildAdoption(
         { secret, authorities: authorities.map(formatAuthority) },
         'the Secret had lost an authority that is in use: it stays trusted',
       ),
-    keepsTrust: true,
+    freezesCaBundles: true,
   };
 }
 

@@ -138,7 +138,7 @@ export class CertificateRotator {
       });
     }
     if (outcome !== 'failed') return 'again';
-    return change.keepsTrust ? 'done' : 'nothing';
+    return change.freezesCaBundles ? 'done' : 'nothing';
   }
 
   /**

@@ -28,7 +28,7 @@ export interface PodHandlerContext extends PodReviewContext {
   readonly log: Logger;
   readonly recordEvent: RecordEvent;
   /** Adds a decision to the list of recent ones, without blocking. Absent if there is no such list. */
-  readonly keepDecision?: (record: DecisionRecord) => void;
+  readonly recordDecision?: (record: DecisionRecord) => void;
   /** A monotonic clock in milliseconds; the same one that `arrivedAtMs` was read from. */
   readonly monotonicMs: () => number;
 }
@@ -89,7 +89,7 @@ function failReview(
   recordMetrics(review, failure, context);
   reportSafely(context, () => {
     context.log.error({ ...getLogFields(request), err: error }, 'could not decide');
-    context.keepDecision?.({ ...getRecordFields(request), ...failure, message });
+    context.recordDecision?.({ ...getRecordFields(request), ...failure, message });
     for (const event of buildFailureEvents(request, message)) context.recordEvent(event);
   });
   return errored(reviewId, message);
@@ -161,7 +161,7 @@ function reportDecision(
     return;
   }
   log.info(fields, 'decided');
-  context.keepDecision?.({ ...getRecordFields(request), guard, decision, reason, message });
+  context.recordDecision?.({ ...getRecordFields(request), guard, decision, reason, message });
   for (const event of buildPodEvents(request, result, outcome)) context.recordEvent(event);
 }
 

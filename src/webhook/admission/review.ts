@@ -222,5 +222,5 @@ class PodReview implements PodReviewKind {
  */
 function getDataLocationOnRestart(data: DataLocation): DataLocation {
   if (data.kind === 'stays' || data.inContainer === true) return data;
-  return data.kind === 'unknown' && data.byClaim !== true ? data : { kind: 'stays' };
+  return data.kind === 'unknown' && data.viaClaimDeletion !== true ? data : { kind: 'stays' };
 }

@@ -108,7 +108,7 @@ const SEPARATORS = new Uint8Array(256);
 for (const separator of ',:[{') SEPARATORS[separator.charCodeAt(0)] = 1;
 
 /** True if the JSON has more than MAX_VALUES values. Counts them without parsing. */
-export function isTooDense(bytes: Buffer): boolean {
+export function hasTooManyValues(bytes: Buffer): boolean {
   if (bytes.length <= MAX_VALUES) return false;
   let values = 0;
   let inString = false;

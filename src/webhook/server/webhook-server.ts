@@ -7,7 +7,7 @@ import type { ReviewHandler } from '../admission/review-handler.ts';
 import type { Reply } from '../admission/response.ts';
 import type { ReviewTiming } from '../admission/request.ts';
 import { parseJson } from '../../text/json.ts';
-import { ByteBudget, MAX_VALUES, isTooDense, readBody, type Body } from './body.ts';
+import { ByteBudget, MAX_VALUES, hasTooManyValues, readBody, type Body } from './body.ts';
 import { buildSecureContextOptions, type ServingCertificate } from './certificate.ts';
 import { ClientGate } from './client-authority.ts';
 import { isUnused, trackConnections, type ClientSockets } from './connections.ts';
@@ -262,7 +262,7 @@ async function handleBody(
   handle: ReviewHandler,
 ): Promise<RequestResult> {
   if (!Buffer.isBuffer(body)) return body;
-  if (isTooDense(body)) return TOO_DENSE;
+  if (hasTooManyValues(body)) return TOO_DENSE;
   const review = parseJson(body.toString());
   return review === undefined ? NOT_JSON : handle(review, timing);
 }

@@ -110,7 +110,7 @@ function isServing(s: ClaimSituation): boolean {
 
 /** No claim of its own goes. */
 function keeps(w: World, id: MemberId): boolean {
-  return !w.s.pods.some((pod) => pod.dataLossReason !== undefined && claims(w, pod).includes(id));
+  return !w.s.pods.some((pod) => pod.dataAtRisk !== undefined && claims(w, pod).includes(id));
 }
 
 function judgeVoters(
@@ -138,9 +138,9 @@ function judgeVoters(
 }
 
 /** Rows 8 and 9, where no quorum is seen now. */
-function unseen(s: ClaimSituation, { neverSeen, policy }: Guard): Core | null {
+function unseen(s: ClaimSituation, { neverSawQuorum, policy }: Guard): Core | null {
   const passes = ['OutOfTime', 'LedgerUnavailable', 'Unread'].includes(s.obstacle?.kind ?? '');
-  if (neverSeen !== true || passes) return null;
+  if (neverSawQuorum !== true || passes) return null;
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
   if (s.claim.noSignOfEtcd && !isHeard) return may('NotAMember', !s.request.dryRun);
   return policy.unknown === 'AllowUntilSeen' ? may('Unverifiable', !s.request.dryRun) : null;

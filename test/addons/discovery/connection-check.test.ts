@@ -44,7 +44,7 @@ function listMember(host: string, fields: Partial<MemberView>): MemberView {
     lag: null,
     isOnlyLagging: false,
     disruptionReason: null,
-    dataLossReason: null,
+    dataAtRisk: null,
     namesItselfLeader: false,
     ...fields,
   };

@@ -12,9 +12,9 @@ function lockStatus(spec: Readonly<Record<string, unknown>>, why: string): unkno
   return buildLockStatus({
     lock: parseLock(lockObject(spec)),
     enforcementGap: buildFalseCondition('ResourceNotAsked', why),
-    unknown: [],
+    unknownResources: [],
     matched: 0,
-    uncounted: [],
+    uncountedResources: [],
   });
 }
 

@@ -64,7 +64,7 @@ describe('fewer replicas', () => {
     ['voters=(a*,b,c) quorum=Warn', 0, 'allow QuorumAtRisk'],
     ['voters=(a*,b,c) silent=(b,c)', 2, 'deny Unverifiable'],
     ['voters=(a*,b,c) silent=(b,c) unknown=Allow', 2, 'allow Unverifiable'],
-    ['voters=(a*,b,c) silent=(b,c) unknown=AllowUntilSeen neverSeen', 2, 'allow Unverifiable'],
+    ['voters=(a*,b,c) silent=(b,c) unknown=AllowUntilSeen neverSawQuorum', 2, 'allow Unverifiable'],
     ['voters=(a*,b,c) silent=(b,c) unknown=AllowUntilSeen', 2, 'deny Unverifiable'],
     ['voters=(a,b,c)', 2, 'deny Unverifiable'],
     ['voters=(a*,b,c) suspended', 0, 'allow Suspended'],

@@ -116,14 +116,14 @@ describe('the plan', () => {
 
   it('does not choose a member whose claim is being deleted', async () => {
     const { read, plan } = setUp();
-    const dataLossReason = 'on its claim, which is being deleted';
+    const dataAtRisk = 'on its claim, which is being deleted';
     const pods = read().pods.map((pod) =>
-      pod.name === 'etcd-1' ? { ...pod, dataLossReason } : pod,
+      pod.name === 'etcd-1' ? { ...pod, dataAtRisk } : pod,
     );
     const cluster = { ...read(), pods };
     expect(await plan(ANYBODY, cluster)).toMatchObject({ to: { pod: 'etcd-2' } });
     await expect(plan({ pod: null, to: 'etcd-1' }, cluster)).rejects.toMatchObject(
-      refusal(1, `${STAYS}: etcd-1 (its data is ${dataLossReason}) is not fit to lead`),
+      refusal(1, `${STAYS}: etcd-1 (its data is ${dataAtRisk}) is not fit to lead`),
     );
   });
 

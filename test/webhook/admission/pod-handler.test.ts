@@ -66,7 +66,7 @@ describe('a review', () => {
   });
 
   it.each<[string, Partial<PodHandlerContext>]>([
-    ['is not kept', { keepDecision: broken }],
+    ['is not kept', { recordDecision: broken }],
     ['is not announced', { recordEvent: broken }],
     ['is not logged', { log: createLogger('info', { write: broken }) }],
   ])('whose answer %s is answered all the same, and counted once', async (_what, ports) => {

@@ -5,7 +5,7 @@ import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import { NOT_TESTED, type ConnectionTest } from '../connection-check.ts';
-import { getServiceName } from '../operators.ts';
+import { getOperatorServiceName } from '../operators.ts';
 import { discover, type DiscoverySources } from './discover.ts';
 import { isOutdated, type DiscoveredFields } from './guard-object.ts';
 import { selectsExactly, buildGuardSelector, getPodPorts, type FoundEtcd } from './found-etcd.ts';
@@ -43,7 +43,7 @@ export async function discoverChanges(
 function wouldDropMembers({ kind, object, selectOthers }: FoundEtcd, { spec }: EtcdGuard): boolean {
   return (
     kind === 'Service' &&
-    selectOthers(spec.selector).some((pod) => getServiceName(pod) === object.metadata.name)
+    selectOthers(spec.selector).some((pod) => getOperatorServiceName(pod) === object.metadata.name)
   );
 }
 

@@ -147,7 +147,7 @@ function buildMergePatch(before: unknown, after: unknown): unknown {
  * Builds a merge patch that turns the guard into a user guard, if a user has applied one of the same name, such as the
  * output of `init`. Only the policy fields that the user applied are kept. Returns null if no user has applied one.
  */
-export function buildReleasePatch(guard: KubernetesObject): Json | null {
+export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
   const applied = [getLastApplied(guard), ...getServerSideAppliedFields(guard)]
     .map((object) => rawGuard.parse(object))
     .find(

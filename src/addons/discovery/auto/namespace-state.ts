@@ -21,7 +21,7 @@ import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
 import { stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
 import type { Namespace, Service, StatefulSet } from '../../../objects/kinds.ts';
 import type { Pod } from '../../../objects/pod.ts';
-import { getServiceName } from '../operators.ts';
+import { getOperatorServiceName } from '../operators.ts';
 import type { FoundEtcd } from './found-etcd.ts';
 import { findServiceEtcds, stripService } from './service-etcd.ts';
 import { isTooLarge, LIST_BOUND } from './list-bound.ts';
@@ -74,7 +74,7 @@ export async function readNamespaceState(
     autoGuards.filter(({ object }) => !takenNames.has(object.metadata.name)),
   );
   const needsServices =
-    otherGuardNames.size > 0 || pods.some((pod) => getServiceName(pod) !== null);
+    otherGuardNames.size > 0 || pods.some((pod) => getOperatorServiceName(pod) !== null);
   const services = needsServices ? await listServices(api, name) : null;
   const otherServices = (services ?? []).filter(({ metadata }) => !takenNames.has(metadata.name));
   const namespace = await api.get(NAMESPACES, name, REQUEST_TIMEOUT_MS);

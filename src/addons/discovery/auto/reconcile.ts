@@ -19,7 +19,7 @@ import {
 } from './findings.ts';
 import { discoverChanges, reportsNoLeader } from './guard-changes.ts';
 import { GuardWriter, type WriterContext } from './guard-writer.ts';
-import { buildGuard, buildReleasePatch, buildUpdatePatch } from './guard-object.ts';
+import { buildGuard, buildUserGuardPatch, buildUpdatePatch } from './guard-object.ts';
 import { isTooLarge, readBoundedSecrets } from './list-bound.ts';
 import {
   isSelected,
@@ -125,7 +125,7 @@ class Reconciliation {
       if (!(await this.#needsGuard(etcd))) return null;
       return exclusion === null ? this.#createGuard(etcd) : { reason: exclusion };
     }
-    const userGuardPatch = buildReleasePatch(stored.object);
+    const userGuardPatch = buildUserGuardPatch(stored.object);
     const takeover = getTakeover(etcd, stored, userGuards);
     if (userGuardPatch !== null) {
       await this.#writer.patch(name, userGuardPatch);

@@ -5,7 +5,7 @@ import type { Service } from '../../../objects/kinds.ts';
 import type { OwnerReference } from '../../../objects/metadata.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import { NOT_A_JOB } from '../clusters.ts';
-import { findController, getHeadlessSelector, getServiceName } from '../operators.ts';
+import { findController, getHeadlessSelector, getOperatorServiceName } from '../operators.ts';
 import type { FoundEtcd } from './found-etcd.ts';
 
 /**
@@ -24,11 +24,11 @@ export function findServiceEtcds(
     if (selector === null) return [];
     const selected = index.select({ ...selector, matchExpressions: [NOT_A_JOB] });
     const pods = selected
-      .filter((pod) => getServiceName(pod) === name)
+      .filter((pod) => getOperatorServiceName(pod) === name)
       .toSorted(compareNewestFirst);
     if (pods.length === 0 && (selected.length > 0 || !guardNames.has(name))) return [];
     const ownPods = new Set(pods);
-    const hasSeveralServices = selected.some((pod) => (getServiceName(pod) ?? name) !== name);
+    const hasSeveralServices = selected.some((pod) => (getOperatorServiceName(pod) ?? name) !== name);
     const etcd: FoundEtcd = {
       kind: 'Service',
       object,

@@ -11,7 +11,7 @@ import { formatSelector } from '../../../kubernetes/guards/label-selector.ts';
 import { mayRunEtcd } from '../../../kubernetes/members/member.ts';
 import type { Service } from '../../../objects/kinds.ts';
 import { NOT_A_JOB } from '../clusters.ts';
-import { isOwnedByOperator, getHeadlessSelector, getServiceName } from '../operators.ts';
+import { isOwnedByOperator, getHeadlessSelector, getOperatorServiceName } from '../operators.ts';
 import { REQUEST_TIMEOUT_MS } from './namespace-state.ts';
 import { stripService } from './service-etcd.ts';
 
@@ -138,7 +138,7 @@ export class ServiceWatch {
     // If the Service has changed meanwhile, the pod might no longer be one of its own.
     if (pod === undefined || this.#waiting.get(key) !== entry) return retryMs;
     this.#finish(key);
-    if (getServiceName(pod) !== null && mayRunEtcd(pod)) {
+    if (getOperatorServiceName(pod) !== null && mayRunEtcd(pod)) {
       this.#confirmed.add(key);
       this.#events.onChanged(namespace);
     }

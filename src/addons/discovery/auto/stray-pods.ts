@@ -1,7 +1,7 @@
 import { isStatefulSet } from '../../../kubernetes/api/resources.ts';
 import type { Member } from '../../../kubernetes/members/member.ts';
 import { findMembers } from '../clusters.ts';
-import { getServiceName } from '../operators.ts';
+import { getOperatorServiceName } from '../operators.ts';
 import { findExclusion } from './exclusions.ts';
 import type { Finding } from './findings.ts';
 import { isSelected, type NamespaceState } from './namespace-state.ts';
@@ -32,7 +32,7 @@ function awaitsGarbageCollection(
   { pod: { owner }, object, settings }: Member,
   { statefulSets, services }: NamespaceState,
 ): boolean {
-  const service = getServiceName(object);
+  const service = getOperatorServiceName(object);
   if (service !== null && services !== null) {
     const isInUrl = settings.text('initial-advertise-peer-urls')?.includes(`.${service}`) === true;
     return isInUrl && !services.some(({ metadata }) => metadata.name === service);

@@ -5,7 +5,7 @@ import type { Json } from '../../../text/json.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import type { OptionalReader } from '../optional-reader.ts';
-import { budgetsIn } from '../../../kubernetes/api/resources.ts';
+import { disruptionBudgetsIn } from '../../../kubernetes/api/resources.ts';
 import type { PodDisruptionBudget } from '../../../objects/kinds.ts';
 
 /**
@@ -13,7 +13,7 @@ import type { PodDisruptionBudget } from '../../../objects/kinds.ts';
  * 1.20, which lacks policy/v1.
  */
 export function readBudgets(reader: OptionalReader, namespace: string) {
-  return reader.list(budgetsIn(namespace));
+  return reader.list(disruptionBudgetsIn(namespace));
 }
 
 /**

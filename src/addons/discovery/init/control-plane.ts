@@ -5,7 +5,7 @@ import type { OptionalReader } from '../optional-reader.ts';
 import { readBudgets } from './budget.ts';
 import type { ControlPlane } from './distributions.ts';
 import type { Protection } from './protection.ts';
-import { buildGuardPatches, buildStandInBudget, buildStandInObjects } from './stand-ins.ts';
+import { buildOwnInstallPatches, buildStandInBudget, buildStandInObjects } from './stand-ins.ts';
 
 /** The name of etcd-guard's own Deployment and of its namespace. */
 const INSTALL_NAME = 'etcd-guard';
@@ -31,7 +31,7 @@ export async function proposeControlPlaneProtection(
   const objects = [
     ...buildStandInObjects(plane),
     ...(budgets === null ? [] : [buildStandInBudget(plane)]),
-    ...buildGuardPatches(plane, { namespace, deployment }),
+    ...buildOwnInstallPatches(plane, { namespace, deployment }),
   ];
   return { objects, notes: buildNotes(plane) };
 }

@@ -10,7 +10,7 @@ import { Semaphore } from '../../../concurrency/semaphore.ts';
 import type { Json } from '../../../text/json.ts';
 import { findClientUrl, servesTls } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
-import { getServiceName } from '../operators.ts';
+import { getOperatorServiceName } from '../operators.ts';
 import { OptionalReader } from '../optional-reader.ts';
 import { createConnectionTest, type ConnectionTest } from '../connection-check.ts';
 import { proposeControlPlaneProtection } from './control-plane.ts';
@@ -141,7 +141,7 @@ function isWanted({ name, members }: DiscoveredCluster, names: readonly string[]
   const aliases = members.flatMap(({ pod, object, owner }) => [
     pod.name,
     owner?.split('/')[1],
-    getServiceName(object),
+    getOperatorServiceName(object),
   ]);
   const knownNames = new Set([name, ...aliases]);
   return names.length === 0 || names.some((wanted) => knownNames.has(wanted));

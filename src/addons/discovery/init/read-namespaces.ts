@@ -10,7 +10,7 @@ import {
   type NamespaceData,
 } from '../namespace-data.ts';
 import { needsSecrets } from '../connection.ts';
-import { getServiceName } from '../operators.ts';
+import { getOperatorServiceName } from '../operators.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 
@@ -64,7 +64,7 @@ export async function readEtcdNamespaces(
 
 /** Reads the Services that operators' pods name as their subdomain. Skips unreadable ones. */
 async function readServices(reader: OptionalReader, namespace: string, pods: readonly Pod[]) {
-  const names = new Set(pods.flatMap((pod) => getServiceName(pod) ?? []));
+  const names = new Set(pods.flatMap((pod) => getOperatorServiceName(pod) ?? []));
   const services = await Promise.all(
     [...names].map((name) => reader.get(servicesIn(namespace), name)),
   );

@@ -144,7 +144,7 @@ const CERT_MOUNT_PATH = '/etc/etcd-guard/node';
  * Builds etcd-guard's own Namespace, Deployment and NetworkPolicy, changed so that it can reach etcd on
  * the nodes.
  */
-export function buildGuardPatches(
+export function buildOwnInstallPatches(
   { settings, addresses }: ControlPlane,
   live: { readonly namespace: Namespace | null; readonly deployment: Deployment },
 ): readonly Json[] {

@@ -11,9 +11,9 @@ export interface MatchCount {
   /** The number of matching objects, among the resources that could be listed. */
   readonly matched: number;
   /** Resources that the API server does not serve: `statefulsets (is statefulsets.apps meant?)`. */
-  readonly unknown: readonly string[];
+  readonly unknownResources: readonly string[];
   /** Resources that could not be counted: `secrets (no right to list them)`. */
-  readonly uncounted: readonly string[];
+  readonly uncountedResources: readonly string[];
 }
 
 /** The dependencies of the counter. */
@@ -61,7 +61,7 @@ export class MatchCounter {
       if (typeof result === 'number') matched += result;
       else uncountedResources.push(`${name} (${result})`);
     }
-    return { matched, unknown: unknownResources, uncounted: uncountedResources };
+    return { matched, unknownResources, uncountedResources };
   }
 
   /** Returns the number of matching objects, or the reason why they can't be listed. */

@@ -31,7 +31,7 @@ export function toResource(location: Omit<ObjectLocation, 'name'>): Resource {
 export type LockStatus = z.output<typeof lockStatus>;
 
 /** A parsed ExclusiveLock object. */
-export interface LockObject {
+export interface ParsedLock {
   /** The lock to enforce, or null if the spec is too invalid to have any effect. */
   readonly lock: Lock | null;
   readonly namespace: string;
@@ -58,7 +58,7 @@ const specOnly = z.object({ spec: lockSpec });
  * etcd-guard wrote is enforced as far as it is valid. An invalid field never weakens the lock, except
  * for the selector: without it, the locked objects are unknown.
  */
-export function parseLock(object: KubernetesObject): LockObject {
+export function parseLock(object: KubernetesObject): ParsedLock {
   const { namespace = '', name, uid, generation = 0, deletionTimestamp } = object.metadata;
   const spec = toRecord(object['spec']);
   const problems = listSpecProblems(
@@ -101,7 +101,7 @@ function buildLock(
 }
 
 /** Describes a problem and its effect on the lock. */
-export function describeProblem(problem: SpecProblem, { lock }: Pick<LockObject, 'lock'>): string {
+export function describeProblem(problem: SpecProblem, { lock }: Pick<ParsedLock, 'lock'>): string {
   const effect =
     lock === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
   return `${formatSpecProblem(problem)}; ${effect}`;

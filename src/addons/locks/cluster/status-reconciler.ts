@@ -21,10 +21,10 @@ import {
   parseLock,
   getRawStatus,
   getLockResource,
-  type LockObject,
+  type ParsedLock,
   type LockStatus,
 } from './resource.ts';
-import { isCovered, buildLockStatus, findEnforcementGap, type LockFindings } from './status.ts';
+import { isCoveredByWebhook, buildLockStatus, findEnforcementGap, type LockFindings } from './status.ts';
 import { NAMESPACES } from '../../../kubernetes/api/resources.ts';
 
 /** The dependencies of the status reconciler. */
@@ -49,7 +49,7 @@ const TIMING: QueueTiming = { debounceMs: 100, minIntervalMs: 2_000, concurrency
 export class LockStatusReconciler {
   readonly #context: LockStatusContext;
   readonly #warnings: Warnings;
-  readonly #locks: Informer<LockObject>;
+  readonly #locks: Informer<ParsedLock>;
   readonly #counter: MatchCounter;
   readonly #queue = new WorkQueue((key) => this.#reconcile(key), TIMING);
   /** When this reconciler last wrote each lock's status, on the monotonic clock. */
@@ -117,7 +117,7 @@ export class LockStatusReconciler {
     this.#lastWriteTimes.clear();
   }
 
-  #enqueue(parsedLocks: readonly LockObject[]): void {
+  #enqueue(parsedLocks: readonly ParsedLock[]): void {
     for (const parsedLock of parsedLocks) this.#queue.markChanged(toObjectKey(parsedLock));
   }
 
@@ -160,17 +160,17 @@ export class LockStatusReconciler {
     return REFRESH_MS;
   }
 
-  async #gatherFindings(parsedLock: LockObject): Promise<LockFindings> {
+  async #gatherFindings(parsedLock: ParsedLock): Promise<LockFindings> {
     const { api, configurationRef, isEnabled } = this.#context;
     const { lock } = parsedLock;
     if (lock === null) {
-      return { lock: parsedLock, matched: 0, unknown: [], uncounted: [], enforcementGap: null };
+      return { lock: parsedLock, matched: 0, unknownResources: [], uncountedResources: [], enforcementGap: null };
     }
     const [scope, namespace] = await Promise.all([
       readWebhookScope(api, configurationRef.name, 'locks', isEnabled ? undefined : []),
       api.get(NAMESPACES, lock.namespace, API_TIMEOUT_MS),
     ]);
-    const matchCount = await this.#counter.count(lock, (name) => isCovered(scope, lock, name));
+    const matchCount = await this.#counter.count(lock, (name) => isCoveredByWebhook(scope, lock, name));
     const enforcementGap = findEnforcementGap(scope, lock, namespace?.metadata.labels ?? {});
     return { lock: parsedLock, ...matchCount, enforcementGap };
   }
@@ -186,7 +186,7 @@ function toNamespaceLabels({ metadata: { name, labels = {} } }: KubernetesObject
  */
 function buildStatusUpdate(
   object: KubernetesObject,
-  parsedLock: LockObject,
+  parsedLock: ParsedLock,
   status: LockStatus,
   maxAgeMs: number,
 ): KubernetesObject | null {
@@ -198,7 +198,7 @@ function buildStatusUpdate(
   return { ...object, status: { ...rest, ...status, lastCheckTime } };
 }
 
-function getMsUntilExpiry({ lock }: LockObject): number {
+function getMsUntilExpiry({ lock }: ParsedLock): number {
   const remainingMs = (lock?.untilMs ?? Infinity) - Date.now();
   return remainingMs > 0 ? remainingMs : Infinity;
 }

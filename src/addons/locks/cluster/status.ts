@@ -14,11 +14,11 @@ import { matchesLabels, findUnmetRequirements } from '../../../kubernetes/guards
 import { parseResourceName } from '../change.ts';
 import { formatActor, type Actor, type Lock } from '../evaluate.ts';
 import type { MatchCount } from './match-counter.ts';
-import { describeProblem, type LockObject, type LockStatus } from './resource.ts';
+import { describeProblem, type ParsedLock, type LockStatus } from './resource.ts';
 
 /** Everything that a lock's status is built from. */
 export interface LockFindings extends MatchCount {
-  readonly lock: LockObject;
+  readonly lock: ParsedLock;
   /** Why the lock is not fully enforced, or null if it is. */
   readonly enforcementGap: ConditionState | null;
 }
@@ -66,7 +66,7 @@ export function formatActors(exclusive: readonly Actor[]): string {
 }
 
 function buildAcceptedCondition(findings: LockFindings): ConditionState {
-  const { lock: parsedLock, unknown: unknownResources } = findings;
+  const { lock: parsedLock, unknownResources } = findings;
   const [first] = parsedLock.problems;
   if (first !== undefined) {
     const isImpossible = first.message.startsWith('no object can meet');
@@ -98,7 +98,7 @@ function buildInForceCondition({
 }
 
 function buildCountedCondition(
-  { uncounted: uncountedResources }: MatchCount,
+  { uncountedResources }: MatchCount,
   { status, reason }: ConditionState,
 ): ConditionState {
   if (uncountedResources.length === 0)
@@ -113,7 +113,7 @@ function buildCountedCondition(
  * True if some webhook's rules cover the lock's operations on this resource, ignoring namespace
  * selectors.
  */
-export function isCovered({ webhooks }: WebhookScope, lock: Lock, resource: string): boolean {
+export function isCoveredByWebhook({ webhooks }: WebhookScope, lock: Lock, resource: string): boolean {
   return webhooks.some((webhook) => coversResource(webhook, lock, resource));
 }
 

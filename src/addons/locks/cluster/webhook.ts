@@ -7,7 +7,7 @@ import type { KubernetesApi } from '../../../kubernetes/api/api.ts';
 import { toObjectKey } from '../../../kubernetes/guards/guard-name.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import type { Json } from '../../../text/json.ts';
-import { parseChange, formatResourceName, formatTarget, type Change } from '../change.ts';
+import { parseChange, formatResourceName, formatResourceWithSubresource, type Change } from '../change.ts';
 import type { Lock, LockVerdict } from '../evaluate.ts';
 import { DenialRecorder } from './denial-recorder.ts';
 import { createDenialCounter } from './metrics.ts';
@@ -75,7 +75,7 @@ function parseRequest(uid: string, request: Json) {
   const change = parseChange(uid, request);
   if (change === null) return null;
   const writesLock =
-    change.operation !== 'DELETE' && formatTarget(change) === 'exclusivelocks.etcd-guard.io';
+    change.operation !== 'DELETE' && formatResourceWithSubresource(change) === 'exclusivelocks.etcd-guard.io';
   return { change, advice: writesLock ? listLockWarnings(parseAnyObject(request['object'])) : [] };
 }
 
@@ -86,7 +86,7 @@ function buildLogFields(change: Change): Json {
     requestId,
     operation,
     namespace: location.namespace,
-    resource: formatTarget(change),
+    resource: formatResourceWithSubresource(change),
     name: location.name,
     user: user.name,
     ...(dryRun && { dryRun }),
@@ -99,7 +99,7 @@ export function buildEvents(change: Change, verdict: LockVerdict): readonly NewE
   const needsEvent = reason === 'Locked' || reason === 'Warned';
   if (change.dryRun || lock === null || !needsEvent) return [];
   const { operation, location, user } = change;
-  const summary = `${operation} of ${formatTarget(change)} ${location.name} by ${formatUserName(user.name)}`;
+  const summary = `${operation} of ${formatResourceWithSubresource(change)} ${location.name} by ${formatUserName(user.name)}`;
   const common = { about: listEventObjects(change, lock), type: 'Warning' } as const;
   if (message !== null) {
     const deniedMessage = `${summary} refused: ${message}`;

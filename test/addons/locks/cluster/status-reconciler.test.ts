@@ -57,19 +57,19 @@ describe('counting', () => {
       plural === 'secrets' ? new ApiError('forbidden', 'missing permission') : null;
     expect(await count({}, { api })).toEqual({
       matched: 1,
-      unknown: [],
-      uncounted: ['secrets (no right to list them)'],
+      unknownResources: [],
+      uncountedResources: ['secrets (no right to list them)'],
     });
   });
 
   test('takes each resource once, however often it is named', async () => {
     const resources = ['pods', 'gizmos', 'pods', 'gizmos'];
-    expect(await count({ resources })).toEqual({ matched: 1, unknown: ['gizmos'], uncounted: [] });
+    expect(await count({ resources })).toEqual({ matched: 1, unknownResources: ['gizmos'], uncountedResources: [] });
   });
 
   test('leaves out what is not held', async () => {
     const resources = ['pods', 'configmaps'];
-    const found = { unknown: [], uncounted: [] };
+    const found = { unknownResources: [], uncountedResources: [] };
     expect(await count({ resources })).toEqual({ matched: 1, ...found });
     expect(await count({ resources }, { unheld: 'pods' })).toEqual({ matched: 0, ...found });
   });
@@ -78,8 +78,8 @@ describe('counting', () => {
     const resources = ['pods', 'statefulsets', 'gizmos', 'gizmos.example.com'];
     expect(await count({ resources })).toEqual({
       matched: 1,
-      unknown: ['statefulsets (is statefulsets.apps meant?)', 'gizmos', 'gizmos.example.com'],
-      uncounted: [],
+      unknownResources: ['statefulsets (is statefulsets.apps meant?)', 'gizmos', 'gizmos.example.com'],
+      uncountedResources: [],
     });
   });
 });

@@ -40,9 +40,9 @@ function status(
   return buildLockStatus({
     lock: parseLock(object),
     enforcementGap: null,
-    unknown: [],
+    unknownResources: [],
     matched: 2,
-    uncounted: [],
+    uncountedResources: [],
     ...found,
   });
 }
@@ -149,7 +149,7 @@ describe('the status of a lock', () => {
     [
       'what is not served',
       {},
-      { unknown: ['gizmos'] },
+      { unknownResources: ['gizmos'] },
       'UnknownResource',
       ['Accepted False UnknownResource', 'InForce True Enforced'],
     ],
@@ -159,7 +159,7 @@ describe('the status of a lock', () => {
   });
 
   test('tells of what is not counted without making a fuss of it', () => {
-    const found = status({}, { uncounted: ['secrets (no right to list them)'] });
+    const found = status({}, { uncountedResources: ['secrets (no right to list them)'] });
     expect(found.reason).toBeUndefined();
     expect(found.conditions?.[2]).toMatchObject({
       status: 'False',
