@@ -30,7 +30,7 @@ export function buildVerdict(context: RuleContext, outcome: RuleResult): Verdict
 function buildOperatorVerdict(context: RuleContext, denial: string): Allow {
   const message = formatOperatorWarning(denial);
   return {
-    ...buildAllowVerdict(context, allow('ExemptCaller', 'ifPossible')),
+    ...buildAllowVerdict(context, allow('ExemptCaller', { reserve: 'ifPossible' })),
     message,
     warnings: [message, ...buildClusterWarnings(context)],
   };
@@ -66,7 +66,7 @@ function buildAllowWarnings(
   ];
   // Skip the data-loss warning for a cluster's only voter: its rule's own warning covers that.
   const isMember = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
-  if (data.kind === 'goes' && isMember) {
+  if (data.kind === 'lost' && isMember) {
     warnings.push(`${getTargetName(context)} keeps its data ${data.where}: it goes with the pod.`);
   }
   if (successor !== undefined) {

@@ -86,7 +86,7 @@ export interface ClusterView {
   /** The members that a CORRUPT alarm names, including removed ones. */
   readonly corrupt: readonly MemberId[];
   /** Set if a CORRUPT alarm names no member: any member's data may be the damaged copy. */
-  readonly corruptUnnamed?: true;
+  readonly hasCorruptAlarmWithoutMember?: true;
   /** Returns the members that the pod could be (null for a non-member). Empty without an agreed list. */
   candidateMemberIds(pod: string): readonly (MemberId | null)[];
 }
@@ -108,7 +108,7 @@ export function hasQuorum({ list, leader }: ClusterView): boolean {
 export function listAlarms(view: ClusterView): readonly ('NOSPACE' | 'CORRUPT')[] {
   return [
     ...(view.noSpace.length > 0 ? ['NOSPACE' as const] : []),
-    ...(view.corrupt.length > 0 || view.corruptUnnamed ? ['CORRUPT' as const] : []),
+    ...(view.corrupt.length > 0 || view.hasCorruptAlarmWithoutMember ? ['CORRUPT' as const] : []),
   ];
 }
 
@@ -265,7 +265,9 @@ function buildViewFromList(
       .length,
     noSpace: [...new Set(voterStatuses.flatMap(({ noSpace }) => noSpace))],
     corrupt: [...context.corrupt],
-    ...(clusterStatuses.some(({ corruptUnnamed }) => corruptUnnamed) && { corruptUnnamed: true }),
+    ...(clusterStatuses.some(
+      ({ hasCorruptAlarmWithoutMember }) => hasCorruptAlarmWithoutMember,
+    ) && { hasCorruptAlarmWithoutMember: true }),
     candidateMemberIds: (pod) => identities.candidateMemberIds(pod),
   };
 }
@@ -321,8 +323,7 @@ function buildMemberView(member: ListedMember, context: HealthContext): MemberVi
   const isOnlyLagging = problems.length === 0 && lagging;
   const namesItselfLeader = memberStatuses.some(({ leader }) => leader === id);
   const memberPods = context.pods.filter((pod) => pods.includes(pod.name));
-  const dataAtRisk =
-    memberPods.find((pod) => pod.dataAtRisk !== undefined)?.dataAtRisk ?? null;
+  const dataAtRisk = memberPods.find((pod) => pod.dataAtRisk !== undefined)?.dataAtRisk ?? null;
   const identity = { id, name, learner, peerUrls, pods };
   const partialView = {
     ...identity,

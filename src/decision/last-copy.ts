@@ -84,7 +84,7 @@ function buildNewerDataAdvice(guard: Guard): readonly Advice[] {
 }
 
 /** The risk to every voter's data while a CORRUPT alarm names no member. */
-export const UNNAMED_CORRUPTION: LastCopyRisk = {
+export const CORRUPT_ALARM_WITHOUT_MEMBER: LastCopyRisk = {
   cause: 'etcd has a CORRUPT alarm that names no member, so the others may be the damaged ones',
   buildAdvice: () => [
     [`find the damaged member, and replace it: see ${formatRepairLink('an-alarm-is-raised')}`],

@@ -5,7 +5,7 @@ import {
   type ClusterView,
   type MemberView,
 } from './cluster-view.ts';
-import { findNewerData, UNNAMED_CORRUPTION, type LastCopyRisk } from './last-copy.ts';
+import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER, type LastCopyRisk } from './last-copy.ts';
 import type { MemberId } from './member-id.ts';
 import type { Answer, Guard, Reservation, Situation } from './situation.ts';
 
@@ -87,7 +87,7 @@ export function isBelowExpectedQuorum(context: RuleContext): boolean {
  * True if the target's data is on a volume that should outlive the pod, but whose claim will or might be deleted too.
  */
 export function losesVolume({ situation: { target } }: Pick<RuleContext, 'situation'>): boolean {
-  return target.data.kind !== 'stays' && target.data.viaClaimDeletion === true;
+  return target.data.kind !== 'retained' && target.data.viaClaimDeletion === true;
 }
 
 /**
@@ -109,11 +109,13 @@ export function isOnlyVoter(context: RuleContext): boolean {
  */
 export function findLastCopyRisk({ situation, view, member }: RuleContext): LastCopyRisk | null {
   const { target, pods, answers } = situation;
-  if (target.data.kind === 'stays' || view?.list !== 'agreed' || answers === null) {
+  if (target.data.kind === 'retained' || view?.list !== 'agreed' || answers === null) {
     return null;
   }
   const recorded = pods.find(({ name }) => name === target.name)?.recorded;
   const newerData = findNewerData({ pods: [target.name], recorded }, view, answers);
   if (newerData !== null) return newerData;
-  return view.corruptUnnamed === true && member?.learner === false ? UNNAMED_CORRUPTION : null;
+  return view.hasCorruptAlarmWithoutMember === true && member?.learner === false
+    ? CORRUPT_ALARM_WITHOUT_MEMBER
+    : null;
 }

@@ -123,7 +123,7 @@ export interface TargetFacts {
   readonly breakGlass: BreakGlass | null;
   /** Why the pod's member can't be running, or null if it might be running. */
   readonly down: DownCause | null;
-  readonly data: DataLocation;
+  readonly data: DataRetention;
   /** True if the pod is labelled as etcd, whether or not a guard selects it. */
   readonly looksLikeEtcd: boolean;
   /** Set if the pod object is known and nothing in it suggests etcd. */
@@ -134,15 +134,15 @@ export interface TargetFacts {
  * What happens to a pod's data when the pod is deleted. `viaClaimDeletion` is set if the data is on a volume that should
  * outlive the pod, but whose claim will or might be deleted too.
  */
-export type DataLocation =
+export type DataRetention =
   /** The data is on a volume that outlives the pod. */
-  | { readonly kind: 'stays' }
+  | { readonly kind: 'retained' }
   /**
    * The data is lost. `where` is a phrase such as `on an emptyDir`. `inContainer` is set if the
    * data is not on any volume, so a restart loses it too.
    */
   | {
-      readonly kind: 'goes';
+      readonly kind: 'lost';
       readonly where: string;
       readonly viaClaimDeletion?: true;
       readonly inContainer?: true;
@@ -227,7 +227,7 @@ export interface StatusAnswer {
   /** Members with a CORRUPT alarm. */
   readonly corrupt: readonly MemberId[];
   /** Set if there is a CORRUPT alarm that names no member. */
-  readonly corruptUnnamed?: true;
+  readonly hasCorruptAlarmWithoutMember?: true;
   /** Members with a NOSPACE alarm. */
   readonly noSpace: readonly MemberId[];
 }

@@ -138,7 +138,8 @@ export class Authentication {
     const token = attempt === 1 ? this.#getToken(connection) : this.#issuedBy.get(connection);
     if (token && token !== rejectedToken) return { ok: true, value: token };
     const loginOutcome = await this.#logIn(connection, credentials);
-    if (loginOutcome.ok || !loginOutcome.failure.message.endsWith(LEARNER_ERROR)) return loginOutcome;
+    if (loginOutcome.ok || !loginOutcome.failure.message.endsWith(LEARNER_ERROR))
+      return loginOutcome;
     const latest = this.#latestToken;
     if (latest !== null && latest !== rejectedToken) return { ok: true, value: latest };
     return this.#logInElsewhere(connection, credentials).catch(() => loginOutcome);

@@ -31,7 +31,7 @@ export function parseStatus(status: IStatusResponse): StatusAnswer | null {
     appliedIndex: reportsAppliedIndex(status.version) ? BigInt(status.raftAppliedIndex) : raftIndex,
     corrupt: findAlarmedMembers(status.errors, 'CORRUPT'),
     ...(status.errors.some((error) => UNNAMED_CORRUPT_ALARM.test(error)) && {
-      corruptUnnamed: true,
+      hasCorruptAlarmWithoutMember: true,
     }),
     noSpace: findAlarmedMembers(status.errors, 'NOSPACE'),
   };

@@ -10,7 +10,7 @@ import { buildFalseCondition, type ConditionState } from '../kubernetes/api/meta
 export function buildWritableCondition(view: ClusterView): ConditionState | null {
   const corrupt = [
     ...view.corrupt.map((id) => describeAlarm(view, id, 'CORRUPT')),
-    ...(view.corruptUnnamed ? ['a CORRUPT alarm names no member'] : []),
+    ...(view.hasCorruptAlarmWithoutMember ? ['a CORRUPT alarm names no member'] : []),
   ];
   const alarms = [...corrupt, ...view.noSpace.map((id) => describeAlarm(view, id, 'NOSPACE'))];
   if (alarms.length === 0 || !hasQuorum(view)) return null;

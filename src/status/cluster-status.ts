@@ -367,7 +367,8 @@ const UNNAMED_CORRUPT_ALARM = {
 function buildHealthyCondition(view: ClusterView): ConditionState {
   if (view.list !== 'agreed') return UNKNOWN_CONDITION;
   const leaderProblem =
-    LEADER_PROBLEMS[view.leader.kind] ?? (view.corruptUnnamed ? UNNAMED_CORRUPT_ALARM : null);
+    LEADER_PROBLEMS[view.leader.kind] ??
+    (view.hasCorruptAlarmWithoutMember ? UNNAMED_CORRUPT_ALARM : null);
   const unhealthyVoters = view.members.filter(
     ({ learner, health }) => !learner && health !== 'Healthy',
   );

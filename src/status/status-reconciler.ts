@@ -288,7 +288,8 @@ export class StatusReconciler {
     );
     const { guard, failure } = resolved.cluster;
     // Leave the etcd connections open if the next reconcile comes soon.
-    const keepOpenMs = this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
+    const keepOpenMs =
+      this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
     const unprotected = this.#namespaces.findProtectionGap(
       guard.namespace,
       resolved.reading?.livePods ?? [],
@@ -407,8 +408,7 @@ function toClusterMetrics(
     reservations: cluster.reservations.length,
     pods: cluster.pods.length,
     suspended: cluster.guard.suspended === true,
-    podsLosingData: cluster.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined)
-      .length,
+    podsLosingData: cluster.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined).length,
     inForce: !status.conditions.some(
       (condition) => condition.type === 'InForce' && condition.status === 'False',
     ),

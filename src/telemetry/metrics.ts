@@ -240,7 +240,9 @@ export class Metrics implements EtcdRequestObserver {
     this.#clusters.set(getGuardKey(guard), {
       labels,
       members: view.members,
-      formerVoters: isAgreed ? 0 : ((lastKnownVoters === undefined ? lastAgreedVoters : lastKnownVoters) ?? 0),
+      formerVoters: isAgreed
+        ? 0
+        : ((lastKnownVoters === undefined ? lastAgreedVoters : lastKnownVoters) ?? 0),
       disruptionsAllowed: countAllowedDisruptions(view),
       hasLeader: leader !== null,
       alarms: isAgreed ? listAlarms(view) : null,

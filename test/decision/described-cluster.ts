@@ -2,7 +2,7 @@ import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import { REASONS } from '../../src/decision/situation.ts';
 import type {
   Answer,
-  DataLocation,
+  DataRetention,
   DataRecord,
   DownCause,
   ListedMember,
@@ -210,16 +210,16 @@ function downCause(words: Words): DownCause | null {
   return words.has('containersDown') ? 'ContainersEnded' : null;
 }
 
-function dataOf(words: Words): DataLocation {
+function dataOf(words: Words): DataRetention {
   const on = 'on claim data, which';
   if (words.has('claimGoes'))
-    return { kind: 'goes', where: `${on} is being deleted`, viaClaimDeletion: true };
+    return { kind: 'lost', where: `${on} is being deleted`, viaClaimDeletion: true };
   if (words.has('claimUnread')) {
     return { kind: 'unknown', why: `it is ${on} can't be read`, viaClaimDeletion: true };
   }
   const why = words.text('dataUntold');
   if (why !== null) return { kind: 'unknown', why };
-  return words.has('emptyDir') ? { kind: 'goes', where: 'on an emptyDir' } : { kind: 'stays' };
+  return words.has('emptyDir') ? { kind: 'lost', where: 'on an emptyDir' } : { kind: 'retained' };
 }
 
 function policyOf(words: Words): Policy {
@@ -352,7 +352,9 @@ function answerOf(words: Words, pod: string, { members, now }: Now): Answer {
     raftIndex: 100_000n,
     appliedIndex: 100_000n - lag,
     corrupt: tells ? words.names('corrupt').map(idOf) : [],
-    ...(words.has('corruptUnnamed') && { corruptUnnamed: true as const }),
+    ...(words.has('hasCorruptAlarmWithoutMember') && {
+      hasCorruptAlarmWithoutMember: true as const,
+    }),
     noSpace: words.names('noSpace').map(idOf),
   };
 }

@@ -48,7 +48,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   lag: 'entries that members are behind',
   corrupt: 'members with a CORRUPT alarm',
   corruptBy: 'the only pods that tell of it',
-  corruptUnnamed: 'there is a CORRUPT alarm that names no member',
+  hasCorruptAlarmWithoutMember: 'there is a CORRUPT alarm that names no member',
   recorded: 'pods whose volume has a record, with its raft index; members answer with 100000',
   recordedCluster: 'the cluster id of these records, if it is another',
   ready: 'pods that are Ready',

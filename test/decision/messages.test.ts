@@ -53,7 +53,7 @@ function situation(target: string, changes: Partial<Situation> = {}): Situation 
       finished: false,
       breakGlass: null,
       down: null,
-      data: { kind: 'stays' },
+      data: { kind: 'retained' },
       looksLikeEtcd: true,
     },
     guards: [

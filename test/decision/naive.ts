@@ -438,7 +438,8 @@ function knownDown(w: World, id: Reading): Core | null {
   const { down, data } = w.s.target;
   const { members, quorum } = afterwards(w, id);
   const kept =
-    data.kind === 'stays' || (w.leader !== null && members.length >= quorum && !isLastCopy(w, id));
+    data.kind === 'retained' ||
+    (w.leader !== null && members.length >= quorum && !isLastCopy(w, id));
   const evidence = w.guard.membersRunOnNodes
     ? ['NodeOutOfService']
     : ['NodeOutOfService', 'ContainersEnded'];
@@ -457,13 +458,15 @@ function leftByPause({ s, guard }: World): boolean {
 
 /** The last good copy: data that would be lost with the pod, and that the others can't be shown to have. */
 function isLastCopy(w: World, id: Reading): boolean {
-  if (w.s.target.data.kind === 'stays' || w.list === null) return false;
+  if (w.s.target.data.kind === 'retained' || w.list === null) return false;
   if (id !== null && votersOf(w.list ?? []).includes(id) && hasUnnamedAlarm(w)) return true;
   return isAheadOfOthers(w, [w.s.target.name], targetPod(w.s).recorded);
 }
 
 export function hasUnnamedAlarm(w: World): boolean {
-  return w.heard.some(({ status }) => status.clusterId === w.clusterId && status.corruptUnnamed);
+  return w.heard.some(
+    ({ status }) => status.clusterId === w.clusterId && status.hasCorruptAlarmWithoutMember,
+  );
 }
 
 /** True unless some other voter has got as far as the volume of these pods, by their answer or else by its record. */
@@ -503,7 +506,7 @@ function nobodys(s: Situation, guard: Guard, w: World | null): Core | null {
 /** Row 11: an only voter that hangs. */
 function hangsAlone(w: World, id: Reading): Core | null {
   const { s, guard } = w;
-  if (w.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'stays')
+  if (w.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'retained')
     return null;
   const hasCompany =
     s.pods.length > 1 || w.heard.some(({ status }) => (status.list ?? []).length > 1);

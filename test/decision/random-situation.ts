@@ -31,7 +31,7 @@ interface PodSketch {
   readonly losing: boolean;
   readonly ready: boolean;
   readonly record: 'none' | 'older' | 'same' | 'newer' | 'otherCluster';
-  readonly corruptUnnamed: boolean;
+  readonly hasCorruptAlarmWithoutMember: boolean;
   readonly reserved: boolean;
   readonly address: 'own' | 'next' | 'none';
   readonly hosts: 'own' | 'shared' | 'none';
@@ -71,7 +71,7 @@ const podSketch: fc.Arbitrary<PodSketch> = fc.record({
   losing: oneIn(25),
   ready: oneIn(4),
   record: weighted([4, 'none'], [4, 'older'], [2, 'same'], [1, 'newer'], [1, 'otherCluster']),
-  corruptUnnamed: oneIn(80),
+  hasCorruptAlarmWithoutMember: oneIn(80),
   reserved: oneIn(25),
   address: weighted([10, 'own'], [1, 'next'], [2, 'none']),
   hosts: weighted([10, 'own'], [1, 'shared'], [2, 'none']),
@@ -155,9 +155,9 @@ const targetSketch = fc.record({
   ),
   down: weighted([14, null], [1, 'ContainersEnded' as const], [1, 'NodeOutOfService' as const]),
   data: weighted(
-    [4, { kind: 'stays' as const }],
-    [1, { kind: 'goes' as const, where: 'on an emptyDir' }],
-    [1, { kind: 'goes' as const, where: 'on claim data', viaClaimDeletion: true as const }],
+    [4, { kind: 'retained' as const }],
+    [1, { kind: 'lost' as const, where: 'on an emptyDir' }],
+    [1, { kind: 'lost' as const, where: 'on claim data', viaClaimDeletion: true as const }],
     [1, { kind: 'unknown' as const, why: 'its pod does not tell' }],
     [1, { kind: 'unknown' as const, why: 'it is on claim data', viaClaimDeletion: true as const }],
   ),
@@ -402,7 +402,7 @@ function answerOf({ sketch, members, leader }: Numbered, i: number): Answer {
     raftIndex: 100_000n - unreceived(one.lag),
     appliedIndex: 100_000n - BigInt(one.lag),
     corrupt: one.corrupt ? [idOf((i + 1) % members.length)] : [],
-    ...(one.corruptUnnamed && { corruptUnnamed: true as const }),
+    ...(one.hasCorruptAlarmWithoutMember && { hasCorruptAlarmWithoutMember: true as const }),
     noSpace: [],
   };
 }

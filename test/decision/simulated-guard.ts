@@ -251,8 +251,8 @@ export class SimulatedGuard {
       down: this.#world.containersDown.has(target.pod) ? 'ContainersEnded' : null,
       data:
         this.#world.surroundings.onEmptyDirs && this.#world.design.data
-          ? { kind: 'goes', where: 'on an emptyDir' }
-          : { kind: 'stays' },
+          ? { kind: 'lost', where: 'on an emptyDir' }
+          : { kind: 'retained' },
       looksLikeEtcd: true,
       ...(this.#world.nowMs < this.#world.atZeroUntilMs && { shutDown: true }),
       ...(this.#world.surroundings.collector && { customOwner: OPERATOR.owner }),
@@ -275,7 +275,8 @@ export class SimulatedGuard {
   /** True: it is written down before anything is decided by it. */
   *#sawFirstQuorum(situation: Situation): Generator<void, boolean> {
     const view = getClusterView(situation);
-    if (situation.guards[0]?.neverSawQuorum !== true || view === null || !hasQuorum(view)) return false;
+    if (situation.guards[0]?.neverSawQuorum !== true || view === null || !hasQuorum(view))
+      return false;
     yield* this.#pause();
     const world = this.#world;
     if (world.version === this.#version) {

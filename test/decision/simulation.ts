@@ -83,7 +83,9 @@ class Simulation {
   constructor(seed: number, design: Design, surroundings: Surroundings) {
     this.#dice = new Dice(seed);
     this.#cluster = new SimulatedCluster(this.#dice.pick([1, 2, 3, 3, 3, 4, 5, 5]));
-    const cutOff = surroundings.neverSawQuorum ? this.#cluster.members.map(({ index }) => index) : [];
+    const cutOff = surroundings.neverSawQuorum
+      ? this.#cluster.members.map(({ index }) => index)
+      : [];
     this.#world = {
       cluster: this.#cluster,
       dice: this.#dice,

@@ -72,7 +72,9 @@ describe('statusIn', () => {
     ['memberID:255 alarm:CORRUPT ', undefined],
     ['alarm:NOSPACE ', undefined],
   ])('tells from %j whether a CORRUPT alarm names no member', (error, isUnnamed) => {
-    expect(parseStatus({ ...STATUS, errors: [error] })?.corruptUnnamed).toBe(isUnnamed);
+    expect(parseStatus({ ...STATUS, errors: [error] })?.hasCorruptAlarmWithoutMember).toBe(
+      isUnnamed,
+    );
   });
 
   it.each([

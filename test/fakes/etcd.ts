@@ -54,7 +54,7 @@ export class FakeEtcd implements EtcdCluster {
   listsPeerUrls = false;
   whenMoved: MoveBehaviour = 'moves';
   /** The alarms that every member reports. */
-  alarms: Partial<Pick<StatusAnswer, 'corrupt' | 'corruptUnnamed' | 'noSpace'>> = {};
+  alarms: Partial<Pick<StatusAnswer, 'corrupt' | 'hasCorruptAlarmWithoutMember' | 'noSpace'>> = {};
   /** Awaited before a call looks at the cluster, and again before its answer is delivered. */
   hold: (call: FakeCall, at: 'start' | 'end') => Promise<void> | void = () => undefined;
   #leader: MemberId | null;

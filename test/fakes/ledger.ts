@@ -42,7 +42,7 @@ export class FakeLedger {
         const own = active.get(target);
         if (own === undefined || own !== this.#active().get(target)) return 'conflict';
         own.isConfirmed = true;
-        return 'kept';
+        return 'persisted';
       },
       endReservations: () => false,
     };

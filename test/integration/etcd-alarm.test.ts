@@ -104,7 +104,10 @@ async function expectProtectionUnderUnnamedAlarm(cluster: EtcdCluster): Promise<
     const statuses = await until('the alarm in each Status', async () => {
       const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
       const parsed = cluster.members.map(({ name }) => statusOf(answers, name));
-      return parsed.every(({ corruptUnnamed }) => corruptUnnamed === true) && parsed;
+      return (
+        parsed.every(({ hasCorruptAlarmWithoutMember }) => hasCorruptAlarmWithoutMember === true) &&
+        parsed
+      );
     });
     expect(statuses.flatMap(({ corrupt }) => corrupt)).toEqual([]);
 

@@ -141,7 +141,9 @@ describe('a plain cluster', () => {
     connectAnew({ clock });
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
-    expect(kindsOf(await etcd.ask(endpoints, 5000, { keepOpenMs: 0 }))).toEqual({ 'etcd-0': 'status' });
+    expect(kindsOf(await etcd.ask(endpoints, 5000, { keepOpenMs: 0 }))).toEqual({
+      'etcd-0': 'status',
+    });
     expect(forwarder.accepted).toBe(1);
     await clock.advance(1);
     await until('the connection closed', () => forwarder.open === 0);

@@ -75,7 +75,7 @@ describe('beside replicas of another version', () => {
   test('an entry of theirs that is relied on keeps all but the end of its time', async () => {
     const handedOver = { ...NEWER, handOffTo: 'a2' };
     api.put(guardObject({ status: { ...STATUS, disruptedPods: { b: handedOver } } }));
-    expect(await ledger.confirm(read(), 'b')).toBe('kept');
+    expect(await ledger.confirm(read(), 'b')).toBe('persisted');
     expect(entries()).toEqual({
       b: { ...handedOver, time: expect.stringMatching(/^2026-03-04T05:06:00\.000\d{6}Z$/) },
     });

@@ -241,7 +241,7 @@ describe('a rollout', () => {
     await holdRollout();
     api.fault = ({ verb, plural }) =>
       verb === 'list' && plural === 'etcdguards' ? new ApiError('refused', 'HTTP 429') : null;
-    etcd.alarms = { corruptUnnamed: true };
+    etcd.alarms = { hasCorruptAlarmWithoutMember: true };
     await advance(2 * INTERVAL_MS);
     expect([findCondition('Progressing')?.status, findCondition('Writable')?.status]).toEqual([
       'False',
@@ -270,7 +270,7 @@ describe('an alarm', () => {
     ['member ff, which was removed, has a NOSPACE alarm', 'NoSpaceAlarm', { noSpace: [REMOVED] }],
     ['etcd-1 has a CORRUPT alarm', 'CorruptAlarm', { corrupt: [SECOND] }],
     ['member ff, which was removed, has a CORRUPT alarm', 'CorruptAlarm', { corrupt: [REMOVED] }],
-    ['a CORRUPT alarm names no member', 'CorruptAlarm', { corruptUnnamed: true }],
+    ['a CORRUPT alarm names no member', 'CorruptAlarm', { hasCorruptAlarmWithoutMember: true }],
   ])('is shown until it is disarmed: %s', async (text, reason, alarms) => {
     etcd.alarms = alarms;
     await advance(INTERVAL_MS);

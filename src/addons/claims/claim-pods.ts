@@ -6,7 +6,7 @@ import {
   type Stored,
 } from '../../kubernetes/api/api.ts';
 import { getClaimNames, readClaimStates } from '../../kubernetes/members/claims.ts';
-import { readCurrentDataLocation } from '../../kubernetes/members/data-loss.ts';
+import { readCurrentDataRetention } from '../../kubernetes/members/data-loss.ts';
 import type { GuardSpec } from '../../kubernetes/guards/guard-resource.ts';
 import { toLivePod, getMemberPort, type LivePod } from '../../kubernetes/members/live-pod.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
@@ -74,13 +74,13 @@ export async function keepsDataOn(
   if (!getClaimNames(pod, port).includes(claim)) return false;
   // Assume that only this claim is deleted, and check whether the data would be lost with it.
   const claimStates = new Map([[claim, { outlivesPod: false, type: `claim ${claim}` }]]);
-  const data = await readCurrentDataLocation(
+  const data = await readCurrentDataRetention(
     pod,
     { spec, port, down: null, claimStates },
     reads,
     remainingMs,
   );
-  return data.kind !== 'stays' && data.viaClaimDeletion === true;
+  return data.kind !== 'retained' && data.viaClaimDeletion === true;
 }
 
 /**
@@ -97,13 +97,13 @@ export async function losesDataAnyway({
   // A claim that would only be garbage-collected with its owner is not lost yet: this review decides whether it is.
   const states = [...(await readClaimStates(reads, pod, port, remainingMs))];
   const claimStates = new Map(states.filter(([, state]) => state?.isDeletedWithOwner !== true));
-  const data = await readCurrentDataLocation(
+  const data = await readCurrentDataRetention(
     pod,
     { spec, port, down: null, claimStates },
     reads,
     remainingMs,
   );
-  return data.kind === 'goes' && data.viaClaimDeletion === true;
+  return data.kind === 'lost' && data.viaClaimDeletion === true;
 }
 
 /**

@@ -7,7 +7,11 @@ import {
   type MemberView,
   isLeader,
 } from '../../decision/cluster-view.ts';
-import { findNewerData, UNNAMED_CORRUPTION, type LastCopyRisk } from '../../decision/last-copy.ts';
+import {
+  findNewerData,
+  CORRUPT_ALARM_WITHOUT_MEMBER,
+  type LastCopyRisk,
+} from '../../decision/last-copy.ts';
 import type { MemberId } from '../../decision/member-id.ts';
 import { isAllowedAsOperator, isGarbageCollectionAllowed } from '../../decision/operator.ts';
 import type { TemplateUpdate } from '../../decision/member-setup.ts';
@@ -269,9 +273,10 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
   // The pod that an unused claim is named after may be running on another volume by now.
   const volume = { pods: claim.unused ? [] : claim.pods, recorded: claim.recorded };
   const mayBeUndamagedCopy =
-    view.corruptUnnamed === true && members.some(({ learner }) => !learner);
+    view.hasCorruptAlarmWithoutMember === true && members.some(({ learner }) => !learner);
   const lastCopyRisk =
-    findNewerData(volume, view, answers) ?? (mayBeUndamagedCopy ? UNNAMED_CORRUPTION : null);
+    findNewerData(volume, view, answers) ??
+    (mayBeUndamagedCopy ? CORRUPT_ALARM_WITHOUT_MEMBER : null);
   return { ...defaults, view, members, remainingHealthyVoters, lastCopyRisk };
 }
 
@@ -384,7 +389,7 @@ function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null
       request: { ...situation.request, operation: 'delete', preconditionUid: null },
       target: {
         ...getFactsByName(namespace, pod),
-        data: { kind: 'goes', where: `on claim ${name}`, viaClaimDeletion: true },
+        data: { kind: 'lost', where: `on claim ${name}`, viaClaimDeletion: true },
       },
       handOff: { kind: 'none' },
     },

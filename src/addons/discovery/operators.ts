@@ -10,7 +10,7 @@ import { nonEmpty } from '../../text/json.ts';
  * The `policy.handOff` of discovered guards. Operators and autoscalers act through service accounts, and would retry a
  * denied deletion of the leader forever.
  */
-export const MACHINE_CALLERS = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
+export const AUTOMATED_CALLERS = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
 
 /** Returns the owner that is the object's controller, or null if it has none. */
 export function findController({ metadata }: AnyObject): OwnerReference | null {

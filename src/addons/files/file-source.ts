@@ -158,7 +158,8 @@ function buildFileGuard(
           const release = ledger.reserve(pod ?? '', version, entry);
           return release === 'conflict' ? release : { release: async () => release() };
         },
-        confirmReservation: async () => (ledger.confirm(pod ?? '', readAt) ? 'kept' : 'conflict'),
+        confirmReservation: async () =>
+          ledger.confirm(pod ?? '', readAt) ? 'persisted' : 'conflict',
         endReservations(answers, view) {
           // A member that timed out while this process was busy may be up. Counting it as down
           // would end its reservation too early.

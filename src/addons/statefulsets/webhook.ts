@@ -20,11 +20,11 @@ import {
 } from '../../webhook/admission/object-reviews.ts';
 import { decideWithEtcd, decideWithoutEtcd, type ShrinkVerdict } from './decide-shrink.ts';
 import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
-import { findNewerData, UNNAMED_CORRUPTION } from '../../decision/last-copy.ts';
+import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER } from '../../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
 import { formatNames } from '../../decision/messages/format.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
-import { getDataLocation } from '../../kubernetes/members/data-location.ts';
+import { getDataRetention } from '../../kubernetes/members/data-retention.ts';
 import { getMemberPort } from '../../kubernetes/members/live-pod.ts';
 import {
   buildUnreadCluster,
@@ -148,8 +148,8 @@ function findRemovedPods(
   const { livePods, guard } = reading;
   const removed = livePods.filter((pod) => isPodRemoved(pod, request, facts));
   const lostLocations = removed.flatMap((pod) => {
-    const data = getDataLocation(pod, getMemberPort(guard.spec, pod));
-    return data.kind === 'goes' ? [data.where] : [];
+    const data = getDataRetention(pod, getMemberPort(guard.spec, pod));
+    return data.kind === 'lost' ? [data.where] : [];
   });
   // Stand-in pods hold no etcd data.
   const losesAll = lostLocations.length === livePods.length && guard.spec.members.runOn !== 'Nodes';
@@ -232,7 +232,10 @@ function findLastCopyRisk(
   );
   const ids = new Set(pods.flatMap(({ name }) => view.candidateMemberIds(name)));
   const removesVoter = view.members.some(({ id, learner }) => !learner && ids.has(id));
-  return newerData ?? (view.corruptUnnamed && removesVoter ? UNNAMED_CORRUPTION : undefined);
+  return (
+    newerData ??
+    (view.hasCorruptAlarmWithoutMember && removesVoter ? CORRUPT_ALARM_WITHOUT_MEMBER : undefined)
+  );
 }
 
 /** Adds a warning if the request is allowed and removes pods whose claims are being deleted. */

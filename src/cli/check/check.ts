@@ -120,13 +120,14 @@ function describeExpectedVoters({ voters, expectedVoters }: ClusterView): string
 function describeRemoval(pod: string, view: ClusterView, healthy: readonly MemberView[]): string {
   const candidateIds = view.candidateMemberIds(pod);
   const countedVoters = healthy.filter(({ dataAtRisk }) => dataAtRisk === null);
-  const [{ remaining, needed } = { remaining: countedVoters.length, needed: view.quorum }] = candidateIds
-    .map((candidateId) => {
-      const removedMember = healthy.find(({ id }) => id === candidateId) ?? null;
-      const remainingCount = countedVoters.filter((member) => member !== removedMember).length;
-      return { remaining: remainingCount, needed: countVotersToKeep(view, removedMember) };
-    })
-    .toSorted((a, b) => a.remaining - a.needed - (b.remaining - b.needed));
+  const [{ remaining, needed } = { remaining: countedVoters.length, needed: view.quorum }] =
+    candidateIds
+      .map((candidateId) => {
+        const removedMember = healthy.find(({ id }) => id === candidateId) ?? null;
+        const remainingCount = countedVoters.filter((member) => member !== removedMember).length;
+        return { remaining: remainingCount, needed: countVotersToKeep(view, removedMember) };
+      })
+      .toSorted((a, b) => a.remaining - a.needed - (b.remaining - b.needed));
   const qualifier = candidateIds.length > 1 ? ' (whichever member it is)' : '';
   return `without ${pod}${qualifier}: ${remaining} ${remaining >= needed ? '>=' : '<'} ${needed}, so ${describeOutcome(remaining, needed, view.quorum)}`;
 }

@@ -77,7 +77,9 @@ async function selectGuard(
 ): Promise<SelectedCluster> {
   const { namespace } = guards;
   const snapshots = listEffectiveGuards(await guards.find(namespace), guard);
-  const nameMatches = snapshots.filter(({ cluster }) => guard === null || cluster.guard.name === guard);
+  const nameMatches = snapshots.filter(
+    ({ cluster }) => guard === null || cluster.guard.name === guard,
+  );
   const candidates = nameMatches.filter(
     // A guard that cannot be read might select any pod.
     ({ cluster: { pods, failure } }) =>

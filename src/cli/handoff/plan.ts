@@ -6,7 +6,7 @@ import {
   type ClusterView,
   type MemberView,
 } from '../../decision/cluster-view.ts';
-import { UNNAMED_CORRUPTION } from '../../decision/last-copy.ts';
+import { CORRUPT_ALARM_WITHOUT_MEMBER } from '../../decision/last-copy.ts';
 import { chooseSuccessor } from '../../decision/successor.ts';
 import type { LeaderRef } from '../../decision/verdict.ts';
 import type { Answer } from '../../decision/situation.ts';
@@ -50,16 +50,16 @@ export function planMove(
   answers: ReadonlyMap<string, Answer>,
 ): Plan {
   const { cluster } = selectedCluster;
-  const title = toObjectKey(cluster.guard);
+  const guardKey = toObjectKey(cluster.guard);
   const view = buildClusterView(cluster, answers);
   const leader = requireLeader(view, selectedCluster, answers);
   const unknownPod = [pod, to].find((name) => name !== null && !hasPod(name, cluster, view));
   if (typeof unknownPod === 'string')
-    throw new CommandError([`${title} has no pod ${unknownPod}`], 4);
+    throw new CommandError([`${guardKey} has no pod ${unknownPod}`], 4);
   if (pod !== null && !leader.pods.includes(pod)) return { kind: 'done', leader: leader.pod };
   if (to !== null && leader.pods.includes(to)) return { kind: 'done', leader: to };
-  const obstacle = view.corruptUnnamed
-    ? UNNAMED_CORRUPTION.cause
+  const obstacle = view.hasCorruptAlarmWithoutMember
+    ? CORRUPT_ALARM_WITHOUT_MEMBER.cause
     : findObstacle(leader.pod, cluster, answers);
   if (obstacle !== null) throw buildNotMovedError(cluster, obstacle);
   return { kind: 'move', from: leader, to: resolveSuccessor(leader, to, view, cluster) };
@@ -77,10 +77,10 @@ function requireLeader(
 ): MemberView & LeaderRef {
   const unknownLeaderReason = describeUnknownLeader(view, answers);
   if (unknownLeaderReason !== null) {
-    const title = toObjectKey(selectedCluster.cluster.guard);
+    const guardKey = toObjectKey(selectedCluster.cluster.guard);
     const message = hasNoAnswers(view)
-      ? `${title} can't be asked from here: ${unknownLeaderReason}. ${describeManualSteps(selectedCluster)}`
-      : `leadership of ${title} is not moved, because the leader is not known: ${unknownLeaderReason}`;
+      ? `${guardKey} can't be asked from here: ${unknownLeaderReason}. ${describeManualSteps(selectedCluster)}`
+      : `leadership of ${guardKey} is not moved, because the leader is not known: ${unknownLeaderReason}`;
     throw new CommandError([message], 3);
   }
   const leader = view.members.find(({ id }) => isLeader(view, id));
@@ -141,8 +141,7 @@ function resolveSuccessor(
   const others = members.filter(({ id }) => id !== leader);
   const candidates = to === null ? others : others.filter(({ pods }) => pods.includes(to));
   const healthyVoters = candidates.filter(
-    ({ learner, health, dataAtRisk }) =>
-      !learner && health === 'Healthy' && dataAtRisk === null,
+    ({ learner, health, dataAtRisk }) => !learner && health === 'Healthy' && dataAtRisk === null,
   );
   const candidate = chooseSuccessor(healthyVoters, cluster.pods);
   if (candidate !== null) return candidate;

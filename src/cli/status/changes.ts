@@ -83,7 +83,8 @@ export class LeaderTracker {
   listAlerts(nowMs: number): readonly string[] {
     return [...this.#histories].flatMap(([title, history]) => {
       const { leader, previousLeader, changedAtMs, isConfirmed } = history;
-      if (!isConfirmed && leader !== null) return [`NO LEADER CONFIRMED: ${title} (it was ${leader})`];
+      if (!isConfirmed && leader !== null)
+        return [`NO LEADER CONFIRMED: ${title} (it was ${leader})`];
       const ageMs = nowMs - changedAtMs;
       if (previousLeader === null || leader === null || ageMs >= HIGHLIGHT_MS) return [];
       const ageSeconds = Math.floor(ageMs / 1_000);

@@ -143,7 +143,8 @@ function buildRecordedReport(
   const { object } = snapshot;
   const status = parseGuardStatus(object);
   const reachable = status.conditions?.find(({ type }) => type === 'Reachable');
-  const voterNotes = reachable?.status === 'True' ? [] : describeLastKnownVoters(object, Date.now());
+  const voterNotes =
+    reachable?.status === 'True' ? [] : describeLastKnownVoters(object, Date.now());
   const notes = hasRecordedStatus(snapshot)
     ? [describeRecordedStatus(object, why, Date.now()), ...voterNotes]
     : [`${toSentence(why)} The guard has recorded nothing about the cluster yet, either.`];

@@ -58,7 +58,7 @@ function buildOverrideAdvice(context: RuleContext): Advice {
 }
 
 function describeRiskWithoutLeader({ data }: TargetFacts): string {
-  return data.kind === 'stays'
+  return data.kind === 'retained'
     ? 'its data stays, but it may not answer again until the quorum is back'
     : 'data may be lost';
 }
@@ -72,7 +72,7 @@ function describeOverrideRisk(context: RuleContext): string {
   if (isBelowExpectedQuorum(context)) return 'etcd runs on with too few voters';
   // Re-adding the member needs a quorum, which a two-voter cluster lacks once that member's data is
   // lost.
-  const isPermanent = view.voters <= 2 && situation.target.data.kind === 'goes';
+  const isPermanent = view.voters <= 2 && situation.target.data.kind === 'lost';
   return isPermanent
     ? 'etcd stops for good, as its data goes with it'
     : 'etcd stops until it is back';
@@ -126,9 +126,9 @@ export function describeVotersKept(context: RuleContext): string {
 export function describeDataAtRisk(context: RuleContext): string {
   const { down, data } = context.situation.target;
   const isDown = down !== null && context.answer?.kind === 'silent';
-  if (data.kind === 'stays' || !(isDown || losesVolume(context))) return '';
+  if (data.kind === 'retained' || !(isDown || losesVolume(context))) return '';
   const subject = isDown ? 'It is down, but its' : 'Its';
-  return data.kind === 'goes'
+  return data.kind === 'lost'
     ? `${subject} data would go with it (${data.where}).`
     : `${subject} data may go with it: ${data.why}.`;
 }

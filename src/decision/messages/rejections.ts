@@ -16,8 +16,11 @@ export function describeChangedCredentials(
 ): { readonly why: string; readonly next: readonly Advice[] } | null {
   const { guard, situation } = context;
   // EtcdGuards from files don't record whether they have seen a quorum, and can't be suspended with kubectl.
-  if (guard === null || guard.neverSawQuorum === true || guard.podsFrom === 'addresses') return null;
-  const rejectedSettings = new Set([...(situation.answers?.values() ?? [])].map(getRejectedSetting));
+  if (guard === null || guard.neverSawQuorum === true || guard.podsFrom === 'addresses')
+    return null;
+  const rejectedSettings = new Set(
+    [...(situation.answers?.values() ?? [])].map(getRejectedSetting),
+  );
   const retry = [
     'then make its controller retry at once',
     formatRetryCommand(situation.target),

@@ -6,7 +6,7 @@ export const rule: Rule = {
   reason: 'AlreadyGoing',
   why: 'the pod is terminating already; the last DELETE must pass, or it hangs',
   applies: ({ situation }) => situation.target.terminating,
-  outcome: () => allow('AlreadyGoing', 'no'),
+  outcome: () => allow('AlreadyGoing', { reserve: 'no' }),
 };
 
 export const messages: RuleMessages = {

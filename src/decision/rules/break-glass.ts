@@ -19,7 +19,7 @@ export const rule: Rule = {
   reason: 'BreakGlass',
   why: 'a person annotated the pod with a reason, and that has not expired',
   applies: ({ situation: { target, nowMs } }) => isBreakGlassActive(target.breakGlass, nowMs),
-  outcome: () => allow('BreakGlass', 'ifPossible'),
+  outcome: () => allow('BreakGlass', { reserve: 'ifPossible' }),
 };
 
 /** True if the break-glass annotations are present, valid and not expired. */

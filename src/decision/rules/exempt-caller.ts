@@ -7,7 +7,7 @@ export const rule: Rule = {
   reason: 'ExemptCaller',
   why: 'each EtcdGuard that selects the pod names the caller in `policy.exempt`',
   applies: ({ situation: { guards, request } }) => isExempt(request.user, guards),
-  outcome: () => allow('ExemptCaller', 'ifPossible'),
+  outcome: () => allow('ExemptCaller', { reserve: 'ifPossible' }),
 };
 
 export const messages: RuleMessages = {

@@ -17,7 +17,7 @@ export const rule: Rule = {
   // this one.
   applies: (context) =>
     isKnownDown(context) && !losesVolume(context) && evaluateAfterQuery(context, canBeReplaced),
-  outcome: () => allow('KnownDown', 'ifPossible'),
+  outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
 };
 
 export const garbageCollectionRule: Rule = {
@@ -29,7 +29,7 @@ export const garbageCollectionRule: Rule = {
     context.situation.target.customOwner !== undefined &&
     isGarbageCollectionAllowed(context.situation) &&
     evaluateAfterQuery(context, isEtcdStopped),
-  outcome: () => allow('KnownDown', 'ifPossible'),
+  outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
 };
 
 /** True if no member answers and no pod is Ready. A Ready pod might serve clients even if etcd-guard can't reach it. */
@@ -56,7 +56,7 @@ function canBeReplaced(context: RuleContext): boolean {
   if (context.answer?.kind !== 'silent') return false;
   const quorumRemains = context.view?.leader.kind === 'confirmed' && !hasTooFewVoters(context);
   return (
-    context.situation.target.data.kind === 'stays' ||
+    context.situation.target.data.kind === 'retained' ||
     (quorumRemains && findLastCopyRisk(context) === null)
   );
 }

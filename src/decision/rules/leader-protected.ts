@@ -7,7 +7,7 @@ import {
   type RuleContext,
 } from '../rule-context.ts';
 import { isEligibleForHandOff } from '../callers.ts';
-import { UNNAMED_CORRUPTION } from '../last-copy.ts';
+import { CORRUPT_ALARM_WITHOUT_MEMBER } from '../last-copy.ts';
 import { isAllowedAsOperator } from '../operator.ts';
 import {
   dependsOnLaggingVoters,
@@ -105,7 +105,7 @@ function getsHandOff({ guard, situation }: RuleContext): boolean {
 
 function canTransferLeadership(context: RuleContext): boolean {
   // A CORRUPT alarm names no member, so the successor might be the damaged one.
-  if (context.view?.corruptUnnamed === true) return false;
+  if (context.view?.hasCorruptAlarmWithoutMember === true) return false;
   return (
     context.answer?.kind === 'status' &&
     context.candidateIds.length === 1 &&
@@ -130,7 +130,7 @@ function findSuccessor(context: RuleContext): LeaderRef | null {
 function evaluateDryRunHandOff(context: RuleContext, successor: string): RuleResult | ProofStep {
   if (context.situation.proof === null) return buildProofStep(context);
   if (!evaluateProof(context).holds) return applyUnknownPolicy(context);
-  return { ...allow(getFollowerReason(context), 'required'), successor };
+  return { ...allow(getFollowerReason(context), { reserve: 'required' }), successor };
 }
 
 /** Returns the reason the request would be allowed with if the leader were a follower. */
@@ -190,8 +190,8 @@ function describeAnsweringLeader(
   leaderClause: string,
   handOffFailure: string,
 ): PodDenial {
-  if (context.view?.corruptUnnamed === true && context.guard !== null) {
-    const { cause, buildAdvice } = UNNAMED_CORRUPTION;
+  if (context.view?.hasCorruptAlarmWithoutMember === true && context.guard !== null) {
+    const { cause, buildAdvice } = CORRUPT_ALARM_WITHOUT_MEMBER;
     return {
       why: [`${leaderClause}, and leadership is not handed off: ${cause}.`],
       next: buildAdvice(context.guard),

@@ -6,7 +6,7 @@ export const rule: Rule = {
   reason: 'Learner',
   why: 'its member has no vote',
   applies: ({ member }) => member?.learner === true,
-  outcome: () => allow('Learner', 'ifPossible'),
+  outcome: () => allow('Learner', { reserve: 'ifPossible' }),
 };
 
 export const messages: RuleMessages = {

@@ -20,7 +20,7 @@ export const noSignOfEtcd: Rule = {
     if (answers === null) return obstacle === null ? { kind: 'ask' } : true;
     return [...answers.values()].every(({ kind }) => kind === 'silent');
   },
-  outcome: () => allow('NotAMember', 'required'),
+  outcome: () => allow('NotAMember', { reserve: 'required' }),
 };
 
 export const rule: Rule = {
@@ -28,7 +28,7 @@ export const rule: Rule = {
   reason: 'NotAMember',
   why: 'it answers as no member, or all members are known to be other pods',
   applies: ({ view, memberId }) => view?.list === 'agreed' && memberId === null,
-  outcome: () => allow('NotAMember', 'no'),
+  outcome: () => allow('NotAMember', { reserve: 'no' }),
 };
 
 export const messages: RuleMessages = {

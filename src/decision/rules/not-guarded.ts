@@ -6,7 +6,7 @@ export const rule: Rule = {
   reason: 'NotGuarded',
   why: 'no EtcdGuard selects the pod',
   applies: ({ situation }) => situation.guards.length === 0,
-  outcome: () => allow('NotGuarded', 'no'),
+  outcome: () => allow('NotGuarded', { reserve: 'no' }),
 };
 
 export const messages: RuleMessages = {

@@ -7,7 +7,7 @@ export const mirrorOrUnscheduled: Rule = {
   reason: 'NotRunningHere',
   why: 'a mirror pod, or never scheduled',
   applies: ({ situation: { target } }) => target.mirror || target.unscheduled,
-  outcome: () => allow('NotRunningHere', 'ifPossible'),
+  outcome: () => allow('NotRunningHere', { reserve: 'ifPossible' }),
 };
 
 export const finished: Rule = {
@@ -16,7 +16,7 @@ export const finished: Rule = {
   why: 'Succeeded or Failed, while its member does not answer and no voter names it leader; and the claim of its data stays',
   applies: (context) =>
     isFinishedMemberPod(context) && evaluateAfterQuery(context, isSilentAndNotLeader),
-  outcome: () => allow('NotRunningHere', 'ifPossible'),
+  outcome: () => allow('NotRunningHere', { reserve: 'ifPossible' }),
 };
 
 /**

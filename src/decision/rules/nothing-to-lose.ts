@@ -13,7 +13,7 @@ export const rule: Rule = {
   reason: 'NothingToLose',
   why: 'it does not answer or is not healthy, and enough others are',
   applies: (context) => context.member?.health !== 'Healthy' && !hasTooFewVoters(context),
-  outcome: () => allow('NothingToLose', 'required'),
+  outcome: () => allow('NothingToLose', { reserve: 'required' }),
 };
 
 export const messages: RuleMessages = {

@@ -10,7 +10,7 @@ export const rule: Rule = {
     request.preconditionUid !== null &&
     target.uid !== null &&
     request.preconditionUid !== target.uid,
-  outcome: () => allow('PreconditionStale', 'no'),
+  outcome: () => allow('PreconditionStale', { reserve: 'no' }),
 };
 
 export const messages: RuleMessages = {

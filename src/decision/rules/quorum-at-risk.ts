@@ -7,7 +7,7 @@ import {
   type RuleContext,
 } from '../rule-context.ts';
 import { dependsOnLaggingVoters, buildProofStep } from '../proof.ts';
-import type { DataLocation, Reservation } from '../situation.ts';
+import type { DataRetention, Reservation } from '../situation.ts';
 import {
   describeDataAtRisk,
   formatPodDenial,
@@ -32,7 +32,7 @@ export const onlyVoterWarned: Rule = {
   reason: 'QuorumAtRisk',
   why: 'it is the only voter, so that no other could lead or prove anything, and the policy is to warn',
   applies: (context) => isOnlyVoter(context) && acceptsDowntime(context),
-  outcome: () => allow('QuorumAtRisk', 'ifPossible'),
+  outcome: () => allow('QuorumAtRisk', { reserve: 'ifPossible' }),
 };
 
 export const lagUnproven: Rule = {
@@ -64,7 +64,7 @@ export const tooFewVotersWarned: Rule = {
   reason: 'QuorumAtRisk',
   why: 'fewer healthy voters than the quorum would be left, and the policy is to warn',
   applies: hasTooFewVoters,
-  outcome: () => allow('QuorumAtRisk', 'required'),
+  outcome: () => allow('QuorumAtRisk', { reserve: 'required' }),
 };
 
 export const messages: RuleMessages = {
@@ -117,12 +117,12 @@ function describeQuorumLoss(context: RuleContext): string {
 }
 
 /** Describes what happens to a cluster when its only voter is deleted. */
-function describeOnlyVoterLoss(data: DataLocation): string {
+function describeOnlyVoterLoss(data: DataRetention): string {
   const outage = 'etcd stops until its pod is back';
   switch (data.kind) {
-    case 'stays':
+    case 'retained':
       return outage;
-    case 'goes':
+    case 'lost':
       return `etcd stops, and its data is lost with the pod, as it is ${data.where}`;
     case 'unknown':
       return `${outage}, and it can't be told whether its data outlives the pod: ${data.why}`;

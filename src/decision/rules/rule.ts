@@ -30,7 +30,7 @@ export interface RuleMessages {
   readonly warnings?: (context: RuleContext) => readonly string[];
 }
 
-export function allow(reason: Reason, reserve: Allow['reserve']): AllowOutcome {
+export function allow(reason: Reason, { reserve }: Pick<Allow, 'reserve'>): AllowOutcome {
   return { kind: 'allow', reason, reserve };
 }
 

@@ -14,7 +14,7 @@ export const rule: Rule = {
   reason: 'Spared',
   why: 'a healthy follower that the quorum can spare',
   applies: () => true,
-  outcome: () => allow('Spared', 'required'),
+  outcome: () => allow('Spared', { reserve: 'required' }),
 };
 
 export const messages: RuleMessages = {

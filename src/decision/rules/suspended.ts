@@ -7,7 +7,7 @@ export const rule: Rule = {
   why: 'each EtcdGuard that selects the pod has `spec.suspend`: its etcd is being shut down',
   applies: ({ situation: { guards } }) => guards.every((guard) => guard.suspended === true),
   // The whole cluster is shutting down, so a reservation would only block other deletions.
-  outcome: () => allow('Suspended', 'no'),
+  outcome: () => allow('Suspended', { reserve: 'no' }),
 };
 
 export const withStatefulSet: Rule = {
@@ -17,7 +17,7 @@ export const withStatefulSet: Rule = {
   applies: ({ situation: { guards, target } }) =>
     target.shutDown === true && guards.every(({ policy }) => policy.shutdown === 'Allow'),
   // The StatefulSet may be scaled up again before this pod is removed.
-  outcome: () => allow('Suspended', 'ifPossible'),
+  outcome: () => allow('Suspended', { reserve: 'ifPossible' }),
 };
 
 export const messages: RuleMessages = {

@@ -50,7 +50,7 @@ export const onlyVoterHangs: Rule = {
   reason: 'Unverifiable',
   why: 'it is the only pod of an etcd of one voter and shows no quorum, its data outlives it, and the policy is to warn',
   applies: isHangingOnlyVoter,
-  outcome: () => allow('Unverifiable', 'ifPossible'),
+  outcome: () => allow('Unverifiable', { reserve: 'ifPossible' }),
 };
 
 /**
@@ -66,7 +66,7 @@ function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): bo
     (guard.voters ?? 1) === 1,
     pods.every(({ name }) => name === target.name),
     list === null || list.length === 1,
-    target.data.kind === 'stays',
+    target.data.kind === 'retained',
     // After an obstacle the list of pods may be incomplete.
     currentObstacle === null && handOff.kind === 'none',
   ].every(Boolean);
@@ -131,9 +131,10 @@ export function applyUnknownPolicy(context: RuleContext): RuleResult {
   const { guard, situation } = context;
   if (guard === null || situation.handOff.kind !== 'none') return deny('Unverifiable');
   const { unknown } = guard.policy;
-  if (unknown === 'Allow' && !losesVolume(context)) return allow('Unverifiable', 'ifPossible');
+  if (unknown === 'Allow' && !losesVolume(context))
+    return allow('Unverifiable', { reserve: 'ifPossible' });
   if (unknown === 'AllowUntilSeen' && hasNeverSeenQuorum(context))
-    return allow('Unverifiable', 'required');
+    return allow('Unverifiable', { reserve: 'required' });
   return deny('Unverifiable');
 }
 
@@ -164,7 +165,7 @@ function describeLastCopy(context: RuleContext): PodDenial | null {
   const risk = findLastCopyRisk(context);
   if (risk === null || context.guard === null) return null;
   const summary = `${getTargetName(context)} may hold the last good copy of ${formatClusterName(context)}: ${risk.cause}.`;
-  const verb = context.situation.target.data.kind === 'goes' ? 'would' : 'may';
+  const verb = context.situation.target.data.kind === 'lost' ? 'would' : 'may';
   return {
     why: [summary, describeDataAtRisk(context) || `That data ${verb} go with the pod.`],
     next: risk.buildAdvice(context.guard),

@@ -42,7 +42,11 @@ export const servicesIn = defineResource(CORE, 'services', parseService);
 export const statefulSetsIn = defineResource(APPS, 'statefulsets', parseStatefulSet);
 export const deploymentsIn = defineResource(APPS, 'deployments', parseDeployment);
 export const leasesIn = defineResource('/apis/coordination.k8s.io/v1', 'leases', parseLease);
-export const disruptionBudgetsIn = defineResource('/apis/policy/v1', 'poddisruptionbudgets', parseBudget);
+export const disruptionBudgetsIn = defineResource(
+  '/apis/policy/v1',
+  'poddisruptionbudgets',
+  parseBudget,
+);
 export const eventsIn = (namespace: string | null) => untypedResource(CORE, 'events', namespace);
 
 /** Returns a resource whose objects are not parsed beyond their metadata, such as a custom resource. */

@@ -19,7 +19,7 @@ import {
 import { hideHostNetworkIps } from './auto-made.ts';
 import { ClaimCache } from '../members/claims.ts';
 import { Connections } from '../connections/connections.ts';
-import { readDataLossReasons } from '../members/data-loss.ts';
+import { readDataAtRisk } from '../members/data-loss.ts';
 import {
   getActiveEntries,
   toReservations,
@@ -160,7 +160,7 @@ export class ClusterReader {
       (pod) => !isJobPod(pod) && (names === null || matchesLabels(selector, pod.labels)),
     );
     const livePods = target === null ? selected : withTarget(selected, target);
-    const dataAtRiskByPod = await readDataLossReasons(livePods, loadedGuard, claims, remainingMs);
+    const dataAtRiskByPod = await readDataAtRisk(livePods, loadedGuard, claims, remainingMs);
     // Include unselected pods: one that lost its labels may still have a reservation.
     const pods = [...fetchedPods, ...livePods];
     return {

@@ -16,7 +16,7 @@ import {
   type GuardCandidate,
 } from './cluster-reader.ts';
 import { readClaimStates } from '../members/claims.ts';
-import { readCurrentDataLocation, type PodState } from '../members/data-loss.ts';
+import { readCurrentDataRetention, type PodState } from '../members/data-loss.ts';
 import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
 import { mayBeSuperseded } from './auto-made.ts';
@@ -114,7 +114,8 @@ export class KubernetesSource implements GuardSource {
     params: ReadParams,
   ): Promise<GuardedTarget | null> {
     if (!cached?.guard || second !== undefined || isSuspended(cached)) return null;
-    if (mayBeSuperseded(cached) || getKnownPodNames(cached.guard, params.pod.name) === null) return null;
+    if (mayBeSuperseded(cached) || getKnownPodNames(cached.guard, params.pod.name) === null)
+      return null;
     const { namespace, name } = cached.guard;
     const [liveGuard, result] = await Promise.all([
       this.#reader.reads.get(guardsIn(namespace), name, params.remainingMs()),
@@ -229,7 +230,7 @@ export class KubernetesSource implements GuardSource {
 function withShutdown(result: GuardedTarget, shutdown: 'stop' | 'recreate' | null): GuardedTarget {
   const { target } = result;
   const isShutDown =
-    shutdown === 'stop' || (shutdown === 'recreate' && target.data.kind !== 'goes');
+    shutdown === 'stop' || (shutdown === 'recreate' && target.data.kind !== 'lost');
   return isShutDown ? { ...result, target: { ...target, shutDown: true } } : result;
 }
 
@@ -241,7 +242,7 @@ async function readTargetFacts(
   remainingMs: TimeBudget,
 ): Promise<TargetFacts> {
   const claimStates = await readClaimStates(reads, pod, state.port, remainingMs);
-  const data = await readCurrentDataLocation(pod, { ...state, claimStates }, reads, remainingMs);
+  const data = await readCurrentDataRetention(pod, { ...state, claimStates }, reads, remainingMs);
   return { ...getTargetFacts(pod, state.port), down: state.down, data };
 }
 

@@ -102,14 +102,14 @@ export class ResourceLedger {
    * Checks that the entry is unchanged since it was read. A hand-off entry is also rewritten, so
    * that its original writer can't release it if the leadership transfer fails.
    */
-  async confirm({ guard }: LedgerReading, uid: string): Promise<'kept' | 'conflict'> {
+  async confirm({ guard }: LedgerReading, uid: string): Promise<'persisted' | 'conflict'> {
     const object = await this.#readGuard(guard);
     const ledger = object === null ? undefined : parseGuard(object).guard?.ledger;
     const entry = ledger?.[uid];
     if (object === null || entry === undefined || !isSameEntry(entry, guard.ledger[uid])) {
       return 'conflict';
     }
-    if (entry.handOffTo === undefined) return 'kept';
+    if (entry.handOffTo === undefined) return 'persisted';
     return this.#compareAndSwap(object, { ...ledger, [uid]: withNewTimestamp(entry) });
   }
 
@@ -117,14 +117,14 @@ export class ResourceLedger {
   async recordQuorum({ object, guard }: LedgerReading): Promise<'recorded' | 'conflict'> {
     const quorumSeenTime = new Date(this.#nowMs()).toISOString();
     const result = await this.#compareAndSwap(object, guard.ledger, { quorumSeenTime });
-    return result === 'kept' ? 'recorded' : result;
+    return result === 'persisted' ? 'recorded' : result;
   }
 
   /** Removes an entry, with retries. If they all fail, the entry expires after two minutes. */
   async #release(guard: EtcdGuard, uid: string, written: WrittenEntry): Promise<void> {
     for (let attempt = 1; attempt <= MAX_RELEASE_ATTEMPTS; attempt += 1) {
       try {
-        if ((await this.#tryRelease(guard, uid, written)) === 'kept') return;
+        if ((await this.#tryRelease(guard, uid, written)) === 'persisted') return;
       } catch (error) {
         if (!mayHaveSucceeded(error)) return;
         await delay(attempt * RELEASE_BACKOFF_MS, undefined, { ref: false });
@@ -136,10 +136,10 @@ export class ResourceLedger {
     guard: EtcdGuard,
     uid: string,
     { entry, replaced }: WrittenEntry,
-  ): Promise<'kept' | 'conflict'> {
+  ): Promise<'persisted' | 'conflict'> {
     const object = await this.#readGuard(guard);
     const ledger = object === null ? undefined : parseGuard(object).guard?.ledger;
-    if (object === null || !ledger || !isSameEntry(ledger[uid], entry)) return 'kept';
+    if (object === null || !ledger || !isSameEntry(ledger[uid], entry)) return 'persisted';
     const { [uid]: _own, ...others } = ledger;
     return this.#compareAndSwap(
       object,
@@ -152,14 +152,14 @@ export class ResourceLedger {
   }
 
   /**
-   * Writes the ledger and returns 'kept' if the guard is unchanged since it was read. Only one write per
+   * Writes the ledger and returns 'persisted' if the guard is unchanged since it was read. Only one write per
    * resourceVersion can succeed, so concurrent ones wait for the first and then return 'conflict'.
    */
   #compareAndSwap(
     object: KubernetesObject,
     ledger: Ledger,
     extraFields: Json = {},
-  ): Promise<'kept' | 'conflict'> {
+  ): Promise<'persisted' | 'conflict'> {
     const versionKey = `${object.metadata.uid} ${object.metadata.resourceVersion}`;
     const pendingWrite = this.#pendingWrites.get(versionKey);
     if (pendingWrite !== undefined)
@@ -175,13 +175,13 @@ export class ResourceLedger {
   async #replaceStatus(
     object: KubernetesObject,
     changedFields: Json,
-  ): Promise<'kept' | 'conflict'> {
+  ): Promise<'persisted' | 'conflict'> {
     const status = { ...getRawStatus(object), ...changedFields };
     const resource = guardsIn(object.metadata.namespace ?? null);
     try {
       const options = { subresource: 'status', timeoutMs: this.#timeoutMs } as const;
       await this.#api.replace(resource, { ...object, status }, options);
-      return 'kept';
+      return 'persisted';
     } catch (error) {
       const isConflict =
         error instanceof ApiError && ['conflict', 'not-found'].includes(error.code);
@@ -232,7 +232,7 @@ export function toReservations(
   targetUid: string,
   readAtMs: number,
 ): readonly Reservation[] {
-  // Deleting a claim removes no pod. `readDataLossReasons` handles those entries.
+  // Deleting a claim removes no pod. `readDataAtRisk` handles those entries.
   const podEntries = Object.entries(ledger).filter(([, { claim }]) => claim === undefined);
   return podEntries.map(([uid, entry]) => ({
     pod: entry.pod,

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Answer, DataRecord } from '../../decision/situation.ts';
 import { onApiError, type ApiGetter } from '../api/api.ts';
 import { claimsIn } from '../api/resources.ts';
-import { getDataLocation } from '../members/data-location.ts';
+import { getDataRetention } from '../members/data-retention.ts';
 import { getClaimNames } from '../members/claims.ts';
 import { getMemberPort, type LivePod } from '../members/live-pod.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
@@ -93,7 +93,7 @@ export async function updateVolumeRecords(
       return { [volume.metadata.uid]: { ...record, claim } };
     });
     // A claim that is not known to hold the data might be shared by all pods, so the pod also gets its own record.
-    const isOnClaim = claims.length > 0 && getDataLocation(pod, port).kind === 'stays';
+    const isOnClaim = claims.length > 0 && getDataRetention(pod, port).kind === 'retained';
     return isOnClaim ? claimRecords : [...claimRecords, Promise.resolve({ [pod.uid]: record })];
   });
   const parts = await Promise.all([...keptRecords, ...newRecords]);

@@ -2,7 +2,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Mount } from '../../pods/volumes.ts';
 import type { PersistentVolumeClaim } from '../../objects/kinds.ts';
 import { nonEmpty } from '../../text/json.ts';
-import { listDataMounts } from './data-location.ts';
+import { listDataMounts } from './data-retention.ts';
 import {
   ApiError,
   type KubernetesObject,

@@ -4,8 +4,8 @@ import { getOwn, nonEmpty, toRecord } from '../../text/json.ts';
 import { appendLikelyCause } from '../../text/paste-artifacts.ts';
 import { listFileSources } from '../../pods/mounted-file.ts';
 import type { ContainerSnapshot, EtcdOptions, PodSnapshot } from '../../pods/pod.ts';
-import type { DataLocation } from '../../decision/situation.ts';
-import { getDataLocation, getEtcdContainers } from './data-location.ts';
+import type { DataRetention } from '../../decision/situation.ts';
+import { getDataRetention, getEtcdContainers } from './data-retention.ts';
 import { ApiError, orApiError } from '../api/api.ts';
 
 /**
@@ -18,14 +18,14 @@ export const MAX_CONFIG_FILE_LENGTH = 16_384;
 type ReadConfigMap = (name: string) => Promise<ConfigMap | null>;
 
 /** Returns where the pod keeps its data. If etcd has a config file, reads that file from its ConfigMap. */
-export async function readDataLocation(
+export async function readDataRetention(
   pod: PodSnapshot,
   memberPort: number,
   readConfigMap: ReadConfigMap,
-): Promise<DataLocation> {
+): Promise<DataRetention> {
   const configuredPod = await applyConfigFile(pod, memberPort, readConfigMap);
   if (configuredPod instanceof Error) return { kind: 'unknown', why: configuredPod.message };
-  return getDataLocation(configuredPod, memberPort);
+  return getDataRetention(configuredPod, memberPort);
 }
 
 /**

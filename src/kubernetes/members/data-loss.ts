@@ -1,7 +1,7 @@
 import type { ApiGetter } from '../api/api.ts';
-import { getDataLocation } from './data-location.ts';
+import { getDataRetention } from './data-retention.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
-import type { DataLocation, DownCause } from '../../decision/situation.ts';
+import type { DataRetention, DownCause } from '../../decision/situation.ts';
 import {
   allOutlivePod,
   getClaimNames,
@@ -10,7 +10,7 @@ import {
   type ClaimCache,
   type ClaimStates,
 } from './claims.ts';
-import { applyConfigFile, readDataLocation } from './config-file.ts';
+import { applyConfigFile, readDataRetention } from './config-file.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { getMemberPort, type LivePod } from './live-pod.ts';
 import { getActiveEntries, type LoadedGuard } from '../guards/resource-ledger.ts';
@@ -25,7 +25,7 @@ export interface PodState {
 }
 
 /** Returns what happens to a pod's data when the pod is deleted, given its volumes and the state of their claims. */
-export async function readCurrentDataLocation(
+export async function readCurrentDataRetention(
   pod: LivePod,
   {
     spec: { members, policy },
@@ -33,16 +33,15 @@ export async function readCurrentDataLocation(
     down,
     claimStates,
   }: PodState & { readonly claimStates: ClaimStates },
-  reads: ApiGetter,
+  api: ApiGetter,
   remainingMs: TimeBudget,
-): Promise<DataLocation> {
+): Promise<DataRetention> {
   // Stand-in pods hold no etcd data.
-  if (members.runOn === 'Nodes') return { kind: 'stays' };
-  const readConfigMap = (name: string) =>
-    reads.get(configMapsIn(pod.namespace), name, remainingMs());
+  if (members.runOn === 'Nodes') return { kind: 'retained' };
+  const readConfigMap = (name: string) => api.get(configMapsIn(pod.namespace), name, remainingMs());
   if (!allOutlivePod(claimStates)) {
     const configuredPod = await applyConfigFile(pod, port, readConfigMap);
-    return getDataLocationFromClaims(
+    return getDataRetentionFromClaims(
       configuredPod instanceof Error ? pod : configuredPod,
       port,
       claimStates,
@@ -50,20 +49,20 @@ export async function readCurrentDataLocation(
   }
   // For a running pod the config file matters only to the warning for a single-voter cluster, so skip the read
   // otherwise.
-  if (down === null && policy.quorum !== 'Warn') return getDataLocation(pod, port);
-  return readDataLocation(pod, port, readConfigMap);
+  if (down === null && policy.quorum !== 'Warn') return getDataRetention(pod, port);
+  return readDataRetention(pod, port, readConfigMap);
 }
 
 /** Returns the data location of a pod that has a claim which is not known to outlive it. */
-function getDataLocationFromClaims(
+function getDataRetentionFromClaims(
   pod: PodSnapshot,
   port: number,
   claimStates: ClaimStates,
-): DataLocation {
-  const declared = getDataLocation(pod, port);
-  if (declared.kind === 'stays') {
-    const actual = getDataLocation(withClaimStates(pod, claimStates), port);
-    return actual.kind === 'stays' ? actual : { ...actual, viaClaimDeletion: true };
+): DataRetention {
+  const declared = getDataRetention(pod, port);
+  if (declared.kind === 'retained') {
+    const actual = getDataRetention(withClaimStates(pod, claimStates), port);
+    return actual.kind === 'retained' ? actual : { ...actual, viaClaimDeletion: true };
   }
   const [claim] = getClaimNames(pod, port).flatMap((name) => claimStates.get(name) ?? []);
   if (claim === undefined) return declared;
@@ -80,34 +79,34 @@ function getDataLocationFromClaims(
  * Finds the pods that will lose their data when they next terminate, although it is on persistent volumes. Returns the
  * reason by pod name.
  */
-export async function readDataLossReasons(
+export async function readDataAtRisk(
   pods: readonly LivePod[],
   { guard: { namespace, spec, ledger }, readAtMs }: Pick<LoadedGuard, 'guard' | 'readAtMs'>,
-  reads: ClaimCache,
+  claimCache: ClaimCache,
   remainingMs: TimeBudget,
 ): Promise<ReadonlyMap<string, string>> {
   if (spec.members.runOn === 'Nodes') return new Map();
   const claims = pods.flatMap((pod) => getClaimNames(pod, getMemberPort(spec, pod)));
-  await reads.prefetch(claims, remainingMs());
+  await claimCache.prefetch(claims, remainingMs());
   const lossesByClaimState = pods.map(
     async (pod): Promise<readonly (readonly [string, string])[]> => {
       const port = getMemberPort(spec, pod);
-      const claimStates = await readClaimStates(reads, pod, port, remainingMs);
+      const claimStates = await readClaimStates(claimCache, pod, port, remainingMs);
       if (allOutlivePod(claimStates)) return [];
-      const data = await readCurrentDataLocation(
+      const data = await readCurrentDataRetention(
         pod,
         { spec, port, down: null, claimStates },
-        reads,
+        claimCache,
         remainingMs,
       );
-      if (data.kind === 'stays' || data.viaClaimDeletion !== true) return [];
-      return [[pod.name, data.kind === 'goes' ? data.where : data.why]];
+      if (data.kind === 'retained' || data.viaClaimDeletion !== true) return [];
+      return [[pod.name, data.kind === 'lost' ? data.where : data.why]];
     },
   );
   // A claim whose deletion was allowed counts as lost until it is seen to be removed or replaced.
   const lossesByReservation = Object.entries(getActiveEntries(ledger, [], readAtMs)).map(
     async ([uid, { pod, claim = '' }]): Promise<readonly (readonly [string, string])[]> => {
-      const currentClaim = await reads
+      const currentClaim = await claimCache
         .get(claimsIn(namespace), claim, remainingMs())
         .catch(() => undefined);
       const isRemoved =

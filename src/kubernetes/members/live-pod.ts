@@ -8,7 +8,7 @@ import type { PodFacts } from '../../decision/situation.ts';
 import { parseHost, withDefaultPort } from '../connections/address.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { formatAddress } from '../../webhook/server/listen.ts';
-import { getEtcdContainers } from './data-location.ts';
+import { getEtcdContainers } from './data-retention.ts';
 import { explainStoppedMember, type Explanation } from './stopped-member.ts';
 
 /** The client port if neither the EtcdGuard nor the pod names one. */

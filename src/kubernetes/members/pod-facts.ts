@@ -6,7 +6,7 @@ import {
 import type { BreakGlass, TargetFacts } from '../../decision/situation.ts';
 import { toCustomOwner } from './custom-owner.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
-import { getDataLocation, UNKNOWN_DATA_LOCATION } from './data-location.ts';
+import { getDataRetention, UNKNOWN_DATA_LOCATION } from './data-retention.ts';
 
 /** Returns the facts for a pod of which only the name is known. Everything else counts as absent. */
 export function getFactsByName(namespace: string, name: string): TargetFacts {
@@ -42,7 +42,7 @@ export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): Tar
     finished: isFinished(pod),
     ...(customOwner !== null && { customOwner }),
     breakGlass: getBreakGlass(pod.annotations),
-    data: getDataLocation(pod, memberPort),
+    data: getDataRetention(pod, memberPort),
     looksLikeEtcd: isLabelledAsEtcd(labels) && !isJobPod(pod),
     // Without a spec, it is unknown whether the pod runs etcd.
     ...(pod.containers.length > 0 && !looksLikeMember(pod) && { noSignOfEtcd: true as const }),

@@ -19,7 +19,7 @@ interface RotationState {
   /** The certificate that this replica serves, or null if it has none yet. */
   readonly served: SignedCertificate | null;
   /** The last complete content of the Secret that this replica saw, if any. */
-  readonly lastComplete: SecretContent | null;
+  readonly lastSecretWithKey: SecretContent | null;
   /** The DNS names and IP addresses that the certificate must cover. */
   readonly names: readonly string[];
   readonly nowMs: number;
@@ -66,19 +66,19 @@ export async function planNextChange(state: RotationState): Promise<SecretChange
  * it. Keeps our other CAs that they trust, since another replica may be using them.
  */
 async function planInitialContent(state: RotationState): Promise<SecretChange> {
-  const { trust, nowMs, lastComplete } = state;
+  const { trust, nowMs, lastSecretWithKey } = state;
   const { next, logChange }: SecretChange =
-    lastComplete === null
+    lastSecretWithKey === null
       ? await planNewAuthority('there is none', state)
       : {
-          next: lastComplete,
+          next: lastSecretWithKey,
           logChange: (log, fields) =>
             log.warn(fields, 'put the certificate that is served back into the Secret'),
         };
   const others = trust.trusted.filter(
     (candidate) =>
       !hasExpired(candidate, nowMs) &&
-      !includesCertificate(lastComplete?.authorities ?? [], candidate),
+      !includesCertificate(lastSecretWithKey?.authorities ?? [], candidate),
   );
   // The expiry of their last certificate is unknown, but it is at most SERVING_LIFETIME_MS away.
   const until = new Date(nowMs + SERVING_LIFETIME_MS);

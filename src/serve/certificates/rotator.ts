@@ -26,7 +26,7 @@ export class CertificateRotator {
   readonly #secret: SecretStore;
   readonly #caBundles: CaBundles;
   #served: SignedCertificate | null = null;
-  #lastComplete: SecretContent | null = null;
+  #lastSecretWithKey: SecretContent | null = null;
 
   constructor(options: RotatorOptions) {
     this.#context = { ...options, problems: new ProblemLog(options.log) };
@@ -39,7 +39,7 @@ export class CertificateRotator {
     const { problems } = this.#context;
     try {
       for (let step = 0; step < MAX_STEPS; step += 1) {
-        if ((await this.#step()) === 'done') break;
+        if ((await this.#step()) === 'stop') break;
       }
       problems.resolve('api-server');
     } catch (error) {
@@ -50,39 +50,39 @@ export class CertificateRotator {
   }
 
   /**
-   * Performs one step. The configuration is read before the Secret and written with that resourceVersion, so a
+   * Performs one step. The webhook configuration is read before the Secret and written with that resourceVersion, so a
    * caBundle based on an older Secret can't replace one based on a newer Secret.
    */
-  async #step(): Promise<'again' | 'done'> {
+  async #step(): Promise<'repeat' | 'stop'> {
     await this.#caBundles.read();
     const snapshot = await this.#secret.read();
-    if (snapshot === null) return 'done';
+    if (snapshot === null) return 'stop';
     const { stored } = snapshot;
     if (stored !== null) {
       this.#switchTo(stored);
       const outcome = await this.#updateSecret(snapshot, stored);
-      if (outcome !== 'nothing') return outcome;
+      if (outcome !== 'continue') return outcome;
     }
-    const authorities = (stored ?? this.#lastComplete)?.authorities ?? [];
-    return (await this.#caBundles.publish(authorities)) ? 'again' : 'done';
+    const authorities = (stored ?? this.#lastSecretWithKey)?.authorities ?? [];
+    return (await this.#caBundles.publish(authorities)) ? 'repeat' : 'stop';
   }
 
   /** Switches to the Secret's certificate once that is safe for clients that trust the current one. */
   #switchTo(stored: SecretContent): void {
     const { serving } = stored;
     if (serving === null) return;
-    if (stored.key !== null) this.#lastComplete = stored;
+    if (stored.key !== null) this.#lastSecretWithKey = stored;
     const { leaf, issuer } = serving;
     if (this.#served !== null && isSameCertificate(this.#served.leaf, leaf)) return;
     const { log, problems, serve } = this.#context;
     if (!this.#canServe(serving)) {
       const why = `not serving the new certificate before the webhooks have trusted ${formatAuthority(issuer)} for a while`;
-      problems.reportWaiting('hand-over', why);
+      problems.reportWaiting('certificate-switch', why);
       return;
     }
     this.#served = serving;
     serve(serving);
-    problems.resolve('hand-over');
+    problems.resolve('certificate-switch');
     const { validToDate: notAfter, subjectAltName: names } = leaf;
     log.info({ notAfter, names, authority: formatAuthority(issuer) }, 'serving a new certificate');
   }
@@ -105,25 +105,25 @@ export class CertificateRotator {
     );
   }
 
-  /** Writes the next update of the Secret, if one is due and allowed. */
+  /** Writes the next update of the Secret, if one is due and allowed. Returns 'continue' if the caBundles are next. */
   async #updateSecret(
     snapshot: SecretSnapshot,
     stored: SecretContent,
-  ): Promise<'nothing' | 'again' | 'done'> {
+  ): Promise<'continue' | 'repeat' | 'stop'> {
     const { nowMs, log } = this.#context;
     const change = await planNextChange({
       stored,
       served: this.#served,
-      lastComplete: this.#lastComplete,
+      lastSecretWithKey: this.#lastSecretWithKey,
       names: this.#listRequiredNames(stored),
       nowMs: nowMs(),
       trust: this.#caBundles,
     });
     if (change === null) {
       this.#secret.markUpToDate();
-      return 'nothing';
+      return 'continue';
     }
-    if (!this.#secret.mayWrite(snapshot)) return 'nothing';
+    if (!this.#secret.mayWrite(snapshot)) return 'continue';
     const consequence =
       this.#served === null
         ? 'not ready: a certificate that is not shared would break the other replicas'
@@ -137,8 +137,8 @@ export class CertificateRotator {
         ...(signer && { authority: formatAuthority(signer) }),
       });
     }
-    if (outcome !== 'failed') return 'again';
-    return change.freezesCaBundles ? 'done' : 'nothing';
+    if (outcome !== 'failed') return 'repeat';
+    return change.freezesCaBundles ? 'stop' : 'continue';
   }
 
   /**

@@ -156,22 +156,22 @@ export class SecretStore {
   }
 
   /**
-   * Writes the Secret. Returns 'lost' if another client changed it first, or 'failed' after logging the error
+   * Writes the Secret. Returns 'conflict' if another client changed it first, or 'failed' after logging the error
    * followed by `consequence`.
    */
   async write(
     { object }: SecretSnapshot,
     stored: SecretContent,
     consequence: string,
-  ): Promise<'written' | 'lost' | 'failed'> {
+  ): Promise<'written' | 'conflict' | 'failed'> {
     try {
       await this.#put(object, stored);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      if (error.code === 'conflict' || error.code === 'exists') return 'lost';
+      if (error.code === 'conflict' || error.code === 'exists') return 'conflict';
       // On update, 404 means that the Secret was just deleted. On create, it means that the namespace is
       // missing.
-      if (error.code === 'not-found' && object !== null) return 'lost';
+      if (error.code === 'not-found' && object !== null) return 'conflict';
       this.#context.problems.report('secret-writes', `${error.message} (${consequence})`);
       return 'failed';
     }

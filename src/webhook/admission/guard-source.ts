@@ -100,7 +100,7 @@ export interface GuardedCluster {
    * from releasing it. Called before the target is allowed again. Returns `conflict` if the reservation has ended or
    * been replaced, and rejects if that can't be determined.
    */
-  confirmReservation(): Promise<'kept' | 'conflict'>;
+  confirmReservation(): Promise<'persisted' | 'conflict'>;
   /**
    * Records permanently that a quorum was seen, unless the EtcdGuard has changed since it was read. Rejects if the
    * write fails. Absent if a quorum was seen before or nothing depends on it.

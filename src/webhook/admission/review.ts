@@ -1,7 +1,7 @@
 import { allMembersAnswer, type ClusterView } from '../../decision/cluster-view.ts';
 import { needsSuccessor, decide, getClusterView } from '../../decision/decide.ts';
 import type {
-  DataLocation,
+  DataRetention,
   Evidence,
   Guard,
   HandOffState,
@@ -129,7 +129,7 @@ class PodReview implements PodReviewKind {
       ...evidence,
       nowMs,
       request: this.#request,
-      target: restart ? { ...target, data: getDataLocationOnRestart(target.data) } : target,
+      target: restart ? { ...target, data: getDataRetentionOnRestart(target.data) } : target,
       handOff: this.#transfer.state,
       ...(endsTooLate && { obstacle: ENDS_TOO_LATE }),
     };
@@ -220,7 +220,7 @@ class PodReview implements PodReviewKind {
  * Returns what happens to the data if only the containers restart. Volumes are kept, but files
  * outside any volume are lost.
  */
-function getDataLocationOnRestart(data: DataLocation): DataLocation {
-  if (data.kind === 'stays' || data.inContainer === true) return data;
-  return data.kind === 'unknown' && data.viaClaimDeletion !== true ? data : { kind: 'stays' };
+function getDataRetentionOnRestart(data: DataRetention): DataRetention {
+  if (data.kind === 'retained' || data.inContainer === true) return data;
+  return data.kind === 'unknown' && data.viaClaimDeletion !== true ? data : { kind: 'retained' };
 }

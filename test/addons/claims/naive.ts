@@ -150,7 +150,7 @@ function unseen(s: ClaimSituation, { neverSawQuorum, policy }: Guard): Core | nu
 function asPods(s: ClaimSituation, name: string): Situation {
   const { namespace, breakGlass } = s.claim;
   const none = { terminating: false, mirror: false, unscheduled: false, finished: false };
-  const data = { kind: 'stays' } as const;
+  const data = { kind: 'retained' } as const;
   return {
     ...s,
     request: { ...s.request, operation: 'delete', preconditionUid: null },

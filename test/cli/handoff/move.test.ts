@@ -117,9 +117,7 @@ describe('the plan', () => {
   it('does not choose a member whose claim is being deleted', async () => {
     const { read, plan } = setUp();
     const dataAtRisk = 'on its claim, which is being deleted';
-    const pods = read().pods.map((pod) =>
-      pod.name === 'etcd-1' ? { ...pod, dataAtRisk } : pod,
-    );
+    const pods = read().pods.map((pod) => (pod.name === 'etcd-1' ? { ...pod, dataAtRisk } : pod));
     const cluster = { ...read(), pods };
     expect(await plan(ANYBODY, cluster)).toMatchObject({ to: { pod: 'etcd-2' } });
     await expect(plan({ pod: null, to: 'etcd-1' }, cluster)).rejects.toMatchObject(

@@ -485,10 +485,10 @@ describe('where a dead member keeps its data, by its config file', () => {
     ['/etc/etcd/e.yaml', 'one:/etc/etcd'],
   ])('that is at %s, from %s', async (file, mount) => {
     expect(await place(file, mount, 'claim:/var/etcd/data', 'scratch:/elsewhere')).toEqual({
-      kind: 'stays',
+      kind: 'retained',
     });
     expect(await place(file, mount, 'scratch:/var/etcd/data', 'claim:/elsewhere')).toEqual({
-      kind: 'goes',
+      kind: 'lost',
       where: 'on an emptyDir',
     });
   });
@@ -496,7 +496,7 @@ describe('where a dead member keeps its data, by its config file', () => {
   test('that repeats a key, of which etcd takes the last', async () => {
     configure({ 'e.yaml': 'data-dir: /elsewhere\ndata-dir: /var/etcd/data' });
     const mounts = ['whole:/etc/etcd', 'claim:/var/etcd/data', 'scratch:/elsewhere'];
-    expect(await place('/etc/etcd/e.yaml', ...mounts)).toEqual({ kind: 'stays' });
+    expect(await place('/etc/etcd/e.yaml', ...mounts)).toEqual({ kind: 'retained' });
   });
 
   test('that has an unknown tag, without a warning on stderr', async () => {
@@ -508,7 +508,7 @@ describe('where a dead member keeps its data, by its config file', () => {
     // Warnings are emitted on the next tick.
     await new Promise((resolve) => process.nextTick(resolve));
     process.off('warning', record);
-    expect([location, warnings]).toEqual([{ kind: 'stays' }, []]);
+    expect([location, warnings]).toEqual([{ kind: 'retained' }, []]);
   });
 
   test('is named where that can not be read', async () => {

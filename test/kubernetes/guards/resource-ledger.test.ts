@@ -266,7 +266,7 @@ describe('the confirmation', () => {
     await reserved(plain);
     const reading = read();
     const before = api.at('EtcdGuard', 'etcd');
-    expect(await ledger.confirm(reading, 'a')).toBe('kept');
+    expect(await ledger.confirm(reading, 'a')).toBe('persisted');
     expect(api.at('EtcdGuard', 'etcd')).toEqual(before);
   });
 
@@ -284,7 +284,7 @@ describe('the confirmation', () => {
   test('of a hand-off: its writer can’t take it back, and the candidate stays named', async () => {
     const held = await reserved(handOff);
     const { time, ...entry } = entries()['a'] ?? { time: '' };
-    expect(await ledger.confirm(read(), 'a')).toBe('kept');
+    expect(await ledger.confirm(read(), 'a')).toBe('persisted');
     await held.release();
     expect(entries()['a']).toMatchObject(entry);
     expect(Date.parse(entries()['a']?.time ?? '')).toBe(Date.parse(time));

@@ -603,7 +603,7 @@ describe('beside members that hang, a review', () => {
 });
 
 describe('a review whose time runs out while it waits for a round', () => {
-  it.each([{ finished: true }, { down: 'ContainersEnded', data: { kind: 'stays' } }] as const)(
+  it.each([{ finished: true }, { down: 'ContainersEnded', data: { kind: 'retained' } }] as const)(
     'does not take that for the silence of a pod with %o',
     async (facts) => {
       const { etcd, source } = clusterOf(3);

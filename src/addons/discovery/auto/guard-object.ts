@@ -7,7 +7,7 @@ import type { LabelSelector } from '../../../kubernetes/guards/label-selector.ts
 import type { OwnerReference } from '../../../objects/metadata.ts';
 import { asRecord, parseJson, type Json } from '../../../text/json.ts';
 import { parseJsonAnnotation, getLastApplied } from '../last-applied.ts';
-import { MACHINE_CALLERS } from '../operators.ts';
+import { AUTOMATED_CALLERS } from '../operators.ts';
 import { isOwnedBy, type FoundEtcd } from './found-etcd.ts';
 
 /** The fields of a guard's spec that auto-protect keeps up to date. */
@@ -47,7 +47,7 @@ const rawGuard = z.object({
  */
 export function buildGuard({ object, owner }: FoundEtcd, discovered: DiscoveredFields): Json {
   const { name, namespace } = object.metadata;
-  const fields = { ...discovered, handOff: MACHINE_CALLERS };
+  const fields = { ...discovered, handOff: AUTOMATED_CALLERS };
   const { policy, ...spec } = buildSpec(fields);
   const annotations = { [DISCOVERED_ANNOTATION]: JSON.stringify(fields) };
   return {
@@ -96,8 +96,8 @@ export function buildUpdatePatch(
     ([key, value]) =>
       isDeepStrictEqual(live[key], written[key]) && !isDeepStrictEqual(live[key], value),
   );
-  if (predatesHandOff(guard, written)) changes.push(['handOff', MACHINE_CALLERS]);
-  // An older CRD prunes this field, as after a rollback. A user who wants denials sets Deny explicitly.
+  if (predatesHandOff(guard, written)) changes.push(['handOff', AUTOMATED_CALLERS]);
+  // After a rollback the older CRD prunes this field, so restore it. A user who wants shutdowns denied sets Deny, which stays.
   const lacksShutdown = policy['shutdown'] === undefined;
   const isOwned = owner === null || isOwnedBy(guard, owner.uid);
   if (changes.length === 0 && isOwned && !lacksShutdown) return null;

@@ -28,7 +28,9 @@ export function findServiceEtcds(
       .toSorted(compareNewestFirst);
     if (pods.length === 0 && (selected.length > 0 || !guardNames.has(name))) return [];
     const ownPods = new Set(pods);
-    const hasSeveralServices = selected.some((pod) => (getOperatorServiceName(pod) ?? name) !== name);
+    const hasSeveralServices = selected.some(
+      (pod) => (getOperatorServiceName(pod) ?? name) !== name,
+    );
     const etcd: FoundEtcd = {
       kind: 'Service',
       object,

@@ -36,12 +36,7 @@ export const init = defineCommand(
   (config: ConfigOf<'init'>, { api, reader }, streams) => {
     const semaphore = new Semaphore(CONCURRENCY);
     const testConnection = createConnectionTest(reader, TEST_TIMEOUT_MS);
-    return propose(
-      config,
-      api,
-      (...args) => semaphore.run(() => testConnection(...args)),
-      streams,
-    );
+    return propose(config, api, (...args) => semaphore.run(() => testConnection(...args)), streams);
   },
 );
 

@@ -1,7 +1,7 @@
 import { statefulSetsIn } from '../../../kubernetes/api/resources.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
-import { MACHINE_CALLERS, isOwnedByOperator } from '../operators.ts';
+import { AUTOMATED_CALLERS, isOwnedByOperator } from '../operators.ts';
 import { MIN_FAULT_TOLERANT_SIZE, countInitialMembers } from '../peers.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import { proposeShutdown } from './shutdown.ts';
@@ -32,7 +32,7 @@ export async function proposePolicy(
   return {
     size,
     spec: {
-      handOff: MACHINE_CALLERS,
+      handOff: AUTOMATED_CALLERS,
       ...(isSmall && { quorum: 'Warn' }),
       unknown: maySurge ? 'Allow' : 'AllowUntilSeen',
       ...(shutdown?.isAllowed === true && { shutdown: 'Allow' }),

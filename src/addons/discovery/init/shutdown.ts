@@ -1,6 +1,6 @@
 import { formatSuspendCommand } from '../../../decision/messages/guard-command.ts';
 import { getClaimNames } from '../../../kubernetes/members/claims.ts';
-import { getDataLocation } from '../../../kubernetes/members/data-location.ts';
+import { getDataRetention } from '../../../kubernetes/members/data-retention.ts';
 import type { Member } from '../../../kubernetes/members/member.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import { CLIENT_PORT, findClientUrl } from '../client-url.ts';
@@ -63,7 +63,7 @@ function keepsData(statefulSet: StatefulSet, member: Member): boolean {
   const templates = statefulSet.spec?.volumeClaimTemplates ?? [];
   const templateClaims = new Set(templates.map(({ metadata }) => `${metadata?.name}-${pod.name}`));
   return (
-    getDataLocation(pod, port).kind === 'stays' &&
+    getDataRetention(pod, port).kind === 'retained' &&
     getClaimNames(pod, port).every((claim) => templateClaims.has(claim))
   );
 }

@@ -24,7 +24,12 @@ import {
   type ParsedLock,
   type LockStatus,
 } from './resource.ts';
-import { isCoveredByWebhook, buildLockStatus, findEnforcementGap, type LockFindings } from './status.ts';
+import {
+  isCoveredByWebhook,
+  buildLockStatus,
+  findEnforcementGap,
+  type LockFindings,
+} from './status.ts';
 import { NAMESPACES } from '../../../kubernetes/api/resources.ts';
 
 /** The dependencies of the status reconciler. */
@@ -164,13 +169,21 @@ export class LockStatusReconciler {
     const { api, configurationRef, isEnabled } = this.#context;
     const { lock } = parsedLock;
     if (lock === null) {
-      return { lock: parsedLock, matched: 0, unknownResources: [], uncountedResources: [], enforcementGap: null };
+      return {
+        lock: parsedLock,
+        matched: 0,
+        unknownResources: [],
+        uncountedResources: [],
+        enforcementGap: null,
+      };
     }
     const [scope, namespace] = await Promise.all([
       readWebhookScope(api, configurationRef.name, 'locks', isEnabled ? undefined : []),
       api.get(NAMESPACES, lock.namespace, API_TIMEOUT_MS),
     ]);
-    const matchCount = await this.#counter.count(lock, (name) => isCoveredByWebhook(scope, lock, name));
+    const matchCount = await this.#counter.count(lock, (name) =>
+      isCoveredByWebhook(scope, lock, name),
+    );
     const enforcementGap = findEnforcementGap(scope, lock, namespace?.metadata.labels ?? {});
     return { lock: parsedLock, ...matchCount, enforcementGap };
   }

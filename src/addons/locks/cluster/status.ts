@@ -113,7 +113,11 @@ function buildCountedCondition(
  * True if some webhook's rules cover the lock's operations on this resource, ignoring namespace
  * selectors.
  */
-export function isCoveredByWebhook({ webhooks }: WebhookScope, lock: Lock, resource: string): boolean {
+export function isCoveredByWebhook(
+  { webhooks }: WebhookScope,
+  lock: Lock,
+  resource: string,
+): boolean {
   return webhooks.some((webhook) => coversResource(webhook, lock, resource));
 }
 

@@ -7,7 +7,12 @@ import type { KubernetesApi } from '../../../kubernetes/api/api.ts';
 import { toObjectKey } from '../../../kubernetes/guards/guard-name.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import type { Json } from '../../../text/json.ts';
-import { parseChange, formatResourceName, formatResourceWithSubresource, type Change } from '../change.ts';
+import {
+  parseChange,
+  formatResourceName,
+  formatResourceWithSubresource,
+  type Change,
+} from '../change.ts';
 import type { Lock, LockVerdict } from '../evaluate.ts';
 import { DenialRecorder } from './denial-recorder.ts';
 import { createDenialCounter } from './metrics.ts';
@@ -75,7 +80,8 @@ function parseRequest(uid: string, request: Json) {
   const change = parseChange(uid, request);
   if (change === null) return null;
   const writesLock =
-    change.operation !== 'DELETE' && formatResourceWithSubresource(change) === 'exclusivelocks.etcd-guard.io';
+    change.operation !== 'DELETE' &&
+    formatResourceWithSubresource(change) === 'exclusivelocks.etcd-guard.io';
   return { change, advice: writesLock ? listLockWarnings(parseAnyObject(request['object'])) : [] };
 }
 

@@ -64,7 +64,11 @@ describe('counting', () => {
 
   test('takes each resource once, however often it is named', async () => {
     const resources = ['pods', 'gizmos', 'pods', 'gizmos'];
-    expect(await count({ resources })).toEqual({ matched: 1, unknownResources: ['gizmos'], uncountedResources: [] });
+    expect(await count({ resources })).toEqual({
+      matched: 1,
+      unknownResources: ['gizmos'],
+      uncountedResources: [],
+    });
   });
 
   test('leaves out what is not held', async () => {
@@ -78,7 +82,11 @@ describe('counting', () => {
     const resources = ['pods', 'statefulsets', 'gizmos', 'gizmos.example.com'];
     expect(await count({ resources })).toEqual({
       matched: 1,
-      unknownResources: ['statefulsets (is statefulsets.apps meant?)', 'gizmos', 'gizmos.example.com'],
+      unknownResources: [
+        'statefulsets (is statefulsets.apps meant?)',
+        'gizmos',
+        'gizmos.example.com',
+      ],
       uncountedResources: [],
     });
   });

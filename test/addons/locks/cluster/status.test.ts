@@ -171,8 +171,8 @@ describe('the status of a lock', () => {
   test('calls locked only what is', () => {
     const uncounted = ['secrets (no right to list them)'];
     const counted = (reason: string) =>
-      status({}, { uncounted, enforcementGap: buildFalseCondition(reason, 'm') }).conditions?.[2]
-        ?.message;
+      status({}, { uncountedResources, enforcementGap: buildFalseCondition(reason, 'm') })
+        .conditions?.[2]?.message;
     expect(counted('NamespaceNotLabelled')).toBe(
       'matched leaves out secrets (no right to list them)',
     );

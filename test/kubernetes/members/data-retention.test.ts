@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
-import { getDataLocation } from '../../../src/kubernetes/members/data-location.ts';
+import { getDataRetention } from '../../../src/kubernetes/members/data-retention.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -29,12 +29,12 @@ function place(containers: readonly Json[], more: Json = {}) {
   const spec = { nodeName: 'a', volumes: VOLUMES, containers: named, ...more };
   const pod = parsePodSnapshot({ metadata, spec });
   if (pod === null) throw new Error('no pod');
-  return getDataLocation(pod, 2379);
+  return getDataRetention(pod, 2379);
 }
 
-const STAYS = { kind: 'stays' };
-const ON_EMPTY_DIR = { kind: 'goes', where: 'on an emptyDir' };
-const ON_NOTHING = { kind: 'goes', where: 'in its container, on no volume', inContainer: true };
+const STAYS = { kind: 'retained' };
+const ON_EMPTY_DIR = { kind: 'lost', where: 'on an emptyDir' };
+const ON_NOTHING = { kind: 'lost', where: 'in its container, on no volume', inContainer: true };
 const PORT = { ports: [{ containerPort: 2379 }] };
 
 describe('the data of a pod', () => {
@@ -69,12 +69,12 @@ describe('the data of a pod', () => {
     [
       'an ephemeral volume',
       { args: ['--data-dir=/data'], ...mounting('generic:/data') },
-      { kind: 'goes', where: 'on an ephemeral volume' },
+      { kind: 'lost', where: 'on an ephemeral volume' },
     ],
     [
       'an inline CSI volume',
       { args: ['--data-dir=/data'], ...mounting('inline:/data') },
-      { kind: 'goes', where: 'on an ephemeral volume' },
+      { kind: 'lost', where: 'on an ephemeral volume' },
     ],
     [
       'the deepest of several mounts',

@@ -2,24 +2,24 @@ import { posix } from 'node:path';
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import type { ContainerSnapshot, PodSnapshot } from '../../pods/pod.ts';
 import { findContainingMount, type Mount } from '../../pods/volumes.ts';
-import type { DataLocation } from '../../decision/situation.ts';
+import type { DataRetention } from '../../decision/situation.ts';
 
 /** The data location of a pod of which only the name is known. */
-export const UNKNOWN_DATA_LOCATION: DataLocation = {
+export const UNKNOWN_DATA_LOCATION: DataRetention = {
   kind: 'unknown',
   why: 'its pod does not show it',
 };
 
-const ON_NO_VOLUME: DataLocation = {
-  kind: 'goes',
+const ON_NO_VOLUME: DataRetention = {
+  kind: 'lost',
   where: 'in its container, on no volume',
   inContainer: true,
 };
 
 /** Returns what happens to a member's data when its pod is deleted. `memberPort` identifies the etcd container. */
-export function getDataLocation(pod: PodSnapshot, memberPort: number | null): DataLocation {
+export function getDataRetention(pod: PodSnapshot, memberPort: number | null): DataRetention {
   const locations = getEtcdContainers(pod, memberPort).map((container) =>
-    getContainerDataLocation(container, pod.containers),
+    getContainerDataRetention(container, pod.containers),
   );
   return getWorstLocation(locations);
 }
@@ -92,17 +92,17 @@ function getDataPaths({ etcd }: ContainerSnapshot): readonly string[] | null {
   return [`${directory}/member/snap`, walDir ?? `${directory}/member/wal`];
 }
 
-function getContainerDataLocation(
+function getContainerDataRetention(
   container: ContainerSnapshot,
   containers: readonly ContainerSnapshot[],
-): DataLocation {
+): DataRetention {
   const { etcd, mounts } = container;
   // With a config file, etcd ignores its flags and environment variables.
   if (etcd.configFile !== null)
     return buildUnknownLocation(`its config file ${formatPath(etcd.configFile)} is not read`);
   const paths = getDataPaths(container);
-  if (paths === null) return guessDataLocation(container, containers);
-  return getWorstLocation(paths.map((path) => getPathDataLocation(path, mounts)));
+  if (paths === null) return guessDataRetention(container, containers);
+  return getWorstLocation(paths.map((path) => getPathDataRetention(path, mounts)));
 }
 
 /**
@@ -115,12 +115,12 @@ function toAbsolutePath(path: string | null, workingDir: string | null): string 
   return workingDir === null ? null : posix.join(workingDir, path ?? 'default.etcd');
 }
 
-function guessDataLocation(
+function guessDataRetention(
   { mounts }: ContainerSnapshot,
   containers: readonly ContainerSnapshot[],
-): DataLocation {
+): DataRetention {
   const mount = findMountSharedWithBackup(mounts, containers);
-  if (mount !== undefined) return getMountDataLocation(mount);
+  if (mount !== undefined) return getMountDataRetention(mount);
   // The data may be on any of the mounts, or on none.
   if (mounts.some(({ volume }) => volume.outlivesPod !== false)) {
     return buildUnknownLocation('it names no data directory, and its image may have any');
@@ -147,8 +147,10 @@ function findMountSharedWithBackup(
   return mounts.find(({ volume }) => dataVolumeNames.has(volume.name));
 }
 
-function getPathDataLocation(path: string, mounts: readonly Mount[]): DataLocation {
-  const [location = ON_NO_VOLUME, ...others] = listMountsAt(path, mounts).map(getMountDataLocation);
+function getPathDataRetention(path: string, mounts: readonly Mount[]): DataRetention {
+  const [location = ON_NO_VOLUME, ...others] = listMountsAt(path, mounts).map(
+    getMountDataRetention,
+  );
   return others.every(({ kind }) => kind === location.kind)
     ? location
     : buildUnknownLocation('its data directory depends on what its pod does not show');
@@ -163,25 +165,25 @@ function listMountsAt(path: string, mounts: readonly Mount[]): readonly (Mount |
   return [findContainingMount(posix.resolve('/', folder), mounts), ...mountsBelow];
 }
 
-function getMountDataLocation(mount: Mount | undefined): DataLocation {
+function getMountDataRetention(mount: Mount | undefined): DataRetention {
   if (mount === undefined) return ON_NO_VOLUME;
   const { outlivesPod, type } = mount.volume;
   if (outlivesPod === null) return buildUnknownLocation(`it is on ${type}`);
-  return outlivesPod ? { kind: 'stays' } : { kind: 'goes', where: `on ${type}` };
+  return outlivesPod ? { kind: 'retained' } : { kind: 'lost', where: `on ${type}` };
 }
 
 /** Returns the worst of the locations: data that is lost, then unknown, then kept. */
-function getWorstLocation(locations: readonly DataLocation[]): DataLocation {
+function getWorstLocation(locations: readonly DataRetention[]): DataRetention {
   return (
     locations.find((location) => location === ON_NO_VOLUME) ??
-    locations.find(({ kind }) => kind === 'goes') ??
+    locations.find(({ kind }) => kind === 'lost') ??
     locations.find(({ kind }) => kind === 'unknown') ??
     locations[0] ??
     UNKNOWN_DATA_LOCATION
   );
 }
 
-function buildUnknownLocation(why: string): DataLocation {
+function buildUnknownLocation(why: string): DataRetention {
   return { kind: 'unknown', why };
 }
 
