@@ -16,7 +16,7 @@ process.env['FUZZ_SEED'] = String(SEED);
 /** Random searches, models and fuzzers. */
 const MODEL = [
   'test/decision/{naive,properties,simulation,unread-pods}.test.ts',
-  'test/addons/*/{naive,fuzz}.test.ts',
+  'test/addons/*/{naive,fuzz,collector}.test.ts',
   'test/**/*-races.test.ts',
   'test/fuzz/**/*.test.ts',
   'test/model/*.test.ts',

@@ -169,7 +169,7 @@ describe('the status of a lock', () => {
   });
 
   test('calls locked only what is', () => {
-    const uncounted = ['secrets (no right to list them)'];
+    const uncountedResources = ['secrets (no right to list them)'];
     const counted = (reason: string) =>
       status({}, { uncountedResources, enforcementGap: buildFalseCondition(reason, 'm') })
         .conditions?.[2]?.message;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
+import { GARBAGE_COLLECTOR } from '../../../src/decision/callers.ts';
 import { collector, DATA_LOST, type Scene } from './collector.ts';
-import { explore, walk } from './explore.ts';
+import { explore, walk } from '../../model/explore.ts';
 
 const LIMIT = 200_000;
 

@@ -1,6 +1,6 @@
-import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
+import { GARBAGE_COLLECTOR } from '../../../src/decision/callers.ts';
 import { createJudge, type Judge, type Reading, type Setting } from './collector-reviews.ts';
-import type { Model, Step } from './explore.ts';
+import type { Model, Step } from '../../model/explore.ts';
 
 /**
  * The garbage collector asks for any pod or claim of three voters, again and again, and the real tables judge it.

@@ -1,8 +1,8 @@
-import { decideClaim, type ClaimFacts } from '../../src/addons/claims/table.ts';
-import { decide } from '../../src/decision/decide.ts';
-import type { Situation } from '../../src/decision/situation.ts';
-import { clusterOf, idOf } from '../decision/described-cluster.ts';
-import { parse } from '../decision/dsl.ts';
+import { decideClaim, type ClaimFacts } from '../../../src/addons/claims/table.ts';
+import { decide } from '../../../src/decision/decide.ts';
+import type { Situation } from '../../../src/decision/situation.ts';
+import { clusterOf, idOf } from '../../decision/described-cluster.ts';
+import { parse } from '../../decision/dsl.ts';
 
 /** What stays the same during an exploration. */
 export interface Setting {
