@@ -77,12 +77,12 @@ export class CertificateRotator {
     const { log, problems, serve } = this.#context;
     if (!this.#canServe(serving)) {
       const why = `not serving the new certificate before the webhooks have trusted ${formatAuthority(issuer)} for a while`;
-      problems.reportWaiting('certificate-switch', why);
+      problems.reportWaiting('hand-over', why);
       return;
     }
     this.#served = serving;
     serve(serving);
-    problems.resolve('certificate-switch');
+    problems.resolve('hand-over');
     const { validToDate: notAfter, subjectAltName: names } = leaf;
     log.info({ notAfter, names, authority: formatAuthority(issuer) }, 'serving a new certificate');
   }
