@@ -35,7 +35,7 @@ export interface RequestFacts {
   /** Set if the request only restarts the pod's containers and keeps the pod. */
   readonly restart?: true;
   /** The time at which a new `activeDeadlineSeconds` would terminate the pod. */
-  readonly endsAtMs?: number;
+  readonly activeDeadlineAtMs?: number;
 }
 
 /** `spec.policy` of an EtcdGuard, with defaults applied. */

@@ -22,14 +22,14 @@ export async function loadAccess(
   const authority = clients && (await loadClientAuthority(clients.caFile));
   const certificate = metricsTls && (await loadCertificate(metricsTls));
   const token = metricsTokenFile === null ? null : await loadBearerToken(metricsTokenFile);
-  let admits = token?.value;
+  let isAuthorized = token?.value;
   return {
     /** The CA and the names that the webhook's clients must have. Null if all clients are accepted. */
     clients: clients && authority && { ca: authority.value, names: clients.names },
     /** Options for the metrics server. By default it uses plain HTTP and accepts all clients. */
     metricsPort: {
       ...(certificate && { certificate: certificate.value }),
-      admits: (authorization: string | undefined) => admits?.(authorization) ?? true,
+      isAuthorized: (authorization: string | undefined) => isAuthorized?.(authorization) ?? true,
     },
     /** Polls the files and applies new versions to the servers. */
     watch({ webhook, observability }: Pick<ServerSetup, 'webhook' | 'observability'>): Poller {
@@ -48,7 +48,7 @@ export async function loadAccess(
         ),
         token?.watch(
           buildReloadEvents('token of the metrics port', telemetry, (next) => {
-            admits = next;
+            isAuthorized = next;
           }),
         ),
       ];

@@ -7,8 +7,8 @@ import {
   NODE_PREFIX,
   POD_ARGUMENT,
   parsePodConfig,
-  VIA,
-  VIAS,
+  VIA_OPTION,
+  VIA_CHOICES,
 } from './kubernetes.ts';
 
 const OUTPUTS = ['text', 'json', 'yaml'] as const;
@@ -21,7 +21,7 @@ export const CHECK = {
 Says whether POD may be deleted now, and why. Nothing is deleted, reserved or moved. If etcd could
 be asked from here, the numbers behind the verdict follow.
 
-With node/NAME: what a drain of each node would meet now, who would take over leadership, and in
+With node/NAME: whether each node could be drained now, who would take over leadership, and in
 which order to drain them.
 
 OPTIONS
@@ -33,7 +33,7 @@ Examples:
   etcd-guard check node/worker-1 node/worker-2
 
 Exit codes: 0 allowed, 1 denied, 2 wrong usage, 3 etcd can't be judged or reached, or the pod is not
-protected (the API server does not ask the guard), 4 no such pod or node. Of several the gravest.
+protected (the API server does not ask the guard), 4 no such pod or node. The most severe wins.
 `,
   options: defineOptions({
     ...GUARDS_OPTIONS,
@@ -43,7 +43,7 @@ protected (the API server does not ask the guard), 4 no such pod or node. Of sev
       `auto: ask etcd, and decide here as the webhook would; if etcd can't be judged from here, ask the API server
 direct: ask etcd only
 webhook: ask the API server, by a delete or an eviction with dryRun=All; it passes through the webhook, and you need the right to delete POD`,
-      VIA,
+      VIA_OPTION,
     ],
   }),
   positional: { ...POD_ARGUMENT, repeatable: true },
@@ -74,7 +74,7 @@ function parseNodeCheck(args: Arguments) {
     nodes: [...new Set(args.positionals.map((word) => parseNodeName(word, args)))],
     /** Null means all namespaces. */
     namespace: parseNamespace(args),
-    via: args.getChoice('via', VIAS),
+    via: args.getChoice('via', VIA_CHOICES),
     output: args.getChoice('output', OUTPUTS),
   };
 }

@@ -12,13 +12,13 @@ export interface KubernetesConfig {
 export type GuardsConfig =
   { readonly kind: 'files'; readonly files: readonly string[] } | KubernetesConfig;
 
-export const VIAS = ['auto', 'direct', 'webhook'] as const;
+export const VIA_CHOICES = ['auto', 'direct', 'webhook'] as const;
 
 /**
  * How a dry run is evaluated. `auto` queries etcd directly, and falls back to a server-side dry run if that is
  * inconclusive.
  */
-export type Via = (typeof VIAS)[number];
+export type Via = (typeof VIA_CHOICES)[number];
 
 export const CLUSTER_OPTIONS = {
   '--kubeconfig FILE':
@@ -35,7 +35,7 @@ export const GUARDS_OPTIONS = {
 export const ALL_NAMESPACES = { '-A, --all-namespaces': 'all namespaces' };
 
 /** The shared settings of `--via WHO`. Each command supplies its own description. */
-export const VIA = { choices: VIAS, default: 'auto' };
+export const VIA_OPTION = { choices: VIA_CHOICES, default: 'auto' };
 
 /** The positional argument of commands that take one pod. */
 export const POD_ARGUMENT = { completes: 'pods', missing: 'the name of a pod is missing' } as const;
@@ -46,7 +46,7 @@ export function parsePodConfig(args: Arguments) {
     guards: parseGuardsConfig(args),
     pod: parsePodName(args.positionals[0], args) ?? '',
     namespace: parseNamespace(args),
-    via: args.getChoice('via', VIAS),
+    via: args.getChoice('via', VIA_CHOICES),
   };
 }
 

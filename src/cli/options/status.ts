@@ -5,8 +5,8 @@ import {
   parseGuardName,
   parseGuardsConfig,
   parseNamespaceScope,
-  VIA,
-  VIAS,
+  VIA_OPTION,
+  VIA_CHOICES,
 } from './kubernetes.ts';
 
 const OUTPUTS = ['table', 'json', 'yaml', 'name'] as const;
@@ -40,7 +40,7 @@ Exit codes: 0, 2 wrong usage, 3 a cluster can't be judged or reached, 4 no such 
       `auto: ask etcd; if no member answers from here, show what the guard has recorded
 direct: ask etcd only
 webhook: show what the guard has recorded, and ask the API server by a dry run, which deletes nothing, if each pod may be deleted`,
-      VIA,
+      VIA_OPTION,
     ],
   }),
   positional: { completes: 'guards' },
@@ -50,7 +50,7 @@ webhook: show what the guard has recorded, and ask the API server by a dry run, 
     /** Null means all guards in the namespace. */
     name: parseGuardName(args.positionals[0], args),
     ...parseNamespaceScope(args),
-    via: args.getChoice('via', VIAS),
+    via: args.getChoice('via', VIA_CHOICES),
     output: args.getChoice('output', OUTPUTS),
     watch: args.has('watch'),
   }),

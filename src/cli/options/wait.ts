@@ -1,5 +1,5 @@
 import { defineOptions, type Command } from './arguments.ts';
-import { GUARDS_OPTIONS, POD_ARGUMENT, parsePodConfig, VIA } from './kubernetes.ts';
+import { GUARDS_OPTIONS, POD_ARGUMENT, parsePodConfig, VIA_OPTION } from './kubernetes.ts';
 
 const CONDITIONS = ['deletable', 'healthy'] as const;
 
@@ -29,7 +29,7 @@ healthy: its member is a healthy voter, by what etcd answers from here`,
       { choices: CONDITIONS },
     ],
     '--timeout DURATION': ['0 looks once', { default: '30s' }],
-    '--via WHO': ['auto, direct or webhook, as for check; only for deletable', VIA],
+    '--via WHO': ['auto, direct or webhook, as for check; only for deletable', VIA_OPTION],
   }),
   positional: POD_ARGUMENT,
   parse(args) {

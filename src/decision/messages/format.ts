@@ -17,7 +17,7 @@ export function getTargetName({ situation: { target } }: RuleContext): string {
 export function describeRequest({ guard, situation: { request, target } }: RuleContext) {
   if (request.operation === 'delete') return { subject: target.name, verb: 'deleted' };
   if (request.restart === true) return { subject: target.name, verb: 'restarted' };
-  if (request.endsAtMs !== undefined) return { subject: target.name, verb: 'ended' };
+  if (request.activeDeadlineAtMs !== undefined) return { subject: target.name, verb: 'ended' };
   return guard?.membersRunOnNodes === true && target.node !== undefined
     ? { subject: `Node ${target.node}`, verb: 'drained yet', isRetried: true }
     : { subject: target.name, verb: 'evicted yet', isRetried: true };
@@ -90,7 +90,7 @@ export function formatExpectedVotersSuffix({ view }: RuleContext): string {
 
 /**
  * Explains why the target is not healthy. The pod's own failure to answer takes precedence, because
- * another pod may answer as its member.
+ * another pod may report the same member id.
  */
 export function describeUnhealthyTarget({ answer, member }: RuleContext): string {
   if (answer !== null && answer.kind !== 'status') return answer.cause;

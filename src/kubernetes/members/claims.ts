@@ -111,7 +111,7 @@ export class ClaimCache {
 
 /** Reads the states of a pod's claims in parallel. Never rejects because of an ApiError. */
 export async function readClaimStates(
-  reads: ApiGetter,
+  api: ApiGetter,
   pod: PodSnapshot,
   memberPort: number,
   remainingMs: TimeBudget,
@@ -119,8 +119,8 @@ export async function readClaimStates(
   const entries = getClaimNames(pod, memberPort).map(
     async (name): Promise<readonly [string, ClaimState]> => {
       try {
-        const claim = await reads.get(claimsIn(pod.namespace), name, remainingMs());
-        const reason = await readClaimLossReason(claim, reads, remainingMs);
+        const claim = await api.get(claimsIn(pod.namespace), name, remainingMs());
+        const reason = await readClaimLossReason(claim, api, remainingMs);
         return [
           name,
           reason === null
@@ -145,7 +145,7 @@ export async function readClaimStates(
 /** Returns why a claim will not outlive its pod, or null if it will. */
 async function readClaimLossReason(
   claim: Stored<PersistentVolumeClaim> | null,
-  reads: ApiGetter,
+  api: ApiGetter,
   remainingMs: TimeBudget,
 ): Promise<string | null> {
   if (claim === null) return 'which is gone';
@@ -155,7 +155,7 @@ async function readClaimLossReason(
   // persistentVolumeClaimRetentionPolicy sets an owner, and the claim is deleted with that owner.
   if (owners.some(({ kind }) => kind === 'Pod')) return OWNED_BY_POD;
   for (const { name, uid } of owners.filter(isStatefulSet)) {
-    const set = await reads.get(statefulSetsIn(namespace), name, remainingMs());
+    const set = await api.get(statefulSetsIn(namespace), name, remainingMs());
     if (!isAlive(set, uid)) return OWNED_BY_DELETED_SET;
   }
   return null;

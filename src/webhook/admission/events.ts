@@ -135,9 +135,15 @@ function buildLeadershipMovedEvent(
 }
 
 /** Describes a request, for example `Eviction of etcd-0 by alice`. */
-function describeRequest({ operation, name, user, restart, endsAtMs }: GuardedRequest): string {
+function describeRequest({
+  operation,
+  name,
+  user,
+  restart,
+  activeDeadlineAtMs,
+}: GuardedRequest): string {
   const removalNoun = operation === 'delete' ? 'Delete' : 'Eviction';
-  const terminationNoun = endsAtMs === undefined ? removalNoun : 'Deadline';
+  const terminationNoun = activeDeadlineAtMs === undefined ? removalNoun : 'Deadline';
   const noun = restart === true ? 'Restart' : terminationNoun;
   const userName = formatUserName(user.name);
   return `${noun} of ${name}${userName === '' ? '' : ` by ${userName}`}`;

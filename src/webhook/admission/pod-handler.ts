@@ -203,7 +203,7 @@ function getRecordFields({ operation, namespace, name, dryRun }: GuardedRequest)
 }
 
 function getLogFields(request: GuardedRequest) {
-  const { uid, operation, namespace, name, user, dryRun, restart, endsAtMs } = request;
+  const { uid, operation, namespace, name, user, dryRun, restart, activeDeadlineAtMs } = request;
   return {
     requestId: uid,
     operation,
@@ -212,6 +212,6 @@ function getLogFields(request: GuardedRequest) {
     user: user.name,
     ...(dryRun && { dryRun }),
     ...(restart && { restart }),
-    ...(endsAtMs !== undefined && { deadline: true }),
+    ...(activeDeadlineAtMs !== undefined && { deadline: true }),
   };
 }

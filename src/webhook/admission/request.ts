@@ -89,13 +89,16 @@ export function parsePodRequest(uid: string, request: Json): GuardedRequest | st
 /** Parses an update that terminates or restarts etcd as an eviction. Returns null for any other update. */
 function parseUpdateRequest(uid: string, request: Json): GuardedRequest | string | null {
   const [oldObject, object] = [parsePod(request['oldObject']), parsePod(request['object'])];
-  const endsAtMs = getNewDeadlineMs(oldObject, object);
+  const activeDeadlineAtMs = getNewDeadlineMs(oldObject, object);
   const restarts = restartsEtcd(oldObject, object);
-  if (endsAtMs === null && !restarts) return null;
+  if (activeDeadlineAtMs === null && !restarts) return null;
   const eviction = parseEvictionRequest(uid, request);
   if (typeof eviction === 'string') return eviction;
   // A terminated pod loses its ephemeral data, unlike a pod whose containers are only restarted.
-  return { ...eviction, ...(endsAtMs === null ? { restart: true } : { endsAtMs }) };
+  return {
+    ...eviction,
+    ...(activeDeadlineAtMs === null ? { restart: true } : { activeDeadlineAtMs }),
+  };
 }
 
 function parseDeleteRequest(uid: string, request: Json): GuardedRequest | string {

@@ -123,8 +123,8 @@ class PodReview implements PodReviewKind {
 
   buildSituation({ target, clusters }: GuardedTarget, evidence: Evidence): Situation {
     const nowMs = this.#context.nowMs();
-    const { restart, endsAtMs = 0 } = this.#request;
-    const endsTooLate = clusters.length > 0 && endsAtMs > nowMs + MAX_END_DELAY_MS;
+    const { restart, activeDeadlineAtMs = 0 } = this.#request;
+    const endsTooLate = clusters.length > 0 && activeDeadlineAtMs > nowMs + MAX_END_DELAY_MS;
     return {
       ...evidence,
       nowMs,

@@ -18,7 +18,7 @@ interface ObservabilityOptions {
   /** The routes of the status page. Without them, `/` only lists the other endpoints. */
   readonly page?: express.Handler | undefined;
   /** Authorizes requests other than health probes. If absent, all requests are allowed. */
-  readonly admits?: (authorization: string | undefined) => boolean;
+  readonly isAuthorized?: (authorization: string | undefined) => boolean;
   /** The serving certificate. If absent, the server uses plain HTTP. */
   readonly certificate?: ServingCertificate;
   /** Called with the error behind each HTTP 500. Must not throw. */
@@ -64,7 +64,7 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
   });
   // Probes carry no token. The routes below expose information about clusters.
   app.use((request, response, next) => {
-    if (options.admits?.(request.headers.authorization) ?? true) next();
+    if (options.isAuthorized?.(request.headers.authorization) ?? true) next();
     else
       response
         .status(401)

@@ -10,7 +10,7 @@ import { change, lock } from './world.ts';
 
 function lockStatus(spec: Readonly<Record<string, unknown>>, why: string): unknown {
   return buildLockStatus({
-    lock: parseLock(lockObject(spec)),
+    parsedLock: parseLock(lockObject(spec)),
     enforcementGap: buildFalseCondition('ResourceNotAsked', why),
     unknownResources: [],
     matched: 0,

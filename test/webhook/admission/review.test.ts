@@ -687,7 +687,7 @@ function passing(ms: number): Promise<void> {
 }
 
 function ending(pod: string, inMs: number): GuardedRequest {
-  return eviction(pod, { endsAtMs: nowMs() + inMs });
+  return eviction(pod, { activeDeadlineAtMs: nowMs() + inMs });
 }
 
 describe('a running pod that gets a deadline', () => {

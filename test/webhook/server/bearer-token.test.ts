@@ -33,8 +33,8 @@ describe('the token of the metrics port', () => {
     [undefined, false],
   ])('%j: %j', async (header, admitted) => {
     await writeFile(file, `${TOKEN}\n`);
-    const { value: admits } = await loadBearerToken(file);
-    expect(admits(header)).toBe(admitted);
+    const { value: isAuthorized } = await loadBearerToken(file);
+    expect(isAuthorized(header)).toBe(admitted);
   });
 
   it.each(['', '\n', 'short', 'with blank inside', 'line\nline-two', 'x'.repeat(5_000)])(
@@ -77,12 +77,12 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
 
   beforeAll(async () => {
     await writeFile(file, TOKEN);
-    const { value: admits } = await loadBearerToken(file);
+    const { value: isAuthorized } = await loadBearerToken(file);
     server = createObservabilityServer({
       metrics: { exposition: async () => ({ contentType: 'text/plain', body: 'up 1\n' }) },
       unready: () => null,
       version: '1',
-      admits,
+      isAuthorized,
       ...(protocol === 'https' && { certificate: await createSelfSignedCertificate(new Date()) }),
     });
     port = await listen(server);

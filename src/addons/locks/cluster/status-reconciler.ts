@@ -80,7 +80,7 @@ export class LockStatusReconciler {
           this.#queue.forget(toObjectKey(deleted));
         },
         onFailed: (error) => {
-          // Expected without the component: the CRD may be absent, and RBAC from earlier versions
+          // Expected while locks are disabled: the CRD may be absent, and RBAC from earlier versions
           // omits locks.
           if (!isEnabled && (error.code === 'not-found' || error.code === 'forbidden')) return;
           this.#warnings.warn('ExclusiveLocks', "can't follow the ExclusiveLocks", error);
@@ -170,7 +170,7 @@ export class LockStatusReconciler {
     const { lock } = parsedLock;
     if (lock === null) {
       return {
-        lock: parsedLock,
+        parsedLock,
         matched: 0,
         unknownResources: [],
         uncountedResources: [],
@@ -185,7 +185,7 @@ export class LockStatusReconciler {
       isCoveredByWebhook(scope, lock, name),
     );
     const enforcementGap = findEnforcementGap(scope, lock, namespace?.metadata.labels ?? {});
-    return { lock: parsedLock, ...matchCount, enforcementGap };
+    return { parsedLock, ...matchCount, enforcementGap };
   }
 }
 

@@ -18,7 +18,7 @@ import { describeProblem, type ParsedLock, type LockStatus } from './resource.ts
 
 /** Everything that a lock's status is built from. */
 export interface LockFindings extends MatchCount {
-  readonly lock: ParsedLock;
+  readonly parsedLock: ParsedLock;
   /** Why the lock is not fully enforced, or null if it is. */
   readonly enforcementGap: ConditionState | null;
 }
@@ -34,7 +34,7 @@ const MAX_MESSAGE_LENGTH = 1_024;
  * each replica writes its own denials there.
  */
 export function buildLockStatus(findings: LockFindings): LockStatus {
-  const { lock: parsedLock, matched } = findings;
+  const { parsedLock, matched } = findings;
   const [Accepted, InForce] = [buildAcceptedCondition(findings), buildInForceCondition(findings)];
   const states = { Accepted, InForce, Counted: buildCountedCondition(findings, InForce) };
   const firstFailing = [Accepted, InForce].find(({ status }) => status !== 'True');
@@ -66,7 +66,7 @@ export function formatActors(exclusive: readonly Actor[]): string {
 }
 
 function buildAcceptedCondition(findings: LockFindings): ConditionState {
-  const { lock: parsedLock, unknownResources } = findings;
+  const { parsedLock, unknownResources } = findings;
   const [first] = parsedLock.problems;
   if (first !== undefined) {
     const isImpossible = first.message.startsWith('no object can meet');
@@ -81,7 +81,7 @@ function buildAcceptedCondition(findings: LockFindings): ConditionState {
 }
 
 function buildInForceCondition({
-  lock: { lock, terminating },
+  parsedLock: { lock, terminating },
   enforcementGap,
 }: LockFindings): ConditionState {
   if (lock === null) return buildFalseCondition('InvalidSpec', 'it is not known what it covers');

@@ -38,7 +38,7 @@ function status(
   object: KubernetesObject = lockObject(spec),
 ) {
   return buildLockStatus({
-    lock: parseLock(object),
+    parsedLock: parseLock(object),
     enforcementGap: null,
     unknownResources: [],
     matched: 2,
