@@ -43,10 +43,12 @@ export function defineCommand<Config, Resources extends { close(): void }>(
         resources.close();
       }
     } catch (error) {
+      // Exit code 3 means "can't be judged".
       const failure = isKubernetesError(error)
         ? new CommandError([describeError(error)], 3)
         : error;
       const exitCode = reportCommandError(failure, streams);
+      // If a signal stopped the command, the abort reason is the exit code for that signal.
       return streams.stop.aborted ? Number(streams.stop.reason) : exitCode;
     }
   };
@@ -62,7 +64,7 @@ const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
   timeout: 'Try again once it answers.',
 };
 
-/** Matches the error under `kubectl exec` in etcd-guard's own pod, where there is no context to select. */
+/** Matches the RBAC error that a command gets under `kubectl exec` in etcd-guard's pod, where `--context` would not help. */
 const SERVICE_ACCOUNT_FORBIDDEN = /is forbidden: User "system:serviceaccount:/;
 const OWN_PERMISSIONS_HINT =
   'Run it with your own rights (the plugin: kubectl etcd-guard); docs/command-line.md lists those that you need.';

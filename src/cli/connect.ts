@@ -10,9 +10,9 @@ export function connectForCommand(settings: ConnectionSettings): EtcdCluster {
 }
 
 /**
- * Repeats a request once if a member did not answer while this process was busy for at least half
- * of the timeout. On a loaded machine a command takes seconds to start, which must not be blamed on
- * the members.
+ * Wraps an etcd client so that it repeats a request once if a member did not answer while this process was busy for at
+ * least half of the timeout. On a loaded machine a command takes seconds to start, and that delay must not make the
+ * members look silent.
  */
 export function withRetryWhenBusy(
   etcd: EtcdCluster,

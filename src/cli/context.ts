@@ -23,10 +23,11 @@ export interface CommandHooks {
    * Returns the names of the etcd clusters among the pods, guarded or not, for shell completion.
    */
   readonly etcdNames: (pods: readonly Stored<Pod>[]) => readonly string[];
-  /** Opens guards from files; throws a CommandError that names every problem. */
+  /** Loads EtcdGuards from files instead of Kubernetes; throws a CommandError that names every problem. */
   readonly openFiles: (files: readonly string[], namespace: string | null) => Promise<GuardAccess>;
   /**
-   * Lists the objects that `status` shows below the guards. A null namespace means all namespaces.
+   * Lists the add-on's objects, such as ExclusiveLocks, that `etcd-guard status` shows below the guards.
+   * A null namespace means all namespaces.
    */
   readonly listObjects: (
     api: CommandApi,

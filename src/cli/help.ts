@@ -35,6 +35,7 @@ const DESCRIPTION_COLUMN = 28;
 export function formatHelp(topic: string | null): string {
   const command = COMMANDS.get(topic ?? '');
   if (command === undefined) return OVERVIEW;
+  // The line `OPTIONS` in a command's help text is a placeholder for its list of options.
   return command.help.replace('OPTIONS\n', () => command.options.map(formatOption).join(''));
 }
 
@@ -45,8 +46,8 @@ function formatOption(option: Option): string {
     ...(defaultValue === undefined ? [] : [`default ${defaultValue}`]),
   ];
   // Strip Markdown links and backticks.
-  const about = option.about.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll('`', '');
-  const [first = '', ...others] = about.split('\n');
+  const description = option.about.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll('`', '');
+  const [first = '', ...others] = description.split('\n');
   const firstWithNotes = notes.length === 0 ? first : `${first} (${notes.join(', ')})`;
   const lines = [firstWithNotes, ...others].flatMap((part) =>
     wrap(part, WIDTH - DESCRIPTION_COLUMN),

@@ -72,8 +72,8 @@ export function parseConfig(args: readonly string[]): Config {
 }
 
 /**
- * kubectl accepts options before the command, so users try that here too and get a specific
- * message.
+ * Describes a first argument that is not a command. An option gets its own message, because kubectl accepts
+ * options before the command and users try the same here.
  */
 function describeWrongCommand(first: string): string {
   return first.startsWith('-')

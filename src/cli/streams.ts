@@ -10,8 +10,8 @@ export interface Streams {
   /** Null if stdout is not a terminal. */
   readonly terminal: Terminal | null;
   /**
-   * Prompts the user and resolves with the answer, or with null if there is none. The field is null
-   * without a terminal.
+   * Prompts the user and resolves with the answer, or with null if the user gives none. `ask` itself is null
+   * if there is no terminal.
    */
   readonly ask: ((question: string) => Promise<string | null>) | null;
   /** Aborted when the user or the system asks the program to stop. */

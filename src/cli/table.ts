@@ -50,11 +50,11 @@ function sumWidths(widths: readonly number[]): number {
  * narrow.
  */
 function shrinkColumns(
-  natural: readonly number[],
+  unwrappedWidths: readonly number[],
   columns: readonly Column[],
   width: number,
 ): readonly number[] | null {
-  const widths = [...natural];
+  const widths = [...unwrappedWidths];
   while (sumWidths(widths) > width) {
     const widest = Math.max(...widths.filter((_, column) => columns[column]?.wraps === true));
     if (widest <= MIN_WRAP_WIDTH) return null;

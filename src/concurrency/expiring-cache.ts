@@ -8,6 +8,7 @@ export class ExpiringCache<T> {
     this.#ttlMs = ttlMs;
   }
 
+  /** Returns the cached value. If it is missing or has expired, calls `create` and caches the result. */
   get(key: string, create: () => T): T {
     const now = performance.now();
     for (const [oldKey, { createdAtMs }] of this.#entries) {

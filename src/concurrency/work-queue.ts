@@ -5,8 +5,7 @@ export interface QueueTiming {
   /** The delay after a change, so that a burst of changes causes one run. */
   readonly debounceMs: number;
   /**
-   * The minimum time between the start of a run and the next run that a change causes for the same
-   * key.
+   * After a run for a key has started, a change does not cause another run for that key within this time.
    */
   readonly minIntervalMs: number;
   /** The maximum number of concurrent runs across all keys. */

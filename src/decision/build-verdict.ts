@@ -40,7 +40,8 @@ function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   const { reason, reserve } = outcome;
   const { message, policyMessage = message } = MESSAGES[reason];
   // Don't reuse the target's reservation if it might expire before this deletion happens, or if the request is
-  // allowed only because no quorum was ever seen: the compare-and-swap has to confirm that this is still true.
+  // allowed only because no quorum was ever seen. In that case the compare-and-swap that writes a new reservation has
+  // to confirm that still no quorum has been seen.
   const needsNewReservation =
     hasStaleReservation(context) || (reserve === 'required' && hasNeverSeenQuorum(context));
   const reusedReservation = needsNewReservation ? null : context.ownReservation;
@@ -65,8 +66,9 @@ function buildAllowWarnings(
     describeLeaderWithoutPod(context),
   ];
   // Skip the data-loss warning for a cluster's only voter: its rule's own warning covers that.
-  const isMember = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
-  if (data.kind === 'lost' && isMember) {
+  const mayWarnOfDataLoss =
+    reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
+  if (data.kind === 'lost' && mayWarnOfDataLoss) {
     warnings.push(`${getTargetName(context)} keeps its data ${data.where}: it goes with the pod.`);
   }
   if (successor !== undefined) {
@@ -101,8 +103,8 @@ function buildClusterWarnings(context: RuleContext): readonly string[] {
 }
 
 /**
- * Returns the name of the member that answers for the target if another guarded pod has that name;
- * otherwise null.
+ * Returns the name of the member that answers at the target pod's address, if that name belongs to
+ * another guarded pod. Otherwise returns null.
  */
 function findMismatchedMemberName({ answer, situation }: RuleContext): string | null {
   if (answer?.kind !== 'status') return null;

@@ -20,7 +20,7 @@ const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
 
 export const STATEFUL_SET_CONTROLLER = `${KUBE_SYSTEM_ACCOUNT_PREFIX}statefulset-controller`;
 
-/** Deletes the objects whose owners are deleted. */
+/** The account of the garbage collector, which deletes the objects whose owners are deleted. */
 export const GARBAGE_COLLECTOR = `${KUBE_SYSTEM_ACCOUNT_PREFIX}generic-garbage-collector`;
 
 /**
@@ -36,14 +36,14 @@ export const CONTROLLERS: ReadonlySet<string> = new Set([
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}replication-controller`,
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}daemon-set-controller`,
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}job-controller`,
-  // NoExecute node taints. It tries five times within 50 ms, then not again until taints or
-  // tolerations change.
+  // NoExecute node taints. This controller tries five times within 50 ms, then not again until taints or tolerations
+  // change.
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}node-controller`,
   // Device taints.
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}device-taint-eviction-controller`,
   // Preemption by a pod of higher priority.
   'system:kube-scheduler',
-  // kube-controller-manager without --use-service-account-credentials
+  // Any controller, if kube-controller-manager runs without --use-service-account-credentials.
   'system:kube-controller-manager',
 ]);
 

@@ -19,7 +19,7 @@ export interface MemberView {
   readonly name: string;
   readonly learner: boolean;
   readonly peerUrls: readonly string[];
-  /** The pods that answer as this member, followed by silent pods that match it. Usually one. */
+  /** The pods that answer as this member, followed by silent pods that were identified as it. Usually there is one pod. */
   readonly pods: readonly string[];
   readonly health: Health;
   /** A short explanation if the member is not healthy; otherwise empty. */
@@ -59,8 +59,10 @@ export function isLeader(
 }
 
 /**
- * How many different member lists are each reported by a quorum of the voters on that list. `agreed` means exactly
- * one.
+ * Whether the voters agree on a member list. A list counts if a quorum of the voters on it reports it.
+ * - `agreed`: exactly one list counts.
+ * - `none`: no list counts, for example because too few voters answer.
+ * - `several`: more than one list counts, so the pods belong to separate etcd clusters.
  */
 export type MemberListState = 'agreed' | 'none' | 'several';
 
@@ -87,13 +89,13 @@ export interface ClusterView {
   readonly corrupt: readonly MemberId[];
   /** Set if a CORRUPT alarm names no member: any member's data may be the damaged copy. */
   readonly hasCorruptAlarmWithoutMember?: true;
-  /** Returns the members that the pod could be (null for a non-member). Empty without an agreed list. */
+  /** Returns the ids of the members that the pod could be running; null stands for no member. Empty without an agreed list. */
   candidateMemberIds(pod: string): readonly (MemberId | null)[];
 }
 
 /**
- * Returns the quorum size: more than half of the voters in the member list. The target is included,
- * because a member remains a voter after its pod is deleted.
+ * Returns the quorum size: more than half of the voters in the member list. The member whose pod is to be
+ * deleted is counted too, because a member remains a voter after its pod is deleted.
  */
 export function getQuorumSize(voters: number): number {
   return Math.floor(voters / 2) + 1;
@@ -113,9 +115,9 @@ export function listAlarms(view: ClusterView): readonly ('NOSPACE' | 'CORRUPT')[
 }
 
 /**
- * True if the target answers as a listed member and all other members answer too, so pods that were
- * not read can't change the view. A silent pod is not enough, because it could be mistaken for the
- * member of an unread pod.
+ * True if the target (the pod to be deleted) answers as a listed member and all other members answer too. Pods that were
+ * not read from the API server then can't change the view. Finding a silent pod for a member is not enough, because the
+ * member might really run in a pod that was not read.
  */
 export function allMembersAnswer({ members }: ClusterView, target: Answer | undefined): boolean {
   const isListed = target?.kind === 'status' && members.some(({ id }) => id === target.id);
@@ -152,13 +154,15 @@ interface PodStatus extends StatusAnswer {
   readonly pod: string;
 }
 
+/** A member list that a quorum of its voters reports. */
 interface AgreedList {
   readonly clusterId: string;
+  /** The result of `toListKey` for the members. */
   readonly key: string;
   readonly members: readonly ListedMember[];
 }
 
-/** Builds the cluster view without any I/O. `proof` is null until a proof has been requested. */
+/** Builds the cluster view from the answers, by pod name, without any I/O. `proof` is null until a proof has been requested. */
 export function buildClusterView(
   cluster: ClusterState,
   answers: ReadonlyMap<string, Answer>,
@@ -175,7 +179,7 @@ export function buildClusterView(
 }
 
 /** Returns the list's ids and learner flags as one comparable string. */
-function listKey(list: readonly ListedMember[]): string {
+function toListKey(list: readonly ListedMember[]): string {
   return list
     .map((member) => `${member.id}${member.learner ? '+' : ''}`)
     .sort()
@@ -185,7 +189,7 @@ function listKey(list: readonly ListedMember[]): string {
 /** Returns every member list that a quorum of its own voters reports with the same cluster id. */
 function findAgreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] {
   const reports = statuses.flatMap(({ id, clusterId, list }) =>
-    list === null ? [] : [{ reporter: id, clusterId, key: listKey(list), members: list }],
+    list === null ? [] : [{ reporter: id, clusterId, key: toListKey(list), members: list }],
   );
   const reportsByList = Map.groupBy(reports, ({ clusterId, key }) => `${clusterId} ${key}`);
   return [...reportsByList.values()].flatMap((lists) => {
@@ -198,9 +202,8 @@ function findAgreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] 
 }
 
 /**
- * Builds the view for a cluster without an agreed member list. It still detects a missing leader,
- * and needs no quorum for that: after a quorum loss, only a minority of members is left to report
- * it.
+ * Builds the view for a cluster without an agreed member list. The cluster counts as leaderless if all voters that answer
+ * report no leader. They need not be a quorum, because after a quorum loss only a minority is left to answer.
  */
 function buildViewWithoutList(
   list: 'none' | 'several',
@@ -298,6 +301,7 @@ function findMax(values: readonly bigint[]): bigint | null {
   return values.reduce<bigint | null>((a, b) => (a === null || b > a ? b : a), null);
 }
 
+/** The inputs for determining each member's health. */
 interface HealthContext extends ClusterState {
   readonly answers: ReadonlyMap<string, Answer>;
   readonly proof: Situation['proof'];
@@ -374,7 +378,7 @@ function findHealthProblems(
   const reservedProblem = reservation !== undefined && describeReservation(reservation);
   const problems = [
     // Learners don't serve MemberList.
-    memberStatuses.some(({ list }) => (list === null ? !learner : listKey(list) !== agreedKey)) &&
+    memberStatuses.some(({ list }) => (list === null ? !learner : toListKey(list) !== agreedKey)) &&
       'gives another member list',
     memberStatuses.some((status) => status.leader === null || status.leader !== leader) &&
       'does not name the confirmed leader',

@@ -33,8 +33,8 @@ const viewCache = new WeakMap<
 
 /**
  * Returns the cluster view for the situation's answers, or null if etcd has not been queried. The
- * view is cached, because the steps of a review and all reviews that share a round have the same
- * inputs.
+ * view is cached, because the inputs stay the same across the steps of a review, and across all reviews
+ * that share a round.
  */
 export function getClusterView(situation: Evidence): ClusterView | null {
   const { guards, pods, reservations, answers, proof } = situation;
@@ -100,7 +100,10 @@ function evaluateRules(context: RuleContext): Decision {
   throw new Error('the last rule of the table applies to everything');
 }
 
-/** Precedence among the decisions for a pod's candidate members: a denial, then steps, then allows. */
+/**
+ * The precedence among the decisions for the members that a pod could be. A denial comes first. Then come the steps that
+ * are needed before a verdict: asking etcd, a hand-off, a proof. Allows come last, ordered by their `reserve` value.
+ */
 const STRICTEST_FIRST = [
   'deny',
   'ask',

@@ -3,13 +3,14 @@ import type { Answer, ListedMember, PodFacts } from './situation.ts';
 
 /** Maps pods to members and back. A `null` candidate means that the pod might not be a member at all. */
 export interface Identities {
+  /** Returns the ids of all members that the pod might be running. */
   candidateMemberIds(pod: string): readonly (MemberId | null)[];
-  /** Returns the pods that answer as this member, and the silent pods that match it. */
+  /** Returns the pods that report this member id, and the silent pods whose address or name matches the member. */
   getPods(id: MemberId): readonly string[];
 }
 
 interface PodIdentity {
-  /** The members that the pod answers as or matches in the member list. Empty if there is no match. */
+  /** The listed member whose id the pod reports or, for a silent pod, the members that match its address or name. May be empty. */
   readonly ids: readonly MemberId[];
   /** True if the pod answered Status, whether or not its id is in the member list. */
   readonly answered: boolean;
@@ -61,7 +62,7 @@ function matchSilentPod(
   return [...new Set([...byUrl, ...byName].map(({ id }) => id))];
 }
 
-/** Matches by exact client address, or else by a host that only this pod and one member share. */
+/** Matches by exact client address, or else by a host that belongs to exactly one member and to no other pod. */
 function matchByUrl(
   pod: PodFacts,
   list: readonly ListedMember[],
@@ -83,8 +84,8 @@ function sharesHost(pod: PodFacts, member: ListedMember): boolean {
 }
 
 /**
- * True if `listed` is the host or a longer DNS name for it, such as `etcd-0.etcd.default.svc` for
- * `etcd-0`. IP addresses must match exactly.
+ * True if `listed`, a host from the member list, equals `host` or is a longer DNS name for it, such as
+ * `etcd-0.etcd.default.svc` for `etcd-0`. IP addresses must match exactly.
  */
 function matchesHost(listed: string, host: string): boolean {
   return listed === host || (listed.startsWith(`${host}.`) && !/^[\d.]+$/.test(listed));

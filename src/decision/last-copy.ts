@@ -28,7 +28,7 @@ export function findNewerData(
   view: ClusterView,
   answers: ReadonlyMap<string, Answer>,
 ): LastCopyRisk | null {
-  // No leader is needed: otherwise a retry during an election would get through.
+  // This check does not require a confirmed leader. If it did, a deletion that is retried during an election would be allowed.
   if (view.list !== 'agreed') return null;
   const record = getLatestRecord(volume, view, answers);
   if (record === undefined) return null;
@@ -49,8 +49,8 @@ export function findNewerData(
 
 /**
  * Returns the latest known state of the volume's data: its pod's answer if there is one, otherwise the record.
- * Returns undefined if the member has the same cluster id and leader as the others: its index can then be higher than
- * theirs only because it answered a moment later.
+ * Returns undefined if there is neither, or if the member has the same cluster id and leader as the other members. Its
+ * raft index can then be higher than theirs only because it answered a moment later.
  */
 function getLatestRecord(
   { pods, recorded }: Volume,

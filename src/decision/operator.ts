@@ -3,7 +3,7 @@ import type { Caller, Guard, OperatorCheck } from './situation.ts';
 
 /*
  * An etcd operator might be shutting its etcd down on purpose, and its requests don't show that. So with
- * `shutdown: Allow` it gets a warning where anybody else is denied.
+ * `shutdown: Allow` the operator gets a warning where any other caller is denied.
  */
 
 interface OperatorFacts {
@@ -26,8 +26,8 @@ export function isAllowedAsOperator(facts: OperatorFacts): boolean {
 
 /**
  * True if the caller is the garbage collector, so the object's owner was deleted, and the policy allows a shutdown.
- * An operator might remove members and pause etcd before their pods and claims are collected. No member is then left
- * to confirm that they were removed.
+ * An operator might remove members and then pause etcd before the garbage collector deletes those members' pods and
+ * claims. No running member is then left to confirm the removal.
  */
 export function isGarbageCollectionAllowed({ request, guards }: OperatorFacts): boolean {
   return (

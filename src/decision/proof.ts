@@ -19,8 +19,8 @@ export function evaluateProof(context: RuleContext): Proof {
   const { view, remainingHealthyVoters } = context;
   if (view === null || view.leader.kind !== 'confirmed') return { holds: false, why: 'no leader' };
   const leader = view.members.find(({ id }) => isLeader(view, id));
-  // `disruptionReason` ignores the target's own reservation, so a reserved target passes this
-  // check.
+  // `disruptionReason` is set if the leader's pod is terminating or reserved. The reservation of the target (the pod
+  // under review) does not count, so a target that leads and is reserved passes this check.
   if (leader?.disruptionReason !== null) {
     return { holds: false, why: 'the leader is itself about to go' };
   }
@@ -47,7 +47,7 @@ export function buildProofStep(context: RuleContext): ProofStep {
   return { kind: 'prove', pods: members.flatMap((member) => getAnsweringPods(member, context)) };
 }
 
-/** True if no proof has been requested yet, nothing prevents one, and enough voters could give it. */
+/** True if no proof has been requested yet, no obstacle prevents the request, and enough voters could give a proof. */
 export function canRequestProof(context: RuleContext): boolean {
   const { proof, obstacle } = context.situation;
   const possibleVoters = context.remainingHealthyVoters.length + context.laggingVoters.length;

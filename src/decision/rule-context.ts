@@ -10,8 +10,8 @@ import type { MemberId } from './member-id.ts';
 import type { Answer, Guard, Reservation, Situation } from './situation.ts';
 
 /**
- * The input of a rule: a situation and the values derived from it, for one of the pod's candidate
- * members.
+ * The input of a rule: the situation (all facts of a review) and the values derived from it. The "target" is the pod to be
+ * deleted. If the target could be any of several etcd members, there is one context for each of them.
  */
 export interface RuleContext {
   readonly situation: Situation;
@@ -24,7 +24,7 @@ export interface RuleContext {
   /** The member that the pod is assumed to be, or null if it is not a member or that is unknown. */
   readonly member: MemberView | null;
   readonly memberId: MemberId | null;
-  /** All members that the pod could be. */
+  /** The ids of all members that the pod could be. A null entry means that the pod may run no member. */
   readonly candidateIds: readonly (MemberId | null)[];
   /** The healthy voters other than the target. */
   readonly remainingHealthyVoters: readonly MemberView[];
@@ -58,7 +58,7 @@ export function isConfirmedLeader({ view, memberId }: RuleContext): boolean {
  * True if no quorum of the EtcdGuard's cluster has ever been seen, and there is none in the current answers.
  *
  * Only the compare-and-swap on the ledger can confirm that no other review has seen a quorum in the
- * meantime. The result is therefore false after a transient obstacle, such as a timeout or an
+ * meantime. The result is therefore false after a transient failure that may prevent this write, such as a timeout or an
  * unavailable ledger.
  */
 export function hasNeverSeenQuorum({ guard, view, situation: { obstacle } }: RuleContext): boolean {

@@ -2,6 +2,8 @@ import type { OrdinalRange } from './ordinals.ts';
 import type { MemberId } from './member-id.ts';
 import type { MemberSetup } from './member-setup.ts';
 
+// The input of a decision on deleting or evicting a pod. The pod under review is called the target.
+
 /** The operation that the caller requested from the API server. */
 export type Operation = 'delete' | 'eviction';
 
@@ -18,7 +20,7 @@ export interface CustomOwner {
   readonly name: string;
 }
 
-/** The result of checking whether the caller is the operator of a `CustomOwner`. */
+/** The result of checking whether the caller is the operator of a `CustomOwner`, that is, may update the owner's status. */
 export type OperatorCheck = { readonly owner: CustomOwner } & (
   | { readonly kind: 'operator' | 'other' }
   /** The caller has rights on every API group, so its rights don't show whether it is the operator. */
@@ -41,7 +43,7 @@ export interface RequestFacts {
 /** `spec.policy` of an EtcdGuard, with defaults applied. */
 export interface Policy {
   readonly leader: 'Deny' | 'HandOff';
-  /** The callers that get a hand-off: `Evictions`, `Controllers`, user names, and `group:NAME`. */
+  /** The callers for whom etcd-guard moves leadership away from the target: `Evictions`, `Controllers`, user names, and `group:NAME`. */
   readonly handOff: readonly string[];
   /** Callers that are never denied: user names and `group:NAME`. */
   readonly exempt?: readonly string[] | undefined;
@@ -63,7 +65,7 @@ export interface SecretKey {
   readonly key: string;
 }
 
-/** A StatefulSet that owns pods of an EtcdGuard. One that is deleted has 0 replicas. */
+/** A StatefulSet that owns pods of an EtcdGuard. A deleted StatefulSet is reported with 0 replicas. */
 export interface StatefulSetState extends OrdinalRange {
   /** Set if it has `updateStrategy: Recreate` and outdated pods, so that it creates no pod. */
   readonly isRecreating?: true;
@@ -109,6 +111,7 @@ export interface TargetFacts {
   readonly name: string;
   readonly uid: string | null;
   readonly terminating: boolean;
+  /** True if the pod is the mirror pod of a static pod. */
   readonly mirror: boolean;
   /** The name of the pod's node. Used only in messages. */
   readonly node?: string;
@@ -178,7 +181,7 @@ export interface PodFacts {
   readonly pending?: true;
   /**
    * Set if the pod's data is on a persistent volume but will still be lost when the pod is next
-   * deleted. The text says where the data is. Absent if the data is safe or this was not checked.
+   * deleted. The value says where the data is. Absent if the data is safe or this was not checked.
    */
   readonly dataAtRisk?: string;
   /** Set if the pod's Ready condition is True. */
@@ -190,8 +193,7 @@ export interface PodFacts {
 }
 
 /**
- * Which member's data a volume holds and the raft index it had reached, as last reported by its
- * pod.
+ * The member whose data a volume holds, and the raft index that the member last reported.
  */
 export interface DataRecord {
   readonly member: MemberId;
@@ -219,6 +221,7 @@ export interface StatusAnswer {
   readonly clusterId: string;
   /** The member list as this member reports it. Null if it answered Status but returned no list. */
   readonly list: readonly ListedMember[] | null;
+  /** The leader according to this member, or null if it knows of none. */
   readonly leader: MemberId | null;
   /** The term of the member's last applied entry. For display only; no decision uses it. */
   readonly term: bigint;
@@ -322,6 +325,7 @@ export interface Situation {
   /** Proof results by pod name, or null if no proof has been requested. */
   readonly proof: ReadonlyMap<string, ProofAnswer> | null;
   readonly handOff: HandOffState;
+  /** Why the review can't gather more information, or null if it still can. */
   readonly obstacle: Obstacle | null;
   /**
    * Whether the caller is etcd's operator. Absent until the review has checked that, which it does only before a
@@ -336,7 +340,7 @@ export type Evidence = Pick<
   'guards' | 'pods' | 'reservations' | 'answers' | 'proof' | 'obstacle'
 >;
 
-/** All reasons that the decision table can return. */
+/** All reasons that a decision can have. The rules that return them are listed in table.ts. */
 export const REASONS = [
   'NotGuarded',
   'AlreadyGoing',

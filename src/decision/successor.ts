@@ -5,6 +5,7 @@ import type { LeaderRef } from './verdict.ts';
 
 interface Candidate extends LeaderRef {
   readonly cordoned: boolean;
+  /** True if the pod's StatefulSet has a newer template, so that a rolling update will replace the pod. */
   readonly outdated: boolean;
   readonly createdAtMs: number;
   readonly lag: bigint;
@@ -31,8 +32,8 @@ export function chooseSuccessor(
 function compareCandidates(a: Candidate, b: Candidate): number {
   if (a.cordoned !== b.cordoned) return a.cordoned ? 1 : -1;
   if (a.outdated !== b.outdated) return a.outdated ? 1 : -1;
-  // A rolling update replaces the lowest ordinal last.
+  // If both pods are outdated, prefer the lower ordinal, which a rolling update replaces last.
   if (a.outdated) return compareNames(a.pod, b.pod);
-  // When nodes are drained one by one, the newest pod has probably been moved already.
+  // Prefer the newest pod: when nodes are drained one by one, it has probably been moved already.
   return b.createdAtMs - a.createdAtMs || Number(a.lag - b.lag) || compareNames(a.pod, b.pod);
 }

@@ -19,10 +19,12 @@ import * as unverifiable from './rules/unverifiable.ts';
 import type { Reason } from './situation.ts';
 
 /**
- * The decision table. The first rule that matches wins.
+ * The decision table for pods, whose rows docs/decision.md describes. The first rule that matches wins.
  *
- * A denial needs no proof, time or ledger, so the rules that require those come after every denial.
- * Otherwise `unknown: Allow` would allow deleting a leader whose hand-off timed out.
+ * Allowing a voter's deletion takes a proof, a write to the ledger, and the time for both; denying it takes none of
+ * these. So the rules that match when one of them is lacking (`unverifiable.obstacle` and `unverifiable.unproven`) come
+ * after the rules that deny. Otherwise a leader whose hand-off timed out would count as unverifiable, and the policy
+ * `unknown: Allow` would allow deleting it.
  */
 const ROWS: readonly (readonly Rule[])[] = [
   [notGuarded.rule],

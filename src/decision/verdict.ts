@@ -4,6 +4,7 @@ import type { Reason } from './situation.ts';
 /** Fields common to both kinds of verdict. */
 interface VerdictBase {
   readonly reason: Reason;
+  /** The id of the etcd member in the target pod, or null if it is not known. */
   readonly member: MemberId | null;
   readonly message: string;
   readonly warnings: readonly string[];

@@ -23,20 +23,22 @@ const LEARNER_ERROR = 'rpc not supported for learner';
 
 /**
  * Sends requests for which some versions of etcd require a user. It logs in only after a member has rejected a
- * request: a login is a write, which needs a quorum, while many versions answer Status without one. etcd3's own login
- * is not used, because it opens a channel without our options.
+ * request, because a login is a write, which needs a quorum, and many versions answer Status without a login. The login
+ * of the etcd3 library is not used, because it opens a gRPC channel without our options.
+ *
+ * A token is stored as the gRPC interceptor that adds it to a request.
  */
 export class Authentication {
   readonly #credentials: Credentials | null;
   readonly #clock: Clock;
   readonly #logins = new Map<Requester, Promise<Outcome<Interceptor>>>();
-  /** The connection of each request in flight. A learner borrows a token from one of them. */
+  /** The connection of each request in flight. To get a token for a learner, we log in over these connections. */
   readonly #activeConnections: Requester[] = [];
   /** The token that each member issued last. While a JWT key is rolled out, members reject each other's tokens. */
-  readonly #issuedBy = new WeakMap<Requester, Interceptor>();
+  readonly #tokenByIssuer = new WeakMap<Requester, Interceptor>();
   /** The members whose last request with a token timed out. */
   readonly #timedOut = new WeakSet<Requester>();
-  /** The token for members that have issued none. */
+  /** The latest token from any member. It is sent to members that have not issued a token themselves. */
   #latestToken: Interceptor | null = null;
 
   constructor(credentials: Credentials | null, clock: Clock) {
@@ -68,9 +70,9 @@ export class Authentication {
     window: RequestWindow,
     onRejection: (failure: Failure) => void,
   ): Promise<Outcome<T>> {
-    // A simple token contains a raft index, and etcd does not answer before it has reached that index, which a
-    // reinstalled cluster may never do. So after a timeout, send the request without the token to see whether the
-    // member is alive.
+    // With `--auth-token=simple`, a token contains a raft index, and etcd does not answer before it has reached that
+    // index, which a reinstalled cluster may never do. So after a timeout, send the request without the token to see
+    // whether the member is alive.
     let token = this.#timedOut.has(connection) ? null : this.#getToken(connection);
     for (let attempt = 1; ; attempt += 1) {
       const outcome = await connection.request(request, window, token);
@@ -82,7 +84,7 @@ export class Authentication {
       if (credentials === null) {
         return {
           ok: false,
-          failure: { ...failure, message: this.#explain(failure.message, request) },
+          failure: { ...failure, message: this.#explainRejection(failure.message, request) },
         };
       }
       onRejection(failure);
@@ -93,7 +95,7 @@ export class Authentication {
   }
 
   #getToken(connection: Requester): Interceptor | null {
-    return this.#issuedBy.get(connection) ?? this.#latestToken;
+    return this.#tokenByIssuer.get(connection) ?? this.#latestToken;
   }
 
   #recordTimeout(
@@ -106,7 +108,7 @@ export class Authentication {
     else this.#timedOut.delete(connection);
   }
 
-  #explain(reason: string, { method }: MemberRequest<unknown>): string {
+  #explainRejection(reason: string, { method }: MemberRequest<unknown>): string {
     if (reason === 'user name is empty' && this.#credentials === null) {
       return `this etcd wants a user for ${method}, and none is configured (${reason})`;
     }
@@ -133,9 +135,10 @@ export class Authentication {
     // After a timeout, replace the token in the background: a login hangs without a quorum, and the old token may
     // still be valid.
     if (this.#timedOut.has(connection)) void this.#logIn(connection, credentials);
-    if (this.#issuedBy.get(connection) === rejectedToken) this.#issuedBy.delete(connection);
+    if (this.#tokenByIssuer.get(connection) === rejectedToken)
+      this.#tokenByIssuer.delete(connection);
     // The last attempt needs the member's own token: the member might be the only one with a new JWT key.
-    const token = attempt === 1 ? this.#getToken(connection) : this.#issuedBy.get(connection);
+    const token = attempt === 1 ? this.#getToken(connection) : this.#tokenByIssuer.get(connection);
     if (token && token !== rejectedToken) return { ok: true, value: token };
     const loginOutcome = await this.#logIn(connection, credentials);
     if (loginOutcome.ok || !loginOutcome.failure.message.endsWith(LEARNER_ERROR))
@@ -184,7 +187,7 @@ export class Authentication {
     if (!outcome.ok)
       return { ok: false, failure: toLoginFailure(getDisplayName(credentials), outcome.failure) };
     const token = createTokenInterceptor(outcome.value.token);
-    this.#issuedBy.set(connection, token);
+    this.#tokenByIssuer.set(connection, token);
     this.#latestToken = token;
     return { ok: true, value: token };
   }

@@ -22,7 +22,7 @@ export interface ConnectOptions {
   readonly clock?: Clock;
   /** Rejects unless the host resolves. */
   readonly lookup?: (host: string) => Promise<unknown>;
-  /** Keeps idle connections open without a limit. For short-lived commands. */
+  /** Lifts the limit on the number of idle connections. Meant for short-lived commands. */
   readonly keepAllConnections?: true;
 }
 
@@ -31,7 +31,7 @@ const IDLE_TIMEOUT_MS = 5 * 60_000;
 // about 100 KB, and hundreds of concurrent rounds would all time out.
 const SHARED_POOL: IdlePool = { idle: new Set(), maxIdle: 256 };
 const ROUND_SEMAPHORE = new Semaphore(32);
-// The leader enforces the request's deadline too, and may report the timeout before we notice it.
+// etcd's error for a MoveLeader that timed out. The leader enforces the deadline too, and may report the timeout before we notice it.
 const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
 /** The leader's deadline may differ from ours by this much, because both are rounded. */
 const ROUNDING_MS = 10;
@@ -97,9 +97,10 @@ export function connectEtcd(
       if (address === null) {
         throw new EtcdRequestError('unreachable', `MoveLeader: ${leader.pod} has no address yet`);
       }
-      // `sinceMs: 0` disables the retry after a lost connection: the first request may have moved the leadership.
+      // A request is retried after a lost connection only if the connection was opened before `sinceMs`. 0 disables that
+      // retry, because the first request may have moved the leadership.
       const window = { ...createRequestWindow(clock, clock.now() + timeoutMs), sinceMs: 0 };
-      // grpc-js enforces the deadline of the call, but the DNS look-up before it has none.
+      // grpc-js enforces the deadline of the call, but the DNS look-up before the call has no deadline.
       const { promise: timeout, resolve } = Promise.withResolvers<Outcome<never>>();
       const cancel = clock.after(timeoutMs, () => resolve({ ok: false, failure: TIMED_OUT }));
       const request: MemberRequest<unknown> = {

@@ -7,13 +7,13 @@ const MAX_MESSAGE_LENGTH = 200;
 
 /** Describes why a request to a member failed. */
 export interface Failure {
-  /** Only `timeout` and `unreachable` mean that nothing answered. */
+  /** `timeout` and `unreachable` mean that nothing answered. `refused` is any other failure, such as an error from etcd or TLS. */
   readonly kind: 'timeout' | 'unreachable' | 'refused';
   /** The message shown to users. Messages of etcd have no `etcdserver: ` prefix. */
   readonly message: string;
-  /** The state of the connection that the request used. */
+  /** The state of the connection that the request used. `not-tried` means that the request was never sent on it. */
   readonly connection: 'fine' | 'lost' | 'not-tried';
-  /** Set if the request failed because of the connection settings. */
+  /** Names the connection setting that made the request fail. Absent if the failure has another cause. */
   readonly rejected?: RejectedSetting;
 }
 
@@ -34,7 +34,7 @@ export const TIMED_OUT: Failure = {
 const GRPC_ERROR = /^(?<code>\d+) [A-Z_]+: (?<details>.*)$/s;
 
 // grpc-js gives most causes as text only.
-const UNREACHABLE_CAUSES: readonly (readonly [RegExp, string])[] = [
+const UNREACHABLE_CAUSES: readonly (readonly [pattern: RegExp, message: string])[] = [
   [/ECONNREFUSED/, CONNECTION_REFUSED],
   [/ECONNRESET|EPIPE|ECONNABORTED/, 'connection reset'],
   [/ETIMEDOUT/, 'connection timed out'],
@@ -49,10 +49,14 @@ const UNREACHABLE_CAUSES: readonly (readonly [RegExp, string])[] = [
 const NOT_TRIED =
   /^(?:Channel closed before call started|The channel has been closed|No connection established\. Last error: null)/;
 
-/** etcd's errors about the user, the password or the role. Its gRPC codes do not tell them from others. */
+/** Matches etcd's errors about the user, the password or the role. The gRPC code alone does not identify these errors. */
 const LOGIN_ERROR = /^(?:user name |permission denied|authentication )/;
 
-const PROTOCOL_CAUSES: readonly (readonly [RegExp, string, RejectedSetting])[] = [
+const PROTOCOL_CAUSES: readonly (readonly [
+  pattern: RegExp,
+  message: string,
+  rejected: RejectedSetting,
+])[] = [
   [/wrong version number|packet length too long/, 'TLS: it answers without TLS', 'tls'],
   [
     /disconnected before secure TLS/,
@@ -64,7 +68,7 @@ const PROTOCOL_CAUSES: readonly (readonly [RegExp, string, RejectedSetting])[] =
 ];
 
 /**
- * Classifies an error from etcd3. Unknown errors count as `refused`, because treating the member as silent could
+ * Classifies an error from the etcd3 client library. Unknown errors count as `refused`, because treating the member as silent could
  * allow a deletion.
  */
 export function classifyError(error: unknown): Failure {
@@ -77,6 +81,7 @@ export function classifyError(error: unknown): Failure {
       connection: 'fine',
       ...(LOGIN_ERROR.test(etcdMessage) && { rejected: 'login' }),
     };
+  // gRPC code 4 is DEADLINE_EXCEEDED.
   if (code === '4') return TIMED_OUT;
   if (NOT_TRIED.test(details)) {
     return { kind: 'refused', message: 'the request could not be sent', connection: 'not-tried' };
@@ -84,6 +89,7 @@ export function classifyError(error: unknown): Failure {
   return classifyTransportError(code, cleanDetails(details));
 }
 
+/** Classifies an error from a DNS look-up. */
 export function classifyLookupError(error: unknown): Failure {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   if (code === 'ENOTFOUND' || code === 'ENODATA') return buildDnsFailure('name does not resolve');

@@ -14,10 +14,16 @@ export const MISSING_MEMBER_ID: Failure = {
 const MAX_MEMBERS = 100;
 const MAX_ID = 2n ** 64n - 1n;
 
-/** etcd raises the alarm for member 0 if it can't tell which member is damaged, and omits an id of 0. */
+/**
+ * Matches a CORRUPT alarm that names no member. If etcd can't tell which member is damaged, it raises the alarm for member
+ * id 0, and the alarm's text may omit that id.
+ */
 const UNNAMED_CORRUPT_ALARM = /^(?:memberID:0)?\s*alarm:CORRUPT\b/;
 
-/** Parses a Status response, leaving `list` null. Returns null if the member id or cluster id is missing. */
+/**
+ * Parses a Status response. `list` (the member list) is left null, because Status does not include it. Returns null if the
+ * member id or cluster id is missing.
+ */
 export function parseStatus(status: IStatusResponse): StatusAnswer | null {
   const identity = parseIdentity(status);
   if (identity === null) return null;
@@ -69,14 +75,14 @@ function findAlarmedMembers(errors: readonly string[], alarm: string): readonly 
   });
 }
 
-/** Parses a decimal id. Returns null if it is 0 or exceeds 64 bits, which an id in an alarm text can. */
+/** Parses a decimal id. Returns null if it is 0 or exceeds 64 bits; an id taken from the text of an alarm can be that large. */
 function parseId(decimal: string): MemberId | null {
   return BigInt(decimal) > MAX_ID ? null : parseDecimalMemberId(decimal);
 }
 
 /**
- * True if Status reports the applied index, as it does from etcd 3.4 on. There, 0 means that the member has just
- * joined and lags. Older versions always send 0, so the committed index is used instead.
+ * True if Status reports the applied index, as it does from etcd 3.4 on. In those versions, 0 means that the member has
+ * just joined and lags. Older versions always send 0, so the committed index is used instead.
  */
 function reportsAppliedIndex(version: string): boolean {
   return !/^3\.[0-3]\./.test(version);

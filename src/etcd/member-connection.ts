@@ -45,7 +45,8 @@ export interface ConnectionContext {
   readonly lookup: (host: string) => Promise<unknown>;
 }
 
-// Allows for one lost connection, and for others that break while it is being replaced.
+// The attempts per request. They allow for one lost connection, and for further connections that break while it is being
+// replaced.
 const MAX_ATTEMPTS = 4;
 const INVALID_TOKEN = 'invalid auth token';
 
@@ -70,13 +71,16 @@ export class MemberConnection {
     return this.#opening !== null;
   }
 
-  /** Sends a request, with the token if there is one. Never rejects. Only a DNS look-up can outlast the deadline. */
+  /**
+   * Sends a request. `token` is an interceptor that adds the auth token, or null to send none. Never rejects. Only a DNS
+   * look-up can outlast the deadline.
+   */
   async request<T>(
     request: MemberRequest<T>,
     window: RequestWindow,
     token: Interceptor | null,
   ): Promise<Outcome<T>> {
-    const outcome = await this.#attempt(request, window, token);
+    const outcome = await this.#sendWithRetries(request, window, token);
     if (this.#closed) this.discard();
     return outcome;
   }
@@ -94,7 +98,7 @@ export class MemberConnection {
     session?.retire();
   }
 
-  async #attempt<T>(
+  async #sendWithRetries<T>(
     request: MemberRequest<T>,
     window: RequestWindow,
     token: Interceptor | null,
@@ -119,7 +123,8 @@ export class MemberConnection {
     const { clock, observer } = this.#context;
     const startMs = clock.now();
     if (startMs >= window.untilMs) return { ok: false, failure: TIMED_OUT };
-    const interceptors = token === null ? [reportInvalidToken] : [reportInvalidToken, token];
+    const interceptors =
+      token === null ? [rewriteInvalidTokenError] : [rewriteInvalidTokenError, token];
     const options = { deadline: window.deadline, interceptors };
     let outcome: Outcome<T>;
     try {
@@ -171,10 +176,10 @@ export class MemberConnection {
 }
 
 /**
- * Takes the prefix off etcd's `etcdserver: invalid auth token`. etcd3 recognizes the full text, and then repeats the
- * call with the same token until the deadline, so that a healthy member would seem silent.
+ * Removes the prefix from etcd's error `etcdserver: invalid auth token`. Otherwise etcd3 would recognize the full text and
+ * repeat the call with the same token until the deadline, and a healthy member would seem silent.
  */
-const reportInvalidToken: Interceptor = (options, nextCall) =>
+const rewriteInvalidTokenError: Interceptor = (options, nextCall) =>
   new InterceptingCall(nextCall(options), {
     start(metadata, _listener, next) {
       next(metadata, {

@@ -8,8 +8,8 @@ interface PoolEntry {
   /** The number of `use` calls in progress. */
   activeCalls: number;
   /** The time until which the connection stays open while it is idle. */
-  untilMs: number;
-  cancelTimer: () => void;
+  keepOpenUntilMs: number;
+  cancelIdleTimer: () => void;
 }
 
 /** The idle connections of all clusters, least recently used first, and their maximum number. */
@@ -39,9 +39,9 @@ export class MemberConnections {
     const serverName = this.#context.tls?.serverName?.replaceAll('{pod}', pod) ?? null;
     const key = `${address} ${serverName ?? dnsNames[0] ?? ''}`;
     const entry = this.#entries.get(key) ?? this.#add(key, { address, serverName, dnsNames });
-    entry.untilMs = Math.max(entry.untilMs, this.#context.clock.now() + keepOpenMs);
+    entry.keepOpenUntilMs = Math.max(entry.keepOpenUntilMs, this.#context.clock.now() + keepOpenMs);
     entry.activeCalls += 1;
-    entry.cancelTimer();
+    entry.cancelIdleTimer();
     this.#pool.idle.delete(entry);
     try {
       return await work(entry.connection);
@@ -61,10 +61,10 @@ export class MemberConnections {
     const entry: PoolEntry = {
       connection: new MemberConnection(target, this.#context),
       activeCalls: 0,
-      untilMs: 0,
-      cancelTimer: () => undefined,
+      keepOpenUntilMs: 0,
+      cancelIdleTimer: () => undefined,
       close: () => {
-        entry.cancelTimer();
+        entry.cancelIdleTimer();
         entry.connection.close();
         this.#entries.delete(key);
         this.#pool.idle.delete(entry);
@@ -77,9 +77,9 @@ export class MemberConnections {
   #release(entry: PoolEntry): void {
     const { clock } = this.#context;
     const { idle, maxIdle } = this.#pool;
-    const idleMs = entry.untilMs - clock.now();
+    const idleMs = entry.keepOpenUntilMs - clock.now();
     if (this.#closed || idleMs <= 0) return entry.close();
-    entry.cancelTimer = clock.afterIdle(idleMs, entry.close);
+    entry.cancelIdleTimer = clock.afterIdle(idleMs, entry.close);
     const [oldest] = idle.add(entry);
     if (idle.size > maxIdle) oldest?.close();
   }

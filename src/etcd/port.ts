@@ -1,6 +1,9 @@
 import type { MemberId } from '../decision/member-id.ts';
 import type { Answer, ProofAnswer } from '../decision/situation.ts';
 
+// The interface of the etcd client, as the rest of etcd-guard uses it.
+
+/** Where the member of one pod can be reached. */
 export interface MemberEndpoint {
   readonly pod: string;
   /** host:port, or null if the pod has no address yet. The member then counts as silent. */
@@ -15,7 +18,7 @@ export interface ConnectionSettings {
   readonly auth: {
     readonly username: string;
     readonly password: string;
-    /** Replaces the user name in messages if that must stay secret. */
+    /** The text that messages show instead of the user name, if the name must stay secret. */
     readonly shownAs?: string;
   } | null;
 }
@@ -32,12 +35,12 @@ export interface TlsSettings {
 }
 
 export interface RoundOptions {
-  /** The minimum time for which the connections stay open. Defaults to the idle timeout of reviews. */
+  /** The minimum time for which the connections stay open. Defaults to the idle timeout that applies after a review. */
   readonly keepOpenMs?: number;
 }
 
 /**
- * How long a connection has to stay open to last from one poll of the status to the next: up to two seconds of
+ * How long a connection has to stay open to last from one periodic status check to the next: up to two seconds of
  * waiting for a silent member, and one second until the next poll.
  */
 export const UNTIL_NEXT_POLL_MS = 3_500;
@@ -45,8 +48,9 @@ export const UNTIL_NEXT_POLL_MS = 3_500;
 /** The client for one etcd cluster. `ask` and `prove` return a member's failure as its answer and do not reject. */
 export interface EtcdCluster {
   /**
-   * Sends Status and MemberList to all endpoints concurrently. Calls that are waiting with the same endpoints share
-   * one round, but a call never gets the result of a round that began before it. A member that has not answered
+   * Sends Status and MemberList to all endpoints concurrently. Concurrent calls for the same endpoints may share
+   * one round, but a call never gets the result of a round that began before the call.
+   * A member that has not answered
    * `timeoutMs` after the round began is silent. The round may first have to wait for other rounds, so callers must
    * enforce their own deadlines.
    */
@@ -83,7 +87,7 @@ export class EtcdRequestError extends Error {
 /** The requests that `etcdguard_etcd_request_duration_seconds` counts. */
 export type EtcdMethod = 'Status' | 'MemberList' | 'Range' | 'MoveLeader' | 'Alarm';
 
-/** Is notified when a request to etcd has ended. */
+/** An observer that is notified when a request to etcd has ended. */
 export interface EtcdRequestObserver {
   etcdRequest(
     method: EtcdMethod,

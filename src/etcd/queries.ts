@@ -17,19 +17,19 @@ export const STATUS: MemberRequest<IStatusResponse> = {
   send: (client, options) => client.maintenance.status(options),
 };
 
-/** Reads the member's local list. The linearizable variant of etcd 3.5 and later would need a quorum. */
+/** Reads the member's local copy of the member list. The linearizable variant of etcd 3.5 and later would need a quorum. */
 const MEMBER_LIST: MemberRequest<readonly IMember[]> = {
   method: 'MemberList',
   send: async (client, options) => (await client.cluster.memberList({}, options)).members,
 };
 
 // Only counts a key, which need not exist, so that no user data is read.
-const READ = { key: Buffer.from('etcd-guard'), count_only: true, limit: 1 };
+const RANGE_REQUEST = { key: Buffer.from('etcd-guard'), count_only: true, limit: 1 };
 
 /** A linearizable read: the member has to confirm its read index with a quorum. */
 export const LINEARIZABLE_READ: MemberRequest<IRangeResponse> = {
   method: 'Range',
-  send: (client, options) => client.kv.range(READ, options),
+  send: (client, options) => client.kv.range(RANGE_REQUEST, options),
 };
 
 type Connection = Pick<MemberConnection, 'request' | 'resolving' | 'discard'>;
@@ -55,7 +55,7 @@ function timesOut(requests: Promise<unknown>, { timeUp }: RoundContext): Promise
 
 /** The responses of a member so far. */
 interface Responses {
-  /** The Status response, whose `list` is still null. */
+  /** The Status response. Its `list` is still null, and is filled in from the MemberList response below. */
   status?: Outcome<StatusAnswer>;
   list?: Outcome<readonly ListedMember[] | null>;
   /** Set if the member rejected a request that is now being retried. */
@@ -83,7 +83,7 @@ export const askStatus: MemberQuery<Answer> = async (connection, context) => {
           : outcome),
     ),
   ]);
-  // The requests time out now as well, but the next round must not reuse the hung connection.
+  // A timed-out request would drop its connection by itself, but possibly only after the next round has reused it.
   if ((await timesOut(requests, context)) && responses.status === undefined) connection.discard();
   return buildAnswer(responses, connection, timeoutMs);
 };
@@ -128,14 +128,14 @@ function buildSilentAnswer(
   return { kind: 'silent', cause, timedOut: true };
 }
 
-/** Has the member serve a linearizable read itself, then asks for its Status. */
+/** Asks the member to serve a linearizable read itself, then asks for its Status, which is returned as `after`. */
 export const askProof: MemberQuery<ProofAnswer> = async (connection, context) => {
   if (connection === null) return { served: false, after: null, cause: NO_ADDRESS };
   const { authentication, window, timeoutMs } = context;
   const responses: { read?: Outcome<IRangeResponse>; status?: Outcome<IStatusResponse> } = {};
   const prove = async (): Promise<void> => {
-    // Sent without a token, so that the read can't fail because of an invalid one. etcd checks permissions only after
-    // it has confirmed the read index.
+    // The read is sent without a token, so that it can't fail because of an invalid token. A permission error still proves
+    // the read, because etcd checks permissions only after it has confirmed the read index.
     responses.read = await connection.request(LINEARIZABLE_READ, window, null);
     if (!wasServed(responses.read)) return;
     responses.status = await authentication.request(connection, STATUS, window, () => undefined);

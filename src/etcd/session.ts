@@ -37,6 +37,7 @@ interface Sockets {
 /** The sockets of the session that the current async context belongs to. */
 const currentSockets = new AsyncLocalStorage<Sockets>();
 
+// Records each new client socket in the session whose request opened it.
 subscribe('net.client.socket', (message) => {
   const sockets = currentSockets.getStore();
   if (sockets === undefined) return;
@@ -51,7 +52,7 @@ subscribe('net.client.socket', (message) => {
 });
 
 // Enough time for a graceful HTTP/2 shutdown with a responsive member.
-const GRACE_MS = 1000;
+const SHUTDOWN_GRACE_MS = 1000;
 
 /**
  * An etcd3 client for one member, and the sockets that it has opened. They are tracked because grpc-js never closes a
@@ -62,7 +63,7 @@ export class Session {
   readonly #client: Etcd3;
   readonly #clock: Clock;
   readonly #sockets: Sockets = { open: new Set(), closed: false };
-  #requests = 0;
+  #requestsInFlight = 0;
   #retired = false;
 
   /** Throws if the TLS settings are invalid. */
@@ -73,27 +74,30 @@ export class Session {
   }
 
   async run<T>(send: (client: Etcd3) => Promise<T>): Promise<T> {
-    this.#requests += 1;
+    this.#requestsInFlight += 1;
     try {
       return await currentSockets.run(this.#sockets, send, this.#client);
     } finally {
-      this.#requests -= 1;
-      if (this.#retired && this.#requests === 0) this.#close();
+      this.#requestsInFlight -= 1;
+      if (this.#retired && this.#requestsInFlight === 0) this.#close();
     }
   }
 
-  /** Closes the session once its requests have ended. Some may have a later deadline than the one that failed. */
+  /**
+   * Closes the session once its requests have ended. If it is retired because a request failed, other requests
+   * in flight may have a later deadline and can still succeed.
+   */
   retire(): void {
     if (this.#retired) return;
     this.#retired = true;
-    if (this.#requests === 0) this.#close();
+    if (this.#requestsInFlight === 0) this.#close();
   }
 
   #close(): void {
     const sockets = this.#sockets;
     this.#client.close();
     // The callback must not capture `this`, which would keep a client of about 20 KB alive.
-    this.#clock.afterIdle(GRACE_MS, () => {
+    this.#clock.afterIdle(SHUTDOWN_GRACE_MS, () => {
       sockets.closed = true;
       for (const socket of sockets.open) socket.destroy();
     });
@@ -141,7 +145,8 @@ export function buildClientOptions(target: MemberTarget, tls: TlsSettings | null
         'grpc.ssl_target_name_override':
           names.find((name) => isIP(name) === 0) ?? FALLBACK_SERVER_NAME,
       }),
-      // etcd3's own credentials can check the certificate only against the server name that is sent.
+      // The channel gets our TLS credentials, because those that etcd3 builds can check the certificate only against the
+      // server name that is sent (SNI).
       channelFactoryOverride: createSharedChannelFactory(tlsCredentials),
     },
   };
@@ -208,7 +213,10 @@ export function createSharedChannelFactory(
   };
 }
 
-/** A channel that can be closed more than once. For each service, etcd3 reads the channel's state and closes it. */
+/**
+ * A channel that can be closed more than once. All services of a client share it, and etcd3 reads the channel's state and
+ * closes it once for each service.
+ */
 class SessionChannel extends Channel {
   #closed = false;
 

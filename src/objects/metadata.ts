@@ -1,6 +1,10 @@
 import type { V1LabelSelector, V1ObjectMeta } from '@kubernetes/client-node';
 import { buildParser, type Checked, type Shape } from './shape.ts';
 
+/**
+ * The fields of ObjectMeta that this program checks and reads, each with its JSON type. `string!` is a required string, and
+ * `strings` is a map of strings.
+ */
 export const metadata = {
   name: 'string',
   generateName: 'string',
@@ -44,7 +48,10 @@ export interface AnyObject {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: Metadata;
-  /** Declared so that an unchecked object is not assignable to a typed kind; the index signature alone would be. */
+  /**
+   * `spec`, `status` and `data` are declared so that the compiler rejects an AnyObject where a parsed type such as Pod is
+   * expected. With only the index signature, the compiler would accept it.
+   */
   readonly spec?: unknown;
   readonly status?: unknown;
   readonly data?: unknown;

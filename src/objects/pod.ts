@@ -9,6 +9,11 @@ import { getField, toRecord } from '../text/json.ts';
 import { common } from './metadata.ts';
 import { buildParser, type Checked, type Shape } from './shape.ts';
 
+/*
+ * The type and parser for pods. The shapes below list the fields that etcd-guard reads with their JSON types: `string!`
+ * is a required string, and `strings` is a string map.
+ */
+
 const keyReference = { name: 'string', key: 'string!' } as const;
 const probe = { exec: { command: ['string'] } } as const;
 const resources = { requests: 'strings', limits: 'strings' } as const;
@@ -127,8 +132,8 @@ export type Volume = Checked<V1Volume, typeof volume>;
 const parseFields = buildParser<Pod>(pod);
 
 /**
- * Parses a pod as `buildParser` describes, with one exception: a malformed `nodeName` drops the whole spec.
- * A spec without a node would mean that the pod never ran, and such a pod may always be deleted.
+ * Parses a pod. A malformed field is normally just left out, but a malformed `nodeName` drops the whole spec:
+ * a spec without a node would mean that the pod never ran, and such a pod may always be deleted.
  */
 export function parsePod(value: unknown): Pod {
   const nodeName = getField(getField(value, 'spec'), 'nodeName') ?? '';

@@ -1,3 +1,7 @@
+/*
+ * Builds lenient parsers for Kubernetes objects from "shapes": lists of the fields that etcd-guard reads. Shapes are
+ * type-checked against the types of @kubernetes/client-node ("client-node" below).
+ */
 import { asRecord, EMPTY_OBJECT, type Json } from '../text/json.ts';
 
 /** The JSON form of a client-node type: read-only, with timestamps as strings. Used for objects that we build. */
@@ -82,7 +86,7 @@ type Check = (value: unknown) => unknown;
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- T is the Checked type of the shape
 export function buildParser<T>(shape: ObjectShape): (value: unknown) => T {
   const check = buildCheck(shape);
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- this is the check that makes it a T
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the check guarantees that its result is a T
   return (value) => check(asRecord(value) ?? EMPTY_OBJECT) as T;
 }
 
@@ -105,7 +109,10 @@ function checkStrings(value: unknown): Json | undefined {
   return Object.fromEntries(Object.entries(map).filter(([, text]) => typeof text === 'string'));
 }
 
-/** Builds the check for a list. A malformed item is replaced, not removed: JSON patches and arguments use indexes. */
+/**
+ * Builds the check for a list. A malformed item is replaced by an empty one instead of removed, because positions matter in
+ * JSON patches and in a container's arguments.
+ */
 function buildListCheck(itemShape: AnyShape): Check {
   const check = buildCheck(itemShape);
   const emptyItem = check('') ?? check(EMPTY_OBJECT) ?? check(0);

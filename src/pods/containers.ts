@@ -9,7 +9,7 @@ export function getLongRunningContainers({
   return [...containers, ...sidecars];
 }
 
-/** Returns the statuses of all containers. Those of native sidecars are among the init containers'. */
+/** Returns the statuses of all containers, including init containers, because native sidecars are reported among those. */
 export function listContainerStatuses({
   containerStatuses = [],
   initContainerStatuses = [],

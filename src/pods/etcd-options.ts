@@ -4,7 +4,7 @@ import { getCommandLine } from './containers.ts';
 
 /** The etcd options that a container sets. */
 export interface OptionLookup {
-  /** Returns an option's value, or null if it is not set. UNKNOWN_VALUE replaces parts that the pod does not show. */
+  /** Returns an option's value, or null if it is not set. Parts that the pod object does not reveal become UNKNOWN_VALUE. */
   readonly text: (name: string) => string | null;
   /** True if a boolean option such as `client-cert-auth` is enabled. */
   readonly isOn: (name: string) => boolean;
@@ -101,8 +101,8 @@ interface ContainerVariables {
 const MAX_EXPANDED_LENGTH = 65_536;
 
 /**
- * Returns a function that returns its argument until the total length exceeds the limit, and UNKNOWN_VALUE after
- * that.
+ * Creates a function that passes values through until their total length exceeds MAX_EXPANDED_LENGTH. From then on it
+ * returns UNKNOWN_VALUE.
  */
 function createExpansionLimiter(): (value: string) => string {
   let remaining = MAX_EXPANDED_LENGTH;

@@ -6,7 +6,10 @@ const LOOPBACK_URL = /^(https?):\/\/(?:0\.0\.0\.0|127\.0\.0\.1|localhost|\[::\])
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:2379';
 
-/** Derives etcdctl's flags from the options of the container's etcd. `flags` is null if the pod does not show them. */
+/**
+ * Derives the flags that etcdctl needs to reach the member from inside its container. `flags` is null if the pod spec does
+ * not reveal the necessary etcd options. `hasUser` is true if the container's environment already names an etcd user.
+ */
 export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup) {
   // etcdctl exits if an option is given both as a flag and as a variable.
   const isSetInEnvironment = (flag: string): boolean => {
@@ -14,9 +17,10 @@ export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup) {
     return env.some(({ name }) => name === variable.toUpperCase());
   };
   const flags = buildFlags(etcd)?.filter((flag) => !isSetInEnvironment(flag));
-  const isKnown = flags?.every((flag) => !flag.includes(UNKNOWN_VALUE)) === true;
+  const areFlagsKnown = flags?.every((flag) => !flag.includes(UNKNOWN_VALUE)) === true;
+  // If the environment names a CA, assume that it configures etcdctl completely, so that no flags are needed.
   const fallback = isSetInEnvironment('--cacert') ? [] : null;
-  return { flags: isKnown ? flags : fallback, hasUser: isSetInEnvironment('--user') };
+  return { flags: areFlagsKnown ? flags : fallback, hasUser: isSetInEnvironment('--user') };
 }
 
 function buildFlags(etcd: OptionLookup): readonly string[] | null {
@@ -31,14 +35,14 @@ function buildFlags(etcd: OptionLookup): readonly string[] | null {
   return buildFlagsForUrls(etcd, loopbackUrls);
 }
 
-/** Returns the flags for a member that has no plain listener on loopback. */
+/** Returns the flags for a member that has no plain HTTP listener on loopback. */
 function buildFlagsForUrls(
   etcd: OptionLookup,
   loopbackUrls: readonly string[],
 ): readonly string[] | null {
   const ca = etcd.text('trusted-ca-file');
   const advertisedUrls = etcd.text('advertise-client-urls')?.split(',') ?? [];
-  // The certificate has the name that clients use, but may lack the loopback address.
+  // With a CA, prefer the advertised URLs: the server certificate has those names, but may lack the loopback address.
   const urls = ca === null ? [loopbackUrls, advertisedUrls] : [advertisedUrls, loopbackUrls];
   const url = urls.flat().find((candidate) => !candidate.includes(UNKNOWN_VALUE));
   if (url === undefined) return null;
@@ -48,7 +52,8 @@ function buildFlagsForUrls(
 function buildTlsFlags({ text }: OptionLookup, ca: string | null): readonly string[] {
   // Without a trusted CA, etcd asks for no client certificate, and the pod has no CA to verify the server with.
   if (ca === null) return ['--insecure-skip-tls-verify'];
-  // A peer certificate is always valid for clients; a server certificate usually is.
+  // Prefer the peer certificate if the same CA is trusted for peers and clients. A peer certificate always allows client
+  // authentication; a server certificate usually does.
   const prefix = text('peer-trusted-ca-file') === ca ? 'peer-' : '';
   const [cert, key] = ['cert', 'key'].map((part) => text(`${prefix}${part}-file`) ?? UNKNOWN_VALUE);
   return [`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`];

@@ -4,13 +4,13 @@ import type { Container } from '../objects/pod.ts';
 export interface ImageDefaults {
   readonly workingDir: string | null;
   readonly dataDir: string | null;
-  /** Set if the entrypoint adds a member without data to its cluster. */
+  /** Set if the entrypoint runs `member add` itself when the member starts without data. */
   readonly addsMember?: true;
 }
 
 const UNKNOWN_DEFAULTS: ImageDefaults = { workingDir: null, dataDir: null };
 
-/** The entrypoint of Bitnami's image exports the data directory. */
+/** The entrypoint of Bitnami's image sets the data directory in an environment variable. */
 const BITNAMI: ImageDefaults = {
   workingDir: '/opt/bitnami/etcd',
   dataDir: '/bitnami/etcd/data',
@@ -48,13 +48,13 @@ function isBitnami(repository: string, tag: string): boolean {
 }
 
 /**
- * Returns the image's working directory. etcd's images set one since 3.4.24 and 3.5.7; Kubernetes' builds, such as
- * 3.5.6-0, use `/`.
+ * Returns the image's working directory. etcd's images use /var/lib/etcd since 3.4.24 and 3.5.7. Older images and
+ * Kubernetes' builds, such as 3.5.6-0, use `/`.
  */
 function getWorkingDir(tag: string): string | null {
   if (/^3\.\d+\.\d+-\d+$/.test(tag)) return '/';
   const [, minor, patch] = /^v3\.(\d+)\.(\d+)(-(amd64|arm64|ppc64le|s390x))?$/.exec(tag) ?? [];
   if (minor === undefined) return null;
-  const firstPatch = { '4': 24, '5': 7 }[minor] ?? (Number(minor) > 5 ? 0 : Infinity);
-  return Number(patch) >= firstPatch ? '/var/lib/etcd' : '/';
+  const firstPatchWithWorkingDir = { '4': 24, '5': 7 }[minor] ?? (Number(minor) > 5 ? 0 : Infinity);
+  return Number(patch) >= firstPatchWithWorkingDir ? '/var/lib/etcd' : '/';
 }

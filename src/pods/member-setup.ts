@@ -9,8 +9,8 @@ import { hasSignOfEtcd } from './signs.ts';
 import { findContainingMount, getMounts } from './volumes.ts';
 
 /**
- * Returns, for each container that looks like etcd, the settings from which denials build their suggested commands:
- * etcdctl's flags, the steps to rejoin, and the data claims.
+ * Returns, for each container that looks like etcd, the settings that denial messages need to suggest commands: etcdctl's
+ * flags, what the member needs to rejoin its cluster, and the PersistentVolumeClaims that hold its data and WAL.
  */
 export function listMemberSetups(pod: Pod) {
   return getLongRunningContainers(pod.spec)
@@ -19,17 +19,17 @@ export function listMemberSetups(pod: Pod) {
 }
 
 function getMemberSetup(container: Container, pod: Pod) {
-  const etcd = getEtcdOptions(container, pod);
+  const etcdOptions = getEtcdOptions(container, pod);
   const mounts = getMounts(container, pod);
-  const dataDir = etcd.text('data-dir') ?? getImageDefaults(container).dataDir ?? '.';
-  const walDir = etcd.text('wal-dir') ?? posix.join(dataDir, 'member/wal');
+  const dataDir = etcdOptions.text('data-dir') ?? getImageDefaults(container).dataDir ?? '.';
+  const walDir = etcdOptions.text('wal-dir') ?? posix.join(dataDir, 'member/wal');
   const claims = [posix.join(dataDir, 'member/snap'), walDir].map(
     (path) => findContainingMount(path, mounts)?.volume.definition.persistentVolumeClaim?.claimName,
   );
   return {
     container: container.name,
-    etcdctl: getEtcdctlOptions(container, etcd),
-    rejoin: getRejoinRequirements(container, etcd),
+    etcdctl: getEtcdctlOptions(container, etcdOptions),
+    rejoin: getRejoinRequirements(container, etcdOptions),
     claims: claims.every((claim) => claim !== undefined) ? [...new Set(claims)] : [],
   };
 }

@@ -8,7 +8,10 @@ export interface KeySource {
   readonly key: string;
 }
 
-/** Returns the Secret or ConfigMap key that a container sees at this path, or null if there is none. */
+/**
+ * Returns the Secret or ConfigMap key that a container sees at this path, or null if there is none. If the file may come
+ * from several sources, the first one for which `hasKey` is true is preferred.
+ */
 export function findMountedKey(
   path: string,
   mounts: readonly Mount[],
@@ -18,7 +21,7 @@ export function findMountedKey(
   return sources.find(hasKey) ?? sources[0] ?? null;
 }
 
-/** Returns every key that a file may come from. In a projected volume, any source without `items` may provide it. */
+/** Returns every key that a file may come from. In a projected volume, any source without `items` may provide the file. */
 export function listFileSources(path: string, mounts: readonly Mount[]): readonly KeySource[] {
   const mount = findContainingMount(path, mounts);
   if (mount === undefined) return [];
@@ -40,9 +43,12 @@ export function listVolumeSources({
   configMap,
   projected,
 }: Volume): readonly VolumeSource[] {
-  // A volume calls it `secretName`, a projected source `name`.
-  const own = { configMap, secret: secret && { name: secret.secretName, items: secret.items } };
-  return [own, ...(projected?.sources ?? [])].flatMap((source) => [
+  // A secret volume names its Secret in `secretName`, while a projected source uses `name`.
+  const directSource = {
+    configMap,
+    secret: secret && { name: secret.secretName, items: secret.items },
+  };
+  return [directSource, ...(projected?.sources ?? [])].flatMap((source) => [
     ...toVolumeSources('Secret', source.secret?.name, source.secret?.items),
     ...toVolumeSources('ConfigMap', source.configMap?.name, source.configMap?.items),
   ]);

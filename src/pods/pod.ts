@@ -23,7 +23,7 @@ export interface EtcdOptions {
   readonly dataDir: string | null;
   readonly walDir: string | null;
   readonly configFile: string | null;
-  /** The base of relative paths, or null if the image's default is unknown. */
+  /** The directory against which relative paths are resolved. Null if the pod sets none and the image's default is unknown. */
   readonly workingDir: string | null;
 }
 
@@ -34,8 +34,8 @@ export interface ContainerStatusSnapshot {
 }
 
 /**
- * The parts of a pod that a decision needs. `labels` and `annotations` inherit no keys, so any key is safe to look
- * up.
+ * The parts of a pod that a decision needs. `labels` and `annotations` inherit no keys from Object.prototype, so any key
+ * is safe to look up.
  */
 export interface PodSnapshot {
   readonly namespace: string;
@@ -104,18 +104,18 @@ function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'
 }
 
 function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot {
-  const { text } = getEtcdOptions(container, pod);
-  const image = getImageDefaults(container);
+  const { text: getOption } = getEtcdOptions(container, pod);
+  const imageDefaults = getImageDefaults(container);
   return {
     name: container.name,
     ports: (container.ports ?? []).flatMap(({ containerPort }) => containerPort ?? []),
     looksLikeEtcd: hasSignOfEtcd(container),
     etcd: {
-      listenClientUrls: text('listen-client-urls'),
-      dataDir: text('data-dir') ?? image.dataDir,
-      walDir: text('wal-dir'),
-      configFile: text('config-file'),
-      workingDir: nonEmpty(container.workingDir) ?? image.workingDir,
+      listenClientUrls: getOption('listen-client-urls'),
+      dataDir: getOption('data-dir') ?? imageDefaults.dataDir,
+      walDir: getOption('wal-dir'),
+      configFile: getOption('config-file'),
+      workingDir: nonEmpty(container.workingDir) ?? imageDefaults.workingDir,
     },
     mounts: getMounts(container, pod),
   };

@@ -6,22 +6,24 @@ import { getImageDefaults } from './image-defaults.ts';
 const STATE_SETTING = /-initial-cluster-state\b|\bETCD_INITIAL_CLUSTER_STATE=/g;
 
 /**
- * Returns what the member in this container needs to rejoin. Returns null if that is unknown, or takes an edit of its
- * command line or config file.
+ * Returns the steps that the member in this container needs to rejoin its cluster without its data: `etcdctl member add`,
+ * and setting ETCD_INITIAL_CLUSTER_STATE=existing. Returns null if the steps are unknown, or if the container's command
+ * line or config file would have to be edited.
  */
 export function getRejoinRequirements(container: Container, { text }: OptionLookup) {
   const state = text('initial-cluster-state');
   const needsStateVariable = state !== 'existing';
   if (hasBitnamiScript(container)) {
-    // Charts that set no state leave it to the script.
+    // If the chart sets no initial cluster state, Bitnami's start script chooses the state itself.
     return { needsMemberAdd: false, needsStateVariable: state !== null && needsStateVariable };
   }
   const commandLine = getCommandLine(container).join(' ');
   // A script that runs etcdctl, or sets the state twice, decides by itself how to start.
-  const stateSettings = commandLine.match(STATE_SETTING)?.length ?? 0;
+  const stateSettingCount = commandLine.match(STATE_SETTING)?.length ?? 0;
   const isPlainEtcd =
     runsEtcdDirectly(container) && !commandLine.includes('etcdctl') && text('config-file') === null;
-  if (!isPlainEtcd || stateSettings > (needsStateVariable ? 0 : 1)) return null;
+  // If the variable has to be set, the command line must not set the state at all.
+  if (!isPlainEtcd || stateSettingCount > (needsStateVariable ? 0 : 1)) return null;
   return { needsMemberAdd: true, needsStateVariable };
 }
 

@@ -11,9 +11,9 @@ import { getCommandLine } from './containers.ts';
 const PORTS: ReadonlySet<number | undefined> = new Set([2379, 2380]);
 
 /**
- * Substrings of a command or script that indicate a member: the program, its variables and its flags. Plain `etcd`
- * would also match the API server's `--etcd-servers`. A regular expression would exceed the API server's CEL cost
- * limit on a long script.
+ * Substrings of a command or script that indicate a member: the program, its variables and its flags. Plain `etcd` would
+ * also match the API server's `--etcd-servers`. They are not a regular expression because the CEL version of the rule
+ * would then exceed the API server's cost limit on a long script.
  */
 const COMMAND_SIGNS: readonly string[] = ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'];
 

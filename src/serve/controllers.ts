@@ -29,12 +29,12 @@ const DEFAULT_NAMESPACE = 'etcd-guard';
  * Their failures never block a review.
  */
 export function createControllers(context: ControllersContext) {
-  const { api, reader, metrics, log, running, webhookConfiguration } = context;
+  const { api, reader, metrics, log, running: runningAddOns, webhookConfiguration } = context;
   const { roleLabels, capabilities } = context.config;
   const warnings = new Warnings(log);
   /** Gauge values of each guard that this replica has reconciled. Only the Lease holder exports them. */
-  const gaugeRows = new Map<string, GuardGauges>();
-  metrics.collectGuardGauges(() => gaugeRows.values());
+  const gaugesByGuard = new Map<string, GuardGauges>();
+  metrics.collectGuardGauges(() => gaugesByGuard.values());
   const guards = watchGuards(api, {
     onChanged(guard, before) {
       if (before === null) metrics.addGuard(guard);
@@ -42,7 +42,7 @@ export function createControllers(context: ControllersContext) {
     },
     onDeleted(guard) {
       reconciler.onGuardDeleted(guard);
-      gaugeRows.delete(toObjectKey(guard));
+      gaugesByGuard.delete(toObjectKey(guard));
       metrics.removeGuard(guard);
       warnings.reset(toObjectKey(guard));
     },
@@ -60,12 +60,12 @@ export function createControllers(context: ControllersContext) {
     roleLabels,
     recordEvent: context.recordEvent,
     isInjectionInstalled: capabilities.includes('injection'),
-    hooks: running.flatMap(
+    hooks: runningAddOns.flatMap(
       (addOn) => addOn.createReconcileHook?.({ api, mayWrite, onFailed }) ?? [],
     ),
-    onObserved({ namespace, name }, { view, voters, ...row }) {
+    onObserved({ namespace, name }, { view, voters, ...gauges }) {
       if (!lease.held) return;
-      gaugeRows.set(toObjectKey({ namespace, name }), { namespace, name, ...row });
+      gaugesByGuard.set(toObjectKey({ namespace, name }), { namespace, name, ...gauges });
       metrics.recordCluster({ namespace, name }, view, voters);
     },
     onFailed,
@@ -77,15 +77,15 @@ export function createControllers(context: ControllersContext) {
       log.info({ lease: LEASE_NAME }, 'keeping the status of EtcdGuards');
       metrics.setStatusWriter(true);
       reconciler.start();
-      for (const addOn of running) addOn.onStartedLeading?.();
+      for (const addOn of runningAddOns) addOn.onStartedLeading?.();
     },
     onStoppedLeading() {
       log.info({ lease: LEASE_NAME }, 'no longer keeping the status of EtcdGuards');
       metrics.setStatusWriter(false);
       reconciler.stop();
-      for (const addOn of running) addOn.onStoppedLeading?.();
+      for (const addOn of runningAddOns) addOn.onStoppedLeading?.();
       metrics.forgetClusters();
-      gaugeRows.clear();
+      gaugesByGuard.clear();
     },
     onFailed: (error) =>
       warnings.warn('Lease', "can't get the Lease: status is not kept by this replica", error),
@@ -98,6 +98,7 @@ export function createControllers(context: ControllersContext) {
     /** Passes the cluster view from a review to the reconciler. */
     recordReview: (guard: Guard, view: ClusterView) => reconciler.onReviewed(guard, view),
     mayWrite,
+    /** True if an EtcdGuard in the namespace lists the claim with this UID in `status.volumes`. */
     isRecordedVolume: (namespace: string, uid: string) =>
       guards.listInNamespace(namespace).some(({ volumeUids }) => volumeUids.includes(uid)),
     /** Returns all guards, whether or not this replica holds the Lease. */

@@ -74,12 +74,12 @@ export async function openKubernetesBackend(
     mayWrite,
     isRecordedVolume,
   };
-  const running = (await loadHooks(context.addOns, 'serveCluster')).map((serve) =>
+  const runningAddOns = (await loadHooks(context.addOns, 'serveCluster')).map((serve) =>
     serve(addOnContext),
   );
   const podNamespace = access?.kind === 'service-account' ? api.namespace : null;
   const namespace = environment['POD_NAMESPACE'] || podNamespace;
-  const controllers = createControllers({ ...addOnContext, running, namespace });
+  const controllers = createControllers({ ...addOnContext, running: runningAddOns, namespace });
   const status = createStatusSource(
     api,
     createReader,
@@ -87,25 +87,27 @@ export async function openKubernetesBackend(
     webhookConfiguration,
   );
   const advice = createAdviceWebhook(
-    running.flatMap(({ advise }) => advise ?? []),
+    runningAddOns.flatMap(({ advise }) => advise ?? []),
     validateGuard,
   );
   return {
     source,
     checkOperator,
     extraHandlers: new Map(
-      [...running, advice].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
+      [...runningAddOns, advice].flatMap(({ path, handle }) =>
+        path && handle ? [[path, handle]] : [],
+      ),
     ),
     recordEvent,
     status,
     certificates: {
       api,
       namespace: environment['POD_NAMESPACE'] || api.namespace || 'etcd-guard',
-      others: running.flatMap(({ configurationRef }) => configurationRef ?? []),
+      others: runningAddOns.flatMap(({ configurationRef }) => configurationRef ?? []),
     },
     start: () => controllers.start(),
     async close() {
-      await Promise.all(running.map(async (addOn) => addOn.close?.()));
+      await Promise.all(runningAddOns.map(async (addOn) => addOn.close?.()));
       await Promise.all([controllers.stop(), events.close(EVENT_FLUSH_TIMEOUT_MS)]);
       reader.close();
       status.close();
@@ -125,9 +127,9 @@ function createEventRecorder(api: KubernetesApi, log: Logger): Events {
   });
 }
 
-/** How long a read is shared. The pods of one guard are evaluated together and need the same objects. */
+/** How long the result of an API read is reused. The pods of one guard are evaluated together and need the same objects. */
 const READ_CACHE_MS = 500;
-/** How long a read of the webhook configuration is shared. */
+/** How long the webhook configuration is reused after it was read. */
 const CONFIGURATION_CACHE_MS = 2_000;
 /** The total timeout for reading one guard and its pods. */
 const OBSERVATION_TIMEOUT_MS = 10_000;
@@ -144,7 +146,7 @@ function createStatusSource(
   // For objects that rarely change.
   const configurationReads = withSharedReads(api, CONFIGURATION_CACHE_MS);
   return {
-    // Lower than in file mode, since each observation costs about ten API reads.
+    // Lower than when guards come from files, since each observation costs about ten API reads.
     observationsPerSecond: 10,
     listGuards,
     async observe({ namespace, name }) {

@@ -7,8 +7,8 @@ import type { Metrics } from '../telemetry/metrics.ts';
 const FLUSH_TIMEOUT_MS = 1_500;
 
 /**
- * Creates the logger. While stdout is being read, a decision is logged before its response is sent. `close`
- * flushes buffered lines, unless stdout stays blocked.
+ * Creates the logger. As long as the reader of stdout keeps up, lines are written at once, so a decision is logged before
+ * its response is sent. `close` flushes buffered lines, unless stdout stays blocked.
  */
 export function openLog(
   config: Pick<ServeConfig, 'logFormat' | 'logLevel'>,
@@ -18,24 +18,24 @@ export function openLog(
 ): { readonly log: Logger; readonly close: () => Promise<void> } {
   const isPretty = (config.logFormat ?? (terminal === null ? 'json' : 'pretty')) === 'pretty';
   const color = terminal?.color ?? false;
-  const print = isPretty ? (line: string) => formatPrettyLine(line, color) : undefined;
+  const formatLine = isPretty ? (line: string) => formatPrettyLine(line, color) : undefined;
   const output = new LogOutput(stdout, {
-    notice: (dropped) => formatDroppedNotice(dropped, print),
+    notice: (dropped) => formatDroppedNotice(dropped, formatLine),
     onDropped: (lines) => metrics.logLinesDropped(lines),
   });
   return {
-    log: createLogger(config.logLevel, output, print),
+    log: createLogger(config.logLevel, output, formatLine),
     close: () => output.end(FLUSH_TIMEOUT_MS),
   };
 }
 
 /**
- * Formats the warning about dropped lines. It ignores the log level, since nothing else in the log shows the
- * gap.
+ * Formats the warning about dropped lines. The warning is written at any log level, since nothing else in the log shows
+ * that lines are missing.
  */
-function formatDroppedNotice(dropped: number, print?: (line: string) => string): string {
+function formatDroppedNotice(dropped: number, formatLine?: (line: string) => string): string {
   let text = '';
-  const log = createLogger('warn', { write: (line) => void (text = line) }, print);
+  const log = createLogger('warn', { write: (line) => void (text = line) }, formatLine);
   log.warn({ dropped }, 'lines are missing here: stdout was not read in time');
   return text;
 }

@@ -15,9 +15,9 @@ import type { CachedGuard } from './watched-guards.ts';
 export interface GuardWithContext extends ResolvedGuard {
   /** All guards of its namespace. Any guards of other namespaces in the list are ignored. */
   readonly namespaceGuards: readonly CachedGuard[];
-  /** Why deletions in its namespace are not reviewed. Null if they are or it is unknown. */
+  /** Why deletions in its namespace are not reviewed. Null if they are reviewed, or if that is not known. */
   readonly unprotected: ProtectionGap | null;
-  /** True if injection is installed. If absent, the stored Injects condition is used. */
+  /** True if the injection webhook is installed. If this field is absent, the stored Injects condition is used. */
   readonly isInjectionInstalled?: boolean;
 }
 
@@ -51,6 +51,8 @@ function checkOverlap({
   const { namespace, name: ownName } = object.metadata;
   const pods = reading?.livePods ?? [];
   const isAutoGuard = isAutoMade(object.metadata);
+  // An auto-made guard is one that auto-protect created; all others are user guards. A guard is established if it has
+  // seen a quorum or is suspended.
   const overlappingGuards = namespaceGuards
     .filter((other) => other.namespace === namespace && other.name !== ownName)
     .filter(({ autoMade }) => isAutoGuard || !autoMade)
@@ -68,8 +70,8 @@ function checkOverlap({
 }
 
 /**
- * Builds the condition of an auto-made guard that yields to user guards. This overlap denies
- * nothing.
+ * Builds the condition of an auto-made guard over which user guards take precedence. Unlike other overlaps, this one
+ * does not cause deletions to be denied.
  */
 function buildYieldCondition(userGuards: readonly string[]): AcceptedCondition {
   const message = `it was made by itself, and EtcdGuard ${userGuards.join(', ')} counts instead for the pods that both select`;

@@ -5,7 +5,7 @@ import { buildFalseCondition, type ConditionState } from '../kubernetes/api/meta
 
 /**
  * Returns the Writable=False condition if etcd has an alarm, and null otherwise. Also returns null
- * without a quorum: that is the more severe problem, and no alarm can be disarmed until it is back.
+ * without a quorum: that is the more severe problem, and no alarm can be disarmed until the quorum is back.
  */
 export function buildWritableCondition(view: ClusterView): ConditionState | null {
   const corrupt = [

@@ -22,6 +22,7 @@ import { buildDataKeptCondition } from './data-kept.ts';
 import { describeNoPodSelected, type AcceptedCondition } from './accepted-condition.ts';
 import { findWeaknesses } from './weaknesses.ts';
 
+/** The members' answers in one round, by pod name, and the state of the cluster that follows from them. */
 export interface RoundResult {
   readonly view: ClusterView;
   readonly answers: ReadonlyMap<string, Answer>;
@@ -77,7 +78,7 @@ export type DisplayedStatus = Partial<ClusterStatus> | EtcdGuard['status'];
 export function formatStatusColumns(
   status: DisplayedStatus,
   leaderless: boolean,
-): readonly (readonly [title: string, figure: string])[] {
+): readonly (readonly [title: string, value: string])[] {
   const { leader } = status;
   const values = {
     ...status,
@@ -100,7 +101,7 @@ interface ObservedCluster extends RoundResult {
   readonly selector?: string | null;
 }
 
-/** The conditions that only the Lease holder determines. Each is null unless its status is False. */
+/** The conditions that only the replica holding the Lease determines. Each is null unless its status is False. */
 export interface WorkloadConditions {
   readonly Progressing: ConditionState | null;
   readonly ServiceFound: ConditionState | null;
@@ -121,7 +122,7 @@ interface UnobservedCluster {
 }
 
 /**
- * Builds the status from etcd's answers, or from the reason why it was not asked. `now` is RFC
+ * Builds the status from etcd's answers, or from the reason why etcd was not asked. `now` is RFC
  * 3339.
  */
 export function buildClusterStatus(
@@ -215,10 +216,14 @@ export function withTransitionTimes(
 }
 
 /**
- * Condition types and two reasons of Healthy, most severe first. Imminent data loss is the worst. A
- * guard that is not accepted or not in force might protect nothing. A held rollout's reason also
- * names its cause, so it precedes the conditions about etcd's health. The health of an unreachable
- * cluster is unknown. A missing Service makes voters unhealthy, but must not hide a lost quorum.
+ * The order in which conditions that are not True supply `status.reason`, most severe first. NoLeader and LeaderUnclear are
+ * reasons of the Healthy condition; the other entries are condition types.
+ * - DataKept is first, because imminent data loss is the worst problem.
+ * - Accepted and InForce follow, because a guard that fails either might protect nothing.
+ * - Progressing precedes the conditions about etcd's health, because its reason also says why the rollout is blocked.
+ * - Reachable precedes Healthy, because the health of an unreachable cluster is unknown.
+ * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. It follows NoLeader and LeaderUnclear,
+ *   so that it does not hide a lost quorum.
  */
 const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'LeaderUnclear')[] = [
   'DataKept',

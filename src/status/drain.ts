@@ -38,7 +38,7 @@ export function withAssumedDeletions(
 
 /**
  * Groups nodes into batches. The nodes of a batch can be drained together; the next batch can start
- * once the members of the previous one are healthy again. Nodes that host a leader come last, so
+ * once the members on the previous batch's nodes are healthy again. Nodes that host a leader come last, so
  * that leadership moves to a node that is already drained.
  */
 export async function planDrainBatches<Node extends { readonly leads: boolean }>(

@@ -60,21 +60,21 @@ const SERVICE_URL_PATTERN = /https:\/\/(?<name>[-a-z0-9]+)\.(?<namespace>[-a-z0-
 function appendAdvice(message: string): string {
   const { name = 'etcd-guard', namespace = 'etcd-guard' } =
     SERVICE_URL_PATTERN.exec(message)?.groups ?? {};
-  const terminatedMessage = message.replace(/\.?$/, '.');
+  const messageWithPeriod = message.replace(/\.?$/, '.');
   if (/x509|certificate/.test(message)) {
-    return `${terminatedMessage} Its certificate is not trusted: docs/operating.md, "Trouble with certificates", tells what to do.`;
+    return `${messageWithPeriod} Its certificate is not trusted: docs/operating.md, "Trouble with certificates", tells what to do.`;
   }
   const commands = [
     `kubectl -n ${namespace} get pods`,
     `kubectl -n ${namespace} describe service ${name}`,
     `kubectl -n ${namespace} logs deploy/${name} --tail=50`,
   ];
-  return `${terminatedMessage} What to look at: ${commands.join('; ')}.`;
+  return `${messageWithPeriod} What to look at: ${commands.join('; ')}.`;
 }
 
 /**
- * True if the result can be relied on. If no member answered, they may just be unreachable from
- * here.
+ * True if the result can be relied on. A result for which no member answered can't, because the members may only be
+ * unreachable from this process.
  */
 export function isConclusive({ reason, view }: DryRunResult): boolean {
   return reason !== 'Unverifiable' && !(view !== null && hasNoAnswers(view));
@@ -93,12 +93,12 @@ export function hasNoAnswers(view: ClusterView): boolean {
 export function overrideIfUnprotected(
   result: DryRunResult,
   pod: string,
-  unprotected: ProtectionGap | null,
+  protectionGap: ProtectionGap | null,
 ): DryRunResult {
   const { guard, via, reason, decision, message } = result;
-  if (unprotected === null || guard === null || !isUnprotected(pod, unprotected)) return result;
+  if (protectionGap === null || guard === null || !isUnprotected(pod, protectionGap)) return result;
   if (via === 'webhook' && reason !== null && reason !== 'Unverifiable') return result;
-  const explanation = toSentence(unprotected.message);
+  const explanation = toSentence(protectionGap.message);
   // Something else denies the request, or the pod is already terminating: etcd-guard has no effect.
   if (reason === null || reason === 'AlreadyGoing') {
     return { ...result, warnings: [...result.warnings, explanation] };
@@ -136,11 +136,7 @@ export interface DryRunOptions {
 export async function reviewLocally(
   pod: PodSnapshot,
   operation: Operation,
-  {
-    source: guards,
-    timeoutMs = DEFAULT_REVIEW_TIMEOUT_MS,
-    user = { name: '', groups: [] },
-  }: DryRunOptions,
+  { source, timeoutMs = DEFAULT_REVIEW_TIMEOUT_MS, user = { name: '', groups: [] } }: DryRunOptions,
 ): Promise<DryRunResult & { readonly reason: Reason }> {
   const { namespace, name } = pod;
   const request = {
@@ -155,7 +151,7 @@ export async function reviewLocally(
     gracePeriodSeconds: null,
   };
   const deadline = createDeadline(timeoutMs, performance.now(), () => performance.now());
-  const context = { guards, nowMs: () => Date.now() };
+  const context = { guards: source, nowMs: () => Date.now() };
   const { verdict, guard, view } = await reviewPodRequest(request, context, deadline);
   const { kind: decision, reason, message, warnings } = verdict;
   const successor = verdict.kind === 'allow' && verdict.successor;

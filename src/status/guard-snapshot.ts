@@ -32,14 +32,14 @@ export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
 }
 
 /**
- * Builds the status of an EtcdGuard from etcd's answers (null if etcd was not asked) and the stored
- * status. `workload` defaults to what the Lease holder has stored.
+ * Builds the status of an EtcdGuard from etcd's answers and the stored status. `roundResult` is null if etcd was not
+ * asked. `workloadConditions` defaults to the conditions that the replica holding the Lease has stored.
  */
 export function buildGuardStatus(
   resolved: GuardWithContext,
   roundResult: RoundResult | null,
   now: string,
-  workload = getStoredWorkloadConditions(resolved),
+  workloadConditions = getStoredWorkloadConditions(resolved),
 ): ClusterStatus {
   const { guard, pods, failure = 'its pods are not known' } = resolved.cluster;
   const selector = resolved.reading && formatSelector(resolved.reading.guard.spec.selector);
@@ -52,7 +52,7 @@ export function buildGuardStatus(
   const hasSeenQuorum = quorumSeenTime !== null;
   const InForce = buildInForceCondition(guard.policy, hasSeenQuorum, cluster);
   const extraConditions = {
-    ...workload,
+    ...workloadConditions,
     InForce,
     Injects: buildInjectsCondition(resolved),
     hasSeenQuorum,
@@ -89,9 +89,9 @@ function getQuorumSeenTime(
 }
 
 /**
- * Fills in voters, quorum and members from the stored status while there is no agreed member list. The healthy count
- * is 0 if the members were asked, and unknown otherwise. Keeping them also preserves the former voter count for
- * `getFormerVoters`.
+ * Fills in voters, quorum and members from the stored status while there is no agreed member list. The healthy count is 0
+ * if the members were asked, and unknown otherwise. This also keeps the voter count in the status, where `getFormerVoters`
+ * reads it.
  */
 function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext): ClusterStatus {
   const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = resolved.recorded;
@@ -103,7 +103,7 @@ function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext):
     voters,
     expectedVoters,
     quorum,
-    ...(wasAsked(status, resolved) && { healthyVoters: 0, health: `0/${voters}` }),
+    ...(wereMembersQueried(status, resolved) && { healthyVoters: 0, health: `0/${voters}` }),
     members: [...formerMembers, ...status.members.filter(({ pod }) => !formerPods.has(pod))],
   };
 }
@@ -111,7 +111,7 @@ function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext):
 /**
  * True if etcd's members were queried. An unusable guard, or one that selects no pod, says nothing about etcd's health.
  */
-function wasAsked({ conditions }: ClusterStatus, { reading }: GuardWithContext): boolean {
+function wereMembersQueried({ conditions }: ClusterStatus, { reading }: GuardWithContext): boolean {
   const hasPods = reading !== null && reading.livePods.length > 0;
   return hasPods && !conditions.some(({ reason }) => reason === 'NotAsked');
 }

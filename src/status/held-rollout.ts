@@ -14,7 +14,7 @@ import { findNextDeletion } from './next-deletion.ts';
 
 /** How long the same pod must be next for deletion before the rollout counts as held up. */
 const HELD_AFTER_MS = 30_000;
-/** The limit of an Event's message, and of a condition's. */
+/** The size limit for the message of an Event or a condition. */
 const MAX_MESSAGE_BYTES = 1_024;
 
 const STATEFUL_SET_CONTROLLER: Caller = {
@@ -32,18 +32,18 @@ interface RolloutContext {
 interface PendingDeletion {
   readonly statefulSet: ObjectReference;
   readonly pod: LivePod;
-  /** When it counts as held up, as a `performance.now()` value. */
+  /** When the deletion starts to count as held up, as a `performance.now()` value. */
   readonly dueAt: number;
 }
 
 /**
  * Finds the rollouts of one guard's StatefulSets that etcd-guard holds up. Any replica may have denied
- * the controller, and its retries can be minutes apart, so this does not count denials. It works out
- * which pod the controller wants to delete, and repeats that request as a dry run.
+ * the StatefulSet controller, whose retries can be minutes apart, so counting denials would not work. Instead, the
+ * monitor works out which pod the controller wants to delete, and repeats that request as a dry run.
  */
 export class RolloutMonitor {
   readonly #context: RolloutContext;
-  /** Null before the first check. */
+  /** The pending deletions that the last check found. Null before the first check. */
   #pending: readonly PendingDeletion[] | null = null;
 
   constructor(context: RolloutContext) {
@@ -63,7 +63,7 @@ export class RolloutMonitor {
    */
   async check(
     reading: ClusterReading,
-    unprotected: ProtectionGap | null,
+    protectionGap: ProtectionGap | null,
     wasHeld: boolean,
   ): Promise<ConditionState | null> {
     this.#pending = await this.#readPending(reading, wasHeld);
@@ -72,7 +72,7 @@ export class RolloutMonitor {
       overdue.map(async (deletion) => {
         const { pod, statefulSet } = deletion;
         const options = { source: this.#context.source, user: STATEFUL_SET_CONTROLLER };
-        const result = isUnprotected(pod.name, unprotected)
+        const result = isUnprotected(pod.name, protectionGap)
           ? null
           : await reviewLocally(pod, 'delete', options);
         const condition = buildProgressingCondition(deletion, result, wasHeld);
@@ -95,7 +95,7 @@ export class RolloutMonitor {
         nullIfUnreadable(this.#context.reads.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
       ),
     );
-    // The previous Lease holder has already waited HELD_AFTER_MS.
+    // If the first check finds the condition in the stored status, the previous Lease holder has already waited HELD_AFTER_MS.
     const isAlreadyOverdue = this.#pending === null && wasHeld;
     return sets.flatMap((set) => {
       const pod = set && findNextDeletion(set, livePods);
@@ -121,7 +121,7 @@ export class RolloutMonitor {
   }
 }
 
-/** The reason of the condition for each reason of a denial. */
+/** Maps the reason of a denial to the reason of the Progressing condition. Other denials get RolloutHeldUnverifiable. */
 const HELD_REASONS: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason'>>>> = {
   AmbiguousGuard: { reason: 'RolloutHeldAmbiguousGuard' },
   LeaderProtected: { reason: 'RolloutHeldLeaderProtected' },
@@ -146,8 +146,8 @@ function buildProgressingCondition(
     const [head, tail] = [`${subject}: `, ` Once the cause is gone, ${retry}`];
     const maxBytes = MAX_MESSAGE_BYTES - Buffer.byteLength(head + tail);
     const message = `${head}${shortenDenial(result.message, maxBytes, command)}${tail}`;
-    const state = HELD_REASONS[result.reason];
-    return { ...buildFalseCondition('RolloutHeldUnverifiable', message), ...state };
+    const reasonOverride = HELD_REASONS[result.reason];
+    return { ...buildFalseCondition('RolloutHeldUnverifiable', message), ...reasonOverride };
   }
   // A dry run does not move leadership, so it can't tell whether that works.
   if (result?.successor !== undefined) {

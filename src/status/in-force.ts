@@ -10,19 +10,19 @@ import {
   type ConditionState,
 } from '../kubernetes/api/metav1.ts';
 
-const NO_ANSWER = /^no answer|timed out|no route|does not resolve/;
+const NO_ANSWER_PATTERN = /^no answer|timed out|no route|does not resolve/;
 
 type FailedAnswer = Exclude<Answer, { readonly kind: 'status' }>;
 
 /** Maps the members' failed answers to a condition reason. The first match wins. */
 const REASONS: readonly (readonly [(answer: FailedAnswer) => boolean, reason: string])[] = [
-  [(answer) => rejects(answer, 'tls'), 'NotInForceTLS'],
-  [(answer) => rejects(answer, 'login'), 'NotInForceLogin'],
+  [(answer) => isSettingRejected(answer, 'tls'), 'NotInForceTLS'],
+  [(answer) => isSettingRejected(answer, 'login'), 'NotInForceLogin'],
   [({ cause }) => cause.includes(CONNECTION_REFUSED), 'NotInForceConnectionRefused'],
-  [({ cause }) => NO_ANSWER.test(cause), 'NotInForceNoAnswer'],
+  [({ cause }) => NO_ANSWER_PATTERN.test(cause), 'NotInForceNoAnswer'],
 ];
 
-function rejects(answer: FailedAnswer, setting: RejectedSetting): boolean {
+function isSettingRejected(answer: FailedAnswer, setting: RejectedSetting): boolean {
   return answer.kind === 'refused' && answer.rejected === setting;
 }
 
@@ -34,8 +34,8 @@ type AnswersOrFailure =
   { readonly answers: ReadonlyMap<string, Answer> } | { readonly failure: string };
 
 /**
- * Builds the InForce condition. A guard with `unknown: AllowUntilSeen` denies deletions that it
- * can't verify only after it has seen a quorum. Returns null for any other policy.
+ * Builds the InForce condition. With `policy.unknown: AllowUntilSeen`, a guard allows deletions that it can't
+ * verify until it has seen a quorum, and denies them from then on. Returns null for any other policy.
  */
 export function buildInForceCondition(
   { unknown: unknownPolicy }: Pick<Policy, 'unknown'>,

@@ -24,16 +24,16 @@ export interface ReconcileSchedule {
   /** When the cluster last changed, as a `performance.now()` value. */
   changedAt: number;
   /**
-   * A random offset into the interval, from 0 to 1. It spreads the load, because a new Lease holder
-   * starts on all clusters at once.
+   * A random offset into the interval, from 0 to 1. It spreads the load, because a replica that acquires the Lease
+   * starts to reconcile all clusters at once.
    */
   readonly jitter: number;
 }
 
 /**
- * Returns the delay until a cluster's next reconcile. An unchanged cluster runs at its offset in
- * the interval. Changes tend to come in bursts, so after one the delay is the time since that
- * change, until the cluster counts as unchanged again.
+ * Returns the delay until a cluster's next reconcile. An unchanged cluster is reconciled once per interval, at its random
+ * offset. Changes tend to come in bursts, so a changed cluster is reconciled sooner: the delay equals the time since the
+ * change, and thus grows with each reconcile, until the cluster counts as unchanged again.
  */
 export function getReconcileDelayMs(
   schedule: ReconcileSchedule,
@@ -58,20 +58,20 @@ export function getReconcileDelayMs(
 }
 
 /**
- * The age at which `lastCheckTime` is renewed, so that an abandoned status can be told from a
- * stable one.
+ * The age at which `lastCheckTime` is renewed, so that readers can distinguish a status that
+ * nobody updates any more from a status that has not changed.
  */
 const MIN_RENEW_INTERVAL_MS = 60_000;
 /**
- * The rate limit for renewals across all objects of a kind. Each costs the API server as much as a
+ * The rate limit for renewals across all objects of a kind. Each renewal costs the API server as much as a
  * node heartbeat.
  */
 const RENEWALS_PER_SECOND = 4;
 
 /**
- * Returns the maximum age of `lastCheckTime` for this number of objects. Returns Infinity if the
- * last write is recent: an older CRD prunes the field, which would cause a write on every
- * reconcile.
+ * Returns the age at which `lastCheckTime` must be renewed, given the number of objects. Returns Infinity (do not renew) if
+ * the last write is recent. With an older CRD the API server prunes the field, and the missing field would otherwise cause a
+ * write on every reconcile.
  */
 export function getStatusMaxAgeMs(objectCount: number, sinceWrittenMs: number): number {
   const renewMs = Math.max(MIN_RENEW_INTERVAL_MS, (objectCount * 1_000) / RENEWALS_PER_SECOND);
@@ -79,7 +79,7 @@ export function getStatusMaxAgeMs(objectCount: number, sinceWrittenMs: number): 
 }
 
 /**
- * True if `lastCheckTime` needs renewing. A time far in the future, from a wrong clock, does too.
+ * True if `lastCheckTime` needs renewing. A time far in the future, written by a wrong clock, is also renewed.
  */
 export function needsStatusRefresh(
   lastCheckTime: string | undefined,

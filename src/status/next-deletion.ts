@@ -31,13 +31,14 @@ function findNextInOrder(set: StatefulSet, pods: readonly LivePod[]): LivePod | 
 
 /**
  * Returns the pod for each wanted ordinal (undefined if it is missing), and the pods with other
- * ordinals. Both begin with the highest.
+ * ordinals. Both lists begin with the highest ordinal.
  */
 function splitByOrdinal(pods: readonly LivePod[], set: StatefulSet) {
   const start = getFirstOrdinal(set);
   const count = set.spec?.replicas ?? 1;
   const byOrdinal = new Map(pods.map((pod) => [getOrdinal(pod), pod]));
-  // The replica count may be huge. One entry more than there are pods is enough to include a missing pod.
+  // The replica count may be huge, so the lowest ordinals are skipped. A list with one entry more than there are pods
+  // is long enough to show that a pod is missing.
   const skipped = Math.max(0, count - pods.length - 1);
   const replicas = Array.from({ length: count - skipped }, (_, index) =>
     byOrdinal.get(start + count - 1 - index),
@@ -65,7 +66,8 @@ function findNextUpdate(
 function isOutdated(pod: LivePod, set: StatefulSet): boolean {
   // The controller has not yet seen the StatefulSet.
   if (set.status?.updateRevision === undefined) return false;
-  // Older controllers write no status after a failed deletion. The revision is then null, so every pod is outdated.
+  // Older controllers write no status after a failed deletion. The status then lags behind the spec and
+  // `getUpdateRevision` returns null, so every pod counts as outdated.
   return getPodRevision(pod) !== getUpdateRevision(set);
 }
 

@@ -29,7 +29,7 @@ export interface StoredObject {
 /** A freshly read guard and its pods, before etcd is asked. */
 export interface GuardSnapshot {
   readonly object: StoredObject;
-  /** The cluster, read without a target pod. */
+  /** The etcd cluster as a whole. Unlike in a review, it was not read for one particular pod. */
   readonly cluster: GuardedCluster;
   /** The pods that the guard selects. */
   readonly pods: readonly PodSnapshot[];
@@ -58,7 +58,7 @@ export interface PodVerdict extends BriefVerdict {
   readonly terminating: boolean;
   /** True if the pod has an active reservation. */
   readonly reserved: boolean;
-  /** False if no member answered; they may just be unreachable from here. */
+  /** False if no member answered. The verdict is then uncertain, because the members may only be unreachable from this process. */
   readonly conclusive: boolean;
 }
 
@@ -107,7 +107,8 @@ export async function askMembers(
 ): Promise<RoundResult> {
   const { memberTimeoutMs } = createDeadline(timeoutMs, 0, () => 0);
   const answers = await cluster.etcd.ask(cluster.endpoints, memberTimeoutMs, options);
-  // Only the status stores the former voter count, so one failed read must not erase it.
+  // If the StatefulSet's replicas can't be read, keep expecting the former number of voters. Only the status stores that
+  // number, so a status built after one failed read must not erase it.
   const view = await readCurrentView(
     cluster,
     answers,
@@ -125,6 +126,7 @@ async function dryRunVerdicts(
   const { name, nodeName, terminating } = pod;
   const dryRun = async (operation: Operation) => {
     const result = await reviewLocally(pod, operation, dryRunOptions);
+    // If the protection gap lists individual pods, the webhook still reviews their evictions.
     const isReviewed = operation === 'eviction' && unprotected?.pods !== undefined;
     const { decision, reason, message } = isReviewed
       ? result

@@ -74,8 +74,8 @@ export class PodWatches {
   }
 
   /**
-   * Starts or stops a namespace's own watch, as its guards' selectors require. Null stands for an
-   * invalid selector.
+   * Watches all pods of the namespace if one of its guards selects pods without requiring a usual etcd label, and otherwise
+   * stops that watch. A null in `selectors` stands for an invalid selector.
    */
   syncNamespace(namespace: string, selectors: readonly (LabelSelector | null)[]): void {
     const watch = this.#namespaceWatches.get(namespace);

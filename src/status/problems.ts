@@ -1,6 +1,9 @@
 import { toSentence } from '../text/sentence.ts';
 
-/** The conditions that exist only while they are False, and that no column or member's health shows. */
+/**
+ * The EtcdGuard conditions that are present only while they are False. The problems that they report show neither in a
+ * status column nor in a member's health.
+ */
 const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set([
   'DataKept',
   'Writable',

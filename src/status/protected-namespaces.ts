@@ -85,7 +85,7 @@ export class ProtectedNamespaces {
     if (this.#isConfigurationMissing) await this.#pollScope();
   }
 
-  /** Returns why deletions of these pods are not reviewed, or null if they are or it is unknown. */
+  /** Returns why deletions of these pods are not reviewed, or null if they are reviewed or that is not known yet. */
   findProtectionGap(name: string, pods: readonly PodSnapshot[]): ProtectionGap | null {
     if (this.#scope === null || !this.#namespaces.complete) return null;
     const namespace = this.#namespaces.get({ name }) ?? { name, labels: {} };

@@ -12,8 +12,8 @@ export const ROLE_LABEL = 'etcd-guard.io/role';
 type Role = 'leader' | 'follower' | 'learner';
 
 /**
- * Updates `etcd-guard.io/role` on the members' pods. Does nothing while no leader is confirmed,
- * because the labels are meant for the time when etcd can't be asked. The new leader is labelled
+ * Updates `etcd-guard.io/role` on the members' pods. While no leader is confirmed, the last known
+ * labels stay, because admission policies rely on them when etcd can't be asked. The new leader is labelled
  * before the old one is relabelled, so that one pod always has the leader label.
  */
 export async function syncRoleLabels(
@@ -21,7 +21,8 @@ export async function syncRoleLabels(
   observedView: ClusterView,
   context: WriteContext,
 ): Promise<void> {
-  // Remove the labels of a suspended cluster, or the fallback policy would protect its leader.
+  // A null view removes all labels. That is needed if the guard is suspended, or else the admission policy that reads
+  // the labels (docs/fallback-policy.md) would still protect the leader.
   const view = cluster.guard.suspended === true ? null : observedView;
   if (view !== null && (view.list !== 'agreed' || view.leader.kind !== 'confirmed')) return;
   const changes = (reading?.livePods ?? [])

@@ -63,7 +63,7 @@ interface ReconcilerContext extends WriteContext {
 interface GuardState extends ReconcileSchedule {
   /** A summary of the last view of the cluster. */
   lastViewSummary?: string;
-  /** The number of its pods for which the API server does not call the webhook. */
+  /** The number of the guard's pods for which the API server does not call the webhook. */
   unprotectedPodCount: number;
   /** Resolves to the resourceVersion from this replica's last write, or null if there is none. */
   lastWrittenVersion: Promise<string | null>;
@@ -154,7 +154,8 @@ export class StatusReconciler {
     if (oldGuard?.generation !== guard.generation || oldGuard.uid !== guard.uid) {
       this.#onSpecChanged(guard, oldGuard);
     } else if (oldGuard.established !== guard.established && !guard.autoMade) {
-      // This guard now takes precedence over auto-made guards, whose status must say so.
+      // A user's guard takes precedence over auto-made guards once it has seen a quorum or is suspended. That has just
+      // changed, and the status of the auto-made guards must reflect it.
       const autoMade = this.#context.guards
         .listInNamespace(guard.namespace)
         .filter((other) => other.autoMade);
@@ -174,7 +175,7 @@ export class StatusReconciler {
     if (this.#holdsLease) this.#onSpecChanged(guard, null);
   }
 
-  /** Updates the pod watches and queues overlapping guards, whose status names this one. */
+  /** Updates the pod watches, and queues the guards that may select the same pods, because their status names this guard. */
   #onSpecChanged(guard: CachedGuard, oldGuard: CachedGuard | null): void {
     this.#syncPodWatches(guard.namespace);
     const selectors = [guard, oldGuard].flatMap((candidate) => candidate?.selector ?? []);
@@ -262,7 +263,7 @@ export class StatusReconciler {
     const { reader, onFailed } = this.#context;
     const { namespace, name } = parseObjectKey(key);
     const state = this.#getOrCreateState(key);
-    // Wait for the namespaces, or a guard in an unprotected namespace would be reported as accepted.
+    // Wait until the namespace cache has synced. Otherwise a guard in an unprotected namespace would be reported as accepted.
     await this.#namespaces.waitForSync();
     try {
       const object = await reader.reads.get(guardsIn(namespace), name, API_TIMEOUT_MS);
@@ -298,7 +299,7 @@ export class StatusReconciler {
       askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs }),
       this.#readWorkloadConditions(resolved, unprotected, state),
     ]);
-    // Stop if the guard was deleted meanwhile, or its metrics would be recreated.
+    // Stop if the guard was deleted meanwhile. Going on would recreate its metrics.
     if (this.#states.get(key) !== state) return;
     const status = buildGuardStatus(
       {
@@ -329,7 +330,7 @@ export class StatusReconciler {
     if (reading === null) return stored;
     const [Progressing, ServiceFound] = await Promise.all([
       rollouts.check(reading, unprotected, stored.Progressing !== null).catch((error: unknown) => {
-        // The dry run wraps a failed read in errors of its own.
+        // `rollouts.check` runs a review as a dry run, which reports a failed read as one of these errors, not as an ApiError.
         const isFailedRead = error instanceof GuardSourceError || error instanceof OutOfTimeError;
         return isFailedRead ? stored.Progressing : onApiError(stored.Progressing)(error);
       }),
@@ -343,8 +344,8 @@ export class StatusReconciler {
   #getDelayMs({ metadata }: KubernetesObject, state: GuardState): number {
     const isWatched = Date.now() < Date.parse(metadata.annotations?.[WATCH_UNTIL_ANNOTATION] ?? '');
     if (isWatched) return MIN_RECONCILE_INTERVAL_MS;
-    const untilHeldMs = Math.max(MIN_RECONCILE_INTERVAL_MS, state.rollouts.nextCheckInMs);
-    return Math.min(getReconcileDelayMs(state, this.#states), untilHeldMs);
+    const untilRolloutCheckMs = Math.max(MIN_RECONCILE_INTERVAL_MS, state.rollouts.nextCheckInMs);
+    return Math.min(getReconcileDelayMs(state, this.#states), untilRolloutCheckMs);
   }
 
   /** Writes the status, unless nothing significant has changed. */
@@ -388,11 +389,12 @@ export class StatusReconciler {
     const { roleLabels, hooks } = this.#context;
     if (roleLabels) await syncRoleLabels(resolved, view, this.#context);
     const key = toObjectKey(resolved.cluster.guard);
-    const pending = await Promise.all(
+    const hasPendingWork = await Promise.all(
       hooks.map((hook) => hook.onReconciled(key, resolved, answers)),
     );
-    // The next delay is the time since `changedAt`, so this caps it at `PENDING_HOOK_INTERVAL_MS`.
-    if (pending.includes(true))
+    // The delay before the next reconcile is the time since `changedAt`. Moving `changedAt` forward caps that delay at
+    // `PENDING_HOOK_INTERVAL_MS`.
+    if (hasPendingWork.includes(true))
       state.changedAt = Math.max(state.changedAt, performance.now() - PENDING_HOOK_INTERVAL_MS);
   }
 }

@@ -18,7 +18,7 @@ import { toSingleLine, truncateLine } from '../text/sanitize.ts';
 import { needsStatusRefresh } from './intervals.ts';
 
 interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
-  /** The guard and pods that show which reservations have ended. If null, all are kept. */
+  /** The guard and its pods, which show which reservations have ended. If null, all reservations are kept. */
   readonly reading: Pick<LedgerReading, 'guard' | 'pods' | 'readAtMs'> | null;
   readonly status: ClusterStatus;
   /**
@@ -71,11 +71,11 @@ function toComparable(
   const comparedConditions = conditions.map((condition) =>
     ignoreMessages ? { ...condition, message: '' } : condition,
   );
-  // `quorumSeenTime` can be ignored: the first quorum changes other fields too.
+  // `quorumSeenTime` can be ignored: when a quorum is first seen, other fields change too.
   return { ...rest, conditions: comparedConditions, lastCheckTime: null, quorumSeenTime: null };
 }
 
-/** Returns the status fields that only a newer version knows. Its replicas may rely on them. */
+/** Returns the status fields that this version does not know. They are kept, since replicas of a newer version may need them. */
 function getUnknownFields(object: KubernetesObject): Json {
   return Object.fromEntries(
     Object.entries(getRawStatus(object)).filter(([field]) => !isKnownStatusField(field)),

@@ -13,19 +13,20 @@ import {
   type GuardStatus,
 } from '../kubernetes/guards/guard-resource.ts';
 
-/** The cached part of a guard. It is kept small because there may be thousands. */
+/** The part of an EtcdGuard that the informer caches. It is kept small because there may be thousands of EtcdGuards. */
 export interface CachedGuard extends GuardName {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation: number;
   /** `spec.selector`, or null if it is invalid. */
   readonly selector: LabelSelector | null;
+  /** True if auto-protect made the guard. */
   readonly autoMade: boolean;
   /** True if the guard has seen a quorum or is suspended. */
   readonly established: boolean;
   /** The keys of `status.volumes`. */
   readonly volumeUids: readonly string[];
-  /** The cluster's health according to the stored status. A guard that is not accepted counts as `trouble`. */
+  /** The cluster's health according to the stored status. It is `trouble` (needs attention) if Accepted is False. */
   readonly overallHealth: OverallHealth;
 }
 
@@ -67,6 +68,7 @@ export function maySelect(
   return selector === null || matchesLabels(selector, labels);
 }
 
+/** The cluster needs attention if one of these conditions is False, even if its members are healthy. */
 const SAFETY_CONDITIONS: ReadonlySet<string> = new Set(['Accepted', 'Resilient']);
 
 /** Derives the overall health from a stored status. Healthy=Unknown counts as `trouble`. */

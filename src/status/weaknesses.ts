@@ -61,7 +61,8 @@ function toLearnerWeakness(learner: MemberView): Weakness {
 
 /**
  * The overall health of a cluster when it was last observed. `fine` means that a leader is
- * confirmed, all voters are healthy, one could be lost, and no alarm is active. `unknown` means not observed yet.
+ * confirmed, all voters are healthy, the cluster would survive the loss of one voter, and no alarm is active.
+ * `unknown` means that the cluster has not been observed yet.
  */
 export type OverallHealth = 'trouble' | 'unknown' | 'fine';
 

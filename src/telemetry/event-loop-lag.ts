@@ -1,7 +1,10 @@
 import { monitorEventLoopDelay, type Histogram } from 'node:perf_hooks';
 import { Gauge, type Registry } from 'prom-client';
 
-/** The sampling interval. Each sample wakes the process: prom-client's 10 ms took a third of its CPU time when idle. */
+/**
+ * The sampling interval. Each sample wakes the process: prom-client's default of 10 ms caused a third of an idle process's
+ * CPU time.
+ */
 const SAMPLE_INTERVAL_MS = 100;
 
 const STATISTICS: Readonly<Record<string, (delays: Histogram) => number>> = {

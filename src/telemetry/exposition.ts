@@ -1,3 +1,4 @@
+/** The response to a scrape of the metrics endpoint. */
 export interface Exposition {
   readonly contentType: string;
   readonly body: string;
@@ -16,7 +17,10 @@ export function buildExposition(accept: string, text: string): Exposition {
     : { contentType: TEXT, body: text };
 }
 
-/** True if the header names OpenMetrics and ranks it no lower than text. Wildcards, as from curl, don't count. */
+/**
+ * True if the Accept header names OpenMetrics and ranks it no lower than text/plain. Wildcards, which curl sends, don't
+ * count.
+ */
 function prefersOpenMetrics(accept: string): boolean {
   const ranges = accept.toLowerCase().replaceAll(/[\s"]/g, '').split(',').map(parseMediaRange);
   const getQuality = (matches: (range: ReturnType<typeof parseMediaRange>) => boolean): number =>

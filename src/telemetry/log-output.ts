@@ -1,7 +1,7 @@
 /** The part of stdout's interface that the log uses. */
 export interface LogStream {
   /** Returns false if the stream is full. It stays full until it emits 'drain' or 'error'. */
-  write(text: string | Uint8Array, written: (error?: Error | null) => void): boolean;
+  write(text: string | Uint8Array, onWritten: (error?: Error | null) => void): boolean;
   on(event: 'drain' | 'error', listener: () => void): unknown;
 }
 
@@ -40,7 +40,7 @@ export class LogOutput {
       this.#blocked = false;
       this.#flush();
     });
-    // The reader has closed the pipe, so 'drain' won't come. A new reader may appear, so try again with the
+    // An error means that the reader has closed the pipe, so 'drain' won't come. A new reader may appear, so try again with the
     // next line.
     stream.on('error', () => {
       this.#blocked = false;

@@ -7,14 +7,14 @@ export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 type LogLevel = (typeof LOG_LEVELS)[number];
 
 /**
- * Creates a logger that passes JSON lines through `print`. Errors are logged with code and message, never a
- * stack. The destination is required, because pino's default retries forever at exit if stdout's reader is
- * gone.
+ * Creates a logger that passes each JSON line through `formatLine` before writing it. Errors are logged with code and
+ * message, never with a stack. The destination is required, because pino's default destination retries forever at exit if
+ * the process that reads stdout is gone.
  */
 export function createLogger(
   level: LogLevel,
   destination: DestinationStream,
-  print = escapeJsonControls,
+  formatLine = escapeJsonControls,
 ): Logger {
   const options = {
     level,
@@ -22,7 +22,7 @@ export function createLogger(
     timestamp: () => `,"time":"${new Date().toISOString()}"`,
     formatters: { level: (label: string) => ({ level: label }) },
     serializers: { err: serializeError },
-    hooks: { streamWrite: print },
+    hooks: { streamWrite: formatLine },
   };
   return pino(options, destination);
 }

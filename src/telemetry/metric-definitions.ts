@@ -10,7 +10,7 @@ export interface MetricDescription {
   readonly absent?: string;
   /** For each label, its possible values, or a description of them. */
   readonly labels: Readonly<Record<string, readonly string[] | string>>;
-  /** Which replica exports the metric. Omitted if all do. */
+  /** Set if only the replica that writes the status of EtcdGuards exports the metric. Omitted if all replicas export it. */
   readonly from?: 'the replica that keeps the status';
 }
 

@@ -26,7 +26,7 @@ interface AdmissionRecord {
   readonly seconds: number;
 }
 
-/** The outcome of a leadership hand-off that the caller was entitled to. */
+/** The outcome of a hand-off. Hand-offs are counted only for callers for whom the policy moves leadership. */
 export type HandOffOutcome = (typeof METRICS.handOffs.labels.outcome)[number];
 
 const DAY_MS = 86_400_000;
@@ -52,7 +52,7 @@ export interface GuardGauges extends GuardRef {
 /** The last observed state of an etcd cluster. */
 interface ClusterGauges extends Pick<ClusterView, 'members'> {
   readonly labels: typeof NO_GUARD;
-  /** While no member list is agreed on, the number of voters in the last agreed list; otherwise 0. */
+  /** The number of voters to report with health `unknown`: all of the last agreed member list while no list is agreed on, otherwise 0. */
   readonly formerVoters: number;
   readonly disruptionsAllowed: number;
   readonly hasLeader: boolean;
@@ -75,9 +75,9 @@ export class Metrics implements EtcdRequestObserver {
   /** Callbacks that update metrics before each scrape. */
   readonly #beforeScrape: (() => void | Promise<void>)[] = [];
   readonly #monotonicMs: () => number;
-  /** The last observed cluster state, by guard key. */
+  /** The last observed cluster state, by guard key (`namespace/name`). */
   readonly #clusters = new Map<string, ClusterGauges>();
-  /** When each deleted guard was removed, as long as its counters are kept. */
+  /** The time of removal of each deleted guard whose counters are still kept, by guard key. */
   readonly #removedAtMs = new Map<string, number>();
 
   constructor(version: string, monotonicMs: () => number = () => performance.now()) {
@@ -88,14 +88,14 @@ export class Metrics implements EtcdRequestObserver {
     for (const name of MISNAMED_DEFAULT_METRICS) this.#registry.removeSingleMetric(name);
     this.#beforeScrape.push(
       measureEventLoopLag(this.#registry),
-      () => this.#forgetRemoved(),
+      () => this.#dropCountersOfDeletedGuards(),
       () => this.#updateClusterGauges(),
       () => this.#updateAlarmGauge(),
     );
     this.#metrics.buildInfo.set({ version, node: process.version }, 1);
     // A value of zero would look like a certificate that expired in 1970.
     this.#metrics.certificateExpiry.remove();
-    this.#createKnownSeries();
+    this.#initializeSeries();
   }
 
   /** Registers the described metrics and returns them, typed with their label names. */
@@ -143,7 +143,7 @@ export class Metrics implements EtcdRequestObserver {
     });
   }
 
-  /** Adds to the gauge of unguarded etcd pods at each scrape. Several sources may be registered. */
+  /** Adds the counts from `pods` to the gauge of unguarded etcd pods at each scrape. May be called for several sources. */
   collectUnguardedPods(
     pods: () => Iterable<readonly [namespace: string, pods: number, reason?: string]>,
   ): void {
@@ -227,8 +227,8 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /**
-   * Records a cluster view. `lastKnownVoters` is the number of voters in the last agreed member list; it defaults to
-   * the number that this replica last saw.
+   * Records the observed state of a guard's etcd cluster. `lastKnownVoters` is the number of voters in the last agreed member
+   * list, or null if that is unknown. It defaults to the number that this replica last saw.
    */
   recordCluster(guard: GuardRef, view: ClusterView, lastKnownVoters?: number | null): void {
     const labels = getGuardLabels(guard);
@@ -291,7 +291,8 @@ export class Metrics implements EtcdRequestObserver {
     this.#metrics.logLinesDropped.inc(lines);
   }
 
-  #createKnownSeries(): void {
+  /** Creates at zero the series that belong to no guard, so that their first event shows as an increase. */
+  #initializeSeries(): void {
     const { requests, duration, etcdDuration, reloadFailures } = this.#metrics;
     for (const series of listSeries(METRICS.duration)) duration.zero(series);
     for (const series of listSeries(METRICS.etcdDuration)) etcdDuration.zero(series);
@@ -308,7 +309,7 @@ export class Metrics implements EtcdRequestObserver {
    * Removes the counters of guards deleted over an hour ago. With short-lived namespaces they would pile up
    * forever.
    */
-  async #forgetRemoved(): Promise<void> {
+  async #dropCountersOfDeletedGuards(): Promise<void> {
     const cutoffMs = this.#monotonicMs() - KEPT_AFTER_REMOVAL_MS;
     const expiredKeys = new Set(
       [...this.#removedAtMs].filter(([, time]) => time <= cutoffMs).map(([key]) => key),
@@ -336,6 +337,7 @@ export type MetricsFor<D extends MetricDescriptions> = {
   readonly [Name in keyof D]: MetricTypes<keyof D[Name]['labels'] & string>[D[Name]['type']];
 };
 
+/** The label values for a request that involves no EtcdGuard. */
 const NO_GUARD = { namespace: '', guard: '' };
 const BAD_REQUEST = {
   ...NO_GUARD,

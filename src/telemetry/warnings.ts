@@ -13,15 +13,17 @@ export class Warnings {
     this.#log = log;
   }
 
-  warn(about: string, message: string, error: Error & { readonly code: string }): void {
+  /** Logs a warning unless it was logged recently. `subject` names what failed, and is logged in the field `about`. */
+  warn(subject: string, message: string, error: Error & { readonly code: string }): void {
     const key = `${error.code} ${message}`;
-    const loggedKeys = this.#logged.get(about, () => new Set());
+    const loggedKeys = this.#logged.get(subject, () => new Set());
     if (loggedKeys.has(key)) return;
     loggedKeys.add(key);
-    this.#log.warn({ about, err: error }, message);
+    this.#log.warn({ about: subject, err: error }, message);
   }
 
-  reset(about: string): void {
-    this.#logged.delete(about);
+  /** Forgets the warnings about this subject, so that its next failure is logged at once. */
+  reset(subject: string): void {
+    this.#logged.delete(subject);
   }
 }

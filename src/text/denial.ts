@@ -4,7 +4,7 @@ import { capitalize } from './sentence.ts';
 /**
  * A suggested step (no initial capital, no full stop), and optionally the command that performs it.
  */
-export type Advice = readonly [words: string, command?: string];
+export type Advice = readonly [text: string, command?: string];
 
 /** The parts of a denial message, in the order in which they are printed. */
 export interface DenialParts {
@@ -35,8 +35,8 @@ export function flattenDenial(denial: string): string {
 }
 
 /**
- * Converts a denial to a single line of at most `maxBytes`, without the step that has `omittedCommand`, if given.
- * Steps are dropped whole, from the end, because half a command may do harm.
+ * Converts a denial to a single line of at most `maxBytes`, leaving out the step whose command is `omittedCommand`.
+ * If the line is too long, whole steps are dropped from its end, because a truncated command could do harm.
  */
 export function shortenDenial(denial: string, maxBytes: number, omittedCommand?: string): string {
   const [first = '', ...parts] = denial

@@ -35,10 +35,10 @@ export function nonEmpty(value: unknown): string | null {
   return typeof value === 'string' && value !== '' ? value : null;
 }
 
-/** An empty prototype. V8 stores an object without any prototype as a hash table of 1 KB. */
+/** Used in place of a null prototype, because V8 stores an object without any prototype as a hash table of 1 KB. */
 const EMPTY_PROTOTYPE: object = Object.freeze(Object.create(null));
 
-/** Copies the string values of an object. The copy inherits no keys, so `__proto__` is an ordinary label. */
+/** Copies the string values of an object. The copy inherits no keys, so `__proto__` is an ordinary key. */
 export function toStringMap(value: unknown): Readonly<Record<string, string>> {
   const source = toRecord(value);
   const strings: Record<string, string> = Object.create(EMPTY_PROTOTYPE);
@@ -49,7 +49,7 @@ export function toStringMap(value: unknown): Readonly<Record<string, string>> {
   return strings;
 }
 
-/** Returns the value of a key, or undefined if the map only inherits it, as it does `constructor`. */
+/** Returns the value of a key, or undefined if the key is absent or only inherited, such as `constructor`. */
 export function getOwn<T>(
   map: Readonly<Record<string, T>> | undefined,
   key: string,

@@ -32,7 +32,7 @@ const COMMENTS_AND_STRINGS = /"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?<!\S)#.*/g;
 /** A problem in a text, and its offset. */
 export interface TextProblem {
   readonly offset: number;
-  /** `a typographic quote (“, U+201C): type "` */
+  /** The problem and its fix, for example `a typographic quote (“, U+201C): type "`. */
   readonly description: string;
 }
 
@@ -42,14 +42,14 @@ export interface TextProblem {
 export function findPasteArtifacts(text: string): readonly TextProblem[] {
   if (PASTE_ARTIFACTS.every(({ pattern }) => text.search(pattern) === -1)) return [];
   const maskedText = text.replaceAll(COMMENTS_AND_STRINGS, (match) => ' '.repeat(match.length));
-  return PASTE_ARTIFACTS.flatMap(({ pattern, name, advice: help }) => {
+  return PASTE_ARTIFACTS.flatMap(({ pattern, name, advice }) => {
     const [first, ...others] = maskedText.matchAll(pattern);
     if (first === undefined) return [];
     const countSuffix = others.length === 0 ? '' : ` (the first of ${others.length + 1})`;
     return [
       {
         offset: first.index,
-        description: `${name}${formatCharacter(first[0])}: ${help}${countSuffix}`,
+        description: `${name}${formatCharacter(first[0])}: ${advice}${countSuffix}`,
       },
     ];
   });

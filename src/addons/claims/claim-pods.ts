@@ -30,8 +30,9 @@ interface GuardedPod {
 const MAX_POD_LISTS = 3;
 
 /**
- * Lists the guarded pods that mount the claim, by the guards' selectors; a null selector matches all pods. A failed list
- * is an error only if no other list finds such a pod, so that one guard's failure does not affect another's claims.
+ * Lists the guarded pods that mount the PersistentVolumeClaim. `selectors` are the guards' selectors; a null selector
+ * matches all pods. A failed LIST is an error only if no other LIST finds such a pod, so that one guard's failure does not
+ * affect the claims of another guard.
  */
 export async function listMountingPods(
   claim: { readonly namespace: string; readonly name: string },
@@ -84,8 +85,9 @@ export async function keepsDataOn(
 }
 
 /**
- * True if the pod is already certain to lose its data with a claim. A possible loss is enough to leave the member out
- * of the remaining voters (`PodFacts.dataAtRisk`), but is no reason to delete its data.
+ * True if the pod is already certain to lose its data because one of its claims is deleted. A loss that is only possible
+ * is enough to leave the member out of the remaining voters (`PodFacts.dataAtRisk`), but is no reason to allow deleting
+ * its data.
  */
 export async function losesDataAnyway({
   pod,
@@ -94,7 +96,8 @@ export async function losesDataAnyway({
   remainingMs,
 }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
-  // A claim that would only be garbage-collected with its owner is not lost yet: this review decides whether it is.
+  // A claim that would only be garbage-collected with its owner is not lost yet, because this review decides whether it
+  // may be deleted.
   const states = [...(await readClaimStates(reads, pod, port, remainingMs))];
   const claimStates = new Map(states.filter(([, state]) => state?.isDeletedWithOwner !== true));
   const data = await readCurrentDataRetention(
@@ -107,9 +110,9 @@ export async function losesDataAnyway({
 }
 
 /**
- * Builds, from its StatefulSet's template, the pod that is about to use the claim. While a pod is being replaced
- * nothing uses its claim, so a deletion would complete within half a second. Returns null if no StatefulSet wants such
- * a pod.
+ * Builds, from its StatefulSet's template, the pod that is about to use the claim. While a pod is being replaced, no pod
+ * uses its claim, so nothing delays the claim's deletion and it would complete within half a second. Returns null if no
+ * StatefulSet wants such a pod.
  */
 export async function readPodFromTemplate(
   namespace: string,
@@ -149,6 +152,7 @@ interface ClaimNameParts {
   readonly ordinal: number;
 }
 
+/** Returns every way to split a claim name into TEMPLATE-STATEFULSET-ORDINAL. */
 function parseClaimName(claim: string): readonly (ClaimNameParts & { readonly set: string })[] {
   const parts = claim.split('-');
   const suffix = parts.pop() ?? '';

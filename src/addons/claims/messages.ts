@@ -17,10 +17,11 @@ import { formatDenial, type Advice, type DenialParts } from '../../text/denial.t
 import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation } from './table.ts';
 
 /**
- * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allowed
- * deletion of a claim that holds data gets a warning about the loss.
+ * Formats the message and warnings of a decision on deleting a PersistentVolumeClaim. A denial says what would be lost and
+ * what to do next. An allowed deletion of a claim that holds data gets a warning about the loss.
  */
 export function formatVerdict({ kind, reason, evaluation, overriddenReason }: ClaimDecision) {
+  // etcd's operator is allowed a deletion that other callers are denied, and gets the denial as a warning.
   if (overriddenReason !== undefined) {
     const warning = formatOperatorWarning(
       formatContent(MESSAGES[overriddenReason](evaluation), evaluation),
@@ -33,8 +34,8 @@ export function formatVerdict({ kind, reason, evaluation, overriddenReason }: Cl
     : ((kind === 'deny' ? describeShutdown(evaluation) : null) ?? MESSAGES[reason](evaluation));
   const message = formatContent(content, evaluation);
   const isShutDown = reason === 'NotRunningHere' && !evaluation.situation.claim.empty;
-  const isLoss = kind === 'allow' && (DATA_LOSS_REASONS.has(reason) || isShutDown);
-  return { message, warnings: isLoss ? [message] : [] };
+  const losesData = kind === 'allow' && (DATA_LOSS_REASONS.has(reason) || isShutDown);
+  return { message, warnings: losesData ? [message] : [] };
 }
 
 function formatContent(content: string | DenialParts, { situation }: ClaimEvaluation): string {

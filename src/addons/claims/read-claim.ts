@@ -29,9 +29,9 @@ import {
 } from './claim-pods.ts';
 import type { ClaimFacts } from './table.ts';
 
-/** The state that was read for a claim. The ledger is read before the pods and claims. */
+/** What was read from Kubernetes for the review of a PersistentVolumeClaim. The ledger is read before the pods and claims. */
 export interface ClaimReading {
-  /** One for each EtcdGuard of the claim. Pods and ledger are read only if there is exactly one. */
+  /** One cluster for each EtcdGuard of the claim. Pods and ledger are read only if there is exactly one EtcdGuard. */
   readonly clusters: readonly GuardedCluster[];
   readonly facts: Pick<
     ClaimFacts,
@@ -50,6 +50,7 @@ const NOT_GUARDED: ClaimReading = {
   facts: { pods: [], dataAlreadyLost: false, noSignOfEtcd: false },
 };
 
+/** A spec with the default value of every field. The selector is only there because the schema requires one. */
 const DEFAULT_SPEC = guardSpec.parse({ selector: { matchLabels: { app: 'etcd' } } });
 
 interface ReadContext {
@@ -116,7 +117,7 @@ async function readUsedClaim(
     ...getPodFacts(absentPod, spec),
     address: null,
   }));
-  const losses = await Promise.all(
+  const losesDataByPod = await Promise.all(
     pods.map((claimPod) =>
       losesDataAnyway({
         pod: claimPod,
@@ -126,32 +127,38 @@ async function readUsedClaim(
       }),
     ),
   );
-  const record = findRecord(guard.object, request);
+  const record = findVolumeRecord(guard.object, request);
   return {
     clusters: [{ ...cluster, pods: [...cluster.pods, ...absentFacts] }],
     facts: {
       ...facts,
-      dataAlreadyLost: absentPods.length === 0 && losses.every(Boolean),
+      dataAlreadyLost: absentPods.length === 0 && losesDataByPod.every(Boolean),
       ...(record !== undefined && { recorded: toDataRecord(record) }),
       templateUpdate: await readTemplateUpdate(getPodFacts(pod, spec), context),
     },
   };
 }
 
-/** Reads the pod's StatefulSet if the member can only be replaced by editing its template. Returns undefined on failure. */
+/**
+ * Returns when an edit of the StatefulSet's template applies to a recreated pod. That matters only if the template has
+ * to be edited to replace the member. Returns undefined in other cases, and if the StatefulSet can't be read.
+ */
 async function readTemplateUpdate(
   { setup }: PodFacts,
   { request, reader, remainingMs }: ReadContext,
 ) {
   if (!setup?.statefulSet || setup.rejoin?.needsStateVariable !== true) return undefined;
-  // Only a message needs this, so leave most of the time budget for the decision.
+  // Only the advice in a denial needs the StatefulSet, so leave most of the time budget for the decision.
   const statefulSet = await reader.reads
     .get(statefulSetsIn(request.namespace), setup.statefulSet, remainingMs() / 4)
     .catch(onApiError(null));
   return statefulSet === null ? undefined : getTemplateUpdate(statefulSet);
 }
 
-/** Pairs the pod with each guard that selects it, if under that guard's spec it stores etcd data on the claim. */
+/**
+ * Returns a pair of guard and pod for each guard that selects the pod and according to whose spec the pod keeps etcd data
+ * on the claim.
+ */
 async function findDataUses(
   pod: LivePod,
   { request, reader, guardObjects, remainingMs }: ReadContext,
@@ -167,11 +174,11 @@ async function findDataUses(
   return (await Promise.all(uses)).flat();
 }
 
-/** Reads a claim that no guarded pod uses. It still holds a member's data if a guard has a record of it. */
+/** Reads a claim that no guarded pod uses. The claim still holds a member's data if an EtcdGuard lists it in `status.volumes`. */
 async function readUnusedClaim(context: ReadContext): Promise<ClaimReading> {
   const { request, reader, guardObjects } = context;
   const guardsWithRecord = guardObjects.flatMap((object) => {
-    const record = findRecord(object, request);
+    const record = findVolumeRecord(object, request);
     if (record === undefined) return [];
     const { guard = null, problem = '' } = parseGuard(object);
     return [{ object, guard, problem, record }];
@@ -217,6 +224,6 @@ async function resolveGuard(
   return { cluster: reading === null ? cluster : reader.buildCluster(reading, target), reading };
 }
 
-function findRecord(guard: KubernetesObject, { claimUid }: ClaimRequest) {
+function findVolumeRecord(guard: KubernetesObject, { claimUid }: ClaimRequest) {
   return getOwn(parseVolumeRecords(guard), claimUid ?? '');
 }

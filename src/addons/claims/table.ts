@@ -27,7 +27,7 @@ import type {
 import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
 import { getFactsByName } from '../../kubernetes/members/pod-facts.ts';
 
-/** The reasons of the decision table for pods that apply to claims, plus `DataInUse`. */
+/** The reasons for a decision on a PersistentVolumeClaim: the reasons for pods that also apply to claims, plus `DataInUse`. */
 export type ClaimReason =
   Exclude<Reason, 'PreconditionStale' | 'KnownDown' | 'LeaderProtected' | 'Spared'> | 'DataInUse';
 
@@ -51,7 +51,7 @@ export interface ClaimFacts {
   readonly recorded?: DataRecord;
   /** Set if no pod uses the claim or is about to. Then `pods` holds the last pod that `status.volumes` recorded. */
   readonly unused?: true;
-  /** Set if the claim is unused, no pod of its etcd runs, and no StatefulSet wants one. */
+  /** Set if the claim is unused, no pod of its etcd runs, and no StatefulSet is going to create such a pod. */
   readonly shutDown?: true;
   /** Whether a deleted pod is recreated from an edited template, if known. Used only for advice in denials. */
   readonly templateUpdate?: TemplateUpdate | undefined;
@@ -90,10 +90,12 @@ export interface ClaimDecision {
 
 interface Row {
   readonly reason: ClaimReason;
+  /** The condition in words, as docs/claims.md prints it. "It" is the claim. */
   readonly when: string;
   readonly kind: ClaimDecision['kind'];
   /** Set if a deletion that this row allows needs a reservation. */
   readonly reserves?: true;
+  /** Returns whether the row matches, or the query to etcd that is needed to find out. */
   readonly applies: (evaluation: ClaimEvaluation) => boolean | QueryStep | ProofStep;
 }
 
@@ -155,7 +157,7 @@ export const ROWS: readonly Row[] = [
     applies: (evaluation) =>
       evaluation.situation.claim.noSignOfEtcd &&
       areAllSilent(evaluation) &&
-      isNeverSeen(evaluation),
+      hasNeverSeenQuorum(evaluation),
   },
   {
     reason: 'Unverifiable',
@@ -164,7 +166,7 @@ export const ROWS: readonly Row[] = [
     reserves: true,
     applies: (evaluation) =>
       evaluation.situation.guards[0]?.policy.unknown === 'AllowUntilSeen' &&
-      isNeverSeen(evaluation),
+      hasNeverSeenQuorum(evaluation),
   },
   {
     reason: 'Unverifiable',
@@ -239,12 +241,15 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
   throw new Error('the last row applies to everything');
 }
 
-/** True if etcd's operator might still need the claim: its pods might be absent only for a moment. */
+/** True if etcd's operator might still need the claim, because the pods of that etcd might be absent only for a moment. */
 function isKeptForOperator(situation: ClaimSituation): boolean {
   return situation.claim.customOwner !== undefined && !isGarbageCollectionAllowed(situation);
 }
 
-/** Allows etcd's operator a deletion that the table denies. It is reserved if the ledger can be written. */
+/**
+ * Allows a deletion that the table denies, because the caller is etcd's operator. Asks for a reservation if the ledger can
+ * be written.
+ */
 function allowOperator(overriddenReason: ClaimReason, evaluation: ClaimEvaluation): ClaimDecision {
   const { request, obstacle } = evaluation.situation;
   const reserve = !request.dryRun && obstacle === null;
@@ -282,9 +287,10 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
 
 /** Returns the members whose data may be on the claim. */
 function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId | null)[] {
-  // One claim may be shared by several members (ReadWriteMany), and a silent pod may be any of several.
+  // One claim may be shared by several members (ReadWriteMany), and a pod that does not answer may match several members.
   if (claim.unused !== true) return claim.pods.flatMap((pod) => view.candidateMemberIds(pod));
-  // A member that answers while no pod uses the claim has its data elsewhere.
+  // A member that answers while no pod uses the claim has its data elsewhere. `lag` is null only if the member did not
+  // answer.
   const member = view.members.find(({ id }) => id === claim.recorded?.member);
   return member?.lag === null ? [member.id] : [];
 }
@@ -298,10 +304,10 @@ export function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boo
 }
 
 /**
- * True if no quorum of this etcd has ever answered, nor does now. The compare-and-swap on the ledger then ensures that no
- * other review has seen one meanwhile.
+ * True if no quorum of this etcd has ever answered, and no quorum answers now. When the reservation is written, the
+ * compare-and-swap on the ledger ensures that no other review has seen a quorum in the meantime.
  */
-function isNeverSeen({ situation, view }: ClaimEvaluation): boolean | QueryStep {
+function hasNeverSeenQuorum({ situation, view }: ClaimEvaluation): boolean | QueryStep {
   const { guards, obstacle } = situation;
   if (guards[0]?.neverSawQuorum !== true) return false;
   // After a transient failure, the next attempt may well see a quorum.
@@ -359,6 +365,7 @@ function getLaggingVoters({ view, members }: ClaimEvaluation): readonly MemberVi
  */
 function isInUse(member: MemberView, view: ClusterView | null): boolean {
   const { health, isOnlyLagging, disruptionReason, why, lag } = member;
+  // The member answers (it has a lag), and counts as unhealthy only because its pod is terminating or reserved.
   const servesUntilDeleted = lag !== null && disruptionReason !== null && why === disruptionReason;
   return isLeader(view, member.id) || health === 'Healthy' || isOnlyLagging || servesUntilDeleted;
 }
@@ -378,7 +385,10 @@ function describeProofFailure(evaluation: ClaimEvaluation): string {
   return proofs.find(({ holds }) => !holds)?.why ?? '';
 }
 
-/** Builds the input of the decision table for pods for one member, so that claims can reuse that table's proof. */
+/**
+ * Builds a RuleContext as if the member's pod were deleted along with its data, so that claims can reuse the proof of the
+ * rules for pods.
+ */
 function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null): RuleContext {
   const { situation, view, remainingHealthyVoters, members } = evaluation;
   const { namespace, name } = situation.claim;

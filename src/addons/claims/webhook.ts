@@ -47,7 +47,7 @@ export function serveCluster(
   const handle = createReviewHandler<ClaimRequest>({
     parse: parseClaimRequest,
     async evaluate({ reviewId, request, timing }) {
-      // Such a claim has no data left to protect, whichever pod uses it.
+      // A claim that is already being deleted, or that has no volume, has no data left to protect, whichever pod uses it.
       if (request.terminating || request.empty) return allowed(reviewId);
       const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () =>
         performance.now(),
@@ -79,10 +79,11 @@ function buildClaimReview(
   { reader, checkOperator }: Pick<AddOnContext, 'reader' | 'checkOperator'>,
   deadline: Deadline,
 ): ReviewKind<ClaimReading, ClaimSituation, ObjectVerdict | null> {
-  const operator = new OperatorLookup(checkOperator, deadline, decideClaim);
+  const operatorLookup = new OperatorLookup(checkOperator, deadline, decideClaim);
   return {
     dryRun: request.dryRun,
-    // A member that timed out earlier may be back, and its data must not be deleted on outdated evidence.
+    // Query all members again after each new read from Kubernetes. A member that timed out earlier may be back, and its
+    // data must not be deleted based on outdated answers.
     asksAllAfterReread: true,
     read() {
       const pendingRead = denyOnApiError(readClaim(request, reader, deadline.remainingMs()));
@@ -94,7 +95,7 @@ function buildClaimReview(
       request,
       claim: { ...request, ...facts },
     }),
-    prepare: (situation) => operator.addTo(situation, request),
+    prepare: (situation) => operatorLookup.addTo(situation, request),
     decide(situation, { clusters: [first, ...others] }) {
       if (first === undefined) return { kind: 'conclude', result: null };
       const decision = decideClaim(situation);
@@ -114,6 +115,7 @@ function buildClaimReview(
   };
 }
 
+/** Writes a reservation to the ledger before the claim's deletion is allowed. Returns an Obstacle if the write fails. */
 async function reserveClaim(
   cluster: GuardedCluster,
   { user }: ClaimRequest,

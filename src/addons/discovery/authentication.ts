@@ -15,8 +15,10 @@ import type { Container, Pod } from '../../objects/pod.ts';
 /** etcd's superuser, and the default user of an EtcdGuard. */
 const ROOT = 'root';
 
-const PASSWORD = /^(ETCD(?:CTL)?_(?:ROOT_)?)PASSWORD(_FILE)?$/;
-const USER = /^(ETCD(?:CTL)?_(?:ROOT_)?)USER(NAME)?(_FILE)?$/;
+// These patterns match the names of environment variables. The first group is the prefix, such as `ETCDCTL_` or
+// `ETCD_ROOT_`.
+const PASSWORD_VARIABLE = /^(ETCD(?:CTL)?_(?:ROOT_)?)PASSWORD(_FILE)?$/;
+const USER_VARIABLE = /^(ETCD(?:CTL)?_(?:ROOT_)?)USER(NAME)?(_FILE)?$/;
 
 /**
  * Derives `spec.members.auth` from a password that the pod itself uses, such as for probes or
@@ -26,7 +28,7 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
   const variables = getLongRunningContainers(object.spec ?? {}).flatMap((container) =>
     listVariables(container, object, namespaceData),
   );
-  const password = variables.find(({ name }) => PASSWORD.test(name));
+  const password = variables.find(({ name }) => PASSWORD_VARIABLE.test(name));
   if (password === undefined) return buildFragment();
   if (password.secret === null) {
     return buildIncompleteFragment(
@@ -45,7 +47,10 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
  * prefix is excluded: it might hold `root:PASSWORD`, and etcd-guard's messages quote user names.
  */
 function isUserForPassword(password: EnvVariable, { name, secret }: EnvVariable): boolean {
-  const [passwordPrefix, userPrefix] = [PASSWORD.exec(password.name)?.[1], USER.exec(name)?.[1]];
+  const [passwordPrefix, userPrefix] = [
+    PASSWORD_VARIABLE.exec(password.name)?.[1],
+    USER_VARIABLE.exec(name)?.[1],
+  ];
   if (userPrefix === undefined) return false;
   return passwordPrefix === userPrefix || (secret === null && !password.name.includes('_ROOT_'));
 }

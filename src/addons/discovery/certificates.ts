@@ -13,7 +13,7 @@ import {
 type Certificates = readonly X509Certificate[];
 
 /**
- * The certificates of each Secret or ConfigMap by key, for as long as its data is in use. Parsing one takes about a
+ * Caches the certificates of each Secret or ConfigMap by key while its data is in use. Parsing a certificate takes about a
  * third of a millisecond, and discovery searches all certificates of a namespace for each of its etcds.
  */
 const parsedCertificates = new WeakMap<ObjectData, Map<string, Certificates>>();
@@ -22,7 +22,7 @@ const parsedCertificates = new WeakMap<ObjectData, Map<string, Certificates>>();
 const PRELOAD_STEP_MS = 10;
 
 /**
- * Parses all PEM certificates in a Secret or ConfigMap key. Other blocks and invalid ones are
+ * Parses all PEM certificates in a Secret or ConfigMap key. Other PEM blocks and invalid certificates are
  * skipped.
  */
 export function parseStoredCertificates(
@@ -80,8 +80,8 @@ function tryParse<T>(parse: () => T): T | null {
 }
 
 /**
- * True if the source's Secret also holds the private key of one of these CAs, so its readers can sign
- * certificates.
+ * True if the source's Secret also holds the private key of one of these CAs, so that anyone who can read the Secret can
+ * sign certificates.
  */
 export function canSign(
   source: KeySource,
@@ -125,7 +125,8 @@ interface ClientCertRequirements {
 
 /**
  * Finds the least privileged client certificate in the Secrets that the members would accept. If there is
- * none, returns why others are unusable, such as `the certificate in Secret old expired on 2026-01-31`.
+ * none, `problems` says why the certificates from a trusted CA are unusable,
+ * such as `the certificate in Secret old expired on 2026-01-31`.
  */
 export function findClientCertificate(
   namespaceData: NamespaceData,
@@ -153,6 +154,7 @@ export function findClientCertificate(
   return { best: fallback, problems: candidates.flatMap(({ cert }) => rejections.get(cert) ?? []) };
 }
 
+/** The OIDs of the X.509 extended key usages. */
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
 const ANY_USAGE = '2.5.29.37.0';
@@ -176,8 +178,8 @@ function isForHost(certificate: X509Certificate, host: string): boolean {
 }
 
 /**
- * Ranks how much access the certificate's Secret would give a reader. The score is only for
- * comparison.
+ * Ranks how much access the certificate's Secret would give to anyone who can read it. A higher score means more
+ * access. Each condition below outweighs all earlier conditions together.
  */
 function scorePrivilege(
   cert: KeySource,

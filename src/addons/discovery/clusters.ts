@@ -12,7 +12,7 @@ import type { Service } from '../../objects/kinds.ts';
 import type { Pod } from '../../objects/pod.ts';
 
 export interface DiscoveredCluster {
-  /** Usually the name of the pods' owner; for an operator's pods, that of their headless Service. */
+  /** Usually the name of the pods' owner; for an operator's pods, the name of their headless Service. */
   readonly name: string;
   readonly namespace: string;
   /** Sorted by pod name. */
@@ -21,7 +21,7 @@ export interface DiscoveredCluster {
   readonly selector: LabelSelector | null;
 }
 
-/** Finds the etcd clusters among all pods of one namespace, sorted by name. `services` are those of operators' pods. */
+/** Finds the etcd clusters among all pods of one namespace, sorted by name. `services` are the Services of operators' pods. */
 export function findClusters(
   pods: readonly Pod[],
   configMaps: ConfigMaps,
@@ -36,8 +36,8 @@ export function findClusters(
   const groupsByName = Map.groupBy(groups, ([first]) => deriveClusterName(first));
   const clusters = groups.map((members) => {
     const [first] = members;
-    const ownPods = new Set([...members, ...finished].map(({ object }) => object));
-    const others = pods.filter((pod) => !ownPods.has(pod)).map(getLabels);
+    const memberPods = new Set([...members, ...finished].map(({ object }) => object));
+    const otherPodLabels = pods.filter((pod) => !memberPods.has(pod)).map(getLabels);
     const labels = members.map(({ pod }) => pod.labels);
     // If several clusters would get the same name, use the first pod's name instead.
     const name =
@@ -48,7 +48,9 @@ export function findClusters(
       name,
       namespace: first.pod.namespace,
       members,
-      selector: findServiceSelector(members, others, services) ?? buildSelector(labels, others),
+      selector:
+        findServiceSelector(members, otherPodLabels, services) ??
+        buildSelector(labels, otherPodLabels),
     };
   });
   return clusters.toSorted((a, b) => compareNames(a.name, b.name));
@@ -57,7 +59,7 @@ export function findClusters(
 /** Returns the selector of the members' headless Service, excluding pods of Jobs, if it matches them and no other pod. */
 function findServiceSelector(
   members: DiscoveredCluster['members'],
-  others: readonly Labels[],
+  otherPodLabels: readonly Labels[],
   services: readonly Service[],
 ): LabelSelector | null {
   const name = getOperatorServiceName(members[0].object);
@@ -66,7 +68,9 @@ function findServiceSelector(
   if (serviceSelector === null) return null;
   const selector = { ...serviceSelector, matchExpressions: [NOT_A_JOB] };
   const selects = (labels: Labels) => matchesLabels(selector, labels);
-  return members.every(({ pod }) => selects(pod.labels)) && !others.some(selects) ? selector : null;
+  return members.every(({ pod }) => selects(pod.labels)) && !otherPodLabels.some(selects)
+    ? selector
+    : null;
 }
 
 /** Returns the etcd members among the pods. */
@@ -90,7 +94,8 @@ function groupMembers(members: readonly Member[]): readonly DiscoveredCluster['m
 }
 
 function belongTogether(member: Member, other: Member): boolean {
-  if (hasNoWorkload(member) && hasNoWorkload(other) && haveSameLabels(member, other)) return true;
+  if (hasNoWorkloadOwner(member) && hasNoWorkloadOwner(other) && haveSameLabels(member, other))
+    return true;
   return (
     (shareOwnerOrService(member, other) && !haveDisjointPeers(member, other)) ||
     listsAsPeer(member, other) ||
@@ -111,15 +116,15 @@ function shareOwnerOrService(member: Member, other: Member): boolean {
  * the same owner.
  */
 function haveDisjointPeers(member: Member, other: Member): boolean {
-  const [ownPeers, otherPeers] = [getInitialHosts(member), getInitialHosts(other)];
-  const bothListPeers = ownPeers.length > 1 && otherPeers.length > 1;
+  const [memberPeers, otherPeers] = [getInitialHosts(member), getInitialHosts(other)];
+  const bothListPeers = memberPeers.length > 1 && otherPeers.length > 1;
   return (
-    bothListPeers && !ownPeers.some((host) => otherPeers.some((peer) => isSameHost(peer, host)))
+    bothListPeers && !memberPeers.some((host) => otherPeers.some((peer) => isSameHost(peer, host)))
   );
 }
 
 /** True for a pod without an owner, and for a static pod, whose owner is only its Node. */
-function hasNoWorkload({ pod, owner }: Member): boolean {
+function hasNoWorkloadOwner({ pod, owner }: Member): boolean {
   return pod.mirror || owner === null;
 }
 
@@ -163,17 +168,23 @@ export const NOT_A_JOB = requireAbsent('job-name');
  * The result does not depend on which members currently exist.
  */
 export function buildSelector(
-  members: readonly Labels[],
-  others: readonly Labels[],
+  memberLabels: readonly Labels[],
+  otherPodLabels: readonly Labels[],
 ): LabelSelector | null {
-  const common = getCommonLabels(members);
+  const common = getCommonLabels(memberLabels);
   const identifying = Object.entries(common).filter(([key]) => IDENTIFYING_LABEL.test(key));
   const candidates = [Object.fromEntries(identifying), common]
     .filter((labels) => Object.keys(labels).length > 0)
     .map((matchLabels) => ({ matchLabels, matchExpressions: [NOT_A_JOB] }));
   return (
-    candidates.find((selector) => !others.some((labels) => matchesLabels(selector, labels))) ??
-    narrowSelector(candidates.at(-1) ?? { matchExpressions: [NOT_A_JOB] }, members, others)
+    candidates.find(
+      (selector) => !otherPodLabels.some((labels) => matchesLabels(selector, labels)),
+    ) ??
+    narrowSelector(
+      candidates.at(-1) ?? { matchExpressions: [NOT_A_JOB] },
+      memberLabels,
+      otherPodLabels,
+    )
   );
 }
 
@@ -183,15 +194,16 @@ export function buildSelector(
  */
 function narrowSelector(
   { matchLabels, matchExpressions }: LabelSelector,
-  members: readonly Labels[],
-  others: readonly Labels[],
+  memberLabels: readonly Labels[],
+  otherPodLabels: readonly Labels[],
 ): LabelSelector | null {
   const expressions = [...(matchExpressions ?? [])];
+  // The selector must require at least one label to be present, or it would match unrelated pods that start later.
   let hasPositiveMatch = matchLabels !== undefined;
-  let remaining = others.filter((labels) =>
+  let remaining = otherPodLabels.filter((labels) =>
     matchesLabels({ matchLabels, matchExpressions }, labels),
   );
-  for (const requirement of listRequirements(members, remaining)) {
+  for (const requirement of listRequirements(memberLabels, remaining)) {
     const stillMatching = remaining.filter((labels) =>
       matchesLabels({ matchExpressions: [requirement] }, labels),
     );
@@ -205,12 +217,12 @@ function narrowSelector(
   return { ...(matchLabels && { matchLabels }), matchExpressions: expressions };
 }
 
-function listRequirements(members: readonly Labels[], others: readonly Labels[]) {
-  const getValues = (key: string) => members.flatMap((labels) => labels[key] ?? []);
-  const sharedKeys = getStableKeys(members).filter(
-    (key) => getValues(key).length === members.length,
+function listRequirements(memberLabels: readonly Labels[], otherPodLabels: readonly Labels[]) {
+  const getValues = (key: string) => memberLabels.flatMap((labels) => labels[key] ?? []);
+  const sharedKeys = getStableKeys(memberLabels).filter(
+    (key) => getValues(key).length === memberLabels.length,
   );
-  const foreignKeys = getStableKeys(others).filter((key) => getValues(key).length === 0);
+  const foreignKeys = getStableKeys(otherPodLabels).filter((key) => getValues(key).length === 0);
   return [
     ...sharedKeys.map((key) => requireIn(key, getValues(key))),
     ...foreignKeys.map(requireAbsent),
@@ -240,6 +252,7 @@ function getCommonLabels([first = {}, ...rest]: readonly Labels[]): Labels {
   return Object.fromEntries(common.map((key) => [key, first[key] ?? '']));
 }
 
+/** Matches the label keys whose values differ between members or change over time. */
 const UNSTABLE_LABEL =
   /hash|revision|generation|version|chart|checksum|controller-uid|^statefulset\.kubernetes\.io\/|pod-index$|^topology\.kubernetes\.io\/|^etcd-guard\.io\//;
 
@@ -248,6 +261,7 @@ function getStableKeys(labelSets: readonly Labels[]): readonly string[] {
   return [...keys].filter((key) => !UNSTABLE_LABEL.test(key)).toSorted();
 }
 
+/** Returns the names of the etcd clusters among the pods, for shell completion. */
 export function etcdNames(pods: readonly Pod[]): readonly string[] {
   return findClusters(pods, new Map()).map(({ name }) => name);
 }

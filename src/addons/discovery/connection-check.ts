@@ -16,13 +16,13 @@ export type ConnectionTestResult =
       readonly voters: number;
       /** The host names of listed voters that seem to run nowhere. They may still belong to another etcd's pods. */
       readonly absentVoters?: readonly string[];
-      /** The number of pods that the test queried. It lists them itself, so the caller's count might be older. */
+      /** The number of pods that the test queried. The test lists the pods itself, so the caller's count might be older. */
       readonly pods?: number;
       readonly message: string;
     }
   /**
    * `separate`: the pods belong to different clusters. `refused`: the members permanently reject these
-   * settings. `inconclusive`: too few members answered to tell.
+   * connection settings. `inconclusive`: too few members answered to tell.
    */
   | { readonly kind: 'separate' | 'refused' | 'inconclusive'; readonly message: string };
 
@@ -46,7 +46,7 @@ export function createConnectionTest(
   labels = {},
 ): ConnectionTest {
   return async ({ name, namespace, selector }, members) => {
-    // Connections are cached by uid. A random one keeps concurrent tests from closing each other's.
+    // Connections are cached by uid. A random uid keeps concurrent tests from closing each other's connections.
     const metadata = { name, namespace, labels, uid: randomUUID(), resourceVersion: '0' };
     const guard = { metadata, spec: { selector, members } };
     const { cluster } = await reader.resolve(guard, () => READ_TIMEOUT_MS);
@@ -82,8 +82,9 @@ export function classifyAnswers(
 }
 
 /**
- * Returns the host names of the voters without a pod that have never started, or whose address is under the same
- * Service as that of a member with a pod. Any other voter without a pod may be running elsewhere.
+ * Returns the host names of the voters that seem to run nowhere. Such a voter has no pod, and either has never started
+ * (its name is empty), or has an address under the same Service as a member that has a pod. Any other voter without a
+ * pod may be running elsewhere.
  */
 function findAbsentVoters(members: readonly MemberView[]): readonly string[] {
   const domains = members.flatMap((member) =>
@@ -106,7 +107,7 @@ function splitHost({ peerUrls: [url = ''] }: MemberView) {
 }
 
 /**
- * True if each pod is the only member of its own cluster. Ids can't show this, because all etcds
+ * True if each pod is the only member of its own cluster. Cluster and member ids can't show this, because all etcds
  * started without peers get the same ids.
  */
 function areSeparateClusters(

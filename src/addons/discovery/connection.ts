@@ -14,7 +14,7 @@ export interface DiscoveredConnection {
   /** The derived settings. If they are incomplete, `obstacle` repeats the reason. */
   readonly connection: SpecFragment;
   readonly testResult: ConnectionTestResult;
-  /** Why an EtcdGuard would protect nothing, or null if no reason is known. */
+  /** Why an EtcdGuard with these settings would not work, or null if no reason is known. */
   readonly obstacle: string | null;
 }
 
@@ -27,7 +27,7 @@ export function needsSecrets(member: Member): boolean {
 }
 
 /**
- * Derives connection settings from the pods, and tests them if the members are reachable from here.
+ * Derives connection settings from the pods, and tests them if this process can reach the members.
  */
 export async function discoverConnection(
   etcd: DiscoveredCluster,

@@ -9,6 +9,7 @@ import type { Container, Pod } from '../../objects/pod.ts';
  */
 export function findTlsEtcdctl(object: Pod): ConfiguredContainer | null {
   const candidates = getLongRunningContainers(object.spec ?? {}).map((container) => {
+    // The options of etcdctl come from the probes' command lines and the container's environment.
     const probeContainer = { ...container, command: getEtcdctlProbeArgs(container), args: [] };
     return { container, object, settings: getEtcdOptions(probeContainer, object, 'ETCDCTL') };
   });

@@ -15,8 +15,8 @@ export function parseJsonAnnotation(live: AnyObject | null, key: string): Json {
 }
 
 /**
- * Merges additions into the last applied configuration, because `kubectl apply` removes fields that
- * are omitted.
+ * Returns the last applied configuration with the additions merged in. Applying only the additions would make
+ * `kubectl apply` remove all the other fields that were applied before.
  */
 export function extendLastApplied(live: AnyObject | null, additions: Json): Json {
   return toRecord(merge(getLastApplied(live), additions));

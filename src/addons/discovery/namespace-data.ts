@@ -34,13 +34,13 @@ export async function readConfigMaps(
   const names = pods.flatMap((pod) => listConfigMapNames(pod).slice(0, MAX_CONFIG_MAPS));
   for (const name of new Set(names)) {
     const object = await reader.get(configMapsIn(namespace), name);
-    // Keys are looked up by names from pod specs, so the copy must not inherit any, such as `constructor`.
+    // Keys are looked up by names from pod specs, so the copy must not inherit properties such as `constructor`.
     if (object !== null) configMaps.set(name, toStringMap(object.data));
   }
   return configMaps;
 }
 
-/** Reads all Secrets of a namespace except Helm releases, which can be 1 MiB each. Rejects if they exceed `bound`. */
+/** Reads all Secrets of a namespace except Helm releases, which can be 1 MiB each. Rejects if they exceed the limits in `bound`. */
 export async function readSecrets(
   reader: OptionalReader,
   namespace: string,
@@ -48,7 +48,7 @@ export async function readSecrets(
 ): Promise<NamespaceData['secrets']> {
   const secrets = await reader.list(secretsIn(namespace), {
     fieldSelector: 'type!=helm.sh/release.v1',
-    // kubectl apply keeps a second copy of the data in an annotation.
+    // Drop the annotations, in which kubectl apply keeps a second copy of the data.
     transform: ({ metadata: { name, uid, resourceVersion }, data = {} }) => ({
       metadata: { name, uid, resourceVersion },
       data,
@@ -73,7 +73,7 @@ export function getConfigSources({ configMaps, secrets }: NamespaceData): Config
   return new Map([...configMaps, ...secretEntries]);
 }
 
-/** A container and its pod, with the options that may name files. */
+/** A container and its pod, with the container's etcd options, some of which name files. */
 export type ConfiguredContainer = Pick<Member, 'container' | 'object'> & {
   readonly settings: OptionLookup;
 };

@@ -7,8 +7,9 @@ import type { Pod } from '../../objects/pod.ts';
 import { nonEmpty } from '../../text/json.ts';
 
 /**
- * The `policy.handOff` of discovered guards. Operators and autoscalers act through service accounts, and would retry a
- * denied deletion of the leader forever.
+ * The `policy.handOff` of discovered guards: the callers for whom etcd-guard moves leadership instead of denying the
+ * leader's deletion. It includes all service accounts, because operators and autoscalers act through them and would
+ * retry a denied deletion forever.
  */
 export const AUTOMATED_CALLERS = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
 

@@ -30,7 +30,7 @@ import {
   type SpecFragment,
 } from './spec-fragment.ts';
 
-/** A part of `spec.members.tls`. */
+/** A part of an EtcdGuard's `spec.members.tls`, as discovered from the etcd pods. */
 export type TlsFragment = SpecFragment<NonNullable<MembersSpec['tls']>>;
 
 const SELF_SIGNED: TlsFragment = buildFragment(
@@ -83,8 +83,8 @@ export function deriveTlsFromMounts(
 }
 
 /**
- * Derives `spec.members.tls` from the settings of etcdctl in the pod, for when etcd's own are
- * unknown.
+ * Derives `spec.members.tls` from the settings of etcdctl in the pod, for when etcd's own settings
+ * are unknown.
  */
 function deriveTlsFromEtcdctl(
   etcdctl: ConfiguredContainer,
@@ -107,6 +107,7 @@ function deriveTlsFromEtcdctl(
   );
 }
 
+/** Reports that etcdctl uses a file that is in no Secret or ConfigMap. A null `file` means that etcdctl uses the system's CAs. */
 function buildUnstoredFileFragment(file: string | null): TlsFragment {
   const source = file === null ? "the system's CAs" : toSingleLine(file);
   return buildIncompleteFragment(
@@ -217,8 +218,8 @@ function findCaSource(member: Member, serverCert: KeySource | null, namespaceDat
 }
 
 /**
- * Returns a DNS name from the certificate if it covers none of the pod's usual names, otherwise
- * undefined.
+ * Returns the server name to verify: a DNS name from the certificate, with the placeholder `{pod}` for the pod's name.
+ * Returns undefined if none is needed, because the certificate is valid for the pod's IP or one of its usual DNS names.
  */
 function findServerName(certificate: X509Certificate, { pod, object }: Member): string | undefined {
   const { hostname, subdomain = '' } = object.spec ?? {};

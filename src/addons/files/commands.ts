@@ -9,8 +9,8 @@ import { type LoadedGuard, loadGuardFiles, type Fingerprints } from './file-guar
 import { formatProblem } from './document.ts';
 
 /**
- * Opens the guards in these files for a CLI command. Throws a CommandError that lists every
- * problem.
+ * Gives a CLI command access to the EtcdGuards that these files define (`--guards FILE`). If the files are
+ * invalid, throws a CommandError that lists every problem.
  */
 export async function openFiles(
   files: readonly string[],

@@ -36,7 +36,7 @@ export type ValidationResult<Guard> =
   | { readonly guards: readonly Guard[]; readonly problems?: never }
   | { readonly problems: readonly Problem[]; readonly guards?: never };
 
-/** Later syntax errors in a document usually follow from the first ones. */
+/** How many syntax errors are reported for a document. Later errors usually follow from the first ones. */
 const MAX_SYNTAX_ERRORS = 3;
 
 /** Parses multi-document YAML (or JSON) into guards. Empty documents are skipped. */

@@ -84,6 +84,7 @@ export function watchGuardFiles(
   events: GuardFileEvents,
 ): Poller {
   let fingerprints = initial;
+  /** The problems of the last load, as JSON. Empty if that load succeeded. */
   let lastProblems = '';
   let stopped = false;
 

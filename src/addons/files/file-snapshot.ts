@@ -8,12 +8,12 @@ import {
   buildSuspendedCondition,
 } from '../../status/accepted-condition.ts';
 
-/** Builds the status snapshot of a guard from a file. */
+/** Builds the snapshot from which the status is computed, for an EtcdGuard that is defined in a file. */
 export function buildFileSnapshot(fileGuard: FileGuard): GuardSnapshot {
   const { namespace, name } = fileGuard.guard;
   const cluster = fileGuard.getCluster(null);
   const { pods, failure = 'its etcd was not asked' } = cluster;
-  const acceptance =
+  const acceptedCondition =
     fileGuard.guard.suspended === true
       ? buildSuspendedCondition()
       : (buildOverlapCondition(fileGuard.overlappingGuards) ?? buildGuardingCondition(pods.length));
@@ -21,10 +21,10 @@ export function buildFileSnapshot(fileGuard: FileGuard): GuardSnapshot {
     object: { metadata: { name, namespace }, spec: fileGuard.loaded.document.spec },
     cluster,
     pods: pods.map((pod) => buildPodFromName(namespace, pod.name)),
-    // Namespace labels are unknown without an API server.
+    // Without an API server, it is unknown whether the namespace lacks the label that enables the webhook.
     unprotected: null,
-    accepted: acceptance,
+    accepted: acceptedCondition,
     buildStatus: (round, now) =>
-      buildClusterStatus(round === null ? { failure } : { ...round, pods }, acceptance, now),
+      buildClusterStatus(round === null ? { failure } : { ...round, pods }, acceptedCondition, now),
   };
 }

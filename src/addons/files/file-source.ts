@@ -17,7 +17,7 @@ import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
 import { getFactsByName, getTargetFacts, isJobPod } from '../../kubernetes/members/pod-facts.ts';
 
-/** If this process was busy for this long during a round, it might have caused a member's timeout itself. */
+/** If this process was busy for this long during a round, a member's timeout may be the fault of this process. */
 const BUSY_THRESHOLD_MS = 1_000;
 
 export interface FileSourceContext {
@@ -34,8 +34,8 @@ export interface FileGuard {
   readonly loaded: LoadedGuard;
   readonly etcd: EtcdCluster;
   /**
-   * Other guards that list one of this guard's pods. Overlaps by selector need pod labels, so they
-   * are not included.
+   * The names of other guards whose `addresses` list one of this guard's pods. Guards that overlap only by selector are
+   * not included, because finding them would take the pods' labels.
    */
   readonly overlappingGuards: readonly string[];
   /** Returns the guarded cluster for a review of this pod, or for no particular pod if null. */
@@ -43,8 +43,8 @@ export interface FileGuard {
 }
 
 /**
- * A GuardSource backed by files. The keys of `addresses` are the pod names, and the ledger is in
- * memory.
+ * A GuardSource whose EtcdGuards are loaded from files. A guard's pods are the keys of its `spec.members.addresses`, and
+ * its ledger is in memory.
  */
 export class FileSource implements GuardSource {
   readonly #context: FileSourceContext;
@@ -88,10 +88,10 @@ export class FileSource implements GuardSource {
 
   async read({ namespace, name, pod }: TargetPod): Promise<GuardedTarget> {
     const inNamespace = this.#byNamespace.get(namespace) ?? [];
-    const selecting = inNamespace.filter((guard) => selectsPod(guard, name, pod));
-    const port = selecting[0]?.loaded.document.spec.members.port ?? null;
+    const selectingGuards = inNamespace.filter((guard) => selectsPod(guard, name, pod));
+    const port = selectingGuards[0]?.loaded.document.spec.members.port ?? null;
     const target = pod === null ? getFactsByName(namespace, name) : getTargetFacts(pod, port);
-    return { target, clusters: selecting.map((guard) => guard.getCluster(name)) };
+    return { target, clusters: selectingGuards.map((guard) => guard.getCluster(name)) };
   }
 
   close(): void {
@@ -135,6 +135,7 @@ function buildFileGuard(
   );
   const endpoints = pods.map(({ name, address }) => ({ pod: name, address }));
   const buildCurrentView = (answers: ReadonlyMap<string, Answer>): ClusterView => {
+    // There is no target pod here, and no pod has the empty name.
     const { reservations } = ledger.read('');
     return buildClusterView({ guard, pods, reservations }, answers);
   };
@@ -145,7 +146,7 @@ function buildFileGuard(
     etcd,
     getCluster(pod) {
       const { version, readAt, reservations } = ledger.read(pod ?? '');
-      const activeSinceMs = context.activeMs();
+      const activeMsAtStart = context.activeMs();
       const hasAddress = pod === null || Object.hasOwn(spec.members.addresses, pod);
       const podsWithoutAddress = hasAddress ? [] : [buildPodFacts(pod, null)];
       return {
@@ -164,10 +165,11 @@ function buildFileGuard(
           // A member that timed out while this process was busy may be up. Counting it as down
           // would end its reservation too early.
           const allAnswered = ![...answers.values()].some(({ kind }) => kind === 'silent');
-          const isReliable = allAnswered || context.activeMs() - activeSinceMs < BUSY_THRESHOLD_MS;
-          const states =
+          const isReliable =
+            allAnswered || context.activeMs() - activeMsAtStart < BUSY_THRESHOLD_MS;
+          const getState =
             ledger.size > 0 && isReliable ? classifyMembers(answers, pods, guard) : null;
-          const ended = states !== null && ledger.observe(readAt, states);
+          const ended = getState !== null && ledger.observe(readAt, getState);
           context.onView(guard, ended ? buildCurrentView(answers) : view);
           return ended;
         },

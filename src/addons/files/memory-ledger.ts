@@ -17,17 +17,14 @@ interface MemoryReservation {
   readonly handOffTo: MemberId | null;
   readonly createdAtMs: number;
   readonly expiresAtMs: number;
-  /** Logical time at which the reservation was made. */
+  /** The logical time at which the reservation was made. Logical time is a counter that orders the events of one ledger. */
   readonly createdAt: number;
   /**
    * Logical time at which the member was first seen silent. Once it is a healthy voter again, the
    * deletion is complete.
    */
   silentAt: number | null;
-  /**
-   * Logical time at which another request was last allowed under this reservation. If set, it can't
-   * be released.
-   */
+  /** Logical time at which another request was last allowed under this reservation. If set, the reservation can't be released. */
   reliedOnAt: number | null;
 }
 
@@ -53,12 +50,13 @@ export class MemoryLedger {
     return this.#entries.size;
   }
 
-  read(target: string): LedgerSnapshot {
+  /** Returns a snapshot in which the reservation of `targetPod`, if there is one, is marked as the target's. */
+  read(targetPod: string): LedgerSnapshot {
     this.#expire();
     const now = performance.now();
     const reservations = [...this.#entries.values()].map((entry) => ({
       pod: entry.pod,
-      own: entry.pod === target,
+      own: entry.pod === targetPod,
       ageMs: now - entry.createdAtMs,
       expiresInMs: entry.expiresAtMs - now,
       reason: entry.reason,
@@ -99,10 +97,10 @@ export class MemoryLedger {
   }
 
   /**
-   * Ends the reservations whose members were silent and are healthy voters again, and returns true
-   * if it ended any. `readAt` is the ledger read that preceded the round. A round is ignored for an
-   * entry if it began before the entry last allowed a deletion, or before its member was seen
-   * silent.
+   * Ends the reservations whose members were silent and are healthy voters again, and returns true if it ended any.
+   * `getState` gives the result of a round, and `readAt` is the logical time of the ledger read that preceded that round.
+   * A reservation is skipped if the round began before the reservation last allowed a deletion, or before its member was
+   * seen silent.
    */
   observe(readAt: number, getState: (pod: string) => 'silent' | 'healthy' | 'other'): boolean {
     const version = this.#version;

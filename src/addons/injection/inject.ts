@@ -94,12 +94,12 @@ function injectReadinessGate(spec: PodSpec, wanted: boolean, wasInjected: boolea
 function injectGracePeriod(spec: PodSpec, minimum: number | undefined): FeatureResult {
   if (minimum === undefined) return NOTHING_TO_INJECT;
   const current = spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS;
-  const raise: PatchOperation = {
+  const raiseToMinimum: PatchOperation = {
     op: 'add',
     path: '/spec/terminationGracePeriodSeconds',
     value: minimum,
   };
-  return { operations: current < minimum ? [raise] : [], warnings: [], isApplied: true };
+  return { operations: current < minimum ? [raiseToMinimum] : [], warnings: [], isApplied: true };
 }
 
 /** Returns the operations that label the pod as injected. */
@@ -112,10 +112,11 @@ function addInjectedLabel({ labels }: Metadata): readonly PatchOperation[] {
 
 /** A container, and the volume mounts to add to it. */
 interface MountTarget {
+  /** The JSON Pointer to the container, such as `/spec/containers/0`. */
   readonly path: string;
-  readonly init: boolean;
+  readonly isInitContainer: boolean;
   readonly definition: Container;
-  readonly added: Wire<V1VolumeMount>[];
+  readonly addedMounts: Wire<V1VolumeMount>[];
 }
 
 /** The volumes and mounts planned so far. */
@@ -138,8 +139,8 @@ function injectFiles(spec: PodSpec, files: readonly InjectedFile[]): FeatureResu
   return {
     operations: [
       ...append(spec.volumes, '/spec/volumes', plan.addedVolumes),
-      ...plan.containers.flatMap(({ path, definition, added }) =>
-        append(definition.volumeMounts, `${path}/volumeMounts`, added),
+      ...plan.containers.flatMap(({ path, definition, addedMounts }) =>
+        append(definition.volumeMounts, `${path}/volumeMounts`, addedMounts),
       ),
     ],
     warnings: results.flatMap(({ warnings }) => warnings),
@@ -161,13 +162,15 @@ function planFile(file: InjectedFile, plan: MountPlan): Omit<FeatureResult, 'ope
     const conflict = `the pod already has another volume ${name}`;
     return { warnings: [`${conflict}: ConfigMap ${configMap} is not mounted`], isApplied: false };
   }
-  const containers = plan.containers.filter(({ init }) => !init || inInitContainers);
-  // The containers in which the mount path is still free, and those in which something else has taken it.
-  const free = containers.filter(({ definition }) => getMountPathUse(definition, file) === 'none');
-  const taken = containers.filter(
-    ({ definition }) => getMountPathUse(definition, file) === 'other',
+  const containers = plan.containers.filter(
+    ({ isInitContainer }) => !isInitContainer || inInitContainers,
   );
-  for (const { added } of free) added.push({ name, mountPath, readOnly: true });
+  // The containers in which the mount path is still free, and those in which something else has taken it.
+  const free = containers.filter(({ definition }) => getMountPathUse(definition, file) === 'free');
+  const taken = containers.filter(
+    ({ definition }) => getMountPathUse(definition, file) === 'taken',
+  );
+  for (const { addedMounts } of free) addedMounts.push({ name, mountPath, readOnly: true });
   if (free.length > 0 && existingConfigMap === undefined) {
     plan.configMapsByVolume.set(name, configMap);
     // The volume is optional so that the pod can start before the ConfigMap exists.
@@ -187,22 +190,25 @@ function listContainers(spec: PodSpec): readonly MountTarget[] {
       // The parser turns a malformed item into a container without a name, which can't be patched.
       if (definition.name === '') return [];
       const path = `/spec/${field}/${index}`;
-      return [{ path, init: field === 'initContainers', definition, added: [] }];
+      return [{ path, isInitContainer: field === 'initContainers', definition, addedMounts: [] }];
     });
   return [...listField('initContainers'), ...listField('containers')];
 }
 
-/** Returns what the container has at the file's mount path: nothing, the file, or something else. */
+/**
+ * Returns whether the file's mount path in the container is free, already has the injected ConfigMap, or is taken by
+ * something else.
+ */
 function getMountPathUse(
   { volumeMounts = [], volumeDevices = [] }: Container,
   { configMap, mountPath }: InjectedFile,
-): 'none' | 'file' | 'other' {
+): 'free' | 'injected' | 'taken' {
   const path = normalizePath(mountPath);
   const mountsAtPath = volumeMounts.filter((mount) => normalizePath(mount.mountPath) === path);
   // The API server rejects a pod that has a device and a mount at the same path.
-  if (volumeDevices.some((device) => normalizePath(device.devicePath) === path)) return 'other';
-  if (mountsAtPath.length === 0) return 'none';
-  return mountsAtPath.every((mount) => isInjectedMount(mount, configMap)) ? 'file' : 'other';
+  if (volumeDevices.some((device) => normalizePath(device.devicePath) === path)) return 'taken';
+  if (mountsAtPath.length === 0) return 'free';
+  return mountsAtPath.every((mount) => isInjectedMount(mount, configMap)) ? 'injected' : 'taken';
 }
 
 function isInjectedMount(mount: Wire<V1VolumeMount>, configMap: string): boolean {

@@ -4,8 +4,8 @@ import { INJECTION_MISSING_WARNING } from '../../webhook/admission/components.ts
 import { serveInjection } from './cluster/webhook.ts';
 
 /**
- * Serves injection if the component is installed. Otherwise warns about guards that set
- * spec.inject.
+ * Serves the mutating webhook that applies an EtcdGuard's `spec.inject` to pods, if the injection component is installed.
+ * Otherwise only warns about EtcdGuards that set `spec.inject`.
  */
 export function serveCluster(context: AddOnContext): RunningAddOn {
   if (context.config.capabilities.includes('injection')) return serveInjection(context);

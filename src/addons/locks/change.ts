@@ -10,6 +10,7 @@ type LockOperation = 'CREATE' | 'UPDATE' | 'DELETE';
 export interface ObjectFacts {
   readonly labels: Readonly<Record<string, string>>;
   readonly terminating: boolean;
+  /** True if the object has an owner reference. */
   readonly owned: boolean;
 }
 
@@ -39,7 +40,7 @@ export interface Change {
   readonly subresource: string;
   /** The identity of the changed object; null if it is being created, or if the review does not include it. */
   readonly object: ObjectIdentity | null;
-  /** The old object. Null on creation, and `unread` if the review does not include it. */
+  /** The old object. Null on creation, and `unread` if the review does not include it and it has not been fetched yet. */
   readonly before: ObjectFacts | 'unread' | null;
   /** The new object. Null on deletion, and for subresources whose reviews do not include it. */
   readonly after: ObjectFacts | null;

@@ -5,11 +5,12 @@ import { formatResourceName, type Change, type ObjectFacts } from './change.ts';
 export type KnownChange = Change & { readonly before: ObjectFacts | null };
 
 /**
- * A kind of request that locks never deny, because Kubernetes would get stuck. docs/locks.md lists
- * them.
+ * A kind of request that an ExclusiveLock never denies, because Kubernetes would get stuck without it. docs/locks.md
+ * lists these requests.
  */
 export interface EssentialRequest {
   readonly id: string;
+  /** Describes the request for the documentation. */
   readonly why: string;
   readonly applies: (change: KnownChange) => boolean;
 }

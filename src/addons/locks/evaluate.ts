@@ -41,19 +41,22 @@ export function formatActor(actor: Actor): string {
 /** The result of evaluating a change against the locks of its namespace. */
 export interface LockVerdict {
   readonly kind: 'allow' | 'deny';
-  /** `Essential`: allowed regardless of locks. `Exclusive`: every matching lock lists the actor. */
+  /**
+   * `Essential`: Kubernetes would get stuck without the change, so no lock denies it. `Exclusive`: every matching lock lists
+   * the caller as an actor.
+   */
   readonly reason: 'NotLocked' | 'Exclusive' | 'Essential' | 'Warned' | 'Locked';
   /** The denial message, or null if the change is allowed. */
   readonly message: string | null;
   readonly warnings: readonly string[];
-  /** The lock that denies, or else warns, or else matches. Ties are broken by name. */
+  /** The first lock, by name, that denies the change; failing that, the first that warns; failing that, the first that matches. */
   readonly lock: Lock | null;
   /** All locks that match the change. */
   readonly locks: readonly Lock[];
 }
 
 /**
- * Evaluates a change against the locks of its namespace. Every matching lock must list the actor.
+ * Evaluates a change against the locks of its namespace. Every matching lock must list the caller as an actor.
  * An update is matched by both its old and its new labels, so relabelling can't move an object out
  * of a lock or into one.
  */
@@ -67,7 +70,7 @@ export function evaluateChange(
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   if (matching.length === 0) return allow('NotLocked');
   const violated = matching.filter(
-    (lock) => !lock.exclusive.some((actor) => isActor(actor, change)),
+    (lock) => !lock.exclusive.some((actor) => matchesCaller(actor, change)),
   );
   const [first] = violated;
   if (first === undefined) return allow('Exclusive', matching);
@@ -114,7 +117,7 @@ function matchesChange(lock: Lock, change: KnownChange): boolean {
   );
 }
 
-function isActor(actor: Actor, { user }: Change): boolean {
+function matchesCaller(actor: Actor, { user }: Change): boolean {
   if (actor.kind === 'ServiceAccount') {
     // Compare the full user name: any namespace can have a service account with the same name.
     return user.name === `system:serviceaccount:${actor.namespace}:${actor.name}`;

@@ -26,8 +26,8 @@ const KIND: ObjectReport['kind'] = {
 };
 
 /**
- * Lists the ExclusiveLocks of a namespace, or of all namespaces if null. Returns none if the
- * component is not installed.
+ * Lists the ExclusiveLocks of a namespace, or of all namespaces if null. Returns an empty list if the
+ * ExclusiveLock CRD is not installed.
  */
 export async function listObjects(
   api: Pick<KubernetesApi, 'list'>,

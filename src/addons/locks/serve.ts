@@ -5,8 +5,8 @@ import { serveLocks } from './cluster/webhook.ts';
 import { LockStatusReconciler } from './cluster/status-reconciler.ts';
 
 /**
- * Enforces ExclusiveLocks if the component is installed. Their status is updated either way: locks
- * can be created wherever the CRD exists, and must not appear to be enforced when they are not.
+ * Enforces ExclusiveLocks if the exclusive-locks component is installed. The status of the locks is updated either way:
+ * locks can be created wherever the CRD exists, and must not appear to be enforced when they are not.
  */
 export function serveCluster(context: AddOnContext): RunningAddOn {
   const isEnabled = context.config.capabilities.includes('exclusive-locks');
@@ -15,7 +15,7 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
     name: `${context.webhookConfiguration}-locks`,
     ifMissing: 'no change is held against ExclusiveLocks',
   } as const;
-  const status = new LockStatusReconciler({
+  const statusReconciler = new LockStatusReconciler({
     ...context,
     discovery: context.api,
     configurationRef,
@@ -23,8 +23,8 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
   });
   return {
     ...(isEnabled ? { ...serveLocks(context), configurationRef } : { advise: warnIfLock }),
-    onStartedLeading: () => status.start(),
-    onStoppedLeading: () => status.stop(),
+    onStartedLeading: () => statusReconciler.start(),
+    onStoppedLeading: () => statusReconciler.stop(),
   };
 }
 

@@ -4,7 +4,7 @@ import { renderVerdictBadge } from './guard-card.ts';
 import { html, renderTable, type Html } from './html.ts';
 import { matchesQuery, formatGuardQuery, type PageQuery } from './query.ts';
 
-/** One of `decisions` in `/api/status`; docs/status-page.md describes it. */
+/** An entry of the `decisions` list in the response of `/api/status`. See docs/status-page.md. */
 export interface LoggedDecision extends Omit<DecisionRecord, 'guard'> {
   /** When the decision was made, in RFC 3339. */
   readonly time: string;
@@ -18,6 +18,7 @@ export const MAX_DECISIONS = 50;
 const MAX_NAME_LENGTH = 253;
 const MAX_MESSAGE_LENGTH = 2_000;
 
+/** Keeps the most recent decisions of this replica in memory, for the status page. */
 export class DecisionLog {
   #entries: readonly LoggedDecision[] = [];
 
@@ -43,7 +44,7 @@ function truncate(text: string, maxLength: number): string {
   return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`;
 }
 
-/** Returns the decisions that match the query, in their original order. */
+/** Returns the decisions that match the query, in their original order. An empty query field matches every decision. */
 export function filterDecisions(
   decisions: readonly LoggedDecision[],
   query: PageQuery,
@@ -67,6 +68,7 @@ const CAPTION = 'The last decisions of this replica, newest first';
 export function renderDecisionTable(filtered: readonly LoggedDecision[], totalCount: number): Html {
   const [newest] = filtered;
   const emptyText = totalCount === 0 ? 'None yet.' : `None of the last ${totalCount} is like that.`;
+  // The page's script announces this text to screen readers when it changes.
   const announcement =
     newest && `${formatOperation(newest)} of ${newest.pod}: ${newest.decision}, ${newest.reason}.`;
   return html`<div

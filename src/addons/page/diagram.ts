@@ -19,7 +19,7 @@ interface Point {
 
 /**
  * Renders the cluster as SVG, with voters around the leader and learners below. The table next to
- * it has the same information, so screen readers get a single image.
+ * the diagram has the same information, so screen readers are given the diagram as a single image with `description`.
  */
 export function renderDiagram(
   rows: readonly PodRow[],
@@ -87,8 +87,8 @@ const CROWN = trustMarkup(
   '<path class="crown" d="M-13 -29 L-15 -43 L-7 -36 L0 -46 L7 -36 L15 -43 L13 -29 Z"/>',
 );
 
-/** Signs that differ by shape as well as by colour: a check, an exclamation mark, a question mark. */
-const SIGNS: Readonly<Record<PodRow['health'], Html>> = {
+/** Icons that differ by shape as well as by colour: a check, an exclamation mark, a question mark. */
+const HEALTH_ICONS: Readonly<Record<PodRow['health'], Html>> = {
   Healthy: trustMarkup('<path class="sign" d="M-9 0 L-3 7 L10 -7"/>'),
   Unhealthy: trustMarkup('<path class="sign" d="M0 -10 L0 2 M0 8.5 L0 9.5"/>'),
   Unknown: trustMarkup('<text class="question" y="8">?</text>'),
@@ -100,19 +100,20 @@ function renderMember(row: PodRow, { x, y }: Point): Html {
   return html`<g transform="translate(${x} ${y})">
     ${role === 'Leader' && CROWN}
     <circle class="member ${health}" r="${role === 'Leader' ? 27 : 23}" />
-    <g class="${health}">${SIGNS[health]}</g>
+    <g class="${health}">${HEALTH_ICONS[health]}</g>
     <text class="label" y="43">${shortenName(row.name)}</text>
-    <text class="under ${caption.kind}" y="58">${caption.text}</text>
+    <text class="under ${caption.cssClass}" y="58">${caption.text}</text>
   </g>`;
 }
 
+/** Returns the caption below a member. The CSS class sets its colour: `goes` for allowed, `stays` for denied, `asks` for a warning. */
 function getVerdictLabel({ verdict }: PodRow) {
-  if (verdict === null) return { kind: '', text: 'no known pod' };
-  if (verdict.terminating) return { kind: 'asks', text: 'terminating' };
-  if (verdict.reserved) return { kind: 'asks', text: 'reserved' };
+  if (verdict === null) return { cssClass: '', text: 'no known pod' };
+  if (verdict.terminating) return { cssClass: 'asks', text: 'terminating' };
+  if (verdict.reserved) return { cssClass: 'asks', text: 'reserved' };
   return verdict.decision === 'allow'
-    ? { kind: 'goes', text: '✓ may go' }
-    : { kind: 'stays', text: '✕ must stay' };
+    ? { cssClass: 'goes', text: '✓ may go' }
+    : { cssClass: 'stays', text: '✕ must stay' };
 }
 
 function renderLearners(learners: readonly PodRow[], y: number): Html {

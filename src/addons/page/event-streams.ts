@@ -57,7 +57,7 @@ export class EventStreams {
 
   /**
    * Renders each distinct query once per tick: most clients share a query, and rendering blocks
-   * reviews.
+   * the event loop, which delays admission reviews.
    */
   #sendTo(streams: Iterable<Stream>): void {
     const rendered = new Map<string, Parts>();

@@ -12,13 +12,13 @@ import { formatGuardQuery } from './query.ts';
 import { buildRows, type PodRow } from './rows.ts';
 import { buildHeadline, formatHealth, formatLag, formatRole, describeReason } from './messages.ts';
 
-/** More than any etcd cluster has members. Further pods appear only in `/api/status`. */
+/** The most pods that a card lists. No etcd cluster has this many members. Further pods appear only in `/api/status`. */
 const MAX_ROWS = 30;
 
 /** Results are immutable and shared by all clients, so each card is rendered once. */
 const cardCache = new WeakMap<ObservationResult, Html>();
 
-/** Renders a guard from its last observation. `lastResult` is null if it has not been observed yet. */
+/** Renders a guard's card on the status page from its last observation. `lastResult` is null if it has not been observed yet. */
 export function renderGuardCard(guard: ListedGuard, lastResult: ObservationResult | null): Html {
   const card = (lastResult && cardCache.get(lastResult)) ?? renderUncachedCard(guard, lastResult);
   if (lastResult !== null) cardCache.set(lastResult, card);
@@ -30,9 +30,9 @@ const HEALTH_LABELS = { fine: 'Healthy', trouble: 'Needs attention', unknown: 'N
 function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | null): Html {
   const key = toObjectKey(guard);
   const id = `guard-${key}`;
-  const { kind, stateText, deletableText = '', details } = buildContent(guard, lastResult);
+  const { health, stateText, deletableText = '', details } = buildContent(guard, lastResult);
   return html`<article
-    class="card ${kind}"
+    class="card ${health}"
     id="${id}"
     data-news="${key}: ${stateText} ${deletableText}"
     aria-labelledby="${id}-name"
@@ -43,7 +43,7 @@ function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | 
           ><bdi>${guard.namespace}</bdi>/<bdi>${guard.name}</bdi></a
         >
       </h3>
-      <p class="standing ${kind}">${HEALTH_LABELS[kind]}</p>
+      <p class="standing ${health}">${HEALTH_LABELS[health]}</p>
     </header>
     <p class="headline">${stateText} <strong>${deletableText}</strong></p>
     ${details}
@@ -65,9 +65,10 @@ export function renderTime(atMs: number): Html {
 }
 
 interface CardContent {
-  readonly kind: OverallHealth;
+  readonly health: OverallHealth;
   /** A sentence on the cluster's state. */
   readonly stateText: string;
+  /** A sentence on which pods may be deleted. */
   readonly deletableText?: string;
   readonly details?: Html;
 }
@@ -75,7 +76,7 @@ interface CardContent {
 function buildContent(guard: ListedGuard, lastResult: ObservationResult | null): CardContent {
   if (lastResult === null) {
     return {
-      kind: guard.overallHealth,
+      health: guard.overallHealth,
       stateText: 'Its etcd is being asked; this takes a moment.',
       details: html`<noscript><p>Load the page again to see the answer.</p></noscript>`,
     };
@@ -83,8 +84,8 @@ function buildContent(guard: ListedGuard, lastResult: ObservationResult | null):
   const { observation, failure } = lastResult;
   if (observation !== null) return buildObservedContent(observation);
   return failure === null
-    ? { kind: 'unknown', stateText: 'This guard has gone.' }
-    : { kind: 'trouble', stateText: `It can't be looked at: ${failure}` };
+    ? { health: 'unknown', stateText: 'This guard has gone.' }
+    : { health: 'trouble', stateText: `It can't be looked at: ${failure}` };
 }
 
 function buildObservedContent(observation: Observation): CardContent {
@@ -115,7 +116,7 @@ function buildObservedContent(observation: Observation): CardContent {
     observation.unprotected !== null ||
     observation.pods.some(({ reason }) => UNVERIFIED_REASONS.has(reason));
   return {
-    kind: needsAttention ? 'trouble' : getOverallHealth(observation.view),
+    health: needsAttention ? 'trouble' : getOverallHealth(observation.view),
     stateText,
     deletableText,
     details,
@@ -191,6 +192,7 @@ export function renderVerdictBadge(decision: 'allow' | 'deny' | 'error', reason:
   </p>`;
 }
 
+/** The badge for each decision. `kind` is the CSS class that sets its colour. */
 const BADGES = {
   allow: { kind: 'goes', sign: '✓', label: 'Yes' },
   deny: { kind: 'stays', sign: '✕', label: 'No' },

@@ -7,7 +7,7 @@ import type { Reason } from '../../decision/situation.ts';
 import type { Observation, PodVerdict } from '../../status/observation.ts';
 import type { PodRow } from './rows.ts';
 
-/** A short explanation of each reason, for readers who are new to etcd. */
+/** The status page's short explanation of each verdict reason, for readers who are new to etcd. */
 export const SHORT_REASONS: Readonly<Record<Reason, string>> = {
   NotGuarded: 'No guard selects it.',
   AlreadyGoing: 'It is being deleted already.',
@@ -55,12 +55,12 @@ export function formatRole({ role, isPod }: PodRow): string {
   return isPod ? (role ?? 'No known member') : `${role}, in no known pod`;
 }
 
-/** A smaller lag counts as up to date, because every write makes followers lag briefly. */
+/** A member that is fewer log entries behind than this is shown as up to date, because every write makes followers lag briefly. */
 const NOTABLE_LAG = 10n;
 
 /**
- * Returns for example `about 1,200 behind`. Empty if the lag is unknown or is already shown as the
- * cause of ill health.
+ * Returns for example `about 1,200 behind`. Returns '' if the lag is unknown, or is already shown as
+ * the reason why the member is unhealthy.
  */
 export function formatLag({ lag, why }: PodRow): string {
   if (lag === null || why.endsWith('entries behind')) return '';
@@ -81,7 +81,7 @@ function formatRounded(count: bigint): string {
 export function buildHeadline(
   observation: Observation,
   rows: readonly PodRow[],
-): readonly [string, string] {
+): readonly [stateText: string, deletableText: string] {
   return [describeCluster(observation, rows), describeDeletablePods(observation, rows)];
 }
 

@@ -6,7 +6,7 @@ import { html, type Html, renderTable } from './html.ts';
 import { renderVerdictBadge } from './guard-card.ts';
 
 /** An etcd pod with the verdict that its eviction would get now. */
-interface DrainedPod extends BriefVerdict {
+interface PodDrainVerdict extends BriefVerdict {
   /** The pod's EtcdGuard, such as `default/etcd`. */
   readonly guard: string;
   readonly pod: string;
@@ -16,7 +16,7 @@ export interface NodeDrainVerdict {
   readonly node: string;
   /** `deny` if any pod's eviction would be denied, which blocks the drain. */
   readonly decision: 'allow' | 'deny';
-  readonly pods: readonly DrainedPod[];
+  readonly pods: readonly PodDrainVerdict[];
 }
 
 /** Groups the observed pods by node, sorted by name. Omits pods that a drain skips. */
@@ -25,20 +25,20 @@ export function groupByNode(observations: readonly Observation[]): readonly Node
     pods.flatMap(({ pod, node, drain }) =>
       node === null || drain === null
         ? []
-        : [{ node, drained: { guard: toObjectKey(guard), pod, ...drain } }],
+        : [{ node, podVerdict: { guard: toObjectKey(guard), pod, ...drain } }],
     ),
   );
   return [...Map.groupBy(entries, ({ node }) => node)]
     .map(([node, nodeEntries]): NodeDrainVerdict => {
-      const pods = nodeEntries.map(({ drained }) => drained);
+      const pods = nodeEntries.map(({ podVerdict }) => podVerdict);
       const isDenied = pods.some(({ decision }) => decision === 'deny');
       return { node, decision: isDenied ? 'deny' : 'allow', pods };
     })
     .toSorted((a, b) => compareNames(a.node, b.node));
 }
 
-/** Further nodes appear only in `/api/status`. */
-const MAX_ROWS = 100;
+/** The most nodes that the table shows. Further nodes appear only in `/api/status`. */
+const MAX_NODES = 100;
 
 const COLUMNS = ['Node', 'Pod', 'May it be drained now?', 'What the drain would read'];
 
@@ -48,8 +48,8 @@ export function renderNodeTable(nodes: readonly NodeDrainVerdict[]): Html {
 }
 
 function renderNodesSection(nodes: readonly NodeDrainVerdict[]): Html {
-  const omittedCount = nodes.length - MAX_ROWS;
-  const visibleNodes = nodes.slice(0, MAX_ROWS);
+  const omittedCount = nodes.length - MAX_NODES;
+  const visibleNodes = nodes.slice(0, MAX_NODES);
   const rows = visibleNodes.flatMap(({ node, pods }) => pods.map((pod) => renderRow(node, pod)));
   return html`<section aria-labelledby="nodes-title">
     <h2 id="nodes-title">Nodes</h2>
@@ -64,7 +64,7 @@ function renderNodesSection(nodes: readonly NodeDrainVerdict[]): Html {
   </section>`;
 }
 
-function renderRow(node: string, { guard, pod, decision, reason, message }: DrainedPod): Html {
+function renderRow(node: string, { guard, pod, decision, reason, message }: PodDrainVerdict): Html {
   return html`<tr role="row">
     <th scope="row" role="rowheader"><bdi>${node}</bdi></th>
     <td role="cell">

@@ -4,8 +4,8 @@ import type { Observation, StatusSource } from '../../status/observation.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
 
 /**
- * The result of the last attempt to observe a guard. If the observation and `failure` are both
- * null, the guard was removed.
+ * The result of the last attempt to observe a guard, that is, to ask its etcd and dry-run the deletion of each pod.
+ * If `observation` and `failure` are both null, the guard was removed.
  */
 export interface ObservationResult {
   readonly observation: Observation | null;

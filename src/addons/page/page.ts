@@ -35,7 +35,7 @@ export const CONTENT_SECURITY_POLICY = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-/** Must match the text hashed in the Content Security Policy byte for byte. */
+/** The content of these two elements must match the text hashed in the Content Security Policy byte for byte. */
 const STYLE_ELEMENT = trustMarkup(`<style>${STYLE}</style>`);
 const SCRIPT_ELEMENT = trustMarkup(`<script>${SCRIPT}</script>`);
 
@@ -217,7 +217,7 @@ function renderPagination(
   </nav>`;
 }
 
-/** Renders the number of guards in each state. */
+/** Renders the number of guards in each state: `fine` (healthy), `trouble` (needs attention), `unknown` (not checked yet). */
 export function renderGuardSummary({ counts: { trouble, unknown, fine } }: GuardPage): Html {
   const total = trouble + unknown + fine;
   return html`<ul class="summary" id="summary" aria-label="All guards">

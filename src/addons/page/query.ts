@@ -5,7 +5,7 @@ import type { OverallHealth } from '../../status/weaknesses.ts';
 import type { ListedGuard } from '../../status/observation.ts';
 import { DECISIONS } from '../../telemetry/metric-definitions.ts';
 
-/** The filters of a page request. An empty string means no filter. */
+/** The filters in the query string of a request for the status page. An empty string means no filter. */
 export interface PageQuery {
   /** Part of a guard's namespace or name. */
   readonly search: string;
@@ -29,8 +29,8 @@ const MAX_PARAMETER_LENGTH = 400;
 export function parseQuery(parameters: URLSearchParams): PageQuery {
   const getText = (name: string): string =>
     (parameters.get(name) ?? '').trim().slice(0, MAX_PARAMETER_LENGTH);
-  const getValid = (name: keyof typeof RULES): string =>
-    RULES[name][0].test(getText(name)) ? getText(name) : '';
+  const getValid = (name: keyof typeof PARAMETER_FORMATS): string =>
+    PARAMETER_FORMATS[name].pattern.test(getText(name)) ? getText(name) : '';
   return {
     search: getText('q'),
     guard: getText('guard'),
@@ -41,17 +41,20 @@ export function parseQuery(parameters: URLSearchParams): PageQuery {
   };
 }
 
-function oneOf(values: readonly string[]): readonly [RegExp, string] {
-  return [new RegExp(`^(?:${values.join('|')})$`), `one of ${values.join(', ')}`];
+function oneOf(values: readonly string[]): { readonly pattern: RegExp; readonly expected: string } {
+  return {
+    pattern: new RegExp(`^(?:${values.join('|')})$`),
+    expected: `one of ${values.join(', ')}`,
+  };
 }
 
 /** The pattern and description of each parameter's valid values. */
-const RULES = {
+const PARAMETER_FORMATS = {
   decision: oneOf(DECISIONS),
   reason: oneOf(DECISION_REASONS),
   dryRun: oneOf(['yes', 'no']),
-  page: [/^[1-9]\d{0,14}$/, 'a number from 1'],
-  guard: [/^[^/]+\/[^/]+$/, 'NAMESPACE/NAME'],
+  page: { pattern: /^[1-9]\d{0,14}$/, expected: 'a number from 1' },
+  guard: { pattern: /^[^/]+\/[^/]+$/, expected: 'NAMESPACE/NAME' },
 } as const;
 
 /**
@@ -59,7 +62,7 @@ const RULES = {
  * ignores invalid values.
  */
 export function validateQuery(parameters: URLSearchParams): string | null {
-  for (const [name, [pattern, expected]] of Object.entries(RULES)) {
+  for (const [name, { pattern, expected }] of Object.entries(PARAMETER_FORMATS)) {
     const value = parameters.get(name)?.trim() ?? '';
     if (value !== '' && !pattern.test(value)) return `${name} is ${expected}`;
   }
@@ -82,7 +85,10 @@ export function formatGuardQuery(guard: string): string {
 /** One page of guards, with totals. */
 export interface GuardPage {
   readonly guards: readonly ListedGuard[];
-  /** Counts all guards, including those that don't match the query. */
+  /**
+   * Counts all guards, including those that don't match the query. The keys appear in the JSON API: `fine` means healthy,
+   * `trouble` means that the cluster needs attention, and `unknown` that it has not been checked yet.
+   */
   readonly counts: Readonly<Record<OverallHealth, number>>;
   /** The number of guards that match the query. */
   readonly matching: number;
@@ -90,13 +96,17 @@ export interface GuardPage {
   readonly pages: number;
 }
 
-const ORDER: Readonly<Record<OverallHealth, number>> = { trouble: 0, unknown: 1, fine: 2 };
+const HEALTH_SORT_ORDER: Readonly<Record<OverallHealth, number>> = {
+  trouble: 0,
+  unknown: 1,
+  fine: 2,
+};
 
 /** Sorts guards that need attention first, then by namespace and name. */
 export function sortGuards(guards: readonly ListedGuard[]): readonly ListedGuard[] {
   return guards.toSorted(
     (a, b) =>
-      ORDER[a.overallHealth] - ORDER[b.overallHealth] ||
+      HEALTH_SORT_ORDER[a.overallHealth] - HEALTH_SORT_ORDER[b.overallHealth] ||
       compareNames(a.namespace, b.namespace) ||
       compareNames(a.name, b.name),
   );

@@ -1,6 +1,6 @@
 /**
- * The browser script. It applies updates from the event stream and shows a warning when they stop.
- * Without it the page is complete but static.
+ * The script that the status page runs in the browser. It applies updates from the event stream and shows a warning when they stop.
+ * Without the script the page is complete but static.
  */
 export const SCRIPT = `(() => {
   'use strict';

@@ -28,10 +28,10 @@ import {
 } from './query.ts';
 import { ICON } from './style.ts';
 
-/** The maximum age of an observation shown on a page. */
+/** The maximum age of an observation (the state of one guard's etcd) that is shown on a page. */
 const MAX_AGE_MS = 1_000;
 /** How long a page load waits for slow members. Later results arrive through the event stream. */
-const WAIT_MS = { few: 2_500, many: 1_000 };
+const WAIT_MS = { fewGuards: 2_500, manyGuards: 1_000 };
 const FEW_GUARDS = 5;
 /**
  * The sorted guard list is cached this long, because there can be thousands of guards and many
@@ -137,12 +137,15 @@ class StatusPage {
   /** Refreshes the observations of the page's guards, waiting only a limited time. */
   async #refresh(query: PageQuery): Promise<void> {
     const { guards } = paginateGuards(this.#listGuards(), query);
-    const timeoutMs = guards.length <= FEW_GUARDS ? WAIT_MS.few : WAIT_MS.many;
+    const timeoutMs = guards.length <= FEW_GUARDS ? WAIT_MS.fewGuards : WAIT_MS.manyGuards;
     const timeout = delay(timeoutMs, undefined, { ref: false });
     await Promise.race([this.#observations.refresh(guards, MAX_AGE_MS), timeout]);
   }
 
-  /** Renders the live parts from the cache, and starts a refresh for the next update. */
+  /**
+   * Renders the parts of the page that the event stream updates, from cached observations. Starts a refresh for the next
+   * update.
+   */
   #renderLiveUpdate(query: PageQuery): Readonly<Record<string, string>> {
     void this.#observations.refresh(
       paginateGuards(this.#listGuards(), query).guards,
@@ -168,7 +171,7 @@ class StatusPage {
   }
 }
 
-/** Returns the query parameters. Express's query parser is off; `parseQuery` bounds any input. */
+/** Returns the query parameters. Express's query parser is turned off; `parseQuery` accepts any input and limits the values. */
 function getSearchParams({ url }: Request): URLSearchParams {
   return new URLSearchParams(url.replace(/^[^?]*/, ''));
 }

@@ -1,5 +1,5 @@
 /**
- * The stylesheet for the light and dark themes. Colours have a contrast ratio of at least 4.5 to 1.
+ * The status page's stylesheet, for the light and dark themes. Colours have a contrast ratio of at least 4.5 to 1.
  */
 export const STYLE = `
 :root{color-scheme:light dark;--bg:#f4f6f9;--card:#fff;--ink:#1b2129;--dim:#55606e;--line:#d5dbe3;--link:#0a53b8;

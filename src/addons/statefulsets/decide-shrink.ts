@@ -31,7 +31,7 @@ export interface Shrink {
   readonly to: number;
   /** `spec.ordinals.start` before and after the request; absent if it does not change. */
   readonly firstOrdinals?: readonly [before: number, after: number];
-  /** True if the retention policy deletes the claims along with the pods. */
+  /** True if the retention policy deletes the PersistentVolumeClaims along with the pods. */
   readonly deletesClaims?: boolean;
   /** Where etcd's data is, such as `on an emptyDir`, if all of it is lost with the removed pods. */
   readonly lostDataLocation?: string | undefined;
@@ -91,9 +91,9 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
 }
 
 /**
- * Denies up front a change that the reviews of the individual pods would stop halfway (see "StatefulSets" in
- * docs/decision.md). Those reviews still take place and are the real protection, so this one needs no proof and writes no
- * reservation.
+ * Denies a StatefulSet change up front if etcd-guard would later deny some of the pod deletions that it causes, which would leave
+ * the change half done (see "StatefulSets" in docs/decision.md). Each pod deletion is still reviewed, and that is the real
+ * protection, so the review of the StatefulSet needs no proof and writes no reservation.
  */
 export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {
   const { removedPods, view, failure, lastCopyRisk } = observation;
@@ -120,8 +120,8 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
 }
 
 /**
- * True if the request deletes claims that might hold data, as they do even while their pods don't run. Once there are 0
- * replicas, the reviews of the claims themselves only warn.
+ * True if the request deletes claims that might hold data. A claim holds data even while its pod does not run. False if the
+ * StatefulSet already has 0 replicas, because deleting the claims directly would then only cause a warning too.
  */
 function mayDeleteData({ deletesClaims, from, guards }: Shrink, view: ClusterView): boolean {
   const hasSeenEtcd = guards[0].neverSawQuorum !== true || view.leader.kind === 'leaderless';
@@ -215,7 +215,7 @@ function getVotersInPods(pods: readonly string[], view: ClusterView): readonly M
   return view.members.filter(({ id, learner }) => !learner && ids.has(id));
 }
 
-/** True if the member remains as a healthy voter. A lagging one counts: the pod reviews check that it has caught up. */
+/** True if the member remains as a healthy voter. A lagging voter counts: the pod reviews check that it has caught up. */
 function isRemainingVoter(member: MemberView, removedVoters: readonly MemberView[]): boolean {
   const isHealthyVoter = !member.learner && (member.health === 'Healthy' || member.isOnlyLagging);
   return isHealthyVoter && !removedVoters.includes(member);
@@ -240,7 +240,8 @@ function decideTooFewVoters(
     remainingCount < view.quorum
       ? `would stop ${cluster}`
       : `would leave ${cluster} too few voters`;
-  // Once the quorum is lost the remaining deletions are denied, and Recreate creates no pod until they succeed.
+  // Once the quorum is lost, the remaining pod deletions are denied. With updateStrategy Recreate, no new pod is created until
+  // all old pods are gone, so the update would never finish.
   const wouldStall = shrink.operation === 'recreate' && removedCount > 1;
   if (shrink.guards[0].policy.quorum === 'Warn' && !shrink.deletesClaims && !wouldStall) {
     return allowWithWarning(

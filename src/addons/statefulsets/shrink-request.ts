@@ -30,7 +30,7 @@ export interface ShrinkRequest extends Omit<
   Shrink,
   'guards' | 'deletesClaims' | 'lostDataLocation'
 > {
-  /** With `recreate`, the revision of the pods that are kept. Absent if any pod may be replaced. */
+  /** For the operation `recreate`, the revision of the pods that are kept. Absent if any pod may be replaced. */
   readonly keptRevision?: string;
   /** The UID of the review. */
   readonly uid: string;
@@ -43,8 +43,8 @@ export interface ShrinkRequest extends Omit<
 }
 
 /**
- * Parses the request of a review. An update that both scales down and recreates gives one entry for each. Returns null
- * if it removes no pod, as with most updates. Never throws.
+ * Parses an admission request for a StatefulSet. An update that both scales down and recreates pods gives two entries.
+ * Returns null if the request removes no pod, as with most updates. Never throws.
  */
 export function parseShrinkRequests(
   uid: string,

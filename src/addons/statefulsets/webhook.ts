@@ -50,10 +50,11 @@ import { API_TIMEOUT_MS } from '../../kubernetes/api/api.ts';
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {
   readonly facts: StatefulSetFacts;
-  /** One for each guard that selects its pods. The pods are read only if there is exactly one guard. */
+  /** One cluster for each guard that selects the StatefulSet's pods. The pods are read only if there is exactly one guard. */
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
   /** The names of the pods that the request would remove. Null if the pods were not read. */
   readonly removedPods: ReadonlySet<string> | null;
+  /** Where etcd keeps its data, if the data of all members would be lost with the removed pods. Otherwise undefined. */
   readonly lostDataLocation?: string | undefined;
 }
 
@@ -104,7 +105,8 @@ export function serveCluster(
 }
 
 /**
- * True if there is no sign of etcd and the EtcdGuard has never seen a quorum. It might exist only to inject files.
+ * True if the StatefulSet shows no sign of etcd and its EtcdGuard has never seen a quorum. Such a guard might exist only to
+ * inject files into the pods.
  */
 function runsNoEtcd({ facts, clusters: [{ guard }] }: GuardedStatefulSet): boolean {
   return facts.noSignOfEtcd && guard.neverSawQuorum === true;
@@ -159,6 +161,7 @@ function findRemovedPods(
   };
 }
 
+/** The result of reading a StatefulSet. `clusters` is empty if no guard applies to it. */
 type StatefulSetReading = GuardedStatefulSet | { readonly clusters: readonly [] };
 
 /** Builds the review of one request. Its result is null if the StatefulSet runs no guarded etcd. */
@@ -205,7 +208,7 @@ function decideShrink(
   if (evidence.answers === null && obstacle === null) return null;
   const answers = evidence.answers ?? new Map<string, Answer>();
   const view = buildClusterView({ ...evidence, guard }, answers);
-  // An etcd that never started has no member list. Its stopped pods are left to their own reviews.
+  // An etcd that never started has no member list. Ignore its stopped pods here: the deletion of each pod is reviewed separately.
   const pods = view.list === 'agreed' ? evidence.pods : getRunningPods(evidence.pods, answers);
   const removedPods = pods.filter(({ name }) => removedNames?.has(name));
   return decideWithEtcd(shrink, {

@@ -56,7 +56,7 @@ const COLUMNS = [
   { title: 'LEADERSHIP TO', wraps: true },
 ];
 
-const HIDDEN_MEMBER_NOTE =
+const MEMBER_OUTSIDE_POD_NOTE =
   'it runs an etcd member of the control plane outside of any pod, which a reboot stops unchecked (docs/control-plane.md).';
 
 const RESULT_LABELS = { allow: 'yes', deny: 'no', unknown: '?' } as const;
@@ -69,7 +69,7 @@ function formatNodes(nodes: readonly CheckedNode[], order: DrainOrder, width?: n
       : pods.map((pod) => buildRow(node, pod)),
   );
   const details = nodes.flatMap(({ node, pods, hasHiddenMember }) => [
-    ...(hasHiddenMember ? [`${node}: ${HIDDEN_MEMBER_NOTE}\n`] : []),
+    ...(hasHiddenMember ? [`${node}: ${MEMBER_OUTSIDE_POD_NOTE}\n`] : []),
     ...pods.flatMap(formatPodDetails),
   ]);
   const parts = [formatTable(COLUMNS, rows, width), details.join(''), formatOrder(nodes, order)];
@@ -190,8 +190,8 @@ export function planDrainOrder(
 
 /**
  * Returns the verdict for a pod, assuming that the allowed pods of the same cluster among `others`
- * were evicted first. The API server cannot evaluate that assumption, so a verdict obtained through
- * it becomes a denial.
+ * were evicted first. A dry run through the API server cannot make that assumption, so if the pod was
+ * checked that way and such pods exist, the result is a denial.
  */
 async function checkAfterEvictions(
   others: readonly CheckedPod[],

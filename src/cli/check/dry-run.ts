@@ -109,16 +109,16 @@ async function dryRunWithFallback(
     if (isKubernetesError(error)) return error;
     throw error;
   });
-  const failed = direct instanceof Error;
-  if (!failed && isConclusive(direct)) return direct;
+  const directFailed = direct instanceof Error;
+  if (!directFailed && isConclusive(direct)) return direct;
   try {
-    const result = await dryRunViaApiServer(api, request, failed ? undefined : direct.guard);
+    const result = await dryRunViaApiServer(api, request, directFailed ? undefined : direct.guard);
     note(describeFallback(direct, result));
     return result;
   } catch (error) {
     if (!isKubernetesError(error)) throw error;
     note(`etcd-guard: asking the API server instead failed: ${describeError(error)}\n`);
-    if (failed) throw direct;
+    if (directFailed) throw direct;
     return toUnverifiable(direct);
   }
 }
@@ -135,8 +135,8 @@ function describeFallback(direct: DryRunResult | Error, result: DryRunResult | n
 }
 
 /**
- * Describes why the direct attempt was inconclusive. Uses only the first line of an Unverifiable
- * message; any other verdict would read as if it were the cause.
+ * Describes why querying etcd directly was inconclusive. For Unverifiable that is the first line of the message. The
+ * message of any other verdict is not used, because the user would mistake it for the cause.
  */
 function describeInconclusive({ reason, message }: DryRunResult): string {
   return reason === 'Unverifiable' ? message.replace(/\n.*/s, '') : 'no member answers.';
@@ -164,9 +164,10 @@ export async function dryRunViaApiServer(
   if (answer.kind === 'gone') return null;
   // A pod that is terminating already is not reviewed.
   const mustBeReviewed = guard === undefined || (guard !== null && !terminating);
-  return toDryRunResult(answer, name, { guard: guard ?? null, mustBeReviewed: mustBeReviewed });
+  return toDryRunResult(answer, name, { guard: guard ?? null, mustBeReviewed });
 }
 
+/** Returns the guard that selects the pod: null if none does, and undefined if the guards can't be read. */
 async function readGuardForPod({ guards, pod }: DryRunRequest): Promise<Guard | null | undefined> {
   try {
     const { namespace, name } = pod;
@@ -181,8 +182,8 @@ async function readGuardForPod({ guards, pod }: DryRunRequest): Promise<Guard | 
 const MAX_NAMES = 20;
 
 /**
- * For a pod that no guard file lists, adds the listed pods to the message. The files may describe
- * another etcd.
+ * For a pod that no guard file lists, replaces the message with one that names the listed pods. That helps the user notice
+ * if the files describe another etcd.
  */
 export function explainUnlistedPod(
   result: DryRunResult,

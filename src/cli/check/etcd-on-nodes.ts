@@ -16,7 +16,7 @@ import { CommandError } from '../command.ts';
 import { READ_TIMEOUT_MS } from '../guards/guards.ts';
 
 /** The label that k3s and RKE2 put on nodes that run a member. */
-const ETCD_ROLE = 'node-role.kubernetes.io/etcd';
+const ETCD_ROLE_LABEL = 'node-role.kubernetes.io/etcd';
 
 /** A pod that runs an etcd member or is a stand-in for one. */
 export interface EtcdPod {
@@ -31,7 +31,7 @@ export interface EtcdPod {
 
 /** The etcd members on a node. */
 export interface NodeContents {
-  /** Sorted by name. Omits unguarded static pods if the node has a stand-in. */
+  /** The node's etcd pods, sorted by name. Unguarded static pods are left out if the node has a stand-in. */
   readonly pods: readonly EtcdPod[];
   /** True if a control-plane member runs outside any pod and has no stand-in. */
   readonly hasHiddenMember: boolean;
@@ -39,7 +39,7 @@ export interface NodeContents {
 
 /**
  * Reads the guards once and returns a function that reads a node's etcd pods. A null namespace
- * means all. The function rejects with an ApiError, or with a CommandError if the node does not
+ * means all namespaces. The returned function rejects with an ApiError, or with a CommandError if the node does not
  * exist.
  */
 export async function createNodeReader(
@@ -56,7 +56,7 @@ export async function createNodeReader(
     const pods = etcdPods
       .filter(({ pod, guard }) => !hasStandIn || guard !== null || !pod.mirror)
       .toSorted((a, b) => compareNames(formatNamespacedName(a), formatNamespacedName(b)));
-    const runsMember = Object.hasOwn(labels, ETCD_ROLE);
+    const runsMember = Object.hasOwn(labels, ETCD_ROLE_LABEL);
     const isMemberVisible = hasStandIn || pods.some(({ pod }) => pod.mirror);
     return { pods, hasHiddenMember: namespace === null && runsMember && !isMemberVisible };
   };
@@ -77,7 +77,7 @@ function toEtcdPod(object: Stored<Pod>, guards: readonly KubernetesObject[]): re
   return [{ pod, guard: first.object.metadata.name, standIn, recordedLeader }];
 }
 
-/** `default/etcd-0` */
+/** Formats the pod's namespace and name, as in `default/etcd-0`. */
 export function formatNamespacedName({ pod }: EtcdPod): string {
   return `${pod.namespace}/${pod.name}`;
 }

@@ -11,12 +11,13 @@ import { loadHooks } from '../hooks.ts';
 import { podsIn } from '../../kubernetes/api/resources.ts';
 
 /**
- * Cobra's completion directives, which kubectl also understands. One is printed after the last
- * candidate.
+ * Cobra's completion directives, which kubectl also understands. A directive is printed after the last
+ * candidate, and tells the shell whether to offer file names.
  */
-const FILES = ':0';
-const NO_FILES = ':4';
+const DIRECTIVE_DEFAULT = ':0';
+const DIRECTIVE_NO_FILE_COMPLETION = ':4';
 
+/** The possible completions, or `files` if the shell should complete file names. */
 type Candidates = readonly string[] | 'files';
 
 /** Prints the candidates for the last word, one per line, followed by a directive. Never fails. */
@@ -31,7 +32,8 @@ export async function complete(
     candidates === 'files'
       ? []
       : candidates.filter((candidate) => candidate.startsWith(currentWord));
-  context.streams.out([...matches, candidates === 'files' ? FILES : NO_FILES].join('\n') + '\n');
+  const directive = candidates === 'files' ? DIRECTIVE_DEFAULT : DIRECTIVE_NO_FILE_COMPLETION;
+  context.streams.out([...matches, directive].join('\n') + '\n');
   return 0;
 }
 
@@ -49,7 +51,7 @@ function rejoinWords(words: readonly string[]): readonly string[] {
   return joined;
 }
 
-const TOP_LEVEL = ['help', '--help', '--version'];
+const TOP_LEVEL_ARGUMENTS = ['help', '--help', '--version'];
 
 async function listCandidates(
   words: readonly string[],
@@ -57,7 +59,7 @@ async function listCandidates(
 ): Promise<Candidates> {
   const [name = '', ...rest] = words;
   const commands = [...COMMANDS.keys()];
-  if (words.length <= 1) return [...commands, ...TOP_LEVEL];
+  if (words.length <= 1) return [...commands, ...TOP_LEVEL_ARGUMENTS];
   if (name === 'help') return rest.length === 1 ? commands : [];
   const command = COMMANDS.get(name);
   return command === undefined ? [] : listCommandCandidates(command, rest, context);
@@ -72,7 +74,7 @@ async function listCommandCandidates(
   const parsedArgs = new Arguments(command, words.slice(0, -1));
   if (parsedArgs.pendingOption !== null)
     return listValues(parsedArgs.pendingOption, parsedArgs, context);
-  // `--via=d`, `-o=j`
+  // The current word may be a flag with the start of its value, such as `--via=d` or `-o=j`.
   const [flag] = /^-[^=]+(?==)/.exec(currentWord) ?? [];
   if (flag !== undefined) {
     const values = await listValues(parsedArgs.find(flag), parsedArgs, context);
@@ -83,8 +85,9 @@ async function listCommandCandidates(
       .filter(({ name, repeatable }) => repeatable === true || !parsedArgs.has(name))
       .map(({ name }) => `--${name}`);
   }
-  const takesWord = parsedArgs.positionals.length === 0 || command.positional?.repeatable === true;
-  return takesWord ? listValues(command.positional, parsedArgs, context) : [];
+  const takesPositional =
+    parsedArgs.positionals.length === 0 || command.positional?.repeatable === true;
+  return takesPositional ? listValues(command.positional, parsedArgs, context) : [];
 }
 
 async function listValues(
@@ -137,7 +140,7 @@ async function readNames(
       kind === 'guards' ? cluster.guard.name : pods.map(({ name }) => name),
     );
   }
-  // Use plain lists: with many guards, `find` is too slow for a completion.
+  // List the objects directly: with many guards, `guards.find` is too slow for a completion.
   const [objects, pods] = await Promise.all([
     kind === 'etcds' ? [] : api.list(guardsIn(namespace), {}, TIMEOUT_MS),
     kind === 'guards' ? [] : api.list(podsIn(namespace), {}, TIMEOUT_MS),

@@ -3,8 +3,8 @@ import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
 /**
- * One kind of denial: how its message starts (capitals and … match any text), its cause, and the
- * steps to take.
+ * One kind of denial, as `etcd-guard explain` prints it: how its message starts, its cause, and the steps to take.
+ * In the heading, words in capitals and … stand for any text.
  */
 export type DenialCase = readonly [heading: string, cause: string, ...next: string[]];
 

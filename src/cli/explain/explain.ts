@@ -73,12 +73,13 @@ function formatExplanation(
 
 /** Returns the reasons that contain the input, are contained in it, or are a few edits away. */
 function findSimilarReasons(input: string): readonly string[] {
-  const word = input.toLowerCase();
-  const maxDistance = Math.max(2, Math.floor(word.length / 3));
+  const lowerInput = input.toLowerCase();
+  const maxDistance = Math.max(2, Math.floor(lowerInput.length / 3));
   return EXPLAINED_REASONS.map((reason) => {
     const candidate = reason.toLowerCase();
-    const isSubstring = word.length > 2 && (candidate.includes(word) || word.includes(candidate));
-    return { reason, distance: isSubstring ? 0 : editDistance(word, candidate) };
+    const isSubstring =
+      lowerInput.length > 2 && (candidate.includes(lowerInput) || lowerInput.includes(candidate));
+    return { reason, distance: isSubstring ? 0 : editDistance(lowerInput, candidate) };
   })
     .filter(({ distance }) => distance <= maxDistance)
     .sort((a, b) => a.distance - b.distance)

@@ -1,8 +1,8 @@
 /**
- * User-facing explanations of the reasons in responses, Events, conditions, metrics and logs. Each has the outcome,
- * its meaning, and the steps to take (none if there is nothing to do). For a denial only the step that overrides it
- * is listed here; the other steps are in `DENIALS`.
+ * The texts that `etcd-guard explain` prints for the reasons in responses, Events, conditions, metrics and logs. Each
+ * entry has the outcome, the meaning of the reason, and the steps to take (none if there is nothing to do). For a denial,
+ * only the step that overrides the denial is listed here; the other steps are in `DENIALS`.
  */
 export type Explanations<Name extends string = string> = Readonly<
-  Record<Name, readonly [outcome: string, means: string, ...next: string[]]>
+  Record<Name, readonly [outcome: string, meaning: string, ...nextSteps: string[]]>
 >;

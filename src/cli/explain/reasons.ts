@@ -9,7 +9,11 @@ function describeOverride(risk: string, object = 'pod POD'): string {
   return `Override (${risk}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then delete it again.`;
 }
 
-const DECISIONS: Explanations<Reason> = {
+/**
+ * The texts that `etcd-guard explain` prints for the reasons of decisions on pods. Each entry lists the outcome, what the
+ * reason means, and then the steps to take.
+ */
+const POD_DECISION_REASONS: Explanations<Reason> = {
   NotGuarded: [
     'allowed',
     'No EtcdGuard in its namespace selects the pod, so it is not protected. Pods of Jobs are no members, and never protected.',
@@ -177,9 +181,12 @@ const OTHER_REASONS: Explanations = {
   ],
 };
 
-/** All groups of explanations in the order of the docs, each with the source that reports them. */
-const GROUPS: readonly (readonly [Explanations, saidBy?: string])[] = [
-  [DECISIONS],
+/**
+ * All groups of explanations, in the order of the docs. `source` says where the reasons of a group appear, and is printed
+ * after the outcome. The reasons of reviews and their Events have no `source`.
+ */
+const GROUPS: readonly (readonly [Explanations, source?: string])[] = [
+  [POD_DECISION_REASONS],
   [OTHER_REASONS],
   [STATES, 'status of an EtcdGuard'],
   [GATE_STATES, 'condition etcd-guard.io/InSync'],

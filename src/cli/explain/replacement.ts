@@ -1,8 +1,8 @@
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 
 /**
- * If a step contains this phrase, `REPLACEMENT_STEPS` is printed after it. In the docs the phrase is a
- * link.
+ * If a step of an explanation contains this phrase, `etcd-guard explain` also prints `REPLACEMENT_STEPS`. In the
+ * documentation the phrase becomes a link instead.
  */
 export const STEPS_BELOW = 'steps below';
 

@@ -3,7 +3,9 @@ import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { Explanations } from './explanations.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
-/** The outcome when policy.unknown is AllowUntilSeen. */
+// The texts that `etcd-guard explain` prints for the reasons of conditions. Each entry is [outcome, meaning, ...steps to take].
+
+/** The outcome while policy.unknown is AllowUntilSeen and no quorum has been seen yet. */
 const NOT_IN_FORCE =
   "not in force yet: deletions that can't be judged are allowed, with a warning, until a quorum was seen once";
 
@@ -20,7 +22,7 @@ function explainHeldRollout(reason: string, cause: string): Explanations[string]
   ];
 }
 
-/** The values of the REASON column of `kubectl get etcdguards`, most severe first. */
+/** The reasons that report a problem. They appear in the REASON column of `kubectl get etcdguards`, most severe first. */
 export const FAILURE_STATES: Explanations = {
   ClaimTerminating: [
     'the data of some members is lost when their pods end',

@@ -12,6 +12,7 @@ export type CommandApi = Pick<KubernetesConnection, 'get' | 'list' | 'dryRun' | 
 export interface GuardAccess {
   /** The requested namespace, otherwise the kubeconfig's, otherwise `default`. */
   readonly namespace: string;
+  /** Finds the guards that select a pod, as for a review in the webhook. */
   readonly source: GuardSource;
   /** Null if the guards come from files. */
   readonly api: CommandApi | null;
@@ -20,12 +21,12 @@ export interface GuardAccess {
    * name.
    */
   find(namespace: string | null, name?: string | null): Promise<readonly GuardSnapshot[]>;
-  /** Lists the add-ons' objects. Absent if the guards come from files. */
+  /** Lists the custom resources of add-ons, such as ExclusiveLocks. Absent if the guards come from files. */
   listAddOnObjects?(namespace: string | null): Promise<readonly ObjectReport[]>;
   /** Reads a pod in `namespace`. Returns null if it does not exist. */
   readPod(name: string): Promise<PodSnapshot | null>;
   /**
-   * Writes an Event. Returns the failure message, or null if it was written or there is no API
+   * Writes an Event. Returns the failure message, or null if the Event was written or there is no API
    * server.
    */
   recordEvent(newEvent: NewEvent): Promise<string | null>;

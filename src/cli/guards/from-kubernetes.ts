@@ -31,7 +31,7 @@ interface KubernetesGuardAccess extends GuardAccess {
   readonly reader: ClusterReader;
 }
 
-/** Longer than the timeout of one write, so that a failed write is reported. */
+/** How long to wait for an Event to be written. Longer than the timeout of one write, so that a failed write is reported. */
 const EVENT_TIMEOUT_MS = 6_000;
 const MAX_CONCURRENT_READS = 8;
 
@@ -93,7 +93,7 @@ export async function connectOrThrow(
   }
 }
 
-/** Finds the configuration as kubectl does: the user's own file comes before the service account of the pod. */
+/** Finds the configuration as kubectl does: the user's kubeconfig takes precedence over the pod's service account. */
 function resolveAccess(
   { kubeconfig, context }: KubernetesConfig,
   environment: CommandContext['environment'],
@@ -144,6 +144,7 @@ async function readGuards(
   return Promise.all(selected.map((object) => semaphore.run(() => read(object))));
 }
 
+/** Writes an Event. Returns the error message if that fails, and null otherwise. */
 async function writeEvent(api: KubernetesApi, newEvent: NewEvent): Promise<string | null> {
   let failure: string | null = null;
   const events = new Events(api, {

@@ -15,8 +15,8 @@ interface GuardsQuery {
 }
 
 /**
- * Opens the guards. Throws a CommandError if the files or the Kubernetes configuration are
- * unusable.
+ * Gives a command access to the guards, which come from files (`--guards`) or from Kubernetes. Throws a CommandError
+ * if the files or the Kubernetes configuration are unusable.
  */
 export async function openGuards(
   { guards, namespace }: GuardsQuery,
@@ -25,7 +25,7 @@ export async function openGuards(
   if (guards.kind === 'files') {
     return (await requireHook(context.addOns, 'openFiles', '--guards'))(guards.files, namespace);
   }
-  // Imported lazily, because loading client-node takes 0.4 s.
+  // Imported lazily, because loading @kubernetes/client-node takes 0.4 s.
   const { openKubernetes, NO_CONFIG_HINT } = await import('./from-kubernetes.ts');
   return openKubernetes({ cluster: guards, namespace }, context, NO_CONFIG_HINT);
 }

@@ -39,29 +39,29 @@ export async function moveLeadership(
     throw new CommandError(['there is no terminal to confirm it: give --yes']);
   }
   const selectedCluster = await selectGuard(config, guards);
-  const title = toObjectKey(selectedCluster.cluster.guard);
+  const guardKey = toObjectKey(selectedCluster.cluster.guard);
   const initialPlan = await queryAndPlan({ pod, to }, selectedCluster);
   if (initialPlan.kind === 'done') {
     const state =
       pod === null || pod === initialPlan.leader ? 'leads already' : `leads, not ${pod}`;
-    out(`${title}: nothing to do: ${initialPlan.leader} ${state}\n`);
+    out(`${guardKey}: nothing to do: ${initialPlan.leader} ${state}\n`);
     return 0;
   }
   const { from } = initialPlan;
   const { plan, leaderUid } = await refreshPlan(from, to, selectedCluster, guards);
   const direction = `from ${from.pod} to ${plan.to.pod}`;
   if (config.dryRun) {
-    out(`${title}: leadership would be moved ${direction}\n`);
+    out(`${guardKey}: leadership would be moved ${direction}\n`);
     return 0;
   }
-  await confirm(`Move leadership of ${title} ${direction}? [y/N] `, config, streams);
+  await confirm(`Move leadership of ${guardKey} ${direction}? [y/N] `, config, streams);
   // Read everything again, because the confirmation may have taken minutes.
   const replan = () => refreshPlan(from, plan.to.pod, selectedCluster, guards);
   const leader = await executeMove({ timeoutMs, stop, plan: replan }).catch((error: unknown) => {
     if (error instanceof CommandError) throw error;
     throw new CommandError([`leadership was not moved: ${describeError(error)}`], 1);
   });
-  out(`${title}: leadership moved from ${from.pod} to ${leader}\n`);
+  out(`${guardKey}: leadership moved from ${from.pod} to ${leader}\n`);
   const formerLeader = { namespace: guards.namespace, name: from.pod, uid: leaderUid };
   const failure = await guards.recordEvent(buildEvent(formerLeader, leader, selectedCluster));
   if (failure !== null) {
@@ -70,7 +70,7 @@ export async function moveLeadership(
   return 0;
 }
 
-/** Returns the named guard, the guard of the named pod, or the only guard. */
+/** Returns the named guard, the guard of the named pod, or the only guard in the namespace. */
 async function selectGuard(
   { pod, guard }: ConfigOf<'handoff'>,
   guards: GuardAccess,
@@ -98,7 +98,7 @@ async function selectGuard(
   return selected;
 }
 
-/** Returns the guards that apply to their pods. Throws a CommandError if another guard overrides the named one. */
+/** Returns the guards that no other guard overrides. Throws a CommandError if the guard called `name` is overridden. */
 function listEffectiveGuards(
   snapshots: readonly GuardSnapshot[],
   name: string | null,
@@ -142,16 +142,16 @@ async function refreshPlan(
   { source }: GuardAccess,
 ) {
   const { namespace, name } = selectedCluster.cluster.guard;
-  const subject = { namespace, name: from.pod, pod: null };
-  const { clusters, target } = await source.read(subject, READ_TIMEOUT_MS);
+  const leaderPod = { namespace, name: from.pod, pod: null };
+  const { clusters, target } = await source.read(leaderPod, READ_TIMEOUT_MS);
   const [selectingCluster] = clusters;
   if (
     selectingCluster === undefined ||
     clusters.length > 1 ||
     selectingCluster.guard.name !== name
   ) {
-    const title = toObjectKey(selectedCluster.cluster.guard);
-    const message = `${title} is not the one EtcdGuard that selects ${from.pod}; nothing was moved`;
+    const guardKey = toObjectKey(selectedCluster.cluster.guard);
+    const message = `${guardKey} is not the one EtcdGuard that selects ${from.pod}; nothing was moved`;
     throw new CommandError([message], 1);
   }
   const cluster = {

@@ -7,7 +7,7 @@ import type { Move } from './plan.ts';
 const POLL_INTERVAL_MS = 50;
 /** How long members have to answer. */
 export const MEMBER_TIMEOUT_MS = 2_000;
-/** Each conflict means that another reservation was written, so a few retries are enough. */
+/** How often to try to write the reservation. Each conflict means that another reservation was written, so a few tries are enough. */
 const MAX_ATTEMPTS = 10;
 
 /** The inputs of a leadership move. */
@@ -28,8 +28,8 @@ export async function executeMove(options: MoveOptions): Promise<string> {
     if (options.stop.aborted) throw new Error('it was interrupted before the move');
     const { cluster, plan } = await options.plan();
     const reservation = await cluster.reserve({
-      // A delete that arrives before the release is allowed under this reservation, with this
-      // reason.
+      // If a delete of the leader's pod arrives before the release, it is allowed under this reservation and reports this
+      // reason. `Spared` means that the quorum can spare the member.
       reason: 'Spared',
       by: 'etcd-guard handoff',
       gracePeriodSeconds: null,

@@ -26,12 +26,12 @@ export interface Move {
   readonly to: LeaderRef;
 }
 
-/** `done` means that the pod is not the leader, or that the requested successor already is. */
+/** `done` means that no move is needed: the given pod is not the leader, or the requested successor already leads. */
 export type Plan = Move | { readonly kind: 'done'; readonly leader: string };
 
 /**
- * The move that the user asked for. A null `pod` means the current leader; a null `to` leaves the choice to
- * `chooseSuccessor`.
+ * The move that the user asked for. `pod` is the pod that should give up leadership, and null means the current leader.
+ * `to` is the pod of the successor, and null leaves the choice to `chooseSuccessor`.
  */
 export interface MoveRequest {
   readonly pod: string | null;
@@ -161,7 +161,7 @@ function describeIneligibleTarget(pod: string, [member]: readonly MemberView[]):
   return `${describeIneligibleMember(member)} is not fit to lead`;
 }
 
-/** `etcd-1 (connection refused)` */
+/** Returns the member's name and why it cannot lead, as in `etcd-1 (connection refused)`. */
 function describeIneligibleMember(member: MemberView): string {
   const { learner, health, why, dataAtRisk } = member;
   const isLosingData = health === 'Healthy' && dataAtRisk !== null;

@@ -1,8 +1,8 @@
 import { parseGoDuration } from '../../webhook/server/request-timeout.ts';
 
 /**
- * What shell completion offers: fixed choices, files, names of Kubernetes objects, or reasons known
- * to `explain`.
+ * What shell completion offers: fixed choices, files, names of Kubernetes objects, or the reasons that
+ * `etcd-guard explain` accepts.
  */
 export interface Completable {
   readonly choices?: readonly string[];
@@ -16,9 +16,9 @@ export interface Completable {
 export interface Option extends Completable {
   /** For example `-o, --output FORMAT`. A boolean flag names no value. */
   readonly flags: string;
-  /** `-o`, `--output` */
+  /** Each spelling of the option, for example `-o` and `--output`. */
   readonly names: readonly string[];
-  /** `output` */
+  /** The long name without its dashes, for example `output`. */
   readonly name: string;
   readonly takesValue: boolean;
   readonly repeatable?: true;
@@ -31,7 +31,8 @@ export interface Option extends Completable {
 export type OptionDescriptions = Readonly<
   Record<
     string,
-    string | readonly [about: string, more: Completable & Pick<Option, 'repeatable' | 'default'>]
+    | string
+    | readonly [description: string, settings: Completable & Pick<Option, 'repeatable' | 'default'>]
   >
 >;
 
@@ -47,14 +48,12 @@ export function defineOptions(descriptions: OptionDescriptions): readonly Option
   });
 }
 
-/** Added to every command. */
+/** The --help option, which is added to every command. */
 const HELP = defineOptions({ '-h, --help': 'this text' });
 
-/**
- * A positional argument. If `missing` is set, the argument is required and `missing` is the error
- * message.
- */
+/** A positional argument. */
 interface Positional extends Completable {
+  /** The error message if the argument is omitted. Setting it makes the argument required. */
   readonly missing?: string;
   readonly repeatable?: true;
 }
@@ -85,20 +84,20 @@ export class Arguments {
   pendingOption: Option | null = null;
   /** Values by option name. The list is empty for a boolean flag or a missing value. */
   readonly #values = new Map<string, string[]>();
-  readonly #rest: string[];
+  readonly #unparsed: string[];
 
   constructor({ options, positional }: Command, args: readonly string[]) {
     this.options = [...options, ...HELP];
-    this.#rest = [...args];
-    const words: string[] = [];
-    for (let arg = this.#rest.shift(); arg !== undefined; arg = this.#rest.shift()) {
+    this.#unparsed = [...args];
+    const positionalArgs: string[] = [];
+    for (let arg = this.#unparsed.shift(); arg !== undefined; arg = this.#unparsed.shift()) {
       const [, long, value] = /^(--.[^=]*)(?:=(.*))?$/s.exec(arg) ?? [];
-      if (arg === '--') words.push(...this.#rest.splice(0));
+      if (arg === '--') positionalArgs.push(...this.#unparsed.splice(0));
       else if (long !== undefined) this.#parseOption(long, value);
       else if (arg.length > 1 && arg.startsWith('-')) this.#parseShortFlags(arg);
-      else words.push(arg);
+      else positionalArgs.push(arg);
     }
-    this.positionals = words;
+    this.positionals = positionalArgs;
     this.#checkPositionals(positional);
   }
 
@@ -122,7 +121,7 @@ export class Arguments {
     }
   }
 
-  #parseOption(flag: string, inline?: string): void {
+  #parseOption(flag: string, inlineValue?: string): void {
     const option = this.find(flag);
     if (option === undefined) {
       this.problems.push(`unknown option '${flag}'`);
@@ -131,11 +130,11 @@ export class Arguments {
     const values = this.#values.get(option.name) ?? [];
     this.#values.set(option.name, values);
     if (!option.takesValue) {
-      if (inline !== undefined) this.problems.push(`${flag} takes no value`);
+      if (inlineValue !== undefined) this.problems.push(`${flag} takes no value`);
       return;
     }
-    const value = inline ?? this.#nextValue();
-    if (value === undefined && this.#rest.length === 0) this.pendingOption = option;
+    const value = inlineValue ?? this.#nextValue();
+    if (value === undefined && this.#unparsed.length === 0) this.pendingOption = option;
     if (value) values.push(value);
     else {
       const choicesHint = option.choices === undefined ? '' : `: ${option.choices.join(', ')}`;
@@ -148,10 +147,10 @@ export class Arguments {
    * the value was forgotten.
    */
   #nextValue(): string | undefined {
-    const [next = '--'] = this.#rest;
+    const [next = '--'] = this.#unparsed;
     const [flag = ''] = next.split('=');
-    const isOption = flag.startsWith('--') ? this.find(flag) : this.find(flag.slice(0, 2));
-    return next === '--' || isOption !== undefined ? undefined : this.#rest.shift();
+    const nextOption = flag.startsWith('--') ? this.find(flag) : this.find(flag.slice(0, 2));
+    return next === '--' || nextOption !== undefined ? undefined : this.#unparsed.shift();
   }
 
   #checkPositionals(positional: Positional | undefined): void {

@@ -7,7 +7,7 @@ import {
   parsePodName,
 } from './kubernetes.ts';
 
-/** The webhook treats a hand-off that stays in the ledger much longer than this as abandoned. */
+/** The maximum `--timeout`. The webhook treats a hand-off that stays in the ledger much longer than this as abandoned. */
 const TIMEOUT_LIMIT = {
   ms: 30_000,
   problem: '--timeout of a hand-off can be at most 30s: by then the guard would make it anew',

@@ -15,8 +15,8 @@ export type GuardsConfig =
 export const VIA_CHOICES = ['auto', 'direct', 'webhook'] as const;
 
 /**
- * How a dry run is evaluated. `auto` queries etcd directly, and falls back to a server-side dry run if that is
- * inconclusive.
+ * The value of `--via`: who evaluates a dry run. With `direct` the command queries etcd itself, and with `webhook` it
+ * sends a server-side dry run. `auto` tries `direct` first, and falls back to `webhook` if the result is inconclusive.
  */
 export type Via = (typeof VIA_CHOICES)[number];
 
@@ -123,17 +123,17 @@ export function parseGuardName(name: string | null = null, { problems }: Argumen
 }
 
 const POD_KINDS = /^(pods?|po)$/;
-/** Includes the kind as `status -o name` and kubectl print it. */
+/** Matches the names of the EtcdGuard resource, including the full name that `status -o name` and kubectl print. */
 const GUARD_KINDS = /^(etcdguards?(\.etcd-guard\.io)?|eg)$/;
 
 /**
  * Suggests a correction for NAMESPACE/NAME (as in tables and denials) or KIND/NAME (as in kubectl).
  */
 function suggestName(name: string, kinds: RegExp): string {
-  const [, before = '', after = ''] = /^([^/]+)\/([^/]+)$/.exec(name) ?? [];
-  if (OBJECT_NAME.test(after)) {
-    if (kinds.test(before)) return `write ${after}, not ${name}`;
-    if (OBJECT_NAME.test(before)) return `write ${after} -n ${before}`;
+  const [, prefix = '', bareName = ''] = /^([^/]+)\/([^/]+)$/.exec(name) ?? [];
+  if (OBJECT_NAME.test(bareName)) {
+    if (kinds.test(prefix)) return `write ${bareName}, not ${name}`;
+    if (OBJECT_NAME.test(prefix)) return `write ${bareName} -n ${prefix}`;
   }
   return 'it takes lower-case letters, digits, - and .';
 }

@@ -47,7 +47,7 @@ webhook: show what the guard has recorded, and ask the API server by a dry run, 
   parse: (args) => ({
     command: 'status' as const,
     guards: parseGuardsConfig(args),
-    /** Null means all guards in the namespace. */
+    /** The EtcdGuard to show. Null means all guards in the namespace. */
     name: parseGuardName(args.positionals[0], args),
     ...parseNamespaceScope(args),
     via: args.getChoice('via', VIA_CHOICES),

@@ -2,7 +2,7 @@ import { formatHealthyVoters } from '../../status/cluster-status.ts';
 import { formatDeleteVerdict } from './output.ts';
 import type { StatusReport, GuardReport, ObjectReport } from './report.ts';
 
-/** The displayed values of one object, by the label that a change is printed with. */
+/** The displayed values of one object. The key, such as `leader`, is printed before the value when the value changes. */
 type Facts = ReadonlyMap<string, string>;
 
 /**
@@ -12,8 +12,8 @@ type Facts = ReadonlyMap<string, string>;
 export function describeChanges(before: StatusReport, after: StatusReport): readonly string[] {
   const [previous, current] = [collectFacts(before), collectFacts(after)];
   const changed = [...current].flatMap(([title, facts]) => {
-    const isNew = previous.has(title) ? [] : ['new'];
-    const lines = [...isNew, ...diffFacts(previous.get(title) ?? new Map(), facts)];
+    const newMarker = previous.has(title) ? [] : ['new'];
+    const lines = [...newMarker, ...diffFacts(previous.get(title) ?? new Map(), facts)];
     return lines.map((line) => `${title}: ${line}`);
   });
   const removed = [...previous.keys()].filter((title) => !current.has(title));

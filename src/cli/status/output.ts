@@ -30,10 +30,13 @@ export function formatStatusTables({ guards, others }: StatusReport, width?: num
 /** Formats a guard's summary, pods and notes within the width. */
 function formatGuard(report: GuardReport, width = Infinity): string {
   const { title, item, leaderless } = report;
-  const figures = formatStatusColumns(item.status, leaderless);
-  const columns = [{ title: 'GUARD', wraps: true }, ...figures.map(([name]) => buildColumn(name))];
+  const statusColumns = formatStatusColumns(item.status, leaderless);
+  const columns = [
+    { title: 'GUARD', wraps: true },
+    ...statusColumns.map(([name]) => buildColumn(name)),
+  ];
   const parts = [
-    formatTable(columns, [[title, ...figures.map(([, figure]) => figure)]], width),
+    formatTable(columns, [[title, ...statusColumns.map(([, value]) => value)]], width),
     formatPodTable(report, width),
     report.notes.map((note) => formatNote(title, note, width)).join(''),
   ];
@@ -86,7 +89,7 @@ export function formatDeleteVerdict({ decision, reason }: PodReport): string {
   return decision === null ? '?' : formatDecision({ decision, reason });
 }
 
-/** Formats the report in the requested output format. `name` prints names as kubectl does. */
+/** Formats the report in the requested output format. The format `name` prints only names, like `kubectl get -o name`. */
 export function formatStatus(
   report: StatusReport,
   output: ConfigOf<'status'>['output'],

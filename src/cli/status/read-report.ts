@@ -133,7 +133,7 @@ async function readViaWebhook(
   return buildRecordedReport(snapshot, why, pods, hint);
 }
 
-/** Builds a report from the status that etcd-guard has written to the EtcdGuard. */
+/** Builds a report from the status that etcd-guard has written to the EtcdGuard. `why` explains why there is no live status. */
 function buildRecordedReport(
   snapshot: GuardSnapshot,
   why: string,
@@ -163,7 +163,7 @@ function buildRecordedReport(
   };
 }
 
-/** True if the status describes the cluster, not just reservations or a failure to reach it. */
+/** True if the stored status describes the etcd cluster, and not just reservations or a failure to reach the cluster. */
 function hasRecordedStatus({ object }: GuardSnapshot): boolean {
   return parseGuardStatus(object).voters !== undefined;
 }

@@ -12,8 +12,8 @@ export function getLastStatusWrite({ metadata }: StoredObject): string | null {
 }
 
 /**
- * Returns a note that the voters shown come from the last known member list. Empty if none was
- * recorded.
+ * Returns a note that the voters shown come from the last known member list. Returns an empty list if the status
+ * records no voters.
  */
 export function describeLastKnownVoters(object: StoredObject, nowMs: number): readonly string[] {
   const { voters, conditions = [] } = parseGuardStatus(object);
@@ -45,8 +45,8 @@ export function describeRecordedStatus(
 const STALE_AFTER_MS = 600_000;
 
 /**
- * Returns a warning if the EtcdGuard's `lastCheckTime` is old. Empty without that field, which older versions of
- * etcd-guard don't write.
+ * Returns a warning if the EtcdGuard's `lastCheckTime` is old. Returns an empty list if the time is recent or
+ * missing. Older versions of etcd-guard don't write the field.
  */
 export function describeStaleStatus(object: StoredObject, nowMs: number): readonly string[] {
   const { lastCheckTime } = parseGuardStatus(object);

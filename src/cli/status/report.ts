@@ -31,8 +31,8 @@ export function buildDocument(kind: string, object: StoredObject) {
 interface GuardItem extends ReturnType<typeof buildDocument> {
   readonly status: DisplayedStatus;
   /**
-   * Present if `status` is the one stored in the EtcdGuard instead of a live one: when it was written, and why it is
-   * shown.
+   * Present if `status` was taken from the EtcdGuard instead of from etcd. Says when that status was written, and why it
+   * is shown.
    */
   readonly recorded?: { readonly lastWritten: string | null; readonly why: string };
   readonly pods: readonly PodReport[];
@@ -40,7 +40,7 @@ interface GuardItem extends ReturnType<typeof buildDocument> {
 
 /** A guard's JSON item, plus details that only the text output shows. */
 export interface GuardReport {
-  /** `default/etcd` */
+  /** The guard's `NAMESPACE/NAME`, such as `default/etcd`. */
   readonly title: string;
   readonly item: GuardItem;
   /** Each pod's answer, if the members agree on no member list. Otherwise null. */
@@ -61,7 +61,7 @@ export interface ObjectReport {
     readonly plural: string;
     readonly columns: readonly Column[];
   };
-  /** `NAMESPACE/NAME` */
+  /** The object's `NAMESPACE/NAME`. */
   readonly title: string;
   /** The table cells in column order. A cell may be empty. */
   readonly facts: Readonly<Record<string, string>>;
@@ -78,11 +78,11 @@ export interface StatusReport {
 export function buildGuardReport(observation: Observation): GuardReport {
   const { object, view, status, answers } = observation;
   const pods = observation.pods.map(toPodReport);
-  const isAgreed = view?.list === 'agreed';
+  const hasAgreedMemberList = view?.list === 'agreed';
   const memberAnswers = new Map(
     Array.from(answers, ([pod, answer]) => [pod, describeAnswer(answer)]),
   );
-  const showsLastKnownVoters = !isAgreed && status.voters !== null;
+  const showsLastKnownVoters = !hasAgreedMemberList && status.voters !== null;
   return {
     title: toObjectKey(observation.guard),
     item: {
@@ -90,13 +90,13 @@ export function buildGuardReport(observation: Observation): GuardReport {
       pods,
       status: { ...getDisruptedPodsField(object), ...status },
     },
-    memberAnswers: view === null || isAgreed ? null : memberAnswers,
+    memberAnswers: view === null || hasAgreedMemberList ? null : memberAnswers,
     leaderless: view?.leader.kind === 'leaderless',
     notes: [
       ...listObservationNotes(observation),
       ...(showsLastKnownVoters ? describeLastKnownVoters(object, Date.now()) : []),
     ],
-    isConclusive: isAgreed && pods.every(hasVerdict),
+    isConclusive: hasAgreedMemberList && pods.every(hasVerdict),
   };
 }
 
@@ -138,20 +138,20 @@ function listObservationNotes({
   ];
 }
 
-const MAX_VOTERS = 9;
+const MAX_LISTED_VOTERS = 9;
 
 /** Returns one sentence per unhealthy voter. */
 function describeUnhealthyVoters({ members }: ClusterView): readonly string[] {
   const unhealthy = members.filter(({ learner, health }) => !learner && health !== 'Healthy');
   const notes = unhealthy
-    .slice(0, MAX_VOTERS)
+    .slice(0, MAX_LISTED_VOTERS)
     .map((member) => `Voter ${getMemberName(member)} is not healthy: ${member.why}.`);
   const omittedCount = unhealthy.length - notes.length;
   return omittedCount > 0 ? [...notes, `And ${omittedCount} more voters are not healthy.`] : notes;
 }
 
 /** Reasons of the Accepted condition that appear nowhere else in the output. */
-const NOTED_REASONS: ReadonlySet<string> = new Set([
+const REASONS_SHOWN_AS_NOTES: ReadonlySet<string> = new Set([
   'Suspended',
   'NamespaceNotLabelled',
   'WebhookNotRegistered',
@@ -163,10 +163,10 @@ const NOTED_REASONS: ReadonlySet<string> = new Set([
 
 /** Returns the notes about the guard's spec. */
 export function listSpecNotes({ accepted }: Pick<Observation, 'accepted'>): readonly string[] {
-  return NOTED_REASONS.has(accepted.reason) ? [toSentence(accepted.message)] : [];
+  return REASONS_SHOWN_AS_NOTES.has(accepted.reason) ? [toSentence(accepted.message)] : [];
 }
 
-const MAX_REASONS = 3;
+const MAX_LISTED_MESSAGES = 3;
 
 /** Returns one note per distinct message among the pods that the API server did not judge. */
 export function describePodsWithoutVerdict(pods: readonly PodReport[]): readonly string[] {
@@ -176,7 +176,10 @@ export function describePodsWithoutVerdict(pods: readonly PodReport[]): readonly
     byMessage,
     ([message, group]) => `${group.map(({ pod }) => pod).join(', ')}: ${message}`,
   );
-  const omittedCount = notes.length - MAX_REASONS;
+  const omittedCount = notes.length - MAX_LISTED_MESSAGES;
   if (omittedCount <= 0) return notes;
-  return [...notes.slice(0, MAX_REASONS), `And ${omittedCount} more like that: see -o json.`];
+  return [
+    ...notes.slice(0, MAX_LISTED_MESSAGES),
+    `And ${omittedCount} more like that: see -o json.`,
+  ];
 }

@@ -4,9 +4,9 @@ import type { Streams, Terminal } from '../streams.ts';
 import { wrap } from '../table.ts';
 
 const ESC = '\u001B[';
-const ENTER = `${ESC}?1049h${ESC}?25l`;
-const LEAVE = `${ESC}?25h${ESC}?1049l`;
-const HOME = `${ESC}H`;
+const ENTER_ALTERNATE_SCREEN = `${ESC}?1049h${ESC}?25l`;
+const LEAVE_ALTERNATE_SCREEN = `${ESC}?25h${ESC}?1049l`;
+const CURSOR_HOME = `${ESC}H`;
 const CLEAR_LINE = `${ESC}2K`;
 const CLEAR_BELOW = `${ESC}J`;
 
@@ -35,10 +35,10 @@ export function openScreen(
     isOpen = false;
     unsubscribe();
     stop.removeEventListener('abort', close);
-    terminal.draw(LEAVE);
+    terminal.draw(LEAVE_ALTERNATE_SCREEN);
   };
   stop.addEventListener('abort', close);
-  terminal.draw(ENTER);
+  terminal.draw(ENTER_ALTERNATE_SCREEN);
   return { draw, close };
 }
 
@@ -59,7 +59,7 @@ function renderFrame(lines: readonly Line[], terminal: Terminal): string {
   );
   // Clear from the next line, because after a full line the cursor stays on its last character.
   const clearRest = visibleLines.length < rows ? `\r\n${CLEAR_BELOW}` : '';
-  return `${HOME}${renderedLines.join('\r\n')}${clearRest}`;
+  return `${CURSOR_HOME}${renderedLines.join('\r\n')}${clearRest}`;
 }
 
 /** Applies the line's style. The caller has already checked that colours are enabled. */

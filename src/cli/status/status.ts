@@ -8,6 +8,9 @@ import type { StatusReport } from './report.ts';
 import { watch } from './watch.ts';
 import { NAMESPACES } from '../../kubernetes/api/resources.ts';
 
+const EXIT_INCONCLUSIVE = 3;
+const EXIT_NO_SUCH_GUARD = 4;
+
 /** `etcd-guard status` */
 export const status = defineCommand(
   openGuards,
@@ -18,7 +21,7 @@ export const status = defineCommand(
     const initialReport = await poll();
     if (initialReport.guards.length === 0) {
       streams.err(`etcd-guard: ${await describeNoGuards(query, guards)}\n`);
-      if (config.name !== null) return 4;
+      if (config.name !== null) return EXIT_NO_SUCH_GUARD;
       const isText = config.output === 'table' || config.output === 'name';
       if (isText && initialReport.others.length === 0) return 0;
     }
@@ -28,7 +31,7 @@ export const status = defineCommand(
       return 0;
     }
     streams.out(formatStatus(initialReport, config.output, streams.terminal));
-    return initialReport.guards.every(({ isConclusive }) => isConclusive) ? 0 : 3;
+    return initialReport.guards.every(({ isConclusive }) => isConclusive) ? 0 : EXIT_INCONCLUSIVE;
   },
 );
 

@@ -27,10 +27,11 @@ const HEARTBEAT_MS = 10_000;
 interface WatchSource {
   /** Reads the status. Members get as long to answer as in a review with this timeout. */
   readonly poll: (timeoutMs: number) => Promise<StatusReport>;
+  /** The report that was read before the watch began. */
   readonly first: StatusReport;
 }
 
-/** Runs until the program is stopped. Survives a temporary outage of the API server. */
+/** Implements `etcd-guard status --watch`. Runs until the program is stopped. Survives a temporary outage of the API server. */
 export async function watch(
   source: WatchSource,
   output: ConfigOf<'status'>['output'],
@@ -167,8 +168,8 @@ function formatUpdate(
 }
 
 /**
- * Ignored when comparing, because they can hold the poll time: a condition that was never written
- * has no time of its own.
+ * The fields that are ignored when two reports are compared, because they can hold the time of the poll. A condition that
+ * was never written to the EtcdGuard has no stored time, and gets the time of the poll instead.
  */
 const TIMESTAMP_FIELDS: ReadonlySet<string> = new Set(['lastTransitionTime', 'lastCheckTime']);
 

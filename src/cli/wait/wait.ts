@@ -12,7 +12,9 @@ import { applyPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import { filterEffectiveGuards, openGuards } from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
 
+/** The result of checking the awaited condition once. */
 interface WaitState {
+  /** True if the condition is met. */
   readonly reached: boolean;
   readonly message: string;
 }
@@ -26,7 +28,7 @@ const POLL_INTERVAL_MS = 500;
 export const wait = defineCommand(openGuards, async (config: ConfigOf<'wait'>, guards, streams) => {
   const { pod, condition, timeoutMs } = config;
   const deadline = performance.now() + timeoutMs;
-  // The loop retries anyway, so report API failures instead of waiting them out.
+  // The loop retries anyway, so the API client should report a failure at once instead of waiting for a long Retry-After.
   if (timeoutMs > 0) guards.api?.failFast();
   const timeoutSignal = AbortSignal.timeout(Math.max(1, Math.ceil(timeoutMs)));
   let lastMessage = '';
@@ -55,8 +57,10 @@ export const wait = defineCommand(openGuards, async (config: ConfigOf<'wait'>, g
 /** Checks the condition once. An error, such as an API server outage, counts as "not yet". */
 async function poll(guards: GuardAccess, config: ConfigOf<'wait'>): Promise<WaitState> {
   try {
-    const isHealth = config.condition === 'healthy';
-    return await (isHealth ? checkPodHealth(guards, config.pod) : checkDeletable(guards, config));
+    const waitsForHealth = config.condition === 'healthy';
+    return await (waitsForHealth
+      ? checkPodHealth(guards, config.pod)
+      : checkDeletable(guards, config));
   } catch (error) {
     return notReached(describeError(error));
   }

@@ -19,6 +19,7 @@ import {
   formatClusterSummary,
 } from './format.ts';
 
+/** The parts of the message that denies a pod's deletion or eviction. */
 export interface PodDenial extends DenialParts {
   /**
    * Whether to show the break-glass command. Set it only if the user might have no alternative, because users copy
@@ -49,8 +50,8 @@ export function formatPodDenial(
 
 function buildOverrideAdvice(context: RuleContext): Advice {
   const { request, target } = context.situation;
-  // If only the pod's name is known, an eviction can't see its annotations. A DELETE request
-  // includes them.
+  // A null uid means that only the pod's name is known. The review of an eviction then can't see the break-glass
+  // annotation, whereas a DELETE request includes the pod with its annotations.
   const evictionStep = target.uid === null ? 'delete it instead of evicting it' : 'retry';
   const retryStep = request.operation === 'delete' ? 'delete it again' : evictionStep;
   const text = `override (${describeOverrideRisk(context)}): annotate the pod, then ${retryStep}`;
@@ -102,7 +103,7 @@ export function describeVoterShortage(
   };
 }
 
-/** Some charts remove a member from etcd when its pod stops, and add it again when the next one starts. */
+/** Advises waiting, because some charts remove a member from etcd when its pod stops and add it again when the next pod starts. */
 function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
   const voters = (view?.members ?? []).filter(({ learner }) => !learner);
   const podsWithoutVoter = situation.pods
@@ -115,6 +116,7 @@ function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
   ];
 }
 
+/** Returns a clause that compares the healthy voters that would remain with the number that is required. */
 export function describeVotersKept(context: RuleContext): string {
   return `would keep ${formatHealthyVoterCount(context.remainingHealthyVoters.length)} and needs ${countRequiredVoters(context)}${formatExpectedVotersSuffix(context)}`;
 }

@@ -2,12 +2,12 @@ import { quoteForShell } from '../../text/shell.ts';
 import type { MemberSetup } from '../member-setup.ts';
 import type { Evidence, Guard, SecretKey } from '../situation.ts';
 
-/** Printed if etcd has TLS and its pod does not show where the files are. */
+/** Placeholder flags, used if etcd has TLS and its pod does not show where the certificate files are. */
 const GENERIC_TLS_FLAGS = ['--endpoints=URL', '--cacert=FILE', '--cert=FILE', '--key=FILE'];
 
 /**
  * Formats an etcdctl command that runs in a member's pod, with the address, TLS files and login that this etcd needs.
- * Returns the plain command if there is no pod to run it in. The caller quotes user text in `args`.
+ * Returns the plain command if there is no pod to run it in. The caller must shell-quote any user text in `args`.
  */
 export function formatEtcdctl(
   { guards: [guard], pods }: Pick<Evidence, 'guards' | 'pods'>,
@@ -37,10 +37,11 @@ function buildOptions(
 /** Builds `--user`. The password is not printed: the command reads the Secret with the rights of whoever runs it. */
 function buildLoginFlags({ namespace, login }: Guard): readonly string[] {
   if (login === undefined) return [];
-  const formatRead = ({ name, key }: SecretKey): string => {
+  const formatSecretLookup = ({ name, key }: SecretKey): string => {
     const output = quoteForShell(`jsonpath={.data.${key.replaceAll('.', String.raw`\.`)}}`);
     return `"$(kubectl -n ${namespace} get secret ${name} -o ${output} | base64 -d)"`;
   };
-  const user = typeof login.user === 'string' ? quoteForShell(login.user) : formatRead(login.user);
-  return [`--user=${user}:${formatRead(login.password)}`];
+  const user =
+    typeof login.user === 'string' ? quoteForShell(login.user) : formatSecretLookup(login.user);
+  return [`--user=${user}:${formatSecretLookup(login.password)}`];
 }

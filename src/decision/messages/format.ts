@@ -5,14 +5,15 @@ import type { PodFacts, Reservation } from '../situation.ts';
 /** The number of names that a message lists before it says "and N more". */
 export const MAX_NAMES_SHOWN = 5;
 
-/** Returns the target's name. */
+/** Returns the name of the target, which is the pod under review. */
 export function getTargetName({ situation: { target } }: RuleContext): string {
   return target.name;
 }
 
 /**
  * Returns the subject and verb that describe the request in a message. For the eviction of a stand-in the subject is
- * the node, because the user is draining it.
+ * the node, because the user is draining the node. The verb completes "<subject> can't be ...". `isRetried` is set for
+ * evictions, which a drain retries automatically.
  */
 export function describeRequest({ guard, situation: { request, target } }: RuleContext) {
   if (request.operation === 'delete') return { subject: target.name, verb: 'deleted' };
@@ -23,6 +24,7 @@ export function describeRequest({ guard, situation: { request, target } }: RuleC
     : { subject: target.name, verb: 'evicted yet', isRetried: true };
 }
 
+/** Returns the end of a suggested step, which says whether the user has to retry the request. */
 export function formatRetrySuffix(context: RuleContext): string {
   return describeRequest(context).isRetried === true
     ? '; a drain retries by itself'
@@ -37,6 +39,7 @@ export function formatReservationExpiry({ expiresInMs }: Reservation): string {
   return expiresInMs === undefined ? 'later' : `in ${Math.ceil(expiresInMs / 1000)} s`;
 }
 
+/** The suggested step when several EtcdGuards select the same pod. */
 export const SINGLE_GUARD_ADVICE = [
   'change their selectors so that only one matches, or delete the others',
 ] as const;
@@ -57,7 +60,10 @@ export function formatNames(names: readonly string[], limit = MAX_NAMES_SHOWN): 
   return names.length > limit ? `${shown} and ${names.length - limit} more` : shown;
 }
 
-/** Returns a clause that explains why there is no agreed member list, or null if there is one. */
+/**
+ * Returns a clause that explains why there is no agreed member list, or null if there is one.
+ * `silentSuffix` gives details, such as the silent members, and is appended if no list has a quorum.
+ */
 export function describeMissingMemberList(list: MemberListState, silentSuffix = ''): string | null {
   if (list === 'several') return 'its pods answer for two clusters, each with a quorum';
   return list === 'none' ? `no quorum of voters agrees on a member list${silentSuffix}` : null;

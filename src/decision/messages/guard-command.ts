@@ -21,9 +21,9 @@ export function formatSuspendCommand({
 }
 
 /**
- * Returns the command that makes a pod's controller retry a denied deletion now. Its backoff grows to
- * 1,000 s, but any change of one of its pods ends the wait. The template stays as it is, so no
- * further rollout starts.
+ * Returns the command that makes a pod's controller retry a denied deletion now. The controller's backoff
+ * grows to 1,000 s, but any change to one of its pods ends the wait. The command annotates the pod and not the pod
+ * template, so no further rollout starts.
  */
 export function formatRetryCommand({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
   return `kubectl annotate pod ${name} -n ${namespace} --overwrite etcd-guard.io/retry="$(date +%s)"`;

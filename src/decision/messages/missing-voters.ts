@@ -24,17 +24,18 @@ interface MissingVoter {
   readonly next: readonly [Advice, ...Advice[]];
   /** Set if the voter was taken down on purpose and will come back by itself. */
   readonly isTransient?: true;
-  /** Set if the first step says only that the voter has to come back. */
+  /** Set if the first step in `next` says only that the voter has to come back. */
   readonly hasGenericAdvice?: true;
 }
 
+/** The combined explanation for all voters that don't count towards the quorum. */
 interface MissingVoters {
   readonly cause: string;
   readonly next: readonly Advice[];
   readonly isTransient: boolean;
 }
 
-/** Describes the voters, other than the target, that don't count towards the quorum. */
+/** Describes the voters, other than the one to be deleted, that don't count towards the quorum. */
 export function describeMissingVoters(context: RuleContext): MissingVoters {
   const members = (context.view?.members ?? []).filter(
     (item) =>
@@ -56,7 +57,7 @@ export function describeMissingVoters(context: RuleContext): MissingVoters {
   };
 }
 
-/** Describes a `Recreate` update that has stopped halfway, for which waiting does not help. Returns null if there is none. */
+/** Describes a StatefulSet's `Recreate` update that has stopped halfway, where waiting does not help. Returns null if there is none. */
 function describeRecreation(
   members: readonly MemberView[],
   { guard }: RuleContext,
@@ -126,6 +127,7 @@ function describeDrainedMember(member: MemberView, context: RuleContext): Missin
   };
 }
 
+/** Describes a member whose pod is terminating or reserved. Returns null for any other member. */
 function describeDisruptedMember(
   member: MemberView,
   { situation }: RuleContext,
@@ -178,8 +180,8 @@ function describeUnselectedMember(member: MemberView, context: RuleContext): Mis
   const cause = `${name} has no pod that EtcdGuard ${formatGuardName(context)} ${verb}`;
   const check = `check the EtcdGuard's ${settings}`;
   if (isLeader(context.view, member.id)) return { cause: `the leader ${cause}`, next: [[check]] };
-  // Don't print `member remove ID`: running it while the pod is only being recreated would lose the
-  // member.
+  // Don't print `member remove ID`: if the pod is only being recreated, that command would
+  // permanently remove a member that is about to return.
   const removeAdvice = [
     `only if it is gone for good, remove it from etcd: see ${formatRepairLink('a-member-will-never-come-back')}`,
   ] as const;
@@ -210,6 +212,7 @@ function getCandidatePods(
   return podNames.filter((name) => view?.candidateMemberIds(name).includes(id));
 }
 
+/** Describes a member that is silent or unhealthy, or that is healthy but would lose its data with its pod. */
 function describeUnhealthyMember(member: MemberView, context: RuleContext): MissingVoter {
   const name = getMemberName(member);
   if (member.health === 'Unknown')

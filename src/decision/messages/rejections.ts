@@ -5,17 +5,18 @@ import { formatGuardName } from './format.ts';
 import { formatRetryCommand, formatSuspendCommand } from './guard-command.ts';
 import { formatRepairLink } from './repair-page.ts';
 
-const LINK = formatRepairLink('the-certificate-authority-or-the-password-changes');
+const REPAIR_LINK = formatRepairLink('the-certificate-authority-or-the-password-changes');
 
 /**
- * Explains why members that etcd-guard once reached now reject its certificate or its login. Returns null if none
- * does, or if the settings might never have been right.
+ * Explains why members that etcd-guard once reached now reject its certificate or its login. Returns null if no member
+ * rejects them, or if the connection settings might never have been right.
  */
 export function describeChangedCredentials(
   context: RuleContext,
 ): { readonly why: string; readonly next: readonly Advice[] } | null {
   const { guard, situation } = context;
-  // EtcdGuards from files don't record whether they have seen a quorum, and can't be suspended with kubectl.
+  // EtcdGuards from files (`podsFrom` is 'addresses') don't record whether they have seen a quorum, and can't be
+  // suspended with kubectl.
   if (guard === null || guard.neverSawQuorum === true || guard.podsFrom === 'addresses')
     return null;
   const rejectedSettings = new Set(
@@ -30,7 +31,7 @@ export function describeChangedCredentials(
       why: 'TLS worked before, so the certificate authority has changed, a certificate has expired, or spec.members.tls was edited.',
       next: [
         [
-          `to restart etcd with new ones, suspend its guard until that is done (see ${LINK})`,
+          `to restart etcd with new ones, suspend its guard until that is done (see ${REPAIR_LINK})`,
           formatSuspendCommand(guard),
         ],
         retry,
@@ -42,7 +43,7 @@ export function describeChangedCredentials(
     why: 'The login worked before, so the user or the password has changed, in etcd or in the Secret.',
     next: [
       [
-        `make spec.members.auth of EtcdGuard ${formatGuardName(context)} and etcd agree (see ${LINK})`,
+        `make spec.members.auth of EtcdGuard ${formatGuardName(context)} and etcd agree (see ${REPAIR_LINK})`,
       ],
       [
         'if that takes a restart of etcd, suspend its guard until that is done',
@@ -53,7 +54,7 @@ export function describeChangedCredentials(
   };
 }
 
-/** Returns the step for one member that rejects a certificate that the others accept. Returns null for any other answer. */
+/** Returns the advice for one member that rejects a certificate that the others accept, or null for any other answer. */
 export function buildCertificateAdvice(
   pod: string,
   { guard, situation }: RuleContext,
@@ -61,7 +62,7 @@ export function buildCertificateAdvice(
   if (guard?.usesTls !== true || getRejectedSetting(situation.answers?.get(pod)) !== 'tls')
     return null;
   return [
-    `renew the certificates of ${pod}, or restart it if it has the old authority: see ${LINK}`,
+    `renew the certificates of ${pod}, or restart it if it has the old authority: see ${REPAIR_LINK}`,
   ];
 }
 

@@ -16,7 +16,7 @@ export function formatRepairLink(repair: (typeof REPAIRS)[number]): string {
   return `docs/repair.md#${repair}`;
 }
 
-/** The step after "bring back …" when etcd has no leader. */
+/** Advice for an etcd without a leader. In a denial it follows the advice to bring back the missing members ("they"). */
 export const RESTORE_ADVICE = [
   `only if they are lost for good, restore etcd from a survivor or a snapshot: see ${formatRepairLink('the-quorum-is-lost')}`,
 ] as const;

@@ -11,7 +11,7 @@ interface ReplaceContext {
   readonly situation: Pick<Evidence, 'guards' | 'pods'>;
   readonly view: ClusterView | null;
   /**
-   * When an edit of the StatefulSet's template would apply to the member's next pod. Absent if it would not, or if
+   * When an edit of the StatefulSet's template would apply to the member's next pod. Absent if it would never apply, or if
    * the StatefulSet was not read.
    */
   readonly templateUpdate?: TemplateUpdate | undefined;
@@ -22,7 +22,7 @@ type KubectlArgs = readonly string[];
 
 /**
  * Returns `text` with the command that replaces the member and its volume. If the command might not work for this etcd,
- * returns it with a link to the steps instead.
+ * returns `text` with a link to the steps instead.
  */
 export function buildReplaceAdvice(
   text: string,
@@ -74,15 +74,16 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
 }
 
 /**
- * Returns the pod of another voter. Returns undefined unless all others are healthy and not about to lose their data:
- * etcd adds no member while one is down, and a rollout would empty those whose claims are being deleted.
+ * Returns the pod of another voter, in which etcdctl can run. Returns undefined unless all other voters are healthy and not
+ * about to lose their data: etcd refuses to add a member while another member is down, and a rollout would erase the data of
+ * the members whose claims are being deleted.
  */
 function findPodForEtcdctl(member: MemberView, view: ClusterView): string | undefined {
   const others = view.members.filter(({ id, learner }) => !learner && id !== member.id);
   const areOthersHealthy = others.every(
     ({ health, dataAtRisk }) => health === 'Healthy' && dataAtRisk === null,
   );
-  // A leader that does not answer can't hand leadership over.
+  // A null lag means that the member did not answer. A leader that does not answer can't hand leadership over.
   const isSilentLeader = isLeader(view, member.id) && member.lag === null;
   return areOthersHealthy && !isSilentLeader ? others.flatMap(({ pods }) => pods)[0] : undefined;
 }
@@ -95,13 +96,13 @@ function isAddable({ name, peerUrls }: MemberView): boolean {
 /** True if a StatefulSet owns the pod, and would recreate its claims, which no other member uses. */
 function areClaimsRecreated({ name, setup }: PodFacts, pods: readonly PodFacts[]): boolean {
   if (!setup?.statefulSet || setup.claims.length === 0) return false;
-  // Claims from a volumeClaimTemplate are named TEMPLATE-POD. Nothing recreates others, so the pod would stay Pending.
+  // Claims from a volumeClaimTemplate are named TEMPLATE-POD. Nothing recreates other claims, so the pod would stay Pending.
   if (!setup.claims.every((claim) => claim.endsWith(`-${name}`))) return false;
   const otherClaims = pods.flatMap((pod) => (pod.name === name ? [] : (pod.setup?.claims ?? [])));
   return !otherClaims.some((claim) => setup.claims.includes(claim));
 }
 
-/** Returns the kubectl calls that make the next pod start with the state `existing`, or null if none would work. */
+/** Returns the kubectl calls that make the next pod start with ETCD_INITIAL_CLUSTER_STATE=existing, or null if none would work. */
 function planStateChange(
   { statefulSet, container }: MemberSetup,
   templateUpdate: TemplateUpdate | undefined,

@@ -4,12 +4,15 @@ import { formatNames } from './format.ts';
 import { formatRepairLink } from './repair-page.ts';
 
 /** The pods whose members report the same cluster id and member list, and one of their answers. */
-interface Group {
+interface ClusterGroup {
   readonly pods: readonly string[];
   readonly answer: StatusAnswer;
 }
 
-/** Says which pod belongs to which cluster, and what to do about it. */
+/**
+ * Describes an EtcdGuard whose pods belong to more than one etcd cluster: which pod belongs to which cluster, and what to
+ * do about it.
+ */
 export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | null): {
   readonly cause: string;
   readonly advice: string;
@@ -18,8 +21,8 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   const parts = groups.map(
     ({ pods, answer }) => `${formatNames(pods)} for cluster id ${answer.clusterId}`,
   );
-  const clusters = groups.filter(isQuorum).length;
-  const count = clusters > 2 ? clusters : 'two';
+  const clusterCount = groups.filter(formsQuorum).length;
+  const count = clusterCount > 2 ? clusterCount : 'two';
   const cause = `its pods answer for ${count} clusters, each with a quorum (${parts.join('; ')})`;
   const link = formatRepairLink('a-member-has-founded-its-own-cluster');
   const founders = groups.flatMap((group) =>
@@ -33,13 +36,13 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   return { cause, advice };
 }
 
-function isQuorum({ pods, answer: { list } }: Group): boolean {
+function formsQuorum({ pods, answer: { list } }: ClusterGroup): boolean {
   return 2 * pods.length > (list ?? []).filter(({ learner }) => !learner).length;
 }
 
-/** Groups by the member list, too: `--force-new-cluster` keeps the cluster id. */
-function groupByCluster(answers: ReadonlyMap<string, Answer>): readonly Group[] {
-  const groups = new Map<string, Group>();
+/** Groups the pods by cluster id and member list. The id alone is not enough, because `--force-new-cluster` keeps it. */
+function groupByCluster(answers: ReadonlyMap<string, Answer>): readonly ClusterGroup[] {
+  const groups = new Map<string, ClusterGroup>();
   for (const [pod, answer] of [...answers].toSorted(([a], [b]) => compareNames(a, b))) {
     if (answer.kind !== 'status' || answer.list === null) continue;
     const key = [answer.clusterId, ...answer.list.map(({ id }) => id).toSorted()].join();
@@ -49,16 +52,16 @@ function groupByCluster(answers: ReadonlyMap<string, Answer>): readonly Group[] 
 }
 
 /**
- * True if `other` lists the group's pods as members, but they report a new cluster id. A group with the same cluster
- * id does not count: it was started with `--force-new-cluster`, and may have the best data.
+ * True if `other` lists the pods of `group` as members, but those pods report a different cluster id. A group with the
+ * same cluster id does not count: it was started with `--force-new-cluster`, and may have the best data.
  */
-function hasFoundedOwnCluster(group: Group, other: Group): boolean {
+function hasFoundedOwnCluster(group: ClusterGroup, other: ClusterGroup): boolean {
   const hasOwnId = group.answer.clusterId !== other.answer.clusterId;
   return hasOwnId && listsAll(other, group) && !listsAll(group, other);
 }
 
 /** True if the first group's member list has a member for each pod of the second, by name or host. */
-function listsAll({ answer: { list } }: Group, { pods }: Group): boolean {
+function listsAll({ answer: { list } }: ClusterGroup, { pods }: ClusterGroup): boolean {
   return pods.every((pod) =>
     (list ?? []).some(
       ({ name, hosts }) => name === pod || hosts.some((host) => host.split('.')[0] === pod),

@@ -6,19 +6,20 @@ import { formatEtcdctl } from './etcdctl.ts';
 import { formatNames, MAX_NAMES_SHOWN } from './format.ts';
 import { formatRepairLink } from './repair-page.ts';
 
-type Cluster = Pick<Evidence, 'guards' | 'pods'>;
+type GuardsAndPods = Pick<Evidence, 'guards' | 'pods'>;
 
 /** Voters that etcd still lists, although their StatefulSet will make no pod for them. */
 export interface SurplusMembers {
   readonly members: readonly MemberView[];
   readonly cause: string;
+  /** The steps to suggest to the user. */
   readonly next: readonly Advice[];
 }
 
-/** Describes the candidates whose ordinals are outside the range of their StatefulSet. Returns null if there are none. */
+/** Describes the candidates that have no pod and whose ordinal is outside their StatefulSet's range. Returns null if there are none. */
 export function describeSurplusMembers(
   candidates: readonly MemberView[],
-  { situation, view }: { readonly situation: Cluster; readonly view: ClusterView | null },
+  { situation, view }: { readonly situation: GuardsAndPods; readonly view: ClusterView | null },
 ): SurplusMembers | null {
   if (view === null) return null;
   // At 0 replicas etcd is shut down, and needs all its members when it starts again.
@@ -33,7 +34,7 @@ export function describeSurplusMembers(
       members,
       cause: `${names} ${verb} no pod, and StatefulSet ${set.name} (replicas: ${set.replicas}) will make none`,
       next: [
-        [`remove ${names} from etcd`, formatRemoval(members, view, situation)],
+        [`remove ${names} from etcd`, formatRemoveCommands(members, view, situation)],
         [
           `to keep ${pronoun} instead, scale up. See ${formatRepairLink('a-member-will-never-come-back')}`,
         ],
@@ -44,7 +45,7 @@ export function describeSurplusMembers(
 }
 
 /** True if the member has no pod, or only a terminating one. False for the leader, which must be running somewhere. */
-function hasNoPod({ id }: MemberView, view: ClusterView, { pods }: Cluster): boolean {
+function hasNoPod({ id }: MemberView, view: ClusterView, { pods }: GuardsAndPods): boolean {
   const mayHavePod = pods.some(
     ({ name, terminating }) => !terminating && view.candidateMemberIds(name).includes(id),
   );
@@ -53,7 +54,8 @@ function hasNoPod({ id }: MemberView, view: ClusterView, { pods }: Cluster): boo
 
 /**
  * Returns the name that the member's pod would have. Prefers the peer URL, since a member that never started has no
- * name. Returns an empty string if no member with a pod has that URL's domain: it may run in another namespace.
+ * name. Returns an empty string if no member with a pod has that URL's domain, because the member may then run
+ * in another namespace.
  */
 function guessPodName(member: MemberView, view: ClusterView): string {
   const [label, domain] = splitPeerHost(member);
@@ -68,15 +70,18 @@ function guessPodName(member: MemberView, view: ClusterView): string {
   return isSameDomain ? label : '';
 }
 
-function splitPeerHost({ peerUrls: [url = ''] }: MemberView): readonly [string, string] {
+/** Splits the host of the member's first peer URL at its first dot. */
+function splitPeerHost({
+  peerUrls: [url = ''],
+}: MemberView): readonly [label: string, domain: string] {
   const [label = '', ...domain] = (URL.parse(url)?.hostname ?? '').split('.');
   return [label, domain.join('.')];
 }
 
-function formatRemoval(
+function formatRemoveCommands(
   members: readonly MemberView[],
   view: ClusterView,
-  cluster: Cluster,
+  cluster: GuardsAndPods,
 ): string {
   const healthyVoter = view.members.find(({ learner, health }) => !learner && health === 'Healthy');
   return members

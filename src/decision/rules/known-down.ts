@@ -9,17 +9,19 @@ import type { DownCause } from '../situation.ts';
 import { formatClusterName, getTargetName } from '../messages/format.ts';
 import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.ts';
 
+/** Allows the deletion of a pod whose member is already down, if no data is lost for good. */
 export const rule: Rule = {
   id: 'known-down',
   reason: 'KnownDown',
   why: 'its container is down on a Ready node, or its node is out of service, and its member is silent; its data outlives it, or a quorum of healthy voters is left',
-  // If the claim is deleted too, later rules must require a proof: the other members may lag behind
-  // this one.
+  // This rule does not apply if the pod's volume claim is deleted too. The other members may lag behind this member, so
+  // later rules must require a proof.
   applies: (context) =>
     isKnownDown(context) && !losesVolume(context) && evaluateAfterQuery(context, canBeReplaced),
   outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
 };
 
+/** Allows the garbage collector to delete the stopped pods of an etcd cluster that its operator has paused. */
 export const garbageCollectionRule: Rule = {
   id: 'collected-after-pause',
   reason: 'KnownDown',

@@ -37,6 +37,8 @@ import {
 import { allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
 import { applyUnknownPolicy } from './unverifiable.ts';
 
+// The rules and messages for the reason LeaderProtected: the target pod runs the leader, or a member that may be or become it.
+
 export const leader: Rule = {
   id: 'leader',
   reason: 'LeaderProtected',
@@ -93,18 +95,18 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
 function canAttemptHandOff(context: RuleContext): boolean {
   const { handOff, obstacle } = context.situation;
   if (handOff.kind !== 'none' || obstacle !== null || hasStaleReservation(context)) return false;
-  return getsHandOff(context) && canTransferLeadership(context);
+  return isCallerEligibleForHandOff(context) && canTransferLeadership(context);
 }
 
-function getsHandOff({ guard, situation }: RuleContext): boolean {
+function isCallerEligibleForHandOff({ guard, situation }: RuleContext): boolean {
   if (guard === null) return false;
   const { operation, user } = situation.request;
-  // The operator's request will be allowed anyway, so leadership should move first.
+  // A request from the operator that manages this etcd will be allowed anyway, so leadership should move first.
   return isEligibleForHandOff(guard.policy, operation, user) || isAllowedAsOperator(situation);
 }
 
 function canTransferLeadership(context: RuleContext): boolean {
-  // A CORRUPT alarm names no member, so the successor might be the damaged one.
+  // If a CORRUPT alarm does not say which member is damaged, the successor might be that member.
   if (context.view?.hasCorruptAlarmWithoutMember === true) return false;
   return (
     context.answer?.kind === 'status' &&
@@ -126,7 +128,7 @@ function findSuccessor(context: RuleContext): LeaderRef | null {
   return chooseSuccessor(context.remainingHealthyVoters, context.situation.pods);
 }
 
-/** Evaluates a hand-off in a dry run. Leadership is not moved, but the allow still needs a proof. */
+/** Evaluates a hand-off in a dry run. Leadership is not moved, but allowing the request still needs a proof. */
 function evaluateDryRunHandOff(context: RuleContext, successor: string): RuleResult | ProofStep {
   if (context.situation.proof === null) return buildProofStep(context);
   if (!evaluateProof(context).holds) return applyUnknownPolicy(context);

@@ -17,6 +17,7 @@ export const noSignOfEtcd: Rule = {
     const isUnrelatedPod =
       target.noSignOfEtcd === true && context.guard?.membersRunOnNodes !== true;
     if (!isUnrelatedPod || !hasNeverSeenQuorum(context)) return false;
+    // etcd has not been queried yet: query it first, unless an obstacle prevents that.
     if (answers === null) return obstacle === null ? { kind: 'ask' } : true;
     return [...answers.values()].every(({ kind }) => kind === 'silent');
   },

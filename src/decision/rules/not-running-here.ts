@@ -20,7 +20,7 @@ export const finished: Rule = {
 };
 
 /**
- * True if the pod has finished. Excludes stand-ins, whose phase says nothing about the member, and
+ * True if the pod's phase is Succeeded or Failed. Excludes stand-in pods, whose phase says nothing about the member, and
  * pods whose volume would be deleted with them.
  */
 function isFinishedMemberPod(context: RuleContext): boolean {

@@ -27,6 +27,8 @@ import {
 } from '../messages/format.ts';
 import { allow, deny, type Rule, type RuleMessages } from './rule.ts';
 
+// The rules and messages for the reason QuorumAtRisk: without the target pod, too few healthy voters would remain.
+
 export const onlyVoterWarned: Rule = {
   id: 'only-voter-warned',
   reason: 'QuorumAtRisk',
@@ -95,8 +97,7 @@ function describeUnusedReservation(context: RuleContext, reservation: Reservatio
     const why = `${getTargetName(context)} has to wait: it was allowed to restart or go ${formatReservationAge(reservation)}.`;
     return { why: [why], next: [[retry]] };
   }
-  // A reservation with a successor may come from an interrupted hand-off, where no deletion was
-  // allowed.
+  // A reservation with `handOffTo` may be left from an interrupted hand-off. In that case no deletion was allowed.
   const history =
     reservation.handOffTo === null
       ? `The deletion of ${getTargetName(context)} was allowed ${formatReservationAge(reservation)}, but`

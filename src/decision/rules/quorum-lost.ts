@@ -21,11 +21,11 @@ export const rule: Rule = {
 export const messages: RuleMessages = {
   message: (context) => {
     const { answering, missing } = groupPodsByAnswer(context);
-    const answer = `${formatNames(answering)} ${answering.length === 1 ? 'answers' : 'answer'}`;
+    const whoAnswers = `${formatNames(answering)} ${answering.length === 1 ? 'answers' : 'answer'}`;
     const listPodsCommand = `kubectl get pods -n ${context.situation.target.namespace}`;
     return formatPodDenial(context, {
       why: [
-        `${formatClusterName(context)} has no leader${missing.length === 0 ? ', although' : ': only'} ${answer}.`,
+        `${formatClusterName(context)} has no leader${missing.length === 0 ? ', although' : ': only'} ${whoAnswers}.`,
         `The last copy of the data may be in ${getTargetName(context)}. ${describeDataAtRisk(context)}`,
       ],
       next:
@@ -39,8 +39,9 @@ export const messages: RuleMessages = {
 };
 
 /**
- * Splits the pods into answering and missing ones. Also reports voters that the member lists
- * contain but that have no pod, because no election can succeed while most voters are missing.
+ * Splits the pod names into those that answered Status and those that did not (`missing`). If etcd lists more voters
+ * than there are pods, `missing` ends with a phrase for those voters, because no election can succeed while most voters
+ * are missing.
  */
 function groupPodsByAnswer({ situation: { answers, pods } }: RuleContext) {
   const podNames = pods.map(({ name }) => name);

@@ -19,8 +19,8 @@ export type RuleResult = AllowOutcome | Pick<Deny, 'kind' | 'reason'>;
 export type AllowOutcome = Pick<Allow, 'kind' | 'reason' | 'reserve' | 'successor'>;
 
 /**
- * The message builders for one reason. The message for an allowed request is one sentence; that for a denial is built
- * with `formatPodDenial`.
+ * The message builders for one reason. The message for an allowed request is one sentence. The message for a denial is
+ * built with `formatPodDenial`.
  */
 export interface RuleMessages {
   readonly message: (context: RuleContext) => string;
@@ -40,7 +40,7 @@ export function deny(reason: Reason): RuleResult {
 
 /**
  * Evaluates a condition that needs etcd's answers. If etcd has not been queried yet, returns the
- * `ask` step, or false if an obstacle prevents the query.
+ * `ask` step, or false if etcd can't be queried, for example because the review is out of time.
  */
 export function evaluateAfterQuery(
   context: RuleContext,

@@ -1,6 +1,7 @@
 import { formatClusterName, getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
+/** Allows the deletion of any pod of an etcd cluster that `spec.suspend` marks as being shut down. */
 export const rule: Rule = {
   id: 'suspended',
   reason: 'Suspended',
@@ -10,13 +11,14 @@ export const rule: Rule = {
   outcome: () => allow('Suspended', { reserve: 'no' }),
 };
 
+/** Allows the deletion of a pod whose whole StatefulSet is shutting down, if the policy permits that. */
 export const withStatefulSet: Rule = {
   id: 'shut-down',
   reason: 'Suspended',
   why: 'its StatefulSet is deleted, scaled to 0 or recreates its pods, and each EtcdGuard that selects the pod has `shutdown: Allow`',
   applies: ({ situation: { guards, target } }) =>
     target.shutDown === true && guards.every(({ policy }) => policy.shutdown === 'Allow'),
-  // The StatefulSet may be scaled up again before this pod is removed.
+  // Try to write a reservation, because the StatefulSet may be scaled up again before this pod is removed.
   outcome: () => allow('Suspended', { reserve: 'ifPossible' }),
 };
 

@@ -29,6 +29,11 @@ import {
   type RuleMessages,
 } from './rule.ts';
 
+/*
+ * The rules for deletions whose safety can't be verified, and their messages. An obstacle is something that keeps the
+ * review from gathering more information, such as a timeout or an unavailable ledger.
+ */
+
 export const notQueried: Rule = {
   id: 'not-asked',
   reason: 'Unverifiable',
@@ -142,7 +147,10 @@ export const messages: RuleMessages = {
   message: (context) =>
     formatPodDenial(context, {
       ...(describeLastCopy(context) ??
-        withCredentialsAdvice(describeUnreachable(context) ?? describeUnclear(context), context)),
+        withCredentialsAdvice(
+          describeUnreachable(context) ?? describeUnverifiedDenial(context),
+          context,
+        )),
       offersOverride: true,
     }),
   policyMessage: (context) =>
@@ -207,7 +215,7 @@ function withCredentialsAdvice(denial: PodDenial, context: RuleContext): PodDeni
     : { ...denial, why: [...denial.why, change.why], next: change.next };
 }
 
-function describeUnclear(context: RuleContext): PodDenial {
+function describeUnverifiedDenial(context: RuleContext): PodDenial {
   const summary = `Can't tell whether ${formatClusterName(context)} can spare ${getTargetName(context)}: ${describeCause(context)}.`;
   return { why: [summary, describeDataAtRisk(context)], next: [[suggestNextStep(context)]] };
 }

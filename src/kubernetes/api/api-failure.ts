@@ -41,17 +41,17 @@ export function parseApiStatus(value: unknown): Partial<z.infer<typeof statusSch
 export function describeAction({ verb, resource, name, subresource }: ApiAction): string {
   const resourceText = `${resource.plural}${formatGroup(resource, '.')}`;
   const nameText = name === undefined ? '' : ` ${name}`;
-  const part = subresource === undefined ? '' : ` (${subresource})`;
-  return `${verb} ${resourceText}${nameText}${part}${formatNamespace(resource)}`;
+  const subresourceText = subresource === undefined ? '' : ` (${subresource})`;
+  return `${verb} ${resourceText}${nameText}${subresourceText}${formatNamespace(resource)}`;
 }
 
 function formatNamespace({ namespace }: Resource): string {
   return namespace === null ? '' : ` in namespace ${namespace}`;
 }
 
-function formatGroup({ prefix }: Resource, lead: string): string {
+function formatGroup({ prefix }: Resource, separator: string): string {
   const [, root, group] = prefix.split('/');
-  return root === 'apis' && group !== undefined ? `${lead}${group}` : '';
+  return root === 'apis' && group !== undefined ? `${separator}${group}` : '';
 }
 
 /** True for a 404 that is about this object, not about a missing kind or namespace. */
@@ -67,9 +67,9 @@ export function buildResponseError(action: ApiAction, response: ApiReply): ApiEr
   const description = describeAction(action);
   switch (response.status) {
     case 401: {
-      const why = `the API server does not accept our credentials (${description}: ${detail})`;
+      const errorMessage = `the API server does not accept our credentials (${description}: ${detail})`;
       // An API server that temporarily can't verify tokens also answers 401.
-      return new ApiError('unauthorized', why);
+      return new ApiError('unauthorized', errorMessage);
     }
     case 403:
       return new ApiError('forbidden', describeForbidden(action, detail));
@@ -82,21 +82,24 @@ export function buildResponseError(action: ApiAction, response: ApiReply): ApiEr
       return new ApiError(code, `can't ${description}: ${detail}`);
     }
     default: {
-      const why = `the API server refused to ${description} with HTTP ${response.status}: ${detail}`;
-      return new ApiError(classifyStatus(response.status), why);
+      const errorMessage = `the API server refused to ${description} with HTTP ${response.status}: ${detail}`;
+      return new ApiError(classifyStatus(response.status), errorMessage);
     }
   }
 }
 
-/** Describes a 403. Names the missing permission if RBAC sent it; admission webhooks and quotas also answer 403. */
+/**
+ * Describes a 403. Names the missing permission only if the 403 came from RBAC; admission webhooks and quotas also answer
+ * 403.
+ */
 function describeForbidden(action: ApiAction, detail: string): string {
   if (!/ cannot \w+ /.test(detail)) return `may not ${describeAction(action)}: ${detail}`;
   const { verb, resource, subresource } = action;
-  const part = subresource === undefined ? '' : `/${subresource}`;
-  const what = `"${verb}" on "${resource.plural}${part}"`;
+  const subresourceText = subresource === undefined ? '' : `/${subresource}`;
+  const permission = `"${verb}" on "${resource.plural}${subresourceText}"`;
   const group = formatGroup(resource, ' of API group ');
   const scope = resource.namespace === null ? ' in all namespaces' : formatNamespace(resource);
-  return `missing permission ${what}${group}${scope}: ${detail}`;
+  return `missing permission ${permission}${group}${scope}: ${detail}`;
 }
 
 function describeNotServed(action: ApiAction, detail: string): string {
@@ -119,13 +122,13 @@ function describeNetworkError(error: unknown): string {
 }
 
 export function buildTimeoutError(action: ApiAction, timeoutMs: number): ApiError {
-  const why = `no answer from the API server within ${timeoutMs} ms (${describeAction(action)})`;
-  return new ApiError('timeout', why);
+  const errorMessage = `no answer from the API server within ${timeoutMs} ms (${describeAction(action)})`;
+  return new ApiError('timeout', errorMessage);
 }
 
-export function buildMalformedError(action: ApiAction, what: string): ApiError {
-  const why = `the API server's answer to ${describeAction(action)} is ${what}`;
-  return new ApiError('refused', why);
+export function buildMalformedError(action: ApiAction, problem: string): ApiError {
+  const errorMessage = `the API server's answer to ${describeAction(action)} is ${problem}`;
+  return new ApiError('refused', errorMessage);
 }
 
 export function buildTooLargeError(

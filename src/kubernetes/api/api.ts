@@ -14,14 +14,14 @@ export type ObjectMeta = Metadata & {
   readonly resourceVersion: string;
 };
 
-/** A collection of objects of type T; resources.ts has the built-in ones. */
+/** An API resource: the collection of objects of type T. resources.ts defines the built-in resources. */
 export interface Resource<T extends KubernetesObject = KubernetesObject> {
   /** `/api/v1` or `/apis/GROUP/VERSION`. */
   readonly prefix: string;
   readonly plural: string;
   /** Null for a cluster-scoped resource, or for all namespaces. */
   readonly namespace: string | null;
-  /** Checks the fields of the kind. Every object that the API server returns goes through it. */
+  /** Validates the fields that are specific to this kind. It is called for every object that the API server returns. */
   readonly parse: (object: KubernetesObject) => T;
 }
 
@@ -45,7 +45,7 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
 
 export interface ListBound {
   readonly maxObjects: number;
-  /** The limit on the JSON of all objects after `transform`, and on each page as it is sent. */
+  /** The maximum size of the JSON of all objects after `transform`. It also limits each page that the API server sends. */
   readonly maxBytes: number;
 }
 
@@ -145,9 +145,9 @@ const PERMANENT_CODES: ReadonlySet<ApiError['code']> = new Set([
 ]);
 
 /**
- * True if the failure may go away by itself. Any failure that is not known to be permanent counts. A transient
- * failure says nothing about the object or about our permissions, and a write may have been carried out in spite of
- * it.
+ * True if the failure may go away by itself, which is assumed of any failure that is not known to be permanent. A
+ * transient failure says nothing about the object or about our permissions, and a write that failed this way may still
+ * have been carried out.
  */
 export function isTransient({ code }: ApiError): boolean {
   return !PERMANENT_CODES.has(code);

@@ -20,16 +20,16 @@ export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery, 
    */
   dryRun(request: DryRunRequest, timeoutMs: number): Promise<DryRunAnswer>;
   /**
-   * Stops waiting for a long Retry-After, such as a starting API server sends. For callers that retry anyway and
-   * report progress meanwhile.
+   * Makes requests fail instead of waiting out a long Retry-After, which an API server sends while it starts. This is for
+   * callers that retry anyway and report progress meanwhile.
    */
   failFast(): void;
 }
 
 /**
  * Reads the configuration and returns a client that connects on first use. Rejects with an ApiError if the
- * configuration is unusable. This module loads client-node, so import it only where Kubernetes is used. ADR 0017
- * says why client-node's own clients are not used.
+ * configuration is unusable. This module loads @kubernetes/client-node, so import it only where Kubernetes is used.
+ * ADR 0017 explains why that library's API clients are not used.
  */
 export async function connectKubernetes(
   access: ClusterAccess,

@@ -24,8 +24,9 @@ interface LoadedConfig {
 }
 
 interface CachedCredentials extends ApiCredentials {
-  /** Fingerprints to detect changes: of all inputs, and of the inputs of the agent. */
+  /** Changes whenever the TLS options, the proxy, the headers or `auth` change. */
   readonly fingerprint: string;
+  /** Changes only with the TLS options or the proxy, in which case a new agent is needed. */
   readonly agentFingerprint: string;
 }
 
@@ -43,10 +44,11 @@ const RELOAD_INTERVAL_MS = 10_000;
 export class CredentialSource {
   readonly #access: ClusterAccess;
   #loaded: LoadedConfig;
-  #derived: CachedCredentials | null = null;
-  #derivedAt = -Infinity;
-  #deriving: { readonly promise: Promise<CachedCredentials>; readonly since: number } | null = null;
-  #reload = false;
+  #cached: CachedCredentials | null = null;
+  #cachedAt = -Infinity;
+  #pendingUpdate: { readonly promise: Promise<CachedCredentials>; readonly since: number } | null =
+    null;
+  #needsReload = false;
   #reloadedAt = -Infinity;
 
   private constructor(access: ClusterAccess, loaded: LoadedConfig) {
@@ -56,7 +58,7 @@ export class CredentialSource {
 
   /** Reads the configuration. Does not connect or run a plugin yet. */
   static async open(access: ClusterAccess): Promise<CredentialSource> {
-    return new CredentialSource(access, await load(access));
+    return new CredentialSource(access, await loadConfig(access));
   }
 
   get config(): ResolvedConfig {
@@ -69,27 +71,27 @@ export class CredentialSource {
    */
   async current(): Promise<ApiCredentials> {
     const now = performance.now();
-    if (this.#derived !== null && now - this.#derivedAt < FILE_CACHE_MS) return this.#derived;
-    if (this.#deriving === null || now - this.#deriving.since > PLUGIN_TIMEOUT_MS) {
-      const promise = this.#derive();
-      const deriving = { promise, since: now };
-      this.#deriving = deriving;
-      const settled = (): void => {
-        if (this.#deriving === deriving) this.#deriving = null;
+    if (this.#cached !== null && now - this.#cachedAt < FILE_CACHE_MS) return this.#cached;
+    if (this.#pendingUpdate === null || now - this.#pendingUpdate.since > PLUGIN_TIMEOUT_MS) {
+      const promise = this.#updateCache();
+      const pendingUpdate = { promise, since: now };
+      this.#pendingUpdate = pendingUpdate;
+      const clearPendingUpdate = (): void => {
+        if (this.#pendingUpdate === pendingUpdate) this.#pendingUpdate = null;
       };
-      promise.then(settled, settled);
+      promise.then(clearPendingUpdate, clearPendingUpdate);
     }
-    return this.#deriving.promise;
+    return this.#pendingUpdate.promise;
   }
 
   /** Refreshes the credentials after a 401. Returns null if they have not changed. */
   async refresh(rejected: ApiCredentials): Promise<ApiCredentials | null> {
-    if (this.#derived === rejected) {
+    if (this.#cached === rejected) {
       const now = performance.now();
-      this.#derivedAt = -Infinity;
+      this.#cachedAt = -Infinity;
       if (now - this.#reloadedAt >= RELOAD_INTERVAL_MS) {
         this.#reloadedAt = now;
-        this.#reload = true;
+        this.#needsReload = true;
       }
     }
     const next = await this.current();
@@ -98,32 +100,33 @@ export class CredentialSource {
 
   /** Closes the idle connections. If one connection was dead, the others may be too. */
   dropIdle(): void {
-    if (this.#derived !== null) closeIdle(this.#derived.agent);
+    if (this.#cached !== null) closeIdle(this.#cached.agent);
   }
 
   close(): void {
-    this.#derived?.agent.destroy();
+    this.#cached?.agent.destroy();
   }
 
-  async #derive(): Promise<CachedCredentials> {
-    const reload = this.#reload;
-    this.#reload = false;
+  async #updateCache(): Promise<CachedCredentials> {
+    const needsReload = this.#needsReload;
+    this.#needsReload = false;
     try {
-      if (reload) this.#loaded = await load(this.#access);
-      const next = await derive(this.#loaded, this.#derived);
-      if (this.#derived !== null && this.#derived.agent !== next.agent) retire(this.#derived.agent);
-      this.#derived = next;
-      this.#derivedAt = performance.now();
+      if (needsReload) this.#loaded = await loadConfig(this.#access);
+      const next = await buildCredentials(this.#loaded, this.#cached);
+      if (this.#cached !== null && this.#cached.agent !== next.agent)
+        closeWhenIdle(this.#cached.agent);
+      this.#cached = next;
+      this.#cachedAt = performance.now();
       return next;
     } catch (error) {
       // A file may be missing while it is being replaced, so keep the previous credentials.
-      if (this.#derived !== null && !reload) return this.#derived;
+      if (this.#cached !== null && !needsReload) return this.#cached;
       throw asApiError(error);
     }
   }
 }
 
-async function load(access: ClusterAccess): Promise<LoadedConfig> {
+async function loadConfig(access: ClusterAccess): Promise<LoadedConfig> {
   const resolved = await readClusterAccess(access);
   const config = new KubeConfig();
   try {
@@ -134,7 +137,7 @@ async function load(access: ClusterAccess): Promise<LoadedConfig> {
   return { resolved, config };
 }
 
-async function derive(
+async function buildCredentials(
   { resolved, config }: LoadedConfig,
   previous: CachedCredentials | null,
 ): Promise<CachedCredentials> {
@@ -163,7 +166,7 @@ function pickTlsOptions({ ca, cert, key, rejectUnauthorized, servername }: Reque
     ca: decodePem(ca),
     cert: decodePem(cert),
     key: decodePem(key),
-    // An explicit undefined would override the default.
+    // An explicit undefined would override Node's default.
     ...(rejectUnauthorized !== undefined && { rejectUnauthorized }),
     servername,
   };
@@ -181,7 +184,7 @@ function closeIdle(agent: Agent): void {
 }
 
 /** Closes an agent's connections as soon as their requests and watches have finished. */
-function retire(agent: Agent): void {
+function closeWhenIdle(agent: Agent): void {
   Object.assign(agent, { keepAlive: false });
   closeIdle(agent);
 }
@@ -202,7 +205,7 @@ async function createAgent(
 ): Promise<Agent> {
   const options: AgentOptions = {
     ...tls,
-    // kubectl accepts an IP as tls-server-name. SNI can't carry an IP, so it is only verified.
+    // kubectl accepts an IP as tls-server-name. SNI can't carry an IP, so the IP is only checked against the certificate.
     ...(servername !== undefined && { servername: isIP(servername) === 0 ? servername : '' }),
     checkServerIdentity: (host, certificate) => checkIdentity(servername ?? host, certificate),
     keepAlive: true,

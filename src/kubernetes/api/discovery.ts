@@ -25,7 +25,7 @@ const resourcesSchema = z.object({
   resources: z.array(z.object({ name: z.string(), kind: z.string(), namespaced: z.boolean() })),
 });
 
-/** Implements `ResourceDiscovery`. The callback returns the unchecked JSON at a path, or rejects with an ApiError. */
+/** Implements `ResourceDiscovery.listResources`. `fetchJson` returns the unchecked JSON at a path, or rejects with an ApiError. */
 export async function discover(
   group: string,
   fetchJson: (path: string) => Promise<unknown>,

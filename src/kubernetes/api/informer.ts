@@ -19,7 +19,10 @@ export interface InformerEvents<T> {
   readonly onFailed: (error: ApiError) => void;
 }
 
-/** Which objects to watch, and what to keep of each. If `read` returns null, the object counts as absent. */
+/**
+ * Which objects to watch. `read` converts an object to the value that is cached; if it returns null, the object counts as
+ * absent.
+ */
 interface InformerSource<T, Kind extends KubernetesObject> {
   readonly resource: Resource<Kind>;
   readonly options?: ListOptions<Kind>;
@@ -33,8 +36,8 @@ interface Cached<T> {
 }
 
 /**
- * A cache that a watch keeps current. It stores only what is needed of each object, since there may be thousands
- * of 10 KB each.
+ * A cache that a watch keeps current. It stores only what is needed of each object, since there may be thousands of
+ * objects of 10 KB each.
  */
 export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   readonly #api: Pick<KubernetesApi, 'watch'>;
@@ -43,7 +46,7 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   /** By namespace, then by name. */
   readonly #cache = new Map<string, Map<string, Cached<T>>>();
   #watch: { stop(): void } | null = null;
-  #complete = false;
+  #hasSynced = false;
 
   constructor(
     api: Pick<KubernetesApi, 'watch'>,
@@ -66,13 +69,13 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   }
 
   stop(): void {
-    this.#complete = false;
+    this.#hasSynced = false;
     this.#watch?.stop();
   }
 
   /** True once the first list has arrived. Until then the cache may be missing objects. */
   get complete(): boolean {
-    return this.#complete;
+    return this.#hasSynced;
   }
 
   get count(): number {
@@ -99,7 +102,7 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
     const listed = new Set(
       objects.map(({ metadata: { namespace = '', name } }) => `${namespace}/${name}`),
     );
-    this.#complete = true;
+    this.#hasSynced = true;
     for (const [namespace, byName] of this.#cache) {
       for (const name of byName.keys()) {
         if (!listed.has(`${namespace}/${name}`)) this.#handleDelete({ namespace, name });

@@ -30,11 +30,11 @@ export type ClusterAccess = {
     }
 );
 
-const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
+const SERVICE_ACCOUNT_DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 /**
- * Returns the first that is set of: the given file, KUBECONFIG, the pod's service account, ~/.kube/config. Returns
- * null if none is. Reads no file.
+ * Chooses the first available source, in this order: the given file, KUBECONFIG, the pod's service account,
+ * ~/.kube/config. Returns null if there is none. Does not read any file.
  */
 export function findClusterAccess(
   kubeconfig: string | null,
@@ -50,7 +50,7 @@ export function findClusterAccess(
   const port = getVariable('KUBERNETES_SERVICE_PORT');
   if (host !== '' && port !== '') {
     const server = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
-    return { kind: 'service-account', server, directory: SERVICE_ACCOUNT, environment };
+    return { kind: 'service-account', server, directory: SERVICE_ACCOUNT_DIRECTORY, environment };
   }
   const home = getVariable('HOME');
   if (home === '') return null;
@@ -110,7 +110,7 @@ function buildFileSchema(directory: string) {
   });
 }
 
-/** Builds the KUBERNETES_EXEC_INFO variable for a credential plugin, which client-node does not set. */
+/** Builds the KUBERNETES_EXEC_INFO variable for a credential plugin, which @kubernetes/client-node does not set. */
 function buildExecInfo(apiVersion: string | null | undefined) {
   const info = {
     apiVersion: apiVersion ?? 'client.authentication.k8s.io/v1',
@@ -222,8 +222,8 @@ function buildResolvedConfig(parts: {
   const { tokenFile, ...user } = parts.user;
   const { 'proxy-url': proxy, ...cluster } = parts.cluster;
   const { server } = cluster;
-  // client-node refuses plain HTTP (`kubectl proxy`) unless there is no TLS to verify.
-  const plain = server.startsWith('http:') ? { 'insecure-skip-tls-verify': true } : {};
+  // @kubernetes/client-node refuses plain HTTP, which `kubectl proxy` serves, unless insecure-skip-tls-verify is set.
+  const plainHttpSettings = server.startsWith('http:') ? { 'insecure-skip-tls-verify': true } : {};
   return {
     server: server.replace(/\/+$/, ''),
     namespace: parts.namespace || null,
@@ -231,7 +231,7 @@ function buildResolvedConfig(parts: {
     // The kubeconfig's proxy-url takes precedence over the environment.
     proxy: proxy || findProxy(new URL(server), parts.environment),
     kubeconfig: {
-      clusters: [{ name: 'cluster', cluster: { ...cluster, ...plain } }],
+      clusters: [{ name: 'cluster', cluster: { ...cluster, ...plainHttpSettings } }],
       users: [{ name: 'user', user }],
       contexts: [{ name: 'context', context: { cluster: 'cluster', user: 'user' } }],
       'current-context': 'context',

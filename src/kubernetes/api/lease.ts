@@ -48,7 +48,7 @@ export class Lease {
   readonly #events: LeaseEvents;
   readonly #resource: Resource<StoredLease>;
   readonly #queue = new WorkQueue(() => (this.#attempt = this.#runAttempt()));
-  #expiry: NodeJS.Timeout | undefined;
+  #expiryTimer: NodeJS.Timeout | undefined;
   /** The attempt in progress. It never rejects. */
   #attempt = Promise.resolve(0);
   #stopped = false;
@@ -57,9 +57,9 @@ export class Lease {
   /** When the last successful renewal started, or null if this process does not hold the Lease. */
   #renewedAt: number | null = null;
   /** The Lease as this process last wrote it. */
-  #written: StoredLease | null = null;
+  #lastWritten: StoredLease | null = null;
   /** The latest resourceVersion of the Lease, and when this process first saw it. */
-  #seen: { readonly version: string; readonly at: number } | null = null;
+  #lastObserved: { readonly version: string; readonly at: number } | null = null;
 
   constructor(api: KubernetesApi, config: LeaseConfig, events: LeaseEvents) {
     this.#api = api;
@@ -99,7 +99,7 @@ export class Lease {
 
   #reportFailure(error: unknown): void {
     const failure = toApiError(error, 'the Lease could not be used');
-    // Another replica was quicker.
+    // These errors mean that another replica wrote the Lease first.
     const hasLostRace = failure.code === 'conflict' || failure.code === 'exists';
     if (!hasLostRace && !this.#stopped) this.#events.onFailed(failure);
   }
@@ -109,8 +109,8 @@ export class Lease {
     const startedAt = performance.now();
     const object = await this.#api.get(this.#resource, name, this.#getTimeoutMs());
     const previousSpec = object?.spec ?? {};
-    const isOwn = previousSpec.holderIdentity === identity;
-    if (object !== null && !isOwn && !this.#isFree(object, previousSpec)) {
+    const isHolder = previousSpec.holderIdentity === identity;
+    if (object !== null && !isHolder && !this.#isFree(object, previousSpec)) {
       this.#stopLeading();
       return;
     }
@@ -123,9 +123,9 @@ export class Lease {
         metadata: { namespace, name },
         spec: { ...spec, leaseTransitions: 0 },
       };
-      this.#written = await this.#api.create(this.#resource, lease, timeoutMs);
+      this.#lastWritten = await this.#api.create(this.#resource, lease, timeoutMs);
     } else {
-      this.#written = await this.#api.replace(this.#resource, withSpec(object, spec), {
+      this.#lastWritten = await this.#api.replace(this.#resource, withSpec(object, spec), {
         timeoutMs,
       });
     }
@@ -136,12 +136,12 @@ export class Lease {
   #isFree({ metadata }: StoredLease, spec: LeaseSpec): boolean {
     if (!spec.holderIdentity) return true;
     const now = performance.now();
-    if (this.#seen?.version !== metadata.resourceVersion) {
-      this.#seen = { version: metadata.resourceVersion, at: now };
+    if (this.#lastObserved?.version !== metadata.resourceVersion) {
+      this.#lastObserved = { version: metadata.resourceVersion, at: now };
     }
     const seconds = spec.leaseDurationSeconds ?? 0;
     const durationMs = seconds > 0 ? seconds * 1_000 : DURATION_MS;
-    return now - this.#seen.at >= durationMs;
+    return now - this.#lastObserved.at >= durationMs;
   }
 
   /** Returns a request timeout that does not extend past the renew deadline. */
@@ -153,17 +153,17 @@ export class Lease {
 
   #recordRenewal(startedAt: number): void {
     this.#renewedAt = startedAt;
-    clearTimeout(this.#expiry);
+    clearTimeout(this.#expiryTimer);
     const remainingMs = startedAt + RENEW_DEADLINE_MS - performance.now();
-    this.#expiry = setTimeout(() => this.#stopLeading(), Math.max(0, remainingMs));
-    this.#expiry.unref();
+    this.#expiryTimer = setTimeout(() => this.#stopLeading(), Math.max(0, remainingMs));
+    this.#expiryTimer.unref();
     if (this.#isLeading || this.#stopped) return;
     this.#isLeading = true;
     this.#events.onStartedLeading();
   }
 
   #stopLeading(): void {
-    clearTimeout(this.#expiry);
+    clearTimeout(this.#expiryTimer);
     this.#renewedAt = null;
     if (!this.#isLeading) return;
     this.#isLeading = false;
@@ -171,13 +171,13 @@ export class Lease {
   }
 
   async #release(): Promise<void> {
-    if (this.#written === null) return;
+    if (this.#lastWritten === null) return;
     const releasedSpec = {
       holderIdentity: '',
       leaseDurationSeconds: 1,
       renewTime: formatMicroTime(),
     };
-    const released = withSpec(this.#written, releasedSpec);
+    const released = withSpec(this.#lastWritten, releasedSpec);
     // If the release fails, the Lease expires by itself.
     await this.#api
       .replace(this.#resource, released, { timeoutMs: RETRY_MS })
@@ -191,13 +191,13 @@ function buildRenewedSpec(
   identity: string,
 ) {
   const now = formatMicroTime();
-  const isOwn = holderIdentity === identity;
+  const isHolder = holderIdentity === identity;
   return {
     holderIdentity: identity,
     leaseDurationSeconds: DURATION_MS / 1_000,
-    acquireTime: isOwn && acquireTime ? acquireTime : now,
+    acquireTime: isHolder && acquireTime ? acquireTime : now,
     renewTime: now,
-    leaseTransitions: (leaseTransitions ?? 0) + (isOwn ? 0 : 1),
+    leaseTransitions: (leaseTransitions ?? 0) + (isHolder ? 0 : 1),
   };
 }
 

@@ -14,7 +14,10 @@ export class ListCollector<T extends KubernetesObject> {
     this.#options = options;
   }
 
-  /** Adds a page. `remainingCount` is the server's `remainingItemCount`. Throws an ApiError if `bound` is exceeded. */
+  /**
+   * Adds a page. `remainingCount` is the server's `remainingItemCount`. Throws an ApiError if the list exceeds the size
+   * limits in `bound`.
+   */
   add(page: readonly T[], remainingCount = 0): void {
     const { filter = () => true, transform = (object) => object, bound } = this.#options;
     for (const object of page.filter(filter).map(transform)) {

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { labelKey, labelSelector, labelValue, requirement } from '../guards/schema.ts';
 
 /*
- * Schemas of the metav1 types that our CRDs use. `meta` adds the JSON Schema equivalent of a refinement, so that a
- * CRD can be compared in full with what this program checks.
+ * Schemas of the metav1 types that our CRDs use. zod's `refine` has no JSON Schema form, so `meta` states the same
+ * rule in JSON Schema. That way, a CRD can be compared in full with the checks that this program makes.
  */
 
 export const dateTime = z.iso.datetime({

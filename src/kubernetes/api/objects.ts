@@ -7,7 +7,7 @@ import { ListCollector } from './list-collector.ts';
 import type { Call, CallDeadline, Query, Transport } from './transport.ts';
 
 const PAGE_SIZE = '500';
-/** Parsing a page blocks the event loop, so background lists (those with a `bound`) use smaller pages. */
+/** Parsing a page blocks the event loop, so background lists (those with a size limit, `bound`) use smaller pages. */
 const BOUNDED_PAGE_SIZE = '200';
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
@@ -23,7 +23,7 @@ const listSchema = z.object({
   items: z.array(z.unknown()).nullish(),
 });
 
-/** Parses an object of a resource. Returns null if it lacks a name, a uid or a resourceVersion. */
+/** Parses an object that the API server has stored. Returns null if the object lacks a name, a uid or a resourceVersion. */
 export function parseStored<T extends KubernetesObject>(
   resource: Resource<T>,
   content: unknown,
@@ -88,7 +88,7 @@ export async function listAll<T extends KubernetesObject>(
   for (;;) {
     const response = await transport.exchange({ ...pageCall, query }, deadline);
     if (response.status === 410 && query['continue'] !== undefined) {
-      // The continue token has expired. Start again without paging, which can't expire.
+      // The continue token has expired. Start again with one unpaged request, which needs no token.
       collector = new ListCollector(call.resource, options);
       query = selectors;
       continue;
@@ -120,12 +120,12 @@ function parsePage<T extends KubernetesObject>(
   if (list === undefined) throw buildMalformedError(call, 'no list');
   const { apiVersion, kind, items, metadata } = list;
   // List items have no apiVersion and kind. Add them, so that an object is the same from a list and from a get.
-  const type = {
+  const typeMeta = {
     ...(apiVersion !== undefined && { apiVersion }),
     ...(kind.endsWith('List') && { kind: kind.slice(0, -'List'.length) }),
   };
   return {
-    objects: (items ?? []).map((item) => ({ ...type, ...requireObject(call, item) })),
+    objects: (items ?? []).map((item) => ({ ...typeMeta, ...requireObject(call, item) })),
     resourceVersion: metadata.resourceVersion,
     next: metadata.continue,
     remainingCount: metadata.remainingItemCount,

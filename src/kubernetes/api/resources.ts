@@ -15,7 +15,10 @@ import type { AnyObject, OwnerReference } from '../../objects/metadata.ts';
 import { parsePod } from '../../objects/pod.ts';
 import type { Resource, Stored } from './api.ts';
 
-/* The resources that are built into Kubernetes. A null namespace means all namespaces, in lists and watches only. */
+/*
+ * The resources that are built into Kubernetes. Cluster-scoped resources have a null namespace. For namespaced resources, null
+ * means all namespaces, and is valid only in lists and watches.
+ */
 
 const CORE = '/api/v1';
 const APPS = '/apis/apps/v1';
@@ -61,8 +64,8 @@ export function untypedResource(
 const keepObject: Resource['parse'] = (object) => object;
 
 /**
- * True for a StatefulSet of `apps/v1`. OpenKruise has a kind of the same name; looked up in `apps/v1`, its objects
- * would seem to be deleted.
+ * True for a StatefulSet of `apps/v1`. OpenKruise also has a kind named StatefulSet. Its objects would not be
+ * found in `apps/v1`, and so would seem to be deleted.
  */
 export function isStatefulSet({ apiVersion, kind }: OwnerReference): boolean {
   return kind === 'StatefulSet' && apiVersion === 'apps/v1';

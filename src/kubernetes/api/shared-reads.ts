@@ -4,8 +4,8 @@ import type { KubernetesApi, KubernetesObject } from './api.ts';
 type GuardsApi = Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
 
 /**
- * Wraps an API so that identical reads are cached for `ttlMs`. For callers that inspect many pods of one etcd
- * cluster at once and base no verdict on the result.
+ * Wraps an API client so that identical GET and LIST requests are cached for `ttlMs`. It is meant for callers that inspect
+ * many pods of one etcd cluster at once. Results may be stale, so an admission verdict must not be based on them.
  */
 export function withSharedReads(api: GuardsApi, ttlMs: number): GuardsApi {
   const gets = new ExpiringCache<Promise<KubernetesObject | null>>(ttlMs);
@@ -18,7 +18,7 @@ export function withSharedReads(api: GuardsApi, ttlMs: number): GuardsApi {
       return object && resource.parse(object);
     },
     async list(resource, options, timeoutMs) {
-      // A function can't be part of the key.
+      // `filter` and `transform` are functions, which can't be part of a cache key.
       if (options.filter ?? options.transform) return api.list(resource, options, timeoutMs);
       const key = JSON.stringify([resource, options]);
       const objects = await lists.get(key, () => api.list(resource, options, timeoutMs));

@@ -17,7 +17,7 @@ import type { ApiCredentials, CredentialSource } from './credentials.ts';
 /** Query parameters. Undefined values are left out. */
 export type Query = Readonly<Record<string, string | undefined>>;
 
-/** One HTTP request. The action determines its method and path. */
+/** One HTTP request to the API server. The fields of ApiAction determine its method and path. */
 export interface Call extends ApiAction {
   /** If set, this path is fetched with GET instead, and the action only appears in error messages. */
   readonly path?: string;
@@ -51,8 +51,8 @@ export interface CallDeadline {
 
 /** The error codes of an established connection that was closed. */
 const CONNECTION_CLOSED_CODES = new Set(['ECONNRESET', 'EPIPE']);
-const RETRY_MS = 100;
-const FAIL_FAST_WAIT_MS = 1_000;
+const RETRY_DELAY_MS = 100;
+const FAIL_FAST_MAX_RETRY_DELAY_MS = 1_000;
 
 /**
  * The limit on concurrent requests. In a burst, a TLS handshake for each request would cost more than waiting for
@@ -61,8 +61,8 @@ const FAIL_FAST_WAIT_MS = 1_000;
 const MAX_CONCURRENT_REQUESTS = 32;
 
 /**
- * Sends requests over pooled connections. Rejects only with ApiErrors; an HTTP error status is returned as a
- * response.
+ * Sends requests to the Kubernetes API server over pooled connections. Rejects only with ApiErrors; an HTTP error status
+ * is returned as a response.
  */
 export class Transport {
   readonly #credentials: CredentialSource;
@@ -70,7 +70,7 @@ export class Transport {
   readonly #server: string;
   readonly #closed = new AbortController();
   readonly #semaphore = new Semaphore(MAX_CONCURRENT_REQUESTS);
-  #longestWaitMs = Infinity;
+  #maxRetryDelayMs = Infinity;
 
   constructor(credentials: CredentialSource) {
     const { origin, pathname } = new URL(credentials.config.server);
@@ -78,9 +78,9 @@ export class Transport {
     this.#server = `${origin}${pathname}`.replace(/\/+$/, '');
   }
 
-  /** Stops retrying when Retry-After is a second or more, and returns that response instead. */
+  /** From now on, a response whose Retry-After is a second or more is returned to the caller instead of being retried. */
   failFast(): void {
-    this.#longestWaitMs = FAIL_FAST_WAIT_MS;
+    this.#maxRetryDelayMs = FAIL_FAST_MAX_RETRY_DELAY_MS;
   }
 
   /** Aborts on `close`, with an ApiError as its reason. */
@@ -114,15 +114,15 @@ export class Transport {
    * after a transient failure of a GET, or with refreshed credentials.
    */
   async exchange(call: Call, deadline: CallDeadline): Promise<ApiReply> {
-    const first = await this.#attempt(call, deadline).catch((error: unknown) => {
+    const firstReply = await this.#attempt(call, deadline).catch((error: unknown) => {
       if (!isStaleConnection(call, error)) throw error;
       this.#credentials.dropIdle();
       return null;
     });
-    if (first !== null) {
-      const waitMs = getRetryDelayMs(call, first);
-      const maxWaitMs = Math.min(this.#longestWaitMs, deadline.atMs - performance.now());
-      if (waitMs === null || waitMs >= maxWaitMs) return first;
+    if (firstReply !== null) {
+      const waitMs = getRetryDelayMs(call, firstReply);
+      const maxWaitMs = Math.min(this.#maxRetryDelayMs, deadline.atMs - performance.now());
+      if (waitMs === null || waitMs >= maxWaitMs) return firstReply;
       const { signal } = deadline;
       await delay(waitMs, undefined, { signal }).catch(() => signal.throwIfAborted());
     }
@@ -136,7 +136,7 @@ export class Transport {
     read: (response: IncomingMessage) => Promise<T>,
   ): Promise<T> {
     try {
-      return await read(await this.#open(call, signal));
+      return await read(await this.#sendWithCredentials(call, signal));
     } catch (error) {
       signal.throwIfAborted();
       throw this.toApiError(call, error);
@@ -144,7 +144,7 @@ export class Transport {
   }
 
   /**
-   * Converts a network error to an ApiError. It names both the server and the proxy, since either may be
+   * Converts a network error to an ApiError. The message names both the server and the proxy, since either may be
    * unreachable.
    */
   toApiError(action: ApiAction, error: unknown): ApiError {
@@ -160,7 +160,8 @@ export class Transport {
     this.#credentials.close();
   }
 
-  async #open(call: Call, signal: AbortSignal): Promise<IncomingMessage> {
+  /** Sends the request. After a 401 it refreshes the credentials and, if that yields new ones, sends the request again. */
+  async #sendWithCredentials(call: Call, signal: AbortSignal): Promise<IncomingMessage> {
     const credentials = await raceWithSignal(this.#credentials.current(), signal);
     const response = await this.#send(call, credentials, signal);
     if (response.statusCode !== 401) return response;
@@ -283,5 +284,5 @@ function getRetryDelayMs(call: Call, { status, headers }: ApiReply): number | nu
   // A 429 means that nothing was done, so any method is safe to retry.
   if (status === 429) return seconds >= 0 ? seconds * 1_000 : null;
   if (status < 500 || getMethod(call) !== 'GET') return null;
-  return seconds >= 0 ? seconds * 1_000 : RETRY_MS * (1 + Math.random());
+  return seconds >= 0 ? seconds * 1_000 : RETRY_DELAY_MS * (1 + Math.random());
 }

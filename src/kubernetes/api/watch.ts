@@ -24,10 +24,11 @@ import { readResponse, type Call, type Transport } from './transport.ts';
 /** The timing of a watch. Delays are randomised within ranges, so that replicas don't act in step. */
 export interface WatchTiming {
   /** The initial and the maximum delay of the exponential backoff. Jitter shortens each delay. */
-  readonly backoffMs: readonly [number, number];
-  readonly relistMs: readonly [number, number];
+  readonly backoffMs: readonly [initial: number, max: number];
+  /** The range of the interval after which all objects are listed again. */
+  readonly relistMs: readonly [min: number, max: number];
   /** The range of the timeout after which the server ends a watch. */
-  readonly watchSeconds: readonly [number, number];
+  readonly watchSeconds: readonly [min: number, max: number];
   /** How long after that timeout an open watch is considered dead. */
   readonly overdueMs: number;
 }
@@ -54,7 +55,7 @@ interface WatchConfig<T extends KubernetesObject> {
 }
 
 /**
- * Lists and watches until stopped. client-node's informer is not used: it ends at the first error, never lists again,
+ * Lists and watches until stopped. The informer of @kubernetes/client-node is not used: it ends at the first error, never lists again,
  * drops a watch after 30 s of quiet, opens a TLS connection for each watch and turns timestamps into Dates.
  */
 export class Watch<T extends KubernetesObject> {
@@ -66,7 +67,7 @@ export class Watch<T extends KubernetesObject> {
   /** The resourceVersion to resume from, or null if a list is needed first. */
   #resourceVersion: string | null = null;
   #relistAt = 0;
-  /** The number of attempts since a watch last stayed open for a while. */
+  /** The number of attempts since a watch last stayed open for as long as the maximum backoff. */
   #attempts = 0;
 
   constructor(transport: Transport, config: WatchConfig<T>, events: WatchEvents<T>) {

@@ -5,7 +5,7 @@ import { ApiError, isTransient, orApiError, type ApiGetter } from '../api/api.ts
 import { getErrorCode } from '../../text/error.ts';
 import { configMapsIn, secretsIn } from '../api/resources.ts';
 
-/** One key of a Secret, a ConfigMap or the node's own files. */
+/** Where a certificate, private key or credential is stored: one key of a Secret, a ConfigMap or the node's files. */
 export interface Source {
   readonly kind: 'Secret' | 'ConfigMap' | 'NodeFiles';
   readonly name: string;
@@ -37,7 +37,7 @@ export class SettingsError extends Error {
   }
 }
 
-/** The keys of a Secret, of a ConfigMap or of the node's files. */
+/** The data, by key, of a Secret, a ConfigMap or the node's files. */
 type Contents = Pick<ConfigMap, 'data' | 'binaryData'>;
 
 export interface SourceReaders {
@@ -58,10 +58,10 @@ export async function readSources(
     return api.get(configMapsIn(namespace), name, timeoutMs);
   };
   const distinct = new Map(sources.map((source) => [getObjectId(source), source]));
-  const reads = [...distinct].map(
+  const requests = [...distinct].map(
     async ([id, reference]) => [id, await orApiError(get(reference))] as const,
   );
-  const objects = new Map(await Promise.all(reads));
+  const objects = new Map(await Promise.all(requests));
   const getObject = (source: Source): Contents => {
     const object = objects.get(getObjectId(source)) ?? null;
     if (object instanceof ApiError) {
@@ -112,7 +112,7 @@ function getContent({ data, binaryData }: Contents, { kind, key }: Source): Buff
   return binary === '' ? null : toUtf8(Buffer.from(binary, 'base64'));
 }
 
-/** Returns the value of a key, or an empty string. A key such as `constructor` must not find the prototype's. */
+/** Returns the value of a key, or an empty string. A key such as `constructor` must not match an inherited property. */
 function getValue(data: Contents['data'], key: string): string {
   return data !== undefined && Object.hasOwn(data, key) ? (data[key] ?? '') : '';
 }

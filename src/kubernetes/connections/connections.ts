@@ -25,7 +25,7 @@ interface PooledConnection {
   readonly timer: NodeJS.Timeout;
 }
 
-/** Returns why the EtcdGuard is forbidden to use the node's certificates. Null if it is allowed or does not use them. */
+/** Returns why the EtcdGuard may not use the node's certificates (`tls.fromNode`). Null if it may, or does not use them. */
 export function findFromNodeProblem({
   namespace,
   spec,
@@ -52,16 +52,16 @@ const IDLE_TIMEOUT_MS = 15 * 60_000;
 export class Connections {
   readonly #readers: SourceReaders;
   readonly #connect: (settings: ConnectionSettings) => EtcdCluster;
-  readonly #readsAllSecrets: boolean;
+  readonly #canReadAllSecrets: boolean;
   readonly #pool = new Map<string, PooledConnection>();
 
   constructor(
     api: ApiGetter,
     connect: (settings: ConnectionSettings) => EtcdCluster,
     nodeFiles: ReadNodeFiles = rejectNodeFiles,
-    readsAllSecrets = false,
+    canReadAllSecrets = false,
   ) {
-    this.#readsAllSecrets = readsAllSecrets;
+    this.#canReadAllSecrets = canReadAllSecrets;
     this.#readers = { api, nodeFiles };
     this.#connect = connect;
   }
@@ -71,14 +71,14 @@ export class Connections {
     const { namespace, spec } = guard;
     const failure = findFromNodeProblem({ namespace, spec });
     if (failure !== null) return { failure, isTransient: false };
-    if (this.#readsAllSecrets && spec.members.auth && spec.members.addresses) {
+    if (this.#canReadAllSecrets && spec.members.auth && spec.members.addresses) {
       return { failure: PASSWORD_NOT_ALLOWED, isTransient: false };
     }
     const references = getSourceReferences(namespace, spec.members);
     const usedReferences = Object.values(references).filter((source) => source !== null);
     const sources = await readSources(this.#readers, namespace, usedReferences, timeoutMs);
     try {
-      const settings = buildSettings(spec.members, references, sources, this.#readsAllSecrets);
+      const settings = buildSettings(spec.members, references, sources, this.#canReadAllSecrets);
       return { etcd: this.#getOrConnect(guard.uid, settings, references) };
     } catch (error) {
       if (error instanceof SettingsError)
@@ -119,7 +119,7 @@ export class Connections {
 
 type MembersSpec = GuardSpec['members'];
 type Tls = NonNullable<MembersSpec['tls']>;
-type KeyOfObject = Pick<Source, 'name' | 'key'>;
+type ObjectKeyReference = Pick<Source, 'name' | 'key'>;
 
 const DEFAULT_USER = 'root';
 
@@ -135,7 +135,7 @@ function getSourceReferences(
 ): SourceReferences {
   const toSource = (
     kind: 'Secret' | 'ConfigMap',
-    reference: KeyOfObject | undefined,
+    reference: ObjectKeyReference | undefined,
     field: string,
   ) =>
     reference === undefined
@@ -179,11 +179,11 @@ function buildSettings(
   members: MembersSpec,
   references: SourceReferences,
   sources: Sources,
-  readsAllSecrets: boolean,
+  canReadAllSecrets: boolean,
 ): ConnectionSettings {
   const { tls, auth } = members;
   const { username, password } = references;
-  const requireLine = (source: Source): string => {
+  const requireCredential = (source: Source): string => {
     const content = sources.require(source);
     const problem = findLineProblem(content);
     if (problem === null) return decodeLine(content);
@@ -192,11 +192,11 @@ function buildSettings(
   return {
     tls: tls === undefined ? null : buildTlsSettings(tls, references, sources),
     auth: password && {
-      username: username === null ? (auth?.user ?? DEFAULT_USER) : requireLine(username),
-      password: requireLine(password),
+      username: username === null ? (auth?.user ?? DEFAULT_USER) : requireCredential(username),
+      password: requireCredential(password),
       // Hide the user name, or anyone who can write an EtcdGuard could read any Secret of its namespace from the
       // status.
-      ...(readsAllSecrets &&
+      ...(canReadAllSecrets &&
         username && { shownAs: `(${username.key} of Secret ${username.name})` }),
     },
   };
@@ -223,12 +223,13 @@ function checkTls(tls: TlsSettings, references: SourceReferences): void {
   const problem = findTlsProblem(tls);
   if (problem === null) return;
   const source = references[problem.part];
-  const reason = REASONS.find(([pattern]) => pattern.test(problem.message))?.[1] ?? problem.message;
+  const reason =
+    OPENSSL_EXPLANATIONS.find(([pattern]) => pattern.test(problem.message))?.[1] ?? problem.message;
   throw new SettingsError(`${source?.title} has an unusable ${source?.key}: ${reason}`);
 }
 
 /** Plain explanations of OpenSSL's error messages. */
-const REASONS: readonly (readonly [RegExp, string])[] = [
+const OPENSSL_EXPLANATIONS: readonly (readonly [pattern: RegExp, explanation: string])[] = [
   [/no start line|DECODER routines::unsupported/i, 'it holds none in PEM (-----BEGIN …)'],
   [
     /key values mismatch|key type mismatch/i,

@@ -5,8 +5,8 @@ import { validateCaBundle } from '../../concurrency/server-identity.ts';
 import { getErrorMessage } from '../../text/error.ts';
 
 /**
- * Returns the first of CA, certificate and key that OpenSSL rejects, with its message, or null if all are valid. The
- * message contains nothing of the content.
+ * Checks the CA, the certificate and the key, in that order. Returns the first part that OpenSSL rejects and the error
+ * message, or null if all are valid. The message never quotes the PEM data.
  */
 export function findTlsProblem({ ca, cert, key }: Pick<TlsSettings, PemName>) {
   const checks: Readonly<Record<PemName, () => unknown>> = {
@@ -39,7 +39,7 @@ export function decodeLine(content: Buffer): string {
   return content.toString('utf8').replace(/\r?\n$/, '');
 }
 
-/** Returns why the content is no valid user name or password, such as "is empty", or null if it is valid. */
+/** Returns why the content is not a valid user name or password, such as "is empty", or null if it is valid. */
 export function findLineProblem(content: Buffer): string | null {
   // In another encoding it would be a different password, and etcd's error would not explain why.
   if (!isUtf8(content)) return 'is not in UTF-8: save it so';

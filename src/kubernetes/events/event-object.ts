@@ -28,7 +28,7 @@ const MAX_INSTANCE_LENGTH = 128;
 /** The maximum length of an Event's name before its random suffix. The whole name may have 253 bytes. */
 const MAX_NAME_LENGTH = 200;
 
-/** The apiVersion for object references that have none. */
+/** The apiVersion of each kind, for object references that have none. */
 const API_VERSIONS: Readonly<Record<string, string>> = {
   Pod: 'v1',
   EtcdGuard: API_VERSION,
@@ -77,7 +77,10 @@ export function buildEventPatch({ newEvent, lastMs, count }: EventSeries): Event
   };
 }
 
-/** Fits a message into an Event. A denial loses whole suggested steps, since a truncated command may do harm. */
+/**
+ * Fits a message into an Event. A denial is shortened by leaving out whole suggested steps, since a truncated command may
+ * do harm.
+ */
 function formatMessage(message: string): string {
   const hasCommand = message.includes('\n  ');
   const line = hasCommand ? shortenDenial(message, MAX_MESSAGE_BYTES) : flattenDenial(message);

@@ -11,7 +11,7 @@ import {
 } from './event-object.ts';
 import { eventsIn } from '../api/resources.ts';
 
-/** Is notified about Events that can't be written. */
+/** Receives notifications about Events that can't be written. */
 interface EventsObserver {
   /** Called when writes begin to fail, at most once a minute. */
   onFailing(error: unknown): void;
@@ -21,12 +21,13 @@ interface EventsObserver {
   onDropped(newEvent: NewEvent, dropped: number): void;
 }
 
+/** The repeated occurrences of one Event, and the progress of writing them. */
 interface QueuedSeries {
   series: EventSeries;
   /** The count that the API server has stored, or 0 if it does not have this Event. */
-  written: number;
+  storedCount: number;
   /** The number of occurrences since the series was last written or dropped. */
-  waiting: number;
+  pendingCount: number;
   /** The backoff after the next write. It doubles with each write. */
   backoffMs: number;
   /** When the current backoff ends. */
@@ -63,7 +64,7 @@ export class Events {
   #failing = false;
   #reportedAtMs = -Infinity;
 
-  /** The default instance includes the pid, because replicas on one machine share a host name. */
+  /** `instance` names this replica in its Events. The default includes the pid, because replicas on one machine share a host name. */
   constructor(
     api: KubernetesApi,
     observer: EventsObserver,
@@ -101,17 +102,17 @@ export class Events {
         lastMs,
         count: 0,
       },
-      written: 0,
-      waiting: 0,
+      storedCount: 0,
+      pendingCount: 0,
       backoffMs: INITIAL_BACKOFF_MS,
       dueMs: 0,
       failures: 0,
     };
-    if (!isWaiting(entry) && [...this.#entries.values()].filter(isWaiting).length >= MAX_PENDING) {
+    if (!isPending(entry) && [...this.#entries.values()].filter(isPending).length >= MAX_PENDING) {
       return false;
     }
     entry.series = { ...entry.series, newEvent, lastMs, count: entry.series.count + 1 };
-    entry.waiting += 1;
+    entry.pendingCount += 1;
     this.#remember(key, entry);
     this.#queue.add(key);
     return true;
@@ -122,7 +123,7 @@ export class Events {
     this.#entries.set(key, entry);
     for (const [oldest, candidate] of this.#entries) {
       if (this.#entries.size <= MAX_SERIES) return;
-      if (isWaiting(candidate)) continue;
+      if (isPending(candidate)) continue;
       this.#entries.delete(oldest);
       this.#queue.forget(oldest);
     }
@@ -131,14 +132,14 @@ export class Events {
   /** Writes the series, and returns the milliseconds until it may be written again. */
   async #write(key: string): Promise<number> {
     const entry = this.#entries.get(key);
-    if (entry === undefined || !isWaiting(entry)) {
+    if (entry === undefined || !isPending(entry)) {
       this.#queue.forget(key);
       return 0;
     }
     // Reset the backoff after a long quiet period.
     if (performance.now() - entry.dueMs >= MAX_BACKOFF_MS) entry.backoffMs = INITIAL_BACKOFF_MS;
-    const { backoffMs, waiting } = entry;
-    if (await this.#tryWrite(entry)) entry.waiting -= waiting;
+    const { backoffMs, pendingCount } = entry;
+    if (await this.#tryWrite(entry)) entry.pendingCount -= pendingCount;
     entry.backoffMs = Math.min(backoffMs * 2, MAX_BACKOFF_MS);
     entry.dueMs = performance.now() + backoffMs;
     return backoffMs;
@@ -163,9 +164,9 @@ export class Events {
 
   async #put(entry: QueuedSeries): Promise<void> {
     let sent = entry.series;
-    if (entry.written > 0 && !(await this.#patch(sent))) {
+    if (entry.storedCount > 0 && !(await this.#patch(sent))) {
       // Events expire after about an hour. The new one counts only the occurrences that the old one did not.
-      const count = entry.series.count - entry.written;
+      const count = entry.series.count - entry.storedCount;
       sent = {
         ...entry.series,
         name: generateEventName(sent.involvedObject),
@@ -173,10 +174,10 @@ export class Events {
         count,
       };
       entry.series = sent;
-      entry.written = 0;
+      entry.storedCount = 0;
     }
-    if (entry.written === 0) await this.#create(sent);
-    entry.written = sent.count;
+    if (entry.storedCount === 0) await this.#create(sent);
+    entry.storedCount = sent.count;
   }
 
   async #create(series: EventSeries): Promise<void> {
@@ -219,6 +220,6 @@ export class Events {
   }
 }
 
-function isWaiting({ waiting }: QueuedSeries): boolean {
-  return waiting > 0;
+function isPending({ pendingCount }: QueuedSeries): boolean {
+  return pendingCount > 0;
 }

@@ -53,8 +53,8 @@ export interface ClusterReaderContext {
   /** Reads the node's certificate files. Absent if this process has no access to them. */
   readonly nodeFiles?: ReadNodeFiles | undefined;
   /**
-   * True if etcd-guard may read all Secrets. Access to one then doesn't show that it is meant for
-   * etcd.
+   * True if etcd-guard may read all Secrets. In that case, being allowed to read a Secret doesn't show that the Secret
+   * is meant for etcd.
    */
   readonly readsAllSecrets?: boolean | undefined;
   /** Wall-clock time in milliseconds since the epoch, so that replicas can compare timestamps. */
@@ -66,18 +66,19 @@ export interface ClusterReaderContext {
 /** The timeout for reading a Node. It is short because no decision requires the Node. */
 const NODE_TIMEOUT_MS = 1_000;
 
-/** A guard, and the pods and connection settings that were read after it. */
+/** A guard, with its pods and connection settings. The guard was read first. */
 export interface ClusterReading extends LedgerReading {
   readonly livePods: readonly LivePod[];
   /** True if the pods were read by name instead of listed, so that some might be missing. */
   readonly mayLackPods: boolean;
   readonly connection: Awaited<ReturnType<Connections['connectTo']>>;
-  /** For each pod whose data would be lost with it, the reason, by pod name. */
+  /** Why deleting a pod would lose its data, by pod name. Pods whose data is not at risk are absent. */
   readonly dataAtRiskByPod: ReadonlyMap<string, string>;
   /** An API reader that reuses the claims already read with the pods. */
   readonly reads: ApiGetter;
 }
 
+/** Stands for the target when no pod is under review. */
 const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 
 /** A guard and its cluster, read without a target pod. */
@@ -182,13 +183,13 @@ export class ClusterReader {
   /** Builds the cluster that a review works with. Without a target, `reserve` rejects. */
   buildCluster(reading: ClusterReading, target: ReservationTarget = NO_TARGET): GuardedCluster {
     const { guard, livePods, connection, readAtMs } = reading;
-    const guardFacts = toDecisionGuard(guard);
-    const podsWithSafeIps = withoutReusedIps(
+    const decisionGuard = toDecisionGuard(guard);
+    const podsWithUsableIps = withoutReusedIps(
       hideHostNetworkIps(reading.object, livePods),
-      guardFacts.membersRunOnNodes,
+      decisionGuard.membersRunOnNodes,
     );
     const records = parseVolumeRecords(reading.object);
-    const pods = podsWithSafeIps.map((pod) => {
+    const pods = podsWithUsableIps.map((pod) => {
       const dataAtRisk = reading.dataAtRiskByPod.get(pod.name);
       const recorded = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
       return {
@@ -198,7 +199,7 @@ export class ClusterReader {
       };
     });
     return {
-      guard: guardFacts,
+      guard: decisionGuard,
       uid: guard.uid,
       mayLackPods: reading.mayLackPods,
       pods,
@@ -212,7 +213,7 @@ export class ClusterReader {
       endpoints: pods.map(({ name, address }, index) => ({
         pod: name,
         address,
-        dnsNames: podsWithSafeIps[index]?.dnsNames ?? [],
+        dnsNames: podsWithUsableIps[index]?.dnsNames ?? [],
       })),
       ...(connection.failure === undefined
         ? {
@@ -236,7 +237,7 @@ export class ClusterReader {
       confirmReservation: () => this.#ledger.confirm(reading, target.uid),
       ...(!guard.hasSeenQuorum && { recordQuorum: () => this.#ledger.recordQuorum(reading) }),
       endReservations: (_answers, view) => {
-        this.#context.onView(guardFacts, view);
+        this.#context.onView(decisionGuard, view);
         // A ledger entry ends when it expires or its pod is deleted, never because of etcd's answers.
         return false;
       },

@@ -4,8 +4,8 @@ import { address, requireSatisfiable, objectName, policy, voters } from './schem
 import { condition, conditionReason, count, dateTime, nonEmptySelector } from '../api/metav1.ts';
 
 /*
- * These schemas mirror deploy/webhook/10-crd.yaml, which describes the fields. `meta` states a
- * refinement as JSON Schema, so that a test can compare the two in full.
+ * The schemas of the EtcdGuard resource. They mirror the CRD in deploy/webhook/10-crd.yaml, which describes the fields.
+ * A `.meta()` call restates a refinement as JSON Schema, so that a test can compare these schemas with the CRD in full.
  */
 
 /** A reference to one key of a Secret or ConfigMap in the guard's namespace. */
@@ -108,7 +108,7 @@ const MAX_ADDRESSES = 1000;
 const members = z.strictObject({
   port: z.int().min(1).max(65_535).optional(),
   voters: voters.optional(),
-  // No default, or older versions would report the field as ignored.
+  // This field has no default, because older versions of etcd-guard would then report it as ignored on every guard.
   runOn: z.enum(['Pods', 'Nodes']).optional(),
   tls: tls.optional(),
   auth: auth.optional(),
@@ -164,7 +164,7 @@ const inject = z.strictObject({
 export const guardSpec = z.strictObject({
   // An empty selector is rejected, because it would also protect pods that are not etcd.
   selector: nonEmptySelector.superRefine(requireSatisfiable('pod')),
-  // No default, or older versions would report the field as ignored.
+  // This field has no default, because older versions of etcd-guard would then report it as ignored on every guard.
   suspend: z.boolean().optional(),
   members: members.prefault({}),
   policy: policy.prefault({}),
@@ -227,9 +227,7 @@ export const STATUS_COLUMNS: readonly {
   },
 ];
 
-/**
- * `status.disruptedPods`. Any CamelCase reason is valid, since another version may have written it.
- */
+/** `status.disruptedPods`. Any CamelCase reason is valid, since another version of etcd-guard may have written the entry. */
 export const ledger = z.record(
   z.string(),
   // A loose object, so that fields added by a newer version are written back.
@@ -246,7 +244,10 @@ export const ledger = z.record(
   }),
 );
 
-/** `status.volumes`, by the uid of the claim, or of the pod if its data is on no claim. */
+/**
+ * `status.volumes`: the last recorded state of each member's data. The key is the uid of the claim, or of the pod if its
+ * data is not on a claim.
+ */
 export const volumes = z.record(
   z.string(),
   z.object({

@@ -14,16 +14,16 @@ export function guardsIn(namespace: string | null): Resource {
   return untypedResource(`/apis/${API_VERSION}`, 'etcdguards', namespace);
 }
 
-/** `spec` with defaults applied. The port has none: if absent, it is detected from each pod. */
+/** `spec` with defaults applied. `members.port` has no default: if absent, the port is detected from each pod. */
 export type GuardSpec = z.output<typeof guardSpec>;
 
-/** `status`. The Lease holder writes it, except that reviews also write `disruptedPods` and `quorumSeenTime`. */
+/** An EtcdGuard's `status`. The replica that holds the Lease writes it; reviews also write `disruptedPods` and `quorumSeenTime`. */
 export type GuardStatus = z.output<typeof statusSchema> & { disruptedPods?: Ledger };
 
 /** `status.disruptedPods`, by the uid of the pod or claim to be deleted. */
 export type Ledger = Readonly<Record<string, LedgerEntry>>;
 
-/** `time` is RFC 3339 with fractions of a second; `reason` may be one that only another version knows. */
+/** A reservation. `time` is RFC 3339 with fractional seconds. `reason` may be a value that only another etcd-guard version knows. */
 export type LedgerEntry = Readonly<z.output<typeof ledger.valueType>>;
 
 /** A row of `status.members`. */
@@ -55,7 +55,7 @@ export interface EtcdGuard {
 
 /** A valid guard, or the list of its problems. */
 export type ParsedGuard = {
-  /** The selector, or null if it is invalid. An otherwise invalid guard still protects its pods. */
+  /** The selector, or null if it is invalid. A guard with a valid selector protects its pods even if other fields are invalid. */
   readonly selector: LabelSelector | null;
 } & (
   | { readonly guard: EtcdGuard; readonly problems?: never; readonly problem?: never }
@@ -100,7 +100,7 @@ export function parseGuard(object: unknown): ParsedGuard {
 function parseKnownFields(content: unknown, ignoredFields: readonly string[]): ParsedGuard {
   const result = guardSchema.safeParse(content);
   const issues = result.error?.issues ?? [];
-  const unknownFieldIssues = issues.filter(isUnknownField);
+  const unknownFieldIssues = issues.filter(isIgnorableUnknownField);
   if (unknownFieldIssues.length > 0) {
     const paths = unknownFieldIssues.flatMap(({ path, keys }) => keys.map((key) => [...path, key]));
     const names = listSpecProblems(null, unknownFieldIssues).map(({ path }) => path);
@@ -135,7 +135,9 @@ function parseKnownFields(content: unknown, ignoredFields: readonly string[]): P
  * newer than this program, which is no reason to deny everything. Unknown selector fields are not
  * ignored, because that would change which pods are selected.
  */
-function isUnknownField(issue: z.core.$ZodIssue): issue is z.core.$ZodIssueUnrecognizedKeys {
+function isIgnorableUnknownField(
+  issue: z.core.$ZodIssue,
+): issue is z.core.$ZodIssueUnrecognizedKeys {
   return issue.code === 'unrecognized_keys' && issue.path[1] !== 'selector';
 }
 

@@ -36,14 +36,15 @@ import { isSuspended, findSelectingGuards } from './selecting-guards.ts';
 import { podsIn } from '../api/resources.ts';
 
 /**
- * The share of the timeout that reads get. They time out before the review does, so that the error
- * can name the read.
+ * The share of the review's timeout that API reads may use. Reads time out before the review does, so that the error
+ * can say which read was too slow.
  */
 const READ_TIMEOUT_SHARE = 0.9;
 
 /** The parameters of one `read` call. */
 interface ReadParams {
-  readonly subject: TargetPod;
+  /** The pod to be deleted or evicted, as the request identifies it. */
+  readonly requestTarget: TargetPod;
   /** The pod from the request or, for an eviction, from the API server. */
   readonly pod: LivePod;
   readonly remainingMs: TimeBudget;
@@ -64,26 +65,34 @@ export class KubernetesSource implements GuardSource {
     this.#readBy = readBy;
   }
 
-  read(subject: TargetPod, timeoutMs: number, readBy = this.#readBy): Promise<GuardedTarget> {
+  read(requestTarget: TargetPod, timeoutMs: number, readBy = this.#readBy): Promise<GuardedTarget> {
     return denyOnApiError(
-      this.#read(subject, createTimeBudget(timeoutMs * READ_TIMEOUT_SHARE, API_TIMEOUT_MS), readBy),
+      this.#read(
+        requestTarget,
+        createTimeBudget(timeoutMs * READ_TIMEOUT_SHARE, API_TIMEOUT_MS),
+        readBy,
+      ),
     );
   }
 
-  async #read(subject: TargetPod, remainingMs: TimeBudget, readBy: ReadBy): Promise<GuardedTarget> {
+  async #read(
+    requestTarget: TargetPod,
+    remainingMs: TimeBudget,
+    readBy: ReadBy,
+  ): Promise<GuardedTarget> {
     const useCache = readBy === 'name';
-    const objects = await this.#listGuards(subject, useCache, remainingMs);
-    const pod = await this.#readTargetPod(subject, remainingMs);
+    const objects = await this.#listGuards(requestTarget, useCache, remainingMs);
+    const pod = await this.#readTargetPod(requestTarget, remainingMs);
     // The pod to evict does not exist. The API server reports that itself.
     if (pod === null)
-      return { target: getFactsByName(subject.namespace, subject.name), clusters: [] };
+      return { target: getFactsByName(requestTarget.namespace, requestTarget.name), clusters: [] };
     if (isJobPod(pod)) return { target: getTargetFacts(pod, null), clusters: [] };
     const selectingGuards = findSelectingGuards(objects, pod);
-    const params = { subject, pod, remainingMs, readBy };
+    const params = { requestTarget, pod, remainingMs, readBy };
     if (!useCache || isAlwaysAllowed(pod)) return this.#readGuarded(selectingGuards, params);
     const result = await this.#readIfCurrent(selectingGuards, params);
     return result === null || mayAllowWithoutEtcd(result)
-      ? this.#read(subject, remainingMs, 'list')
+      ? this.#read(requestTarget, remainingMs, 'list')
       : result;
   }
 
@@ -137,13 +146,13 @@ export class KubernetesSource implements GuardSource {
   ): Promise<GuardedTarget> {
     const { pod, remainingMs } = params;
     const [first, second] = selectingGuards;
-    const unreadResult = {
+    const resultWithoutPods = {
       target: getTargetFacts(pod, null),
       clusters: selectingGuards.map(buildUnreadCluster),
     };
-    // These deletions are always allowed, so further reads must not block them.
+    // These deletions are always allowed, so make no further reads, whose failure could block the deletion.
     if (first === undefined || pod.terminating || selectingGuards.every(isSuspended))
-      return unreadResult;
+      return resultWithoutPods;
     const { object, guard } = first;
     const { reads } = this.#reader;
     const mayShutDown = selectingGuards.some(
@@ -151,14 +160,14 @@ export class KubernetesSource implements GuardSource {
     );
     const [namespaceIsTerminating, shutdown, result] = await Promise.all([
       isNamespaceTerminating(reads, pod.namespace, remainingMs()),
-      mayShutDown ? readShutdown(pod, params.subject.user, reads, remainingMs()) : null,
+      mayShutDown ? readShutdown(pod, params.requestTarget.user, reads, remainingMs()) : null,
       second !== undefined || guard === null
-        ? unreadResult
+        ? resultWithoutPods
         : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, params),
     ]);
     // Protect nothing in a terminating namespace, or it would never finish terminating.
     if (namespaceIsTerminating)
-      return { target: { ...unreadResult.target, looksLikeEtcd: false }, clusters: [] };
+      return { target: { ...resultWithoutPods.target, looksLikeEtcd: false }, clusters: [] };
     return withShutdown(result, shutdown);
   }
 
@@ -178,7 +187,7 @@ export class KubernetesSource implements GuardSource {
   }
 
   async #readCluster(loadedGuard: LoadedGuard, params: ReadParams): Promise<GuardedTarget> {
-    const { subject, pod, remainingMs, readBy } = params;
+    const { requestTarget, pod, remainingMs, readBy } = params;
     const { name } = pod;
     const names = readBy === 'name' ? getKnownPodNames(loadedGuard.guard, name) : null;
     const { spec } = loadedGuard.guard;
@@ -192,7 +201,7 @@ export class KubernetesSource implements GuardSource {
     const currentPod = reading.livePods.find((candidate) => candidate.name === name) ?? pod;
     // A DELETE applies to the pod in the request; if that pod has changed, the API server sends a new review. An
     // eviction removes the current pod of that name.
-    const target = subject.pod === null ? currentPod : pod;
+    const target = requestTarget.pod === null ? currentPod : pod;
     const port = getMemberPort(spec, currentPod);
     // If the pod was replaced, the new pod's status must not justify deleting the old one.
     const down =
@@ -226,7 +235,10 @@ export class KubernetesSource implements GuardSource {
   }
 }
 
-/** Marks the target as shut down. A `Recreate` update does not count if the data would be lost with the pod. */
+/**
+ * Sets `target.shutDown` if the pod's StatefulSet is deleted or scaled to 0 (`stop`), or replaces all its pods at once
+ * (`recreate`). A `Recreate` update does not count if the data would be lost with the pod.
+ */
 function withShutdown(result: GuardedTarget, shutdown: 'stop' | 'recreate' | null): GuardedTarget {
   const { target } = result;
   const isShutDown =
@@ -247,8 +259,8 @@ async function readTargetFacts(
 }
 
 /**
- * True if a policy might allow the deletion without asking etcd. The guards must then be listed live, because one
- * that is not in the cache yet could deny it.
+ * True if a policy might allow the deletion without asking etcd. The guards must then be listed live, because a
+ * guard that is not in the cache yet could deny the deletion.
  */
 function mayAllowWithoutEtcd({ target, clusters }: GuardedTarget): boolean {
   return target.shutDown === true || clusters.some(({ failure }) => failure !== undefined);

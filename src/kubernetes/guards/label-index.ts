@@ -15,12 +15,13 @@ export class LabelIndex<T extends AnyObject> {
   /** Returns the objects that the selector matches, in their original order. */
   select(selector: LabelSelector): readonly T[] {
     const candidates = Object.entries(selector.matchLabels ?? {})
-      .map(([key, value]) => this.#getByValue(key).get(value) ?? [])
+      .map(([key, value]) => this.#groupByLabelValue(key).get(value) ?? [])
       .reduce((fewest, group) => (group.length < fewest.length ? group : fewest), this.#objects);
     return candidates.filter(({ metadata }) => matchesLabels(selector, metadata?.labels ?? {}));
   }
 
-  #getByValue(key: string): ReadonlyMap<string | undefined, readonly T[]> {
+  /** Groups the objects by their value of this label. Objects without the label are under `undefined`. */
+  #groupByLabelValue(key: string): ReadonlyMap<string | undefined, readonly T[]> {
     const byValue =
       this.#byKey.get(key) ??
       Map.groupBy(this.#objects, ({ metadata }) => getOwn(metadata?.labels, key));

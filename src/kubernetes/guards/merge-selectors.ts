@@ -16,7 +16,9 @@ export function mergeSelectors(
   selectors: readonly LabelSelector[],
   maxCount: number,
 ): readonly LabelSelector[] {
-  const distinct = [...new Map(selectors.map((one) => [formatSelector(one), one])).values()];
+  const distinct = [
+    ...new Map(selectors.map((selector) => [formatSelector(selector), selector])).values(),
+  ];
   if (distinct.length <= maxCount) return distinct;
   const group = maxCount > 1 ? findLargestGroup(distinct) : distinct;
   const others = distinct.filter((selector) => !group.includes(selector));

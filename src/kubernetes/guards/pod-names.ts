@@ -6,7 +6,7 @@ const MAX_GETS = 12;
 const OBJECT_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
 /**
- * Returns the sorted names of the target and of the pods in the guard's status and ledger. Returns
+ * Returns the names of the pods to GET, sorted: the target pod, and the pods in the guard's status and ledger. Returns
  * null if the pods must be listed instead: the status is outdated or has no members, a name is
  * invalid, or there are too many.
  */

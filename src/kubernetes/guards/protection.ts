@@ -18,8 +18,8 @@ export interface ProtectionGap {
   readonly reason: 'NamespaceNotLabelled' | 'WebhookNotRegistered' | 'NoSignOfEtcd';
   readonly message: string;
   /**
-   * The affected pods, whose evictions are still reviewed. If absent, neither deletions nor
-   * evictions are reviewed in the whole namespace.
+   * The pods whose deletions are not reviewed; their evictions still are. If absent, the gap covers the whole namespace, and
+   * neither deletions nor evictions are reviewed.
    */
   readonly pods?: readonly string[];
 }
@@ -33,8 +33,8 @@ const clientConfig = z.object({
 type ClientConfig = z.infer<typeof clientConfig>;
 
 /**
- * True unless the webhook points to one of etcd-guard's other endpoints. An unknown path counts as
- * a match, because a proxy may rewrite paths.
+ * True if the webhook calls this endpoint of etcd-guard. A path that belongs to none of etcd-guard's endpoints also counts
+ * as a match, because a proxy may rewrite paths.
  */
 function targetsEndpoint(endpoint: keyof typeof PATHS, client: ClientConfig): boolean {
   const segment = getLastSegment(getPath(client));
@@ -81,7 +81,10 @@ export interface WebhookScope {
 }
 
 const MATCH_ALL_RULE = { apiGroups: ['*'], operations: ['*'], resources: ['*'] };
-/** etcd-guard itself sets the value `auto`. Pods in such namespaces can be deleted while the webhook is down. */
+/**
+ * Selects the protected namespaces. Users set the value `enabled`, and etcd-guard itself sets `auto`. In a namespace labelled
+ * `auto`, pods can be deleted while the webhook is down.
+ */
 const PROTECTED_NAMESPACE_SELECTOR = {
   matchExpressions: [{ key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] }],
 };
@@ -108,10 +111,10 @@ export function parseWebhookScope(
 ): WebhookScope {
   if (object === null) return { configuration, webhooks: [] };
   const { webhooks } = webhookConfiguration.safeParse(object).data ?? {};
-  const ownWebhooks = webhooks?.filter((candidate) =>
+  const endpointWebhooks = webhooks?.filter((candidate) =>
     targetsEndpoint(endpoint, candidate.clientConfig),
   );
-  return { configuration, webhooks: ownWebhooks ?? [buildAssumedWebhook(endpoint)] };
+  return { configuration, webhooks: endpointWebhooks ?? [buildAssumedWebhook(endpoint)] };
 }
 
 /**
@@ -147,8 +150,8 @@ export async function discoverWebhookScope(api: ApiReader): Promise<WebhookScope
   }
   const webhooks = configurations.flatMap((object) => {
     const candidates = parseWebhookScope(object, configuration).webhooks;
-    const hasOwnWebhook = candidates.some(({ name }) => name.endsWith('.etcd-guard.io'));
-    return hasOwnWebhook || object.metadata.name === configuration ? candidates : [];
+    const hasEtcdGuardWebhook = candidates.some(({ name }) => name.endsWith('.etcd-guard.io'));
+    return hasEtcdGuardWebhook || object.metadata.name === configuration ? candidates : [];
   });
   return { configuration, webhooks };
 }
@@ -247,14 +250,15 @@ export function describeExcludedNamespace(
   return `namespace ${name} ${problem}, ${consequence}: ${command.join(' ')}`;
 }
 
+/** True if the requirement needs a label to be present, rather than absent. */
 function isPositive({ operator }: LabelRequirement): boolean {
   return operator === 'In' || operator === 'Exists';
 }
 
 /**
  * True if the namespace is being deleted; false if it can't be read. Guards in a terminating
- * namespace protect nothing: its deletion can't be undone, and from Kubernetes 1.33 its pods must
- * be deleted before its guards are.
+ * namespace protect nothing: the namespace's deletion can't be undone, and since Kubernetes 1.33 its pods must be deleted
+ * before its EtcdGuards are.
  */
 export async function isNamespaceTerminating(
   reads: ApiGetter,

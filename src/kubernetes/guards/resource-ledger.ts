@@ -14,7 +14,7 @@ import {
   type LedgerEntry,
 } from './guard-resource.ts';
 
-/** The maximum attempts to release an entry. With many concurrent reviews, most may conflict. */
+/** The maximum number of attempts to release an entry. With many concurrent reviews, most attempts may end in a conflict. */
 const MAX_RELEASE_ATTEMPTS = 20;
 /** The backoff after a transient failure, multiplied by the attempt number. */
 const RELEASE_BACKOFF_MS = 50;
@@ -31,12 +31,15 @@ export interface LoadedGuard {
   readonly readAtMs: number;
 }
 
-/** What a reservation is based on: the guard, and its pods as read after it. */
+/** The snapshot that a reservation is based on: the EtcdGuard, and its pods, which were read after the EtcdGuard. */
 export interface LedgerReading extends LoadedGuard {
   readonly pods: readonly LedgerPod[];
 }
 
-/** The pod to be deleted. If one of its data claims is to be deleted, `uid` is the claim's. */
+/**
+ * The pod or PersistentVolumeClaim to be deleted. For a claim, `uid` and `claim` identify the claim, and `name` is the
+ * name of its pod.
+ */
 export interface ReservationTarget {
   readonly uid: string;
   readonly name: string;
@@ -140,7 +143,7 @@ export class ResourceLedger {
     const object = await this.#readGuard(guard);
     const ledger = object === null ? undefined : parseGuard(object).guard?.ledger;
     if (object === null || !ledger || !isSameEntry(ledger[uid], entry)) return 'persisted';
-    const { [uid]: _own, ...others } = ledger;
+    const { [uid]: _released, ...others } = ledger;
     return this.#compareAndSwap(
       object,
       replaced === undefined ? others : { ...others, [uid]: replaced },
@@ -205,10 +208,10 @@ export type LedgerPod = Pick<PodSnapshot, 'uid' | 'terminating'>;
 const ENTRY_TTL_MS = 120_000;
 
 /**
- * Returns the entries that still count: those less than 120 s old when the ledger was read, for a
- * claim or for a pod that exists and is not terminating. A terminating pod counts as unhealthy
- * anyway. Ages are taken at `readAtMs`, because a later time could expire an entry whose pod was
- * read just before its deletion. Replicas' clocks differ, so a time in the future counts as now.
+ * Returns the entries that still count. An entry counts if it was less than 120 s old when the ledger was read, and is
+ * either for a claim or for a pod that exists and is not terminating. (A terminating pod counts as unhealthy anyway.) Ages
+ * are measured at `readAtMs`, because a later time could expire an entry whose pod was read just before its deletion. The
+ * clocks of replicas differ, so a timestamp in the future counts as age 0.
  */
 export function getActiveEntries(
   ledger: Ledger,
@@ -258,7 +261,10 @@ export function formatEntryTime(atMs: number): string {
   return new Date(atMs).toISOString().replace('Z', `${digits}Z`);
 }
 
-/** Returns a copy with new random timestamp digits, which the original writer won't recognise. */
+/**
+ * Returns a copy with new random timestamp digits, so that the review that wrote the entry no longer recognises it and
+ * can't release it.
+ */
 export function withNewTimestamp(entry: LedgerEntry): LedgerEntry {
   return { ...entry, time: formatEntryTime(Date.parse(entry.time)) };
 }
@@ -272,7 +278,10 @@ function getAgeMs({ time }: LedgerEntry, atMs: number): number {
   return Number.isNaN(writtenMs) ? 0 : Math.max(0, atMs - writtenMs);
 }
 
-/** Parses a stored reason. One that only another version knows becomes 'Spared'. */
+/**
+ * Parses a stored reason. An unknown reason, written by another version of etcd-guard, becomes 'Spared', the reason for an
+ * ordinary allowed deletion.
+ */
 function parseReason(text: string): Reason {
   return REASONS.find((reason) => reason === text) ?? 'Spared';
 }

@@ -2,6 +2,8 @@ import { z } from 'zod';
 import { parseHost } from '../connections/address.ts';
 import { findContradictoryKey, type LabelSelector } from './label-selector.ts';
 
+// Zod schemas for the fields that EtcdGuards in Kubernetes, EtcdGuards in files and other objects have in common.
+
 const DNS_SUBDOMAIN = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 
 /** metadata.name of most kinds, and of a pod. */
@@ -74,14 +76,13 @@ export function requireSatisfiable(kind: 'pod' | 'object') {
 export const voters = z.int().min(1).max(1_000);
 
 /**
- * Misspellings of Evictions and Controllers, which would be taken as user names and never match.
+ * Matches misspellings of the `policy.handOff` keywords Evictions and Controllers. They would be taken as user names and
+ * never match.
  */
 const KEYWORD_MISSPELLING = /^(eviction|controller)s?$/i;
 const CALLER_KEYWORDS: ReadonlySet<string> = new Set(['Evictions', 'Controllers']);
 
-/**
- * A user name or `group:NAME`. Rejects `group:` alone or before a space, which would never match.
- */
+/** A user name or `group:NAME`. Rejects `group:` followed by nothing or by a space, which would never match a caller. */
 const caller = z
   .string()
   .min(1, { abort: true })
@@ -103,7 +104,8 @@ const exemptEntry = caller.refine(
 export const policy = z.strictObject({
   leader: z.enum(['Deny', 'HandOff']).default('Deny'),
   handOff: z.array(handOffEntry).max(64).default(['Evictions', 'Controllers']),
-  // No default, or older versions would report the field as ignored.
+  // This field has no default. Otherwise every guard would have it, and older versions of etcd-guard would report it as
+  // ignored.
   exempt: z.array(exemptEntry).max(64).optional(),
   quorum: z.enum(['Enforce', 'Warn']).default('Enforce'),
   unknown: z.enum(['Deny', 'Allow', 'AllowUntilSeen']).default('Deny'),

@@ -31,7 +31,10 @@ export function findSelectingGuards(
   return selected.toSorted((a, b) => compareNames(a.object.metadata.name, b.object.metadata.name));
 }
 
-/** False if the guard is terminating, or its selector is valid and does not match. Most guards need no more parsing. */
+/**
+ * False if the guard is terminating, or its selector is valid and does not match. This cheap check avoids parsing most
+ * guards in full.
+ */
 function maySelect(object: KubernetesObject, labels: PodSnapshot['labels']): boolean {
   if (object.metadata.deletionTimestamp !== undefined) return false;
   const selector = parseSelector(object);

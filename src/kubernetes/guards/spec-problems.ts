@@ -8,7 +8,10 @@ export interface SpecProblem {
   readonly message: string;
 }
 
-/** Turns zod's issues into messages for an operator, and adds the problems that the schema does not detect. */
+/**
+ * Turns zod's issues into messages for an operator, and adds the problems that the schema does not detect. `content` is
+ * the object that was validated.
+ */
 export function listSpecProblems(
   content: unknown,
   issues: readonly z.core.$ZodIssue[],
@@ -43,7 +46,10 @@ function findSuspiciousStrings(
   );
 }
 
-/** `__proto__` in the maps with arbitrary keys. Elsewhere it is reported like any other unknown field. */
+/**
+ * The paths at which `__proto__` can be a key of a map that takes arbitrary keys. Elsewhere `__proto__` is reported like
+ * any other unknown field.
+ */
 const PROTO_KEY_PATHS = [
   ['spec', 'selector', 'matchLabels', '__proto__'],
   ['spec', 'members', 'addresses', '__proto__'],
@@ -135,11 +141,13 @@ const MIN_FIELD_LENGTH = 4;
 
 /** Suggests what an unknown field may have been meant to be. Returns an empty string if there is no suggestion. */
 export function suggestField(path: string, field: string, schema: unknown): string {
-  const known = listFieldsAt(path, schema);
-  const files = known.filter((name) => name.endsWith('File'));
-  if (field === 'secretName' && files.length > 0) return ` (in files: ${files.join(', ')})`;
+  const knownFields = listFieldsAt(path, schema);
+  const fileFields = knownFields.filter((name) => name.endsWith('File'));
+  // A guard that is loaded from a file has fields such as `caFile` instead of `secretName`.
+  if (field === 'secretName' && fileFields.length > 0)
+    return ` (in files: ${fileFields.join(', ')})`;
   if (field.length < MIN_FIELD_LENGTH) return '';
-  const similar = known.find(
+  const similar = knownFields.find(
     (name) => editDistance(field.toLowerCase(), name.toLowerCase()) <= MAX_EDIT_DISTANCE,
   );
   return similar === undefined ? '' : ` (did you mean ${similar}?)`;

@@ -12,7 +12,8 @@ import {
 import { NAMESPACES } from '../api/resources.ts';
 
 /**
- * The label to suggest. Any label with the value `etcd` would work, but no selector uses this one.
+ * The label that users are advised to add so that their pods look like etcd. Any label with the value `etcd` would
+ * work; this one is harmless because no selector uses it.
  */
 const SUGGESTED_LABEL = 'etcd-guard.io/runs=etcd';
 

@@ -18,14 +18,16 @@ export type VolumeRecord = Readonly<z.output<typeof volumes.valueType>>;
 /** `status.volumes`, by the uid of the claim or the pod. */
 export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
 
-const withVolumes = z.object({ status: z.object({ volumes: z.record(z.string(), z.unknown()) }) });
+const guardWithVolumes = z.object({
+  status: z.object({ volumes: z.record(z.string(), z.unknown()) }),
+});
 
 /**
- * Parses `status.volumes`, even of an invalid EtcdGuard. Skips malformed entries. Earlier versions did not write the
- * field.
+ * Parses `status.volumes`, even of an invalid EtcdGuard. Skips malformed entries. Earlier versions of etcd-guard did not
+ * write the field.
  */
 export function parseVolumeRecords(guard: unknown): VolumeRecords {
-  const entries = Object.entries(withVolumes.safeParse(guard).data?.status.volumes ?? {});
+  const entries = Object.entries(guardWithVolumes.safeParse(guard).data?.status.volumes ?? {});
   return Object.fromEntries(
     entries.flatMap(([uid, entry]) => {
       const record = volumes.valueType.safeParse(entry).data;
@@ -51,7 +53,7 @@ export function findPodRecord(
   return entry === undefined ? null : toDataRecord(entry[1]);
 }
 
-/** A guard with its pods, and a reader that has cached their claims. */
+/** A guard with its pods, and an API reader that has cached the pods' PersistentVolumeClaims. */
 interface GuardWithPods {
   readonly guard: EtcdGuard;
   readonly livePods: readonly LivePod[];
@@ -59,8 +61,8 @@ interface GuardWithPods {
 }
 
 /**
- * Returns the records after a round. A pod's answer overwrites the records of its volumes. Any other record is kept
- * until its volume is known to be deleted.
+ * Returns the records updated with a round of answers. A member's answer overwrites the records of its pod's volumes.
+ * Any other record is kept until its volume is known to be deleted.
  */
 export async function updateVolumeRecords(
   records: VolumeRecords,

@@ -15,11 +15,15 @@ import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 import { formatSelector, type LabelSelector } from '../guards/label-selector.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 
-/** Overrides what the pod spec implies about a claim's volume. Null if the claim outlives the pod as usual. */
+/**
+ * The state of a PersistentVolumeClaim that might not outlive its pod, as fields that override those of the pod's volume.
+ * Null if the claim outlives the pod as usual.
+ */
 type ClaimState =
   | (Pick<Mount['volume'], 'outlivesPod' | 'type'> & { readonly isDeletedWithOwner?: boolean })
   | null;
 
+// Reasons why a claim will be lost. In messages they follow the claim's name.
 const OWNED_BY_POD = 'which goes with the pod';
 const OWNED_BY_DELETED_SET = 'which goes with its StatefulSet';
 
@@ -42,7 +46,7 @@ function getClaimName({ volume }: Mount): string | null {
  */
 export class ClaimCache {
   readonly #api: ApiReader;
-  readonly #claims: Resource;
+  readonly #claimsResource: Resource;
   readonly #labelSelector: string;
   readonly #cache = new Map<string, Promise<KubernetesObject | null>>();
   #hasListed = false;
@@ -51,7 +55,7 @@ export class ClaimCache {
   constructor(api: ApiReader, namespace: string, podSelector: LabelSelector) {
     this.#api = api;
     this.#labelSelector = formatSelector(podSelector);
-    this.#claims = claimsIn(namespace);
+    this.#claimsResource = claimsIn(namespace);
   }
 
   async get<T extends KubernetesObject>(
@@ -68,13 +72,15 @@ export class ClaimCache {
 
   /** Prefetches claims with one LIST if more than one of them is not cached yet. Never rejects. */
   async prefetch(names: readonly string[], timeoutMs: number): Promise<void> {
-    const missing = names.filter((name) => !this.#cache.has(`${this.#claims.plural}/${name}`));
+    const missing = names.filter(
+      (name) => !this.#cache.has(`${this.#claimsResource.plural}/${name}`),
+    );
     if (missing.length > 1) await this.#prefetchLabelled(timeoutMs);
   }
 
   /**
-   * Prefetches the claims of the named pods, guessing their names from the target's by the StatefulSet convention
-   * (`data-etcd-0`, `data-etcd-1`). Lists claims if `pods` is null. Never rejects.
+   * Prefetches the claims of the named pods, guessing the claim names from those of the `target` pod by the
+   * StatefulSet convention (`data-etcd-0`, `data-etcd-1`). Lists claims if `pods` is null. Never rejects.
    */
   async prefetchSiblings(
     target: PodSnapshot,
@@ -91,20 +97,23 @@ export class ClaimCache {
         name.endsWith(suffix) ? `${name.slice(0, -suffix.length)}-${other}` : name,
       ),
     );
-    await Promise.allSettled(names.map((name) => this.get(this.#claims, name, timeoutMs)));
+    await Promise.allSettled(names.map((name) => this.get(this.#claimsResource, name, timeoutMs)));
   }
 
   /**
-   * Lists the claims that are labelled like the pods, once. Other claims, and all after an error, are read
-   * individually by `get`: a list of all claims would grow with the other etcds of the namespace.
+   * Lists the claims that match the pods' selector, at most once. `get` reads a claim individually if it has other labels or
+   * if the LIST fails. Without the selector, the LIST would grow with every other etcd in the namespace.
    */
   async #prefetchLabelled(timeoutMs: number): Promise<void> {
     if (this.#hasListed) return;
     this.#hasListed = true;
     const options = { labelSelector: this.#labelSelector };
-    const objects = await this.#api.list(this.#claims, options, timeoutMs).catch(() => []);
+    const objects = await this.#api.list(this.#claimsResource, options, timeoutMs).catch(() => []);
     for (const object of objects) {
-      this.#cache.set(`${this.#claims.plural}/${object.metadata.name}`, Promise.resolve(object));
+      this.#cache.set(
+        `${this.#claimsResource.plural}/${object.metadata.name}`,
+        Promise.resolve(object),
+      );
     }
   }
 }

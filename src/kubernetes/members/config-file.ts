@@ -55,7 +55,8 @@ async function readConfigFile(
   readConfigMap: ReadConfigMap,
 ): Promise<string | Error> {
   const [source, ...others] = listFileSources(etcd.configFile ?? '', mounts);
-  // If several sources have the file, the kubelet uses the last, and each may name a different directory.
+  // If several sources of a projected volume have the file, the kubelet uses the last one. Each copy of the file may
+  // name a different data directory, so don't guess.
   if (others.length > 0) return new Error('several objects on its volume may have it');
   if (source?.kind !== 'ConfigMap') return new Error('it is on no ConfigMap');
   const { name, key } = source;
@@ -69,7 +70,8 @@ async function readConfigFile(
 function parsePaths(text: string): Pick<EtcdOptions, 'dataDir' | 'walDir' | 'configFile'> | Error {
   if (text.length > MAX_CONFIG_FILE_LENGTH) return new Error('it has more than 16 KiB');
   try {
-    // etcd takes the last of repeated keys. 'silent' would also hide errors, and a broken file would yield default paths.
+    // Repeated keys are allowed because etcd accepts them and uses the last. The log level 'error' hides warnings;
+    // 'silent' would also suppress parse errors, and a broken file would then yield the default paths.
     const options = toRecord(parse(text, { logLevel: 'error', uniqueKeys: false }));
     const path = (name: string): string | null => nonEmpty(options[name]);
     return { dataDir: path('data-dir'), walDir: path('wal-dir'), configFile: null };

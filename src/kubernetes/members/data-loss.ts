@@ -20,7 +20,9 @@ import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 /** The inputs for locating a pod's data, besides the pod itself. */
 export interface PodState {
   readonly spec: GuardSpec;
+  /** The member's client port. */
   readonly port: number;
+  /** Why the member is certainly down, or null if it may be running. */
   readonly down: DownCause | null;
 }
 
@@ -47,13 +49,13 @@ export async function readCurrentDataRetention(
       claimStates,
     );
   }
-  // For a running pod the config file matters only to the warning for a single-voter cluster, so skip the read
-  // otherwise.
+  // For a running pod, etcd's config file is needed only for the warning about a single-voter cluster, which requires
+  // `policy.quorum: Warn`. Under any other policy, don't read the file.
   if (down === null && policy.quorum !== 'Warn') return getDataRetention(pod, port);
   return readDataRetention(pod, port, readConfigMap);
 }
 
-/** Returns the data location of a pod that has a claim which is not known to outlive it. */
+/** Returns what happens to the data of a pod that has a PersistentVolumeClaim which might not outlive the pod. */
 function getDataRetentionFromClaims(
   pod: PodSnapshot,
   port: number,
@@ -75,6 +77,8 @@ function getDataRetentionFromClaims(
   };
 }
 
+type DataLoss = readonly [podName: string, reason: string];
+
 /**
  * Finds the pods that will lose their data when they next terminate, although it is on persistent volumes. Returns the
  * reason by pod name.
@@ -88,24 +92,24 @@ export async function readDataAtRisk(
   if (spec.members.runOn === 'Nodes') return new Map();
   const claims = pods.flatMap((pod) => getClaimNames(pod, getMemberPort(spec, pod)));
   await claimCache.prefetch(claims, remainingMs());
-  const lossesByClaimState = pods.map(
-    async (pod): Promise<readonly (readonly [string, string])[]> => {
-      const port = getMemberPort(spec, pod);
-      const claimStates = await readClaimStates(claimCache, pod, port, remainingMs);
-      if (allOutlivePod(claimStates)) return [];
-      const data = await readCurrentDataRetention(
-        pod,
-        { spec, port, down: null, claimStates },
-        claimCache,
-        remainingMs,
-      );
-      if (data.kind === 'retained' || data.viaClaimDeletion !== true) return [];
-      return [[pod.name, data.kind === 'lost' ? data.where : data.why]];
-    },
-  );
-  // A claim whose deletion was allowed counts as lost until it is seen to be removed or replaced.
+  const lossesByClaimState = pods.map(async (pod): Promise<readonly DataLoss[]> => {
+    const port = getMemberPort(spec, pod);
+    const claimStates = await readClaimStates(claimCache, pod, port, remainingMs);
+    if (allOutlivePod(claimStates)) return [];
+    const data = await readCurrentDataRetention(
+      pod,
+      { spec, port, down: null, claimStates },
+      claimCache,
+      remainingMs,
+    );
+    if (data.kind === 'retained' || data.viaClaimDeletion !== true) return [];
+    return [[pod.name, data.kind === 'lost' ? data.where : data.why]];
+  });
+  // A claim whose deletion was allowed counts as lost until it is seen to be removed or replaced. Passing no
+  // pods to `getActiveEntries` leaves only the ledger's entries for claims.
   const lossesByReservation = Object.entries(getActiveEntries(ledger, [], readAtMs)).map(
-    async ([uid, { pod, claim = '' }]): Promise<readonly (readonly [string, string])[]> => {
+    async ([uid, { pod, claim = '' }]): Promise<readonly DataLoss[]> => {
+      // Null if the claim does not exist, and undefined if it can't be read.
       const currentClaim = await claimCache
         .get(claimsIn(namespace), claim, remainingMs())
         .catch(() => undefined);

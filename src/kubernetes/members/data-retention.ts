@@ -4,7 +4,7 @@ import type { ContainerSnapshot, PodSnapshot } from '../../pods/pod.ts';
 import { findContainingMount, type Mount } from '../../pods/volumes.ts';
 import type { DataRetention } from '../../decision/situation.ts';
 
-/** The data location of a pod of which only the name is known. */
+/** The data retention of a pod of which only the name is known. */
 export const UNKNOWN_DATA_LOCATION: DataRetention = {
   kind: 'unknown',
   why: 'its pod does not show it',
@@ -18,10 +18,10 @@ const ON_NO_VOLUME: DataRetention = {
 
 /** Returns what happens to a member's data when its pod is deleted. `memberPort` identifies the etcd container. */
 export function getDataRetention(pod: PodSnapshot, memberPort: number | null): DataRetention {
-  const locations = getEtcdContainers(pod, memberPort).map((container) =>
+  const retentions = getEtcdContainers(pod, memberPort).map((container) =>
     getContainerDataRetention(container, pod.containers),
   );
-  return getWorstLocation(locations);
+  return getWorstRetention(retentions);
 }
 
 /**
@@ -99,10 +99,10 @@ function getContainerDataRetention(
   const { etcd, mounts } = container;
   // With a config file, etcd ignores its flags and environment variables.
   if (etcd.configFile !== null)
-    return buildUnknownLocation(`its config file ${formatPath(etcd.configFile)} is not read`);
+    return buildUnknownRetention(`its config file ${formatPath(etcd.configFile)} is not read`);
   const paths = getDataPaths(container);
   if (paths === null) return guessDataRetention(container, containers);
-  return getWorstLocation(paths.map((path) => getPathDataRetention(path, mounts)));
+  return getWorstRetention(paths.map((path) => getPathDataRetention(path, mounts)));
 }
 
 /**
@@ -123,7 +123,7 @@ function guessDataRetention(
   if (mount !== undefined) return getMountDataRetention(mount);
   // The data may be on any of the mounts, or on none.
   if (mounts.some(({ volume }) => volume.outlivesPod !== false)) {
-    return buildUnknownLocation('it names no data directory, and its image may have any');
+    return buildUnknownRetention('it names no data directory, and its image may have any');
   }
   return ON_NO_VOLUME;
 }
@@ -148,12 +148,12 @@ function findMountSharedWithBackup(
 }
 
 function getPathDataRetention(path: string, mounts: readonly Mount[]): DataRetention {
-  const [location = ON_NO_VOLUME, ...others] = listMountsAt(path, mounts).map(
+  const [retention = ON_NO_VOLUME, ...others] = listMountsAt(path, mounts).map(
     getMountDataRetention,
   );
-  return others.every(({ kind }) => kind === location.kind)
-    ? location
-    : buildUnknownLocation('its data directory depends on what its pod does not show');
+  return others.every(({ kind }) => kind === retention.kind)
+    ? retention
+    : buildUnknownRetention('its data directory depends on what its pod does not show');
 }
 
 /** Returns the mounts that a path may be on, several if part of it is unknown. `undefined` stands for no volume. */
@@ -168,22 +168,22 @@ function listMountsAt(path: string, mounts: readonly Mount[]): readonly (Mount |
 function getMountDataRetention(mount: Mount | undefined): DataRetention {
   if (mount === undefined) return ON_NO_VOLUME;
   const { outlivesPod, type } = mount.volume;
-  if (outlivesPod === null) return buildUnknownLocation(`it is on ${type}`);
+  if (outlivesPod === null) return buildUnknownRetention(`it is on ${type}`);
   return outlivesPod ? { kind: 'retained' } : { kind: 'lost', where: `on ${type}` };
 }
 
-/** Returns the worst of the locations: data that is lost, then unknown, then kept. */
-function getWorstLocation(locations: readonly DataRetention[]): DataRetention {
+/** Returns the worst of the retentions. From worst to best, they are `lost`, `unknown` and `retained`. */
+function getWorstRetention(retentions: readonly DataRetention[]): DataRetention {
   return (
-    locations.find((location) => location === ON_NO_VOLUME) ??
-    locations.find(({ kind }) => kind === 'lost') ??
-    locations.find(({ kind }) => kind === 'unknown') ??
-    locations[0] ??
+    retentions.find((retention) => retention === ON_NO_VOLUME) ??
+    retentions.find(({ kind }) => kind === 'lost') ??
+    retentions.find(({ kind }) => kind === 'unknown') ??
+    retentions[0] ??
     UNKNOWN_DATA_LOCATION
   );
 }
 
-function buildUnknownLocation(why: string): DataRetention {
+function buildUnknownRetention(why: string): DataRetention {
   return { kind: 'unknown', why };
 }
 

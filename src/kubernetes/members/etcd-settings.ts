@@ -8,7 +8,7 @@ import { getMounts } from '../../pods/volumes.ts';
 import { MAX_CONFIG_FILE_LENGTH } from './config-file.ts';
 
 /**
- * The data of a namespace's ConfigMaps, by name. A missing entry was not read. Secrets are included as
+ * The data of a namespace's ConfigMaps, by name. A ConfigMap without an entry was not read. Secrets are included as
  * `Secret/NAME`, because some hold a config file.
  */
 export type ConfigMaps = ReadonlyMap<string, Readonly<Record<string, string>>>;
@@ -43,12 +43,12 @@ export function getEtcdSettings(
   return path === null ? settings : { ...toSettings({}), unreadableConfigFile: formatPath(path) };
 }
 
-/** The most files that are parsed in search of the config file. */
+/** The maximum number of files that are parsed in search of the config file. */
 const MAX_PARSED_FILES = 4;
 
 /**
- * Returns the config file at this path. If there is none, a script may copy it or a wrapper fetch it from a
- * sidecar, so the pod's other files are tried, starting with those that the command names.
+ * Returns the config file that is mounted at this path. If none is, a script may copy the file there, or a wrapper may fetch
+ * it from a sidecar. So the pod's other files are tried next, starting with the files that the container's command names.
  */
 function findConfigFile(
   path: string | null,
@@ -160,14 +160,14 @@ interface FileContext {
   readonly configMaps: ConfigMaps;
 }
 
-/** Returns the contents of the files that the command names, as far as they were read. */
+/** Returns the contents of the files that the command names. Skips files whose ConfigMap or Secret was not read. */
 function getFilesInCommand({ container, pod, configMaps }: FileContext): readonly string[] {
   const words = getCommandLine(container);
   const paths = words.flatMap((word) => word.match(/(?<![^\s;&|"'])\/[^\s;&|"']+/g) ?? []);
   return getFileContents([...new Set(paths)], { container, pod, configMaps });
 }
 
-/** Returns the contents of the files at these paths, as far as they were read. */
+/** Returns the contents of the files at these paths. Skips files whose ConfigMap or Secret was not read. */
 function getFileContents(
   paths: readonly string[],
   { container, pod, configMaps }: FileContext,

@@ -9,8 +9,9 @@ import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 const STATEFUL_SET_TIMEOUT_MS = 1_000;
 
 /**
- * Returns the voter count that the guard's status recorded. Returns an empty object if there is none, or if the spec
- * sets `members.voters`.
+ * Returns how many voters the cluster has had according to the guard's status, and a function that reads the current
+ * replicas of its StatefulSets. Together they tell a scale-down from a loss of voters. Returns an empty object if the
+ * status has no count, or if the spec sets `members.voters`.
  */
 export function getFormerVoters(
   { namespace, spec, status }: EtcdGuard,

@@ -14,7 +14,7 @@ import { explainStoppedMember, type Explanation } from './stopped-member.ts';
 /** The client port if neither the EtcdGuard nor the pod names one. */
 const CLIENT_PORT = 2379;
 
-/** The default cluster domain. Where the domain differs, certificates usually also list the name without it. */
+/** The default cluster domain. In clusters with another domain, certificates usually also list the name without a domain. */
 const CLUSTER_DOMAIN = 'cluster.local';
 
 /** A pod snapshot, plus what is needed to reach its member and to explain why the member does not answer. */
@@ -35,7 +35,7 @@ export interface LivePod extends PodSnapshot {
   readonly hostNetwork?: true;
   /** When the pod was created, in milliseconds since the epoch. */
   readonly createdAtMs?: number;
-  /** The settings for suggested repair commands, one entry for each container that looks like etcd. */
+  /** How each container that looks like etcd is set up. Used to build the repair commands that messages suggest. */
   readonly setups?: ReturnType<typeof listMemberSetups>;
 }
 
@@ -83,7 +83,7 @@ export function findCondition({ status }: Pod | Node | LivePod, type: string) {
     : { status: condition.status, reason: condition.reason ?? '' };
 }
 
-/** Returns the member's client port: the EtcdGuard's if it names one, then the pod's, then etcd's default. */
+/** Returns the member's client port: the port in the EtcdGuard, or else the port in the pod, or else etcd's default. */
 export function getMemberPort(
   { members }: Pick<GuardSpec, 'members'>,
   { containers, namedPort }: LivePod,
@@ -129,14 +129,14 @@ function getSetupFacts(pod: LivePod, port: number): Pick<PodFacts, 'setup'> {
 
 /**
  * Looks up the address in `spec.members.addresses`, by node name for a stand-in and otherwise by pod name. Returns
- * null for a pod that has stopped or not yet started: a force-deleted predecessor might still answer there.
+ * null for a pod that has stopped or not yet started: a force-deleted pod of the same name might still answer there.
  */
 function findConfiguredAddress(pod: LivePod, { members }: GuardSpec): string | null {
   const { name, nodeName, phase, podIps } = pod;
   const { addresses, runOn } = members;
   // A stand-in without an IP does not represent the member on its node; another pod does, or will.
-  const isOnNode = runOn === 'Nodes' && podIps.length > 0;
-  const nodeAddress = isOnNode ? getOwn(addresses, nodeName ?? '') : undefined;
+  const representsNode = runOn === 'Nodes' && podIps.length > 0;
+  const nodeAddress = representsNode ? getOwn(addresses, nodeName ?? '') : undefined;
   if (nodeAddress !== undefined) return nodeAddress;
   if (hasEnded(pod) || (phase === 'Pending' && podIps.length === 0)) return null;
   return getOwn(addresses, name) ?? null;

@@ -8,8 +8,10 @@ import type { Stored } from '../api/api.ts';
 import { isJobPod } from './pod-facts.ts';
 import { getEtcdSettings, type ConfigMaps, type EtcdSettings } from './etcd-settings.ts';
 
+/** An etcd member, as recognised from the spec of its pod. */
 export interface Member {
   readonly pod: PodSnapshot;
+  /** The Pod object from which `pod` was derived. */
   readonly object: Pod;
   /** The container that runs etcd. */
   readonly container: Container;
@@ -30,8 +32,8 @@ export function mayRunEtcd(object: Pod): boolean {
 }
 
 /**
- * Drops a pod's managed fields, and reduces a pod that runs no etcd to its identity. Its labels are still needed to build
- * a selector that excludes it.
+ * Drops a pod's managed fields, and reduces a pod that runs no etcd to its metadata without annotations. The labels of
+ * such a pod are still needed to build a selector that excludes it.
  */
 export function stripUnlessEtcd(pod: Stored<Pod>): Stored<Pod> {
   const { managedFields: _managedFields, ...metadata } = pod.metadata;
@@ -96,7 +98,7 @@ function isProxy(container: Container): boolean {
   return /(^|[\s/])etcd\s+(gateway|grpc-proxy)\b/.test(getCommandLine(container).join(' '));
 }
 
-/** True if there are at least two signs of a member. Clients and backups also use etcd's image, ports or labels. */
+/** True if there are at least two signs of a member. One is not enough: clients and backups also use etcd's image, ports or labels. */
 function hasMemberSigns(container: Container, { labels }: PodSnapshot): boolean {
   const ports = new Set(container.ports?.map(({ containerPort }) => containerPort));
   const signs = [startsEtcd(container), ports.has(2379), ports.has(2380), isLabelledAsEtcd(labels)];

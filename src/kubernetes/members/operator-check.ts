@@ -9,8 +9,9 @@ import type { ResourceDiscovery } from '../api/discovery.ts';
 const UNUSED_GROUP = 'unused.etcd-guard.io';
 
 /**
- * Creates the check for a custom resource's operator. A caller counts as the operator if it is allowed to update that
- * resource's status, unless it has that right in every API group, as administrators and deployment tools do.
+ * Creates the function that checks whether a caller is the operator of a custom resource. A caller counts as the operator
+ * if it is allowed to update that resource's status, unless it has that right in every API group, as administrators and
+ * deployment tools do.
  */
 export function createOperatorCheck(api: AccessReviews & ResourceDiscovery): CheckOperator {
   return async (query, timeoutMs): Promise<OperatorCheck> => {

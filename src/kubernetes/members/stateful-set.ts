@@ -33,6 +33,7 @@ function toState(
   set: StatefulSet | null,
   pods: readonly PodSnapshot[],
 ): StatefulSetState {
+  // A StatefulSet that is gone or being deleted recreates no pods, as if it were scaled to 0.
   if (set === null || isDeletedWithPods(set)) return { name, firstOrdinal: 0, replicas: 0 };
   const revision = getUpdateRevision(set);
   const hasOutdatedPod = pods.some((pod) => !pod.terminating && getPodRevision(pod) !== revision);
@@ -69,8 +70,8 @@ export function isDeletedWithPods({ metadata = {} }: StatefulSet): boolean {
 }
 
 /**
- * Returns how to get a single deleted pod recreated from an edited template. Returns undefined if the update strategy
- * rules that out, or if an operator would revert the change.
+ * Returns when an edit of the pod template applies to a single pod that is deleted and recreated: at once, or only after
+ * `partition: 0` is set. Returns undefined if the update strategy rules that out, or if an operator would revert the edit.
  */
 export function getTemplateUpdate({ metadata, spec }: StatefulSet): TemplateUpdate | undefined {
   const { type, rollingUpdate } = spec?.updateStrategy ?? {};

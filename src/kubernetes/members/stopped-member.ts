@@ -16,7 +16,7 @@ export type Explanation = Pick<SilentAnswer, 'cause' | 'ended'>;
  */
 export function explainStoppedMember(
   status: PodStatus | undefined,
-  names: ReadonlySet<string>,
+  containerNames: ReadonlySet<string>,
   nowMs: number,
 ): Explanation | null {
   const unscheduled = findFalseCondition(status, 'PodScheduled');
@@ -25,7 +25,7 @@ export function explainStoppedMember(
   const reason = getReason(unscheduled);
   if (reason !== '') return { cause: `its pod has no node: ${reason}` };
   const stopped = listContainerStatuses(status).find(
-    (container) => names.has(container.name) && isStopped(container),
+    (container) => containerNames.has(container.name) && isStopped(container),
   );
   // NaN if the time is missing or malformed; NaN never reaches STUCK_AFTER_MS.
   const unreadySinceMs = Date.parse(findFalseCondition(status, 'Ready')?.lastTransitionTime ?? '');
@@ -70,7 +70,7 @@ function describeExit(terminated: {
   return [`exit code ${terminated.exitCode ?? '?'}`, ...reasons].join(', ');
 }
 
-/** Returns the reason if it is one CamelCase word, as reasons are, and otherwise an empty string. */
+/** Returns the reason if it is a single word, as Kubernetes reasons normally are, and otherwise an empty string. */
 function getReason({ reason = '' }: { readonly reason?: string } = {}): string {
   return /^[A-Za-z]{1,64}$/.test(reason) ? reason : '';
 }

@@ -20,6 +20,8 @@ import { WriteBackoff } from './write-backoff.ts';
 
 /** How long a caBundle change is given to reach all API servers. It normally takes under a second. */
 const SETTLE_MS = 15_000;
+/** How many times a caBundle may be overwritten before our writes back off. */
+const WRITE_BURST = 5;
 
 /** Tracks which CAs the caBundles of our webhooks contain and since when, and updates the caBundles. */
 export class CaBundles {
@@ -47,7 +49,7 @@ export class CaBundles {
     const failed = results.find((result) => result.status === 'rejected');
     if (failed !== undefined) throw failed.reason;
     // Ignore configurations whose last write was rejected, so that they don't block rotation. If
-    // none is writable, consider all of them.
+    // no configuration is writable, consider all of them.
     const writableConfigurations = this.#configurations.filter(
       ({ isWriteRejected }) => !isWriteRejected,
     );
@@ -61,8 +63,8 @@ export class CaBundles {
   }
 
   /**
-   * The etcd-guard CAs that at least one of our webhooks trusts. Any replica may be serving a certificate from
-   * them.
+   * The CAs that etcd-guard created and that at least one of our webhooks trusts. Any replica may be serving a
+   * certificate that one of these CAs signed.
    */
   get trusted(): readonly X509Certificate[] {
     return this.#trusted;
@@ -109,8 +111,9 @@ export class CaBundles {
 /** One of our webhooks, as last read from its configuration. */
 interface OwnWebhook {
   readonly definition: NonNullable<WebhookConfiguration['webhooks']>[number];
-  /** The certificates in the caBundle. `clean` is false if it also contains anything else. */
+  /** The certificates in the caBundle. */
   readonly trusted: readonly X509Certificate[];
+  /** True if the caBundle contains nothing but valid certificates. */
   readonly clean: boolean;
   /** The host of `clientConfig.url`, or null if the webhook uses a Service. */
   readonly host: string | null;
@@ -135,7 +138,7 @@ class ConfigurationBundles {
     this.#subject = subject;
     this.#context = context;
     this.#resource = getConfigurationResource(configurationRef);
-    this.#backoff = new WriteBackoff(5, context.monotonicMs);
+    this.#backoff = new WriteBackoff(WRITE_BURST, context.monotonicMs);
   }
 
   /** Reads the configuration. Throws an ApiError if the request fails, unless it is forbidden. */
@@ -169,7 +172,8 @@ class ConfigurationBundles {
     const { mayWrite } = this.#backoff;
     if (outdated.length === 0) {
       this.isWriteRejected = false;
-      // While another client keeps overwriting the caBundle, it is briefly correct after each of our writes.
+      // Don't mark the problem as resolved during a backoff: while another client keeps overwriting the caBundle, the
+      // caBundle is briefly correct after each of our writes.
       if (mayWrite) this.#context.problems.resolve(this.#subject);
       return false;
     }

@@ -49,7 +49,10 @@ export interface CertificateLog {
   error(fields: object, message: string): void;
 }
 
-/** Logs each problem once, and again when it is resolved. Each subject has at most one problem at a time. */
+/**
+ * Logs each problem once, and again when it is resolved. A subject, such as `secret` or `api-server`, has at most one
+ * problem at a time. The subject is logged in the field `about`, and the problem in the field `why`.
+ */
 export class ProblemLog {
   readonly #log: CertificateLog;
   readonly #problems = new Map<string, string>();
@@ -59,25 +62,25 @@ export class ProblemLog {
   }
 
   /** Logs the problem as an error and returns true, unless it was already logged. */
-  report(about: string, why: string): boolean {
-    const isNew = this.#isNew(about, why);
-    if (isNew) this.#log.error({ about, why }, 'the certificate needs attention');
+  report(subject: string, problem: string): boolean {
+    const isNew = this.#isNew(subject, problem);
+    if (isNew) this.#log.error({ about: subject, why: problem }, 'the certificate needs attention');
     return isNew;
   }
 
   /** Logs a transient condition once, at info level. */
-  reportWaiting(about: string, why: string): void {
-    if (this.#isNew(about, why)) this.#log.info({ about, why }, 'waiting');
+  reportWaiting(subject: string, problem: string): void {
+    if (this.#isNew(subject, problem)) this.#log.info({ about: subject, why: problem }, 'waiting');
   }
 
-  resolve(about: string): void {
-    if (this.#problems.delete(about))
-      this.#log.info({ about, summary: 'certificate problem resolved' }, 'that is over');
+  resolve(subject: string): void {
+    if (this.#problems.delete(subject))
+      this.#log.info({ about: subject, summary: 'certificate problem resolved' }, 'that is over');
   }
 
-  #isNew(about: string, why: string): boolean {
-    if (this.#problems.get(about) === why) return false;
-    this.#problems.set(about, why);
+  #isNew(subject: string, problem: string): boolean {
+    if (this.#problems.get(subject) === problem) return false;
+    this.#problems.set(subject, problem);
     return true;
   }
 }

@@ -29,7 +29,7 @@ export function includesCertificate(
   return certificates.some((other) => isSameCertificate(certificate, other));
 }
 
-/** Removes duplicates. */
+/** Removes duplicate certificates, comparing them by fingerprint. */
 export function deduplicate(certificates: readonly X509Certificate[]): readonly X509Certificate[] {
   return [
     ...new Map(

@@ -13,6 +13,7 @@ import {
   buildNextValidity,
 } from './validity.ts';
 
+/** The input for planning the rotation of the webhook's CA and serving certificate, which all replicas share in one Secret. */
 interface RotationState {
   /** The current content of the Secret. */
   readonly stored: SecretContent;
@@ -23,6 +24,7 @@ interface RotationState {
   /** The DNS names and IP addresses that the certificate must cover. */
   readonly names: readonly string[];
   readonly nowMs: number;
+  /** Which CAs the caBundles of the webhook configurations trust. A CA is settled once all of them have trusted it for a while. */
   readonly trust: Pick<CaBundles, 'isSettled' | 'trusted' | 'hasNoWritableBundle'>;
 }
 
@@ -40,7 +42,7 @@ interface SecretChange {
 const CLOCK_SKEW_MS = 3_600_000;
 
 /**
- * Returns the next update of the Secret, or null if none is due. Trust always precedes use: a new CA signs
+ * Returns the next update of the Secret, or null if none is due. A new CA signs
  * only after the webhooks trust it, and an old CA is removed only after its last certificate has expired.
  */
 export async function planNextChange(state: RotationState): Promise<SecretChange | null> {
@@ -48,22 +50,22 @@ export async function planNextChange(state: RotationState): Promise<SecretChange
   const { authorities, key } = stored;
   const [signer] = authorities;
   if (signer === undefined) return planInitialContent(state);
-  const adoption = planAdoption(state);
-  if (adoption !== null) return adoption;
+  const missingAuthoritiesChange = planMissingAuthorities(state);
+  if (missingAuthoritiesChange !== null) return missingAuthoritiesChange;
   if (key === null) return planNewAuthority('its key is missing', state);
   const renewalReason = findRenewalReason(signer, AUTHORITY_LIFETIME_MS, nowMs);
   if (renewalReason !== null) return planNewAuthority(renewalReason, state);
   const why = findReissueReason(state, signer);
   if (why === null) return planRetirement(state, signer);
   // The next certificate can't be issued before the webhooks trust its CA.
-  return canSign(state, signer)
+  return canIssueFrom(state, signer)
     ? planNewCertificate(why, { certificate: signer, key }, state)
     : null;
 }
 
 /**
  * Fills a Secret that has no CA. Restores the previous content if possible, since the webhooks already trust
- * it. Keeps our other CAs that they trust, since another replica may be using them.
+ * its CAs. Also keeps any other etcd-guard CA that the webhooks trust, since another replica may be using that CA.
  */
 async function planInitialContent(state: RotationState): Promise<SecretChange> {
   const { trust, nowMs, lastSecretWithKey } = state;
@@ -75,35 +77,44 @@ async function planInitialContent(state: RotationState): Promise<SecretChange> {
           logChange: (log, fields) =>
             log.warn(fields, 'put the certificate that is served back into the Secret'),
         };
-  const others = trust.trusted.filter(
+  const otherAuthorities = trust.trusted.filter(
     (candidate) =>
       !hasExpired(candidate, nowMs) &&
       !includesCertificate(lastSecretWithKey?.authorities ?? [], candidate),
   );
-  // The expiry of their last certificate is unknown, but it is at most SERVING_LIFETIME_MS away.
+  // It is unknown when the last certificate from these CAs expires, but that is at most SERVING_LIFETIME_MS away.
   const until = new Date(nowMs + SERVING_LIFETIME_MS);
-  return { next: others.length === 0 ? next : appendAuthorities(next, others, until), logChange };
+  return {
+    next: otherAuthorities.length === 0 ? next : appendAuthorities(next, otherAuthorities, until),
+    logChange,
+  };
 }
 
 /**
- * Returns an update that adds CAs missing from the Secret, or the next caBundle would drop them: the issuer of
- * this replica's certificate and, while the Secret has no certificate, CAs that other replicas may be using.
+ * Returns an update that adds CAs that are in use but missing from the Secret, or null if there are none. Without the update,
+ * the next caBundle would drop these CAs. They are the issuer of this replica's certificate and, while the Secret has no
+ * certificate, the CAs that other replicas may be using.
  */
-function planAdoption({ stored, served, trust, nowMs }: RotationState): SecretChange | null {
+function planMissingAuthorities({
+  stored,
+  served,
+  trust,
+  nowMs,
+}: RotationState): SecretChange | null {
   const isMissing = (candidate: X509Certificate): boolean =>
     !includesCertificate(stored.authorities, candidate);
   if (served !== null && !hasExpired(served.leaf, nowMs) && isMissing(served.issuer)) {
-    return buildAdoption([served.issuer], served.leaf.validToDate, stored);
+    return buildMissingAuthoritiesChange([served.issuer], served.leaf.validToDate, stored);
   }
   if (stored.serving !== null) return null;
   const missing = trust.trusted.filter(
     (candidate) => isMissing(candidate) && !hasExpired(candidate, nowMs),
   );
   const until = new Date(nowMs + SERVING_LIFETIME_MS);
-  return missing.length === 0 ? null : buildAdoption(missing, until, stored);
+  return missing.length === 0 ? null : buildMissingAuthoritiesChange(missing, until, stored);
 }
 
-function buildAdoption(
+function buildMissingAuthoritiesChange(
   authorities: readonly X509Certificate[],
   until: Date,
   stored: SecretContent,
@@ -132,6 +143,7 @@ function appendAuthorities(
   };
 }
 
+/** Returns why a new serving certificate is needed, or null if none is. */
 function findReissueReason(
   { stored, names, nowMs }: RotationState,
   signer: X509Certificate,
@@ -149,7 +161,8 @@ function coversName(leaf: X509Certificate, name: string): boolean {
   return match !== undefined;
 }
 
-function canSign({ stored, trust, nowMs }: RotationState, signer: X509Certificate): boolean {
+/** True if a serving certificate from `signer` can be issued now, without breaking the API server's calls to the webhooks. */
+function canIssueFrom({ stored, trust, nowMs }: RotationState, signer: X509Certificate): boolean {
   const { serving } = stored;
   if (serving !== null && isSameCertificate(serving.issuer, signer)) return true;
   if (trust.isSettled(signer)) return true;
@@ -162,6 +175,7 @@ function canSign({ stored, trust, nowMs }: RotationState, signer: X509Certificat
   );
 }
 
+/** Returns an update that removes old CAs whose certificates have all expired, or null if there are none. */
 function planRetirement(
   { stored, nowMs }: RotationState,
   signer: X509Certificate,
@@ -198,7 +212,7 @@ async function planNewAuthority(
       authorities: [certificate, ...stored.authorities],
       key: keyPair.key,
       serving: stored.serving,
-      // The date has no meaning if there were no CAs before.
+      // `retireAfter` applies to older CAs, so it has no meaning if there are none.
       retireAfter: previous === undefined ? null : stored.retireAfter,
     },
     logChange: (log, fields) => log.info({ ...fields, why, notAfter }, 'made a new authority'),

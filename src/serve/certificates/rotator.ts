@@ -15,8 +15,8 @@ const POLL_INTERVAL_MS = 5_000;
 /** The poll interval until there is a certificate to serve. */
 const STARTUP_POLL_INTERVAL_MS = 500;
 /**
- * The most steps in one reconcile. From no Secret to a trusted certificate takes three writes, and each can
- * conflict with another replica's.
+ * The maximum number of steps in one reconcile. Getting from a missing Secret to a trusted certificate takes three
+ * writes, and each can conflict with a write by another replica.
  */
 const MAX_STEPS = 8;
 
@@ -26,6 +26,7 @@ export class CertificateRotator {
   readonly #secret: SecretStore;
   readonly #caBundles: CaBundles;
   #served: SignedCertificate | null = null;
+  /** The last content of the Secret that had both a serving certificate and the CA's private key. */
   #lastSecretWithKey: SecretContent | null = null;
 
   constructor(options: RotatorOptions) {
@@ -50,8 +51,9 @@ export class CertificateRotator {
   }
 
   /**
-   * Performs one step. The webhook configuration is read before the Secret and written with that resourceVersion, so a
-   * caBundle based on an older Secret can't replace one based on a newer Secret.
+   * Performs one step. The webhook configuration is read before the Secret, and is written with the resourceVersion from
+   * that read. So a caBundle based on an older Secret can't replace one based on a newer Secret. Returns 'repeat' if
+   * another step should follow at once.
    */
   async #step(): Promise<'repeat' | 'stop'> {
     await this.#caBundles.read();
@@ -105,7 +107,10 @@ export class CertificateRotator {
     );
   }
 
-  /** Writes the next update of the Secret, if one is due and allowed. Returns 'continue' if the caBundles are next. */
+  /**
+   * Writes the next update of the Secret, if one is due and allowed. Returns 'continue' if this step should go on to update
+   * the caBundles, 'repeat' to start a new step, and 'stop' to end the reconcile.
+   */
   async #updateSecret(
     snapshot: SecretSnapshot,
     stored: SecretContent,

@@ -15,12 +15,12 @@ export interface SignedCertificate extends ServingCertificate {
 
 /** The content of the shared Secret. It has all the state needed to resume a rotation after a crash. */
 export interface SecretContent {
-  /** The CAs that the webhooks must trust. The first one signs, if its key is present. */
+  /** The CAs that the webhooks must trust. The first CA signs new certificates, if its key is present. */
   readonly authorities: readonly X509Certificate[];
   /** The private key of the first CA in PEM, or null if a new CA is needed. */
   readonly key: string | null;
   readonly serving: SignedCertificate | null;
-  /** When the last certificate signed by any CA but the first expires, if known. */
+  /** When the other CAs can be dropped: the time at which the last certificate that they signed expires. Null if unknown. */
   readonly retireAfter: Date | null;
 }
 
@@ -120,7 +120,7 @@ function toBase64(text: string): string {
   return Buffer.from(text).toString('base64');
 }
 
-/** The Secret as it was read. `stored` is null if another program owns the Secret. */
+/** The Secret as it was read. `stored` is its parsed content, or null if another program owns the Secret. */
 export interface SecretSnapshot {
   /** The Secret from the API server. Null if it does not exist. */
   readonly object: Stored<Secret> | null;

@@ -28,9 +28,9 @@ export function findRenewalReason(
 }
 
 /**
- * Returns the validity of a new certificate, which covers that of its predecessor. A replica with a wrong
- * clock then can't break the others, and two replicas that disagree don't keep renewing each other's
- * certificates.
+ * Returns the validity of a new certificate, which includes the whole validity period of the previous one. A
+ * replica with a wrong clock then can't issue a certificate that is invalid for the other replicas, and two replicas
+ * whose clocks disagree don't keep renewing each other's certificates.
  */
 export function buildNextValidity(
   previous: Validity | undefined,

@@ -18,9 +18,10 @@ interface ValidationResult {
 }
 
 /**
- * Creates the webhook that checks etcd-guard's own resources when they are written. It denies an invalid object,
- * unless the stored one is invalid too, so that it can still be labelled, deleted or corrected step by step. CEL rules
- * can't do that: older API servers ignore them, or apply them to stored objects and block writes of their status.
+ * Creates the webhook that checks etcd-guard's custom resources when they are written. It denies an invalid object, unless
+ * the stored object is invalid too: users must still be able to label or delete such an object, or correct it step by
+ * step. CEL rules in the CRD can't replace this webhook: older API servers ignore them, or apply them to stored objects
+ * and block writes of their status.
  */
 export function createAdviceWebhook(advisers: readonly Adviser[], validate: Validator) {
   const handle = createReviewHandler<ValidationResult>({
@@ -42,6 +43,7 @@ export function createAdviceWebhook(advisers: readonly Adviser[], validate: Vali
         why: ["etcd-guard can't use this spec:", ...newProblems],
         next: [['correct that, and apply it again']],
       });
+      // `operation` only selects the status code: 'delete' gives 403 Forbidden.
       return denied(reviewId, { operation: 'delete', message, warnings });
     },
     onError: ({ reviewId }) => allowed(reviewId),

@@ -3,7 +3,7 @@ const MAX_MEMBER_TIMEOUT_MS = 2_000;
 
 /** The time budget of one review, and the timeouts derived from it. */
 export class Deadline {
-  /** The full timeout for one member: at most a third of the budget. */
+  /** How long to wait for one etcd member, regardless of the remaining time. It is at most a third of the budget. */
   readonly memberTimeoutMs: number;
   readonly #endsAtMs: number;
   readonly #nowMs: () => number;
@@ -19,15 +19,16 @@ export class Deadline {
     return Math.max(0, this.#endsAtMs - this.#nowMs());
   }
 
-  /** Returns the timeout for any other single call: the member timeout, capped at the remaining time. */
+  /** Returns the timeout for a single call that must end by the deadline: the member timeout, capped at the remaining time. */
   callTimeoutMs(): number {
     return Math.min(this.memberTimeoutMs, this.remainingMs());
   }
 }
 
 /**
- * Creates the deadline of a review, leaving a tenth of the timeout (at most a second) for sending the response. On a
- * busy node timers fire half a second late, and a drain retries after a denial but gives up after a timeout.
+ * Creates the deadline of a review, leaving a tenth of the timeout (at most a second) for sending the response. The
+ * margin is needed because timers fire half a second late on a busy node. Answering in time matters, because a drain
+ * retries after a denial but gives up after a webhook timeout.
  */
 export function createDeadline(
   timeoutMs: number,
@@ -74,7 +75,7 @@ export function createTimeBudget(totalMs: number, maxPerRequestMs: number): Time
   return () => Math.max(0, Math.min(maxPerRequestMs, endsAtMs - performance.now()));
 }
 
-/** Returns the timeout for each of two consecutive reads. */
+/** Returns the timeout for one read from the API server: 40 % of the review's timeout, so that two consecutive reads fit. */
 export function getReadTimeoutMs({ timeoutMs }: { readonly timeoutMs: number }): number {
   return timeoutMs * 0.4;
 }

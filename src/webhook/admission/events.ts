@@ -57,13 +57,13 @@ export const EVENT_TYPES: Readonly<Record<string, NewEvent['type']>> = {
   LockedAllowed: 'Warning',
 };
 
-/** The Event reasons for allowed requests. Only those that were unverified or deserve attention get an Event. */
+/** Maps the reason of an allow verdict to an Event reason. Only requests that were unverified or deserve attention get an Event. */
 const ALLOW_EVENT_REASONS: Partial<Readonly<Record<ReviewResult['verdict']['reason'], string>>> = {
   BreakGlass: 'BreakGlass',
   ExemptCaller: 'ExemptCaller',
   Suspended: 'Suspended',
   KnownDown: 'KnownDown',
-  // These differ from the reasons of denials, so that the two are not aggregated into one Event.
+  // These differ from the reasons of denials, so that an allow and a denial are not aggregated into one Event.
   Unverifiable: 'UnverifiableAllowed',
   QuorumAtRisk: 'QuorumAtRiskAllowed',
 };
@@ -108,7 +108,7 @@ export function buildFailureEvents(request: GuardedRequest, message: string): re
   ];
 }
 
-/** Returns the Event reason for a denial. Failed and refused hand-offs have their own, as their causes differ. */
+/** Returns the Event reason for a denial. Failed and refused hand-offs each have their own reason, as their causes differ. */
 function getDenialEventReason(
   { reason }: ReviewResult['verdict'],
   handOff: HandOffOutcome | null,

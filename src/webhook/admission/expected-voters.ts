@@ -8,8 +8,9 @@ export function hasLostVoters({ formerVoters }: GuardedCluster, view: ClusterVie
 }
 
 /**
- * Returns the cluster's guard with the expected number of voters: as many as the cluster has had, unless it was scaled
- * down. `fallbackReplicas` is used as the number of replicas if they can't be read.
+ * Returns the cluster's guard. If the member list has shrunk, sets `voters` to the number of voters to expect: the
+ * former number, or the replica count of the StatefulSets if that is lower, as after a scale-down. `fallbackReplicas`
+ * is used if the replica count can't be read; with 0, only the member list counts.
  */
 export async function readGuardWithExpectedVoters(
   cluster: GuardedCluster,

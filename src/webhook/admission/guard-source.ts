@@ -13,14 +13,14 @@ import type {
 import type { EtcdCluster, MemberEndpoint } from '../../etcd/port.ts';
 import type { TargetPod } from './request.ts';
 
-/** How guards and pods are read: by name, which might miss some, or by listing them, which misses none. */
+/** How guards and pods are read from the API server: a GET by name might miss some of them, a LIST misses none. */
 export type ReadBy = 'name' | 'list';
 
 /** Provides guards, their pods and their ledgers, from files or from the Kubernetes API. */
 export interface GuardSource {
   /**
-   * Reads everything about the pod that does not come from etcd. Each call reads afresh, the ledger before the pods.
-   * Rejects with a GuardSourceError.
+   * Reads everything about the pod that does not come from etcd. Nothing is cached between calls, and the ledger is read
+   * before the pods. Rejects with a GuardSourceError.
    */
   read(target: TargetPod, timeoutMs: number, readBy?: ReadBy): Promise<GuardedTarget>;
 }
@@ -39,7 +39,7 @@ export interface GuardedTarget {
 
 /** A reference to an object, for Events. `uid` is null if it is unknown or the object has none. */
 export interface ObjectReference {
-  /** Without an `apiVersion` it is a Pod or an EtcdGuard. */
+  /** If `apiVersion` is absent, the kind is Pod or EtcdGuard. */
   readonly kind: string;
   readonly apiVersion?: string;
   readonly namespace: string;
@@ -61,12 +61,12 @@ export function getObstacle({
   return { kind: isTransient ? 'Unread' : 'Misconfigured', cause: failure };
 }
 
-/** One guard with its pods, as they were read for one target. */
+/** One etcd cluster as it was read for the review of one target: its EtcdGuard, pods and ledger, and a client for etcd. */
 export interface GuardedCluster {
   readonly guard: Guard;
   /** The UID of the EtcdGuard; absent for a guard from a file. */
   readonly uid?: string;
-  /** Why etcd can't be queried, whatever its state: for example, a Secret is missing or the EtcdGuard is invalid. */
+  /** Why etcd can't be queried even if it is healthy: for example, a Secret is missing or the EtcdGuard is invalid. */
   readonly failure?: string;
   /** True if that failure may go away by itself, so that the caller is told to retry. */
   readonly isTransient?: boolean;
@@ -75,8 +75,8 @@ export interface GuardedCluster {
   /** The pods that the EtcdGuard selects. None is marked as cordoned or outdated; see `withSuccessorFacts`. */
   readonly pods: readonly PodFacts[];
   /**
-   * Returns `pods` with the facts by which a successor is chosen, for all but the target. Never rejects. Absent if the
-   * source has no such facts.
+   * Returns `pods` with the facts by which the next leader is chosen in a hand-off: whether a pod's node is cordoned, and
+   * whether the pod is outdated. They are not read for the target. Never rejects. Absent if the source has no such facts.
    */
   readonly withSuccessorFacts?: (timeoutMs: number) => Promise<readonly PodFacts[]>;
   /**
@@ -107,9 +107,9 @@ export interface GuardedCluster {
    */
   readonly recordQuorum?: () => Promise<'recorded' | 'conflict'>;
   /**
-   * Called after each round that queried all members. With guards from files, reservations end based on the answers;
-   * in Kubernetes they end based on the pods alone. Returns true if any of `reservations` has ended, so that the
-   * review has to read again.
+   * Called after each round that queried all members. With guards from files, it ends reservations based on etcd's
+   * answers; in Kubernetes, reservations end based on the pods alone. Returns true if any of `reservations` has ended, in
+   * which case the review has to call `GuardSource.read` again.
    */
   endReservations(answers: ReadonlyMap<string, Answer>, view: ClusterView): boolean;
 }
@@ -117,8 +117,10 @@ export interface GuardedCluster {
 /** A ledger entry to be written for the target. */
 export interface NewReservation {
   readonly reason: Reason;
+  /** The user name of the caller. */
   readonly by: string;
   readonly gracePeriodSeconds: number | null;
+  /** The member that is to become leader, or null if there is no hand-off. */
   readonly handOffTo: MemberId | null;
 }
 

@@ -4,9 +4,9 @@ import type { Obstacle, Situation } from '../../decision/situation.ts';
 const STOPPED_ANSWERING: Obstacle = { kind: 'Unread', cause: 'its members have stopped answering' };
 
 /**
- * The last situation in one review in which etcd had a confirmed leader, or was known to have none. If a later read
- * or round fails, this situation can still deny the request, so that `unknown: Allow` does not allow removing a
- * member that was just seen to be the leader or to be needed for the quorum.
+ * Remembers, during one review, the last Situation (the input of a decision) in which etcd had a confirmed leader or was
+ * known to have none. If a later read or round fails, the request can still be denied based on that Situation. Otherwise
+ * `policy.unknown: Allow` would allow removing a member that was just seen to be the leader or to be needed for the quorum.
  */
 export class LastKnownState {
   #recorded: Situation | null = null;
@@ -18,8 +18,8 @@ export class LastKnownState {
   }
 
   /**
-   * Returns the remembered situation if the current one is unverifiable and the remembered one leads to a denial.
-   * Otherwise returns the current one.
+   * Returns the remembered situation if it leads to a denial and the current situation is unverifiable.
+   * Otherwise returns the current situation.
    */
   fallback(situation: Situation): Situation {
     if (this.#recorded === null || haveAllAnsweredAgain(situation, this.#recorded))

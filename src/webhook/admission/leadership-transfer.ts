@@ -8,11 +8,12 @@ import { getErrorMessage } from '../../text/error.ts';
 
 /** The interval for polling etcd until a new leader is confirmed. */
 const CONFIRM_INTERVAL_MS = 20;
-/** The interval for polling a hand-off that another review is making. Each poll reads everything again. */
+/** The interval for polling a hand-off that another review is making. Each poll reads the pods, the ledger and etcd again. */
 const OTHER_REVIEW_POLL_MS = 100;
 /**
- * The age at which a hand-off in the ledger counts as abandoned. No review lasts longer than 30 s, so its review was
- * interrupted before it could finish or release it. The extra 5 s allow for clock skew between replicas.
+ * The age at which a hand-off in the ledger counts as abandoned. No review lasts longer than 30 s, so the review that
+ * started an older hand-off was interrupted before it could finish or release the reservation.
+ * The extra 5 s allow for clock skew between replicas.
  */
 const ABANDONED_AFTER_MS = 35_000;
 
@@ -22,7 +23,7 @@ type AskLeader = (
   situation: Situation,
 ) => Promise<ClusterView['leader'] | null>;
 
-/** Moves leadership away from the pod of one review, under a reservation that names the successor. */
+/** Moves leadership away from the pod under review, while holding a reservation that names the successor. Serves one review. */
 export class LeadershipTransfer {
   readonly #deadline: Deadline;
   readonly #askLeader: AskLeader;
@@ -41,7 +42,8 @@ export class LeadershipTransfer {
 
   /**
    * Reserves the leader and names its successor in one compare-and-swap, then moves leadership and waits for the new
-   * leader. Never rejects: `state` shows a failure, and in any other case the caller has to read everything again.
+   * leader. Never rejects; a failure is reported in `state`. Unless it failed, the caller must then read the pods, the
+   * ledger and etcd again.
    */
   async run(
     { from, to }: HandOffStep,
@@ -99,7 +101,8 @@ export class LeadershipTransfer {
       if (reservation !== 'conflict') this.#reservation = reservation;
       return reservation;
     } catch (error) {
-      // The write may still succeed. Release it then, or the ledger would announce a hand-off that never happens.
+      // The write may still succeed later. Release the reservation in that case, or the ledger
+      // would announce a hand-off that never happens.
       void pendingWrite.then(
         (reservation) => (reservation === 'conflict' ? undefined : reservation.release()),
         () => undefined,
@@ -122,7 +125,7 @@ export class LeadershipTransfer {
   }
 }
 
-/** True if another review is making a hand-off for the target. An abandoned one does not count. */
+/** True if another review is making a hand-off for the pod under review. An abandoned hand-off does not count. */
 function isHandOffInProgress({ own, handOffTo, ageMs }: Reservation): boolean {
   return own && handOffTo !== null && ageMs < ABANDONED_AFTER_MS;
 }

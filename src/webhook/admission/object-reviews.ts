@@ -7,10 +7,7 @@ import { type ObjectReference, type GuardedCluster, toGuardReference } from './g
 import { type RecordEvent, type NewEvent, formatUserName } from './events.ts';
 import { type ReviewId, type ReviewResponse, allowed, denied } from './response.ts';
 
-/**
- * A request that affects a claim or a StatefulSet, with what logs, metrics and Events need to
- * describe it.
- */
+/** An admission request for a PersistentVolumeClaim or a StatefulSet, with what logs, metrics and Events need to describe it. */
 export interface ObjectRequest extends Pick<
   GuardedRequest,
   'uid' | 'namespace' | 'name' | 'user' | 'dryRun'
@@ -36,7 +33,7 @@ export interface ObjectReporter {
 export interface ObjectVerdict extends Pick<Verdict, 'kind' | 'message' | 'warnings'> {
   readonly reason: string;
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
-  /** The type of its Event. If set, an allowed request gets an Event too. */
+  /** The type of the verdict's Event. A denial always gets an Event; an allowed request gets one only if this is set. */
   readonly eventType?: NewEvent['type'] | undefined;
 }
 
@@ -63,7 +60,8 @@ export function reportVerdict(
       message: `${verb} of ${object.kind} ${name} by ${formatUserName(user.name)} ${action.toLowerCase()}: ${message}`,
     });
   }
-  // Use 403 as for a DELETE, because retrying is useless until something is changed.
+  // `operation: 'delete'` makes the denial a 403. That suits every verb here, because retrying is useless until something
+  // is changed.
   return decision === 'allow'
     ? allowed(reviewId, { warnings, audit })
     : denied(reviewId, { operation: 'delete', message, warnings, audit });

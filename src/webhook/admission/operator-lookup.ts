@@ -10,7 +10,7 @@ export interface OperatorQuery {
 }
 
 /**
- * Checks whether the caller is the operator of the owner. Returns within the timeout; a failure is part of the
+ * Checks whether the caller is the operator that manages the custom resource `owner`. Returns within the timeout; a failure is part of the
  * result.
  */
 export type CheckOperator = (query: OperatorQuery, timeoutMs: number) => Promise<OperatorCheck>;
@@ -19,7 +19,7 @@ type OperatorSituation = Pick<Situation, 'guards' | 'operatorCheck'> & {
   readonly request: { readonly user: Caller };
 };
 
-/** Finds out whether the caller of one review is etcd's operator: at most once, and only before a denial. */
+/** Finds out whether the caller is etcd's operator. The check runs at most once per review, and only if the request would be denied. */
 export class OperatorLookup<S extends OperatorSituation> {
   readonly #checkOperator: CheckOperator | undefined;
   readonly #deadline: Deadline;
@@ -36,7 +36,7 @@ export class OperatorLookup<S extends OperatorSituation> {
     this.#decide = decide;
   }
 
-  /** Returns the situation with the result of the check, if that could turn a denial into a warning. */
+  /** Adds the result of the check to the situation if that could turn a denial into a warning. Otherwise returns it unchanged. */
   async addTo(
     situation: S,
     object: { readonly namespace: string; readonly customOwner?: CustomOwner },

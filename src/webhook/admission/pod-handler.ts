@@ -185,8 +185,8 @@ function shouldLogMessage({ kind, reason }: ReviewResult['verdict']): boolean {
 
 /**
  * Returns the outcome of the hand-off, or null if none applied. `refused` means that the caller was
- * entitled to one, but it was not attempted, for example because the cluster could not spare the
- * member even as a follower.
+ * eligible for a hand-off, but none was attempted, for example because the cluster could not
+ * spare the member even as a follower.
  */
 function getHandOffOutcome(
   { operation, user, dryRun }: GuardedRequest,

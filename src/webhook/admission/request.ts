@@ -78,15 +78,15 @@ export interface GuardedRequest extends RequestFacts, TargetPod {
 export function parsePodRequest(uid: string, request: Json): GuardedRequest | string | null {
   if (!isPodRequest(request)) return null;
   const { operation, subResource } = request;
-  const isPod = (subResource ?? '') === '';
-  if (operation === 'DELETE' && isPod) return parseDeleteRequest(uid, request);
+  const isMainResource = (subResource ?? '') === '';
+  if (operation === 'DELETE' && isMainResource) return parseDeleteRequest(uid, request);
   if (operation === 'CREATE' && subResource === 'eviction')
     return parseEvictionRequest(uid, request);
-  const isUpdate = operation === 'UPDATE' && (isPod || subResource === 'resize');
+  const isUpdate = operation === 'UPDATE' && (isMainResource || subResource === 'resize');
   return isUpdate ? parseUpdateRequest(uid, request) : null;
 }
 
-/** Parses an update that terminates or restarts etcd as an eviction. Returns null for any other update. */
+/** Parses a pod update. An update that terminates or restarts etcd is treated as an eviction; any other returns null. */
 function parseUpdateRequest(uid: string, request: Json): GuardedRequest | string | null {
   const [oldObject, object] = [parsePod(request['oldObject']), parsePod(request['object'])];
   const activeDeadlineAtMs = getNewDeadlineMs(oldObject, object);
@@ -94,7 +94,8 @@ function parseUpdateRequest(uid: string, request: Json): GuardedRequest | string
   if (activeDeadlineAtMs === null && !restarts) return null;
   const eviction = parseEvictionRequest(uid, request);
   if (typeof eviction === 'string') return eviction;
-  // A terminated pod loses its ephemeral data, unlike a pod whose containers are only restarted.
+  // If the update does both, the termination counts: a terminated pod loses its ephemeral data, unlike a pod whose
+  // containers are only restarted.
   return {
     ...eviction,
     ...(activeDeadlineAtMs === null ? { restart: true } : { activeDeadlineAtMs }),

@@ -15,9 +15,9 @@ export function buildReservation(
 }
 
 /**
- * Writes or confirms the ledger entry that an allowed request depends on. Returns `conflict` if the ledger has
- * changed since it was read, and an obstacle if it can't be written. An `ifPossible` write that fails still returns
- * `persisted`.
+ * Writes or confirms the ledger entry that an allowed request depends on. Returns `conflict` if the ledger has changed
+ * since it was read, and an obstacle if it can't be written. If the reservation is optional (`reserve: 'ifPossible'`), a
+ * failed write also returns `persisted`, so that the request stays allowed.
  */
 export async function persistReservation(
   allow: Allow,
@@ -26,7 +26,7 @@ export async function persistReservation(
   deadline: Deadline,
 ): Promise<'persisted' | 'conflict' | Obstacle> {
   const isOptional = allow.reserve === 'ifPossible';
-  if (allow.reserve === 'no' && !reliesOnOwnReservation(situation)) return 'persisted';
+  if (allow.reserve === 'no' && !reliesOnEarlierReservation(situation)) return 'persisted';
   try {
     const entry = buildReservation(situation.request, allow);
     const outcome = await (allow.reserve === 'no'
@@ -43,7 +43,12 @@ export async function persistReservation(
  * True if a repeated request is allowed under the reservation of an earlier one. That reservation has to be confirmed,
  * since it may have ended or be about to be released.
  */
-function reliesOnOwnReservation({ request, reservations, answers, obstacle }: Situation): boolean {
+function reliesOnEarlierReservation({
+  request,
+  reservations,
+  answers,
+  obstacle,
+}: Situation): boolean {
   const wasEvaluated = answers !== null && obstacle === null;
   return !request.dryRun && wasEvaluated && reservations.some(({ own }) => own);
 }

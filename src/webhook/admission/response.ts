@@ -68,6 +68,7 @@ export function patched(
  */
 export function denied(reviewId: ReviewId, denial: Denial): ReviewResponse {
   const { operation, audit } = denial;
+  // Sanitize each line separately, which keeps the line breaks and the indentation.
   const message = denial.message.replaceAll(/[^\n ][^\n]*/g, toSingleLine);
   // Clients can't see audit annotations, so the reason is repeated as a cause for programs to read.
   const reasonCauses = audit?.reason === undefined ? [] : [{ reason: audit.reason }];
@@ -138,7 +139,7 @@ function buildResponse(
   };
 }
 
-/** Formats the warning for an allowed dry run, which lets the caller tell it from a request that was not reviewed. */
+/** Formats the warning for an allowed dry run. It shows the caller that the request was really reviewed. */
 export function formatDryRunNotice(pod: string, reason: Reason): string {
   return `etcd-guard would let ${pod} go (${reason}).`;
 }

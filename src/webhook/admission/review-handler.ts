@@ -34,7 +34,7 @@ interface Reviewer<Request extends object> {
   onMalformed(error: string): void;
 }
 
-/** What the caller is told about an internal error. */
+/** The message that the caller gets for an internal error. */
 export const INTERNAL_ERROR_MESSAGE = 'etcd-guard failed, and its log has the cause';
 
 /** Creates a handler with the steps that all webhooks share: parse, evaluate, respond. */
@@ -75,7 +75,7 @@ function toReply(body: ReviewResponse): Reply {
   return { status: 200, body };
 }
 
-/** The URL path of each webhook. */
+/** The URL path of each webhook. `reviews` is the main webhook, which reviews deletions and evictions of pods. */
 export const PATHS = {
   reviews: '/validate',
   locks: '/lock',

@@ -8,7 +8,7 @@ import { readGuardWithExpectedVoters } from './expected-voters.ts';
 import { getObstacle, GuardSourceError, type GuardedCluster } from './guard-source.ts';
 import { ReviewRounds } from './review-rounds.ts';
 
-/** What a review reads from Kubernetes: one cluster for each guard of the object, and whatever else it needs. */
+/** What a review reads from Kubernetes: one cluster for each guard of the object. Each kind of review adds its own fields. */
 export interface ReviewSnapshot {
   readonly clusters: readonly GuardedCluster[];
 }
@@ -22,14 +22,17 @@ export interface Conclusion<Result> {
 
 /**
  * A step that only one kind of review has, such as a hand-off. `run` returns the next situation to
- * evaluate, or `reread`.
+ * evaluate, or `reread` to start over with a new read from Kubernetes.
  */
 export interface CustomStep<S> {
   readonly kind: 'custom';
   readonly run: (cluster: GuardedCluster) => Promise<S | 'reread'>;
 }
 
-/** The part of a review that depends on the kind of object: pod, claim or StatefulSet. */
+/**
+ * The part of a review that depends on the kind of object: pod, claim or StatefulSet. `R` is what the review reads from
+ * Kubernetes, and `S` is the situation: all the facts that the decision is based on.
+ */
 export interface ReviewKind<R extends ReviewSnapshot, S extends Evidence, Result> {
   readonly dryRun: boolean;
   /** If set, members that timed out are queried again after each new read from Kubernetes. */
@@ -149,8 +152,8 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
     const view = getClusterView(situationWithAnswers);
     if (view === null || this.#rounds.isCutShort) return null;
     if (await this.#recordFirstQuorum(cluster, view)) return 'reread';
-    // Only a round that queried every member may end reservations. A timeout remembered from an
-    // earlier round may predate them.
+    // Only a round that queried every member may end reservations. Other rounds reuse timeouts from
+    // an earlier round, which may be older than the reservations.
     if (queriesAllMembers && cluster.endReservations(answers, view)) return 'reread';
     return this.#kind.needsReread?.(situationWithAnswers, cluster, view) === true
       ? 'reread'
@@ -185,7 +188,7 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
    */
   async #recordFirstQuorum({ recordQuorum }: GuardedCluster, view: ClusterView): Promise<boolean> {
     if (recordQuorum === undefined || this.#kind.dryRun || !hasQuorum(view)) return false;
-    // An older CRD drops the field, which would make this loop forever.
+    // Write only once: with an older CRD the API server drops the field, so the review would write and reread forever.
     if (this.#hasRecordedQuorum) return false;
     const outcome = await withDeadline(this.#deadline, recordQuorum(), 'it was not written').catch(
       () => null,
@@ -221,6 +224,6 @@ function toEvidence({ clusters }: ReviewSnapshot): Evidence {
 function toObstacle(error: unknown): Obstacle {
   if (error instanceof OutOfTimeError) return OUT_OF_TIME;
   if (!(error instanceof GuardSourceError)) throw error;
-  // The error's own message is a whole denial, with advice.
+  // Prefer the cause, because the message of a GuardSourceError is the complete text of a denial, including advice.
   return { kind: 'Unread', cause: getErrorMessage(error.cause ?? error) };
 }

@@ -9,9 +9,9 @@ type QueryTarget = Pick<GuardedCluster, 'etcd' | 'endpoints'>;
 const REMAINING_TIME_SHARE = 0.9;
 
 /**
- * Queries the members during one review. A member counts as silent only after its full timeout, and is then not queried
- * again. A round with a shorter timeout returns the answers that arrived, and is the last round if any member timed
- * out.
+ * Queries the etcd members during one review. A member counts as silent only if it had the full member timeout to answer,
+ * and later rounds skip it. Near the review's deadline, a round gets a shorter timeout. If a member times out in such a
+ * round, the round still returns the answers that arrived, but no further round is run.
  */
 export class ReviewRounds {
   readonly #deadline: Deadline;
@@ -43,6 +43,7 @@ export class ReviewRounds {
       const answer = newAnswers.get(endpoint.pod);
       if (answer?.kind !== 'silent' || !answer.timedOut) continue;
       this.#isCutShort = timeoutMs < this.#deadline.memberTimeoutMs;
+      // A shortened timeout does not show that the member is silent, so record the timeout as an error ('refused') instead.
       const inconclusiveAnswer = { kind: 'refused', cause: answer.cause } as const;
       this.#timedOut.set(getEndpointKey(endpoint), this.#isCutShort ? inconclusiveAnswer : answer);
     }

@@ -53,7 +53,7 @@ export interface PodReviewContext {
  * minutes.
  */
 const MAX_END_DELAY_MS = 30_000;
-const ENDS_TOO_LATE: Obstacle = {
+const POD_ENDS_TOO_LATE: Obstacle = {
   kind: 'Misconfigured',
   cause:
     'this activeDeadlineSeconds ends it later, when nobody asks whether etcd needs it (evict it then instead)',
@@ -131,20 +131,22 @@ class PodReview implements PodReviewKind {
       request: this.#request,
       target: restart ? { ...target, data: getDataRetentionOnRestart(target.data) } : target,
       handOff: this.#transfer.state,
-      ...(endsTooLate && { obstacle: ENDS_TOO_LATE }),
+      ...(endsTooLate && { obstacle: POD_ENDS_TOO_LATE }),
     };
   }
 
   async prepare(initial: Situation, { target, clusters: [cluster] }: GuardedTarget) {
     const situation = await this.#operator.addTo(initial, target);
-    // A hand-off needs the full pod list: the reservation protocol is verified only for that case.
+    // A hand-off needs the full pod list: the reservation protocol has not been verified for hand-offs with a partial
+    // list.
     if (cluster?.mayLackPods && needsSuccessor(situation)) {
       this.#readBy = 'list';
       return 'reread' as const;
     }
     const prepared = await this.#withSuccessorFacts(cluster, situation);
     const withFallback = this.#lastKnownState.fallback(prepared);
-    // Earlier answers might deny a request that the current ones did not.
+    // The earlier answers might lead to a denial where the current answers did not, so the operator check may be needed
+    // now.
     return withFallback === prepared ? prepared : this.#operator.addTo(withFallback, target);
   }
 
@@ -169,10 +171,13 @@ class PodReview implements PodReviewKind {
     this.#lastKnownState.record(situation);
   }
 
-  /** True if a pod that the read by name missed could change the verdict. The next read then lists the pods. */
+  /**
+   * True if the pods were read by name, and a pod that was missed could change the verdict. The next read then lists the
+   * pods.
+   */
   needsReread({ answers, target }: Situation, cluster: GuardedCluster, view: ClusterView): boolean {
     if (cluster.mayLackPods !== true) return false;
-    // The expected voters come from the StatefulSets of all pods.
+    // If voters were lost, all pods are needed: their StatefulSets determine how many voters are expected.
     if (allMembersAnswer(view, answers?.get(target.name)) && !hasLostVoters(cluster, view))
       return false;
     this.#readBy = 'list';
@@ -189,12 +194,13 @@ class PodReview implements PodReviewKind {
     return handOff.kind === 'failed' ? { ...situation, handOff } : 'reread';
   }
 
-  /** Reads the facts by which a successor is chosen, once, and only if one is needed. */
+  /** Reads the facts by which the next leader is chosen. They are read at most once, and only if a successor is needed. */
   async #withSuccessorFacts(
     cluster: GuardedCluster | undefined,
     situation: Situation,
   ): Promise<Situation> {
-    // A different list of pods means that the facts have been read already.
+    // This method replaces `situation.pods`, so an array other than `cluster.pods` means that the facts have been read
+    // already.
     const hasFacts = situation.pods !== cluster?.pods;
     if (hasFacts || cluster.withSuccessorFacts === undefined || !needsSuccessor(situation)) {
       return situation;

@@ -10,14 +10,14 @@ export function traceReviews(handle: ReviewHandler, tracing: Tracing): ReviewHan
     const requestAttributes = getRequestAttributes(review);
     // The review body is large, so drop the reference to it before waiting for etcd.
     let pendingBody: unknown = review;
-    const work = async (): Promise<Reply> => {
+    const runHandler = async (): Promise<Reply> => {
       const body = pendingBody;
       pendingBody = null;
       return handle(body, timing);
     };
     return tracing.traceRequest(
       `review ${String(requestAttributes['k8s.operation'] ?? 'unreadable')}`,
-      work,
+      runHandler,
       (reply) => toSpanResult(reply, requestAttributes),
     );
   };

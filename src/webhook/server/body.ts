@@ -13,15 +13,15 @@ function buildTooLargeRejection(limit: number): HttpRejection {
   return { kind: 'TooLarge', error: `the body is larger than ${limit} bytes` };
 }
 
-type FinishBody = (body: Body) => void;
+type BodyCallback = (body: Body) => void;
 
 /**
- * Limits the total size of all bodies that are being received. Over the limit, the largest body is rejected,
- * so normal reviews of a few KiB get through beside any number of large ones.
+ * Limits the total size of all request bodies that are being received. Over the limit, the largest body is rejected, so
+ * normal reviews of a few KiB succeed however many large requests arrive at the same time.
  */
 export class ByteBudget {
   /** The size of each body, keyed by the callback that finishes it. */
-  readonly #bytesByBody = new Map<FinishBody, number>();
+  readonly #bytesByBody = new Map<BodyCallback, number>();
   #freeBytes: number;
 
   constructor(bytes: number) {
@@ -29,7 +29,7 @@ export class ByteBudget {
   }
 
   /** Records the current size of a body, and rejects the largest bodies until the total fits. */
-  reserve(finish: FinishBody, bytes: number): void {
+  reserve(finish: BodyCallback, bytes: number): void {
     this.release(finish);
     this.#bytesByBody.set(finish, bytes);
     this.#freeBytes -= bytes;
@@ -39,7 +39,7 @@ export class ByteBudget {
     }
   }
 
-  release(finish: FinishBody): void {
+  release(finish: BodyCallback): void {
     this.#freeBytes += this.#bytesByBody.get(finish) ?? 0;
     this.#bytesByBody.delete(finish);
   }
@@ -53,13 +53,13 @@ export function readBody(
   request: IncomingMessage,
   limit: number,
   budget: ByteBudget,
-  done: FinishBody,
+  done: BodyCallback,
 ): void {
   if (Number(request.headers['content-length']) > limit) return done(buildTooLargeRejection(limit));
   // One growing buffer: a list of one-byte chunks would take a hundred times the size of the body.
   let buffer: Buffer<ArrayBuffer> | null = Buffer.alloc(0);
   let size = 0;
-  const finish: FinishBody = (body) => {
+  const finish: BodyCallback = (body) => {
     if (buffer === null) return;
     if (!Buffer.isBuffer(body)) freeBuffer(buffer);
     buffer = null;
@@ -96,8 +96,8 @@ function freeBuffer(buffer: Buffer<ArrayBuffer>): void {
 }
 
 /**
- * The most JSON values that a pod can have: 3 MiB in which every sixth byte is a separator. Parsing 8 MiB of
- * only keys or brackets would take 300 MiB of heap and crash the process.
+ * The most JSON values that a request body may have. That is enough for a pod of 3 MiB with one value in every six bytes.
+ * Without a limit, parsing 8 MiB of only keys or brackets would take 300 MiB of heap and crash the process.
  */
 export const MAX_VALUES = 500_000;
 

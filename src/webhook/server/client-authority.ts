@@ -30,7 +30,7 @@ interface ClientCheck {
   readonly expiresAtMs: number;
 }
 
-/** Authenticates clients. A certificate is checked once per connection, its expiry on every request. */
+/** Authenticates clients. A certificate is verified once per connection, and its expiry is checked on every request. */
 export class ClientGate {
   readonly #names: readonly string[];
   readonly #nowMs: () => number;
@@ -44,7 +44,7 @@ export class ClientGate {
 
   /**
    * Returns why the client is rejected, or null if it is accepted. The handshake succeeds without a
-   * certificate, so that such a client gets a readable error and a probe can still check TLS.
+   * certificate, so that a client without one gets a readable error and a probe can still check TLS.
    */
   checkClient(socket: unknown): HttpRejection | null {
     if (!(socket instanceof TLSSocket)) return NO_CERTIFICATE;
@@ -92,7 +92,7 @@ function buildNotAcceptedRejection(reason: string): HttpRejection {
 /** Returns the certificate's common names and DNS names. */
 function getCertificateNames(certificate: X509Certificate): readonly string[] {
   const { subjectAltName = '' } = certificate;
-  // Line breaks in a value are escaped.
+  // The subject has one attribute per line. Splitting is safe, because line breaks within a value are escaped.
   const attributes = getSubject(certificate).split('\n');
   const commonNames = attributes.filter((line) => line.startsWith('CN='));
   // A value that contains a comma is quoted. Text inside the quotes must not be read as another name.

@@ -14,16 +14,17 @@ interface ClientSocket {
 /**
  * Tracks connections from TCP accept through the TLS handshake to their first request. Node treats
  * a connection that never sent anything as busy, so closeIdleConnections() misses it. Above
- * `maxConnections`, the oldest unused connection is closed, or the newest if all others are in use.
+ * `maxConnections`, the oldest connection that has sent no request is closed. If there is none, the new connection is closed.
  */
 export function trackConnections(server: Server | PlainServer, maxConnections = Infinity) {
   const connections = new Map<string, ClientSocket>();
   const retired = new WeakSet<Socket>();
   function track(socket: Socket): void {
-    // The TLS socket replaces the raw one: there is no public link between the two.
+    // This runs for the TCP socket and again for its TLS socket. Node has no public link between the two, so the peer's
+    // address is the key, and the TLS socket replaces the TCP socket in the map.
     const peer = `${socket.remoteAddress}|${socket.remotePort}`;
     const connection = { socket, openedAtMs: performance.now() };
-    // Delete first, or the entry would keep the raw socket's position in the map.
+    // Delete first, or the entry would keep the TCP socket's position in the map.
     connections.delete(peer);
     connections.set(peer, connection);
     socket.once('close', () => {
@@ -32,7 +33,7 @@ export function trackConnections(server: Server | PlainServer, maxConnections = 
     if (connections.size > maxConnections) evictConnection(socket);
   }
   function evictConnection(newest: Socket): void {
-    // Oldest first, counted from the accept or, if the handshake has finished, from its end.
+    // The map is ordered oldest first. Age counts from the TCP accept, or from the end of the TLS handshake once it has finished.
     for (const [peer, { socket }] of connections) {
       if (socket !== newest && !isUnused(socket)) continue;
       connections.delete(peer);
@@ -58,6 +59,7 @@ export function trackConnections(server: Server | PlainServer, maxConnections = 
       server.closeIdleConnections();
       closeUnused(0);
     },
+    /** True if the connection must be closed after its current response. */
     isRetired: (socket: Socket): boolean => retired.has(socket),
     closeAll(): void {
       server.closeAllConnections();
@@ -66,7 +68,7 @@ export function trackConnections(server: Server | PlainServer, maxConnections = 
   };
 }
 
-/** True if the handshake has not finished, or no application data has arrived since. */
+/** True if the handshake has not finished, or no application data has arrived since it finished. */
 export function isUnused(socket: Socket): boolean {
   return !(socket instanceof TLSSocket) || socket.bytesRead === 0;
 }

@@ -9,6 +9,7 @@ import type { WebhookServer } from './webhook-server.ts';
 export interface ServerSetup {
   readonly webhook: WebhookServer;
   readonly listen: ListenAddress;
+  /** The server for metrics and probes. */
   readonly observability: Server | TlsServer;
   readonly metricsListen: ListenAddress;
 }
@@ -22,7 +23,7 @@ export type RunningServers = Awaited<ReturnType<typeof startServers>>;
  */
 const DRAIN_TIMEOUT_MS = 20_000;
 const SWEEP_INTERVAL_MS = 50;
-/** A connection this young may be about to send its first request. */
+/** An unused connection is left open until it is this old, because it may be about to send its first request. */
 const UNUSED_GRACE_MS = 1_000;
 
 /** Binds both ports or neither. Throws a ServerError that names the address that failed. */
@@ -36,7 +37,7 @@ export async function startServers(setup: ServerSetup) {
   });
   const listeners: Listener[] = [webhook.server];
   return {
-    /** The bound addresses, as HOST:PORT. */
+    /** The bound addresses of the webhook (`https`) and of the metrics server (`http`), as HOST:PORT. */
     https: formatAddress(https),
     http: formatAddress(http),
     /** Serves reviews on an additional address. Throws a ServerError if it can't be bound. */

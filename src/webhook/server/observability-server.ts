@@ -26,7 +26,7 @@ interface ObservabilityOptions {
 }
 
 const REQUEST_TIMEOUT_MS = 10_000;
-/** The limit on buffered responses that clients have not read: hundreds of scrapes with a thousand clusters. */
+/** The limit on buffered responses that clients have not read. It fits hundreds of scrapes, even with a thousand etcd clusters. */
 const MAX_UNREAD_BYTES = 32 * 1024 * 1024;
 
 const STYLE =

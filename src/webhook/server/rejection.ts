@@ -46,8 +46,8 @@ export function sendJson(
 }
 
 /**
- * Sends an error response, even if the body is unread. Closing at once would reset a connection that is still
- * sending, and the client could lose the response, so the rest is discarded for up to LINGER_MS.
+ * Sends an error response, even if the request body is unread. Closing at once would reset a connection that is still
+ * sending, and the client could lose the response, so the rest of the body is read and discarded for up to LINGER_MS.
  */
 export function sendRejection(
   request: IncomingMessage,

@@ -23,7 +23,7 @@ const POLL_INTERVAL_MS = 1_000;
 
 /**
  * Reads the files and parses their contents, in the order given. Throws a ServerError if a file is unreadable;
- * the parser must throw one if the contents are invalid.
+ * `parse` must throw a ServerError if the contents are invalid.
  */
 export async function loadFiles<T>(
   files: readonly string[],
@@ -34,8 +34,9 @@ export async function loadFiles<T>(
   return {
     value: parse(initialContents),
     watch({ onReloaded, onReloadFailed }, pollMs = POLL_INTERVAL_MS) {
+      // A version is the joined contents of all files.
       let appliedVersion = initialContents.join('\0');
-      // null rather than '', which is the content of an empty file.
+      // "No version" is null rather than '', because '' is the version of an empty file.
       let failedVersion: string | null = null;
       let reportedVersion: string | null = null;
       async function poll(): Promise<void> {
@@ -49,7 +50,8 @@ export async function loadFiles<T>(
           failedVersion = null;
           reportedVersion = null;
         } catch (error) {
-          // A half-replaced pair of files is briefly invalid, so report only what fails two polls in a row.
+          // Files that belong together, such as a certificate and its key, are briefly invalid while they are replaced
+          // one by one. So report a version only if it fails two polls in a row.
           if (version === failedVersion && version !== reportedVersion) {
             reportedVersion = version;
             onReloadFailed(toServerError(error));

@@ -33,8 +33,8 @@ const ROUNDING_MS = 1_000;
 
 /**
  * Estimates how long the callers of one webhook wait. The API server sends its request's remaining time, rounded up
- * to whole seconds and capped at `timeoutSeconds`. The longest timeout seen is assumed to be that cap, and so not
- * rounded; a shorter one might expire up to a second early.
+ * to whole seconds and capped at `timeoutSeconds`. The longest timeout seen so far is assumed to be that cap, and
+ * therefore exact. A shorter timeout may have been rounded up, so the caller might give up as much as a second earlier.
  */
 export class RequestTimeouts {
   #longestMs = 0;

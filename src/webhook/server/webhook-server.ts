@@ -47,7 +47,8 @@ const MAX_BODY_BYTES = 8 * MIB;
 // The budget for all bodies that are being received: four of the largest. Normal reviews are a few KiB.
 // Under a flood the process grows by about 80 MiB, not 32: Node allocates a Buffer for every chunk that it
 // reads, discarded ones too, and V8 lets tens of MiB of dead Buffers pile up before it collects them.
-// Outgrown and rejected bodies would add 40 MiB more, so readBody frees those itself.
+// Buffers that a growing body no longer fits in, and those of rejected bodies, would add 40 MiB more, so
+// readBody frees them explicitly.
 const BODY_BUDGET_BYTES = 32 * MIB;
 
 const LIMITS = {
@@ -57,13 +58,13 @@ const LIMITS = {
   /** The time allowed from a request's first byte to its last. */
   requestTimeoutMs: 10_000,
   /**
-   * How long a connection may stay idle, used or not. The API server keeps idle connections for 90 s and must
-   * be the side that closes them.
+   * How long a connection may stay idle, even before its first request. The API server keeps idle connections for
+   * 90 s and must be the side that closes them.
    */
   idleTimeoutMs: 120_000,
 };
 
-/** Twice what an API server with long bearer tokens or proxies in front of it sends. */
+/** Twice the header size that an API server needs with long bearer tokens or with proxies in between. */
 const MAX_HEADER_BYTES = 32 * 1024;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 
@@ -81,7 +82,7 @@ const COMPRESSED: HttpRejection = {
   kind: 'UnsupportedMediaType',
   error: 'a compressed body is not accepted',
 };
-const TOO_DENSE: HttpRejection = {
+const TOO_MANY_VALUES: HttpRejection = {
   kind: 'TooLarge',
   error: `the body holds more than ${MAX_VALUES} values`,
 };
@@ -239,8 +240,8 @@ export class WebhookServer {
 
   #onClientError(error: NodeJS.ErrnoException, socket: Duplex): void {
     const code = error.code ?? '';
-    // No response is possible: the handshake failed, the client disconnected, or it already got one.
-    if (!isAnswerable(code) || !(socket instanceof TLSSocket) || !socket.writable) {
+    // No response is possible: the handshake failed, the client disconnected, or a response was already sent.
+    if (!shouldRespondToError(code) || !(socket instanceof TLSSocket) || !socket.writable) {
       socket.destroy();
       return;
     }
@@ -262,13 +263,13 @@ async function handleBody(
   handle: ReviewHandler,
 ): Promise<RequestResult> {
   if (!Buffer.isBuffer(body)) return body;
-  if (hasTooManyValues(body)) return TOO_DENSE;
+  if (hasTooManyValues(body)) return TOO_MANY_VALUES;
   const review = parseJson(body.toString());
   return review === undefined ? NOT_JSON : handle(review, timing);
 }
 
 /** True if the error gets an HTTP response. EOF in the middle of a request means that the client gave up. */
-function isAnswerable(code: string): boolean {
+function shouldRespondToError(code: string): boolean {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return true;
   return code.startsWith('HPE_') && code !== 'HPE_INVALID_EOF_STATE';
 }

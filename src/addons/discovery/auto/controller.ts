@@ -16,8 +16,8 @@ const TIMING = { debounceMs: 500, minIntervalMs: 2_000, concurrency: 4 };
  */
 const FIRST_RETRY_MS = 5_000;
 const RESYNC_MS = 600_000;
-/** States that change only with a watched object, and need no retry. */
-const SETTLED_REASONS: ReadonlySet<Finding['reason']> = new Set([
+/** A finding with one of these reasons changes only when a watched object changes, so it needs no retry. */
+const NO_RETRY_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'AutoProtected',
   'NotReplaced',
   'Asleep',
@@ -65,7 +65,8 @@ export class AutoProtectController {
       const findings = await reconcile(namespace, this.#context);
       this.#recordFindings(namespace, findings);
       for (const { error } of findings) if (error !== undefined) this.#logFailure(error);
-      // A change during the reconcile has deleted the retry delay, and then the namespace must stay in the queue.
+      // Drop a namespace without etcds from the queue, unless it changed during this reconcile. Such a change has already
+      // removed its entry from `#retryMs`, so `delete` returns false.
       if (findings.length === 0 && this.#retryMs.delete(namespace)) this.#queue.forget(namespace);
       return Math.min(
         RESYNC_MS,
@@ -80,7 +81,9 @@ export class AutoProtectController {
 
   #getRequeueDelayMs({ reason, about, error, hasNoLeader }: Finding, retryMs: number): number {
     if (reason === 'GuardDeleted') return this.#context.backoff.getRemainingMs(about.uid ?? '');
-    return SETTLED_REASONS.has(reason) && error === undefined && !hasNoLeader ? RESYNC_MS : retryMs;
+    return NO_RETRY_REASONS.has(reason) && error === undefined && !hasNoLeader
+      ? RESYNC_MS
+      : retryMs;
   }
 
   /** Stores the findings of a namespace, and records an Event for each etcd whose reason has changed. */

@@ -31,12 +31,15 @@ interface ChosenConnection {
   readonly voters: number | null;
 }
 
-const NO_CONNECTION_HINTS =
+const CONNECTION_UNKNOWN_MESSAGE =
   "its pods don't show how to reach it. Write its EtcdGuard by hand (docs/etcdguard.md).";
-const LISTENS_LOCALLY =
+const LISTENS_LOCALLY_MESSAGE =
   'it listens on loopback or a Unix socket alone. Have it listen on the IP of its pod.';
 
-/** Finds out how to connect to these pods of an etcd, as `init` does. On failure, returns why no guard would work. */
+/**
+ * Finds out how to connect to the given pods of an etcd, as `etcd-guard init` does. On failure, returns a ReconcileResult
+ * that says why no guard would work.
+ */
 export async function discover(
   etcd: FoundEtcd,
   { pods, selector }: { readonly pods: readonly Pod[]; readonly selector: LabelSelector },
@@ -44,14 +47,15 @@ export async function discover(
 ): Promise<ChosenConnection | ReconcileResult> {
   const { name, namespace = '' } = etcd.object.metadata;
   const configMaps = await readConfigMaps(sources.reads, namespace, pods);
+  // The members with only those settings that can be found without reading Secrets.
   const membersWithoutSecrets = findMembers(pods, configMaps);
   const secrets = membersWithoutSecrets.some(needsSecrets) ? await sources.secrets() : new Map();
   const namespaceData = { configMaps, secrets };
   const [first, ...rest] = findMembers(pods, getConfigSources(namespaceData));
-  if (first === undefined) return { reason: 'UnknownConnection', why: NO_CONNECTION_HINTS };
+  if (first === undefined) return { reason: 'UnknownConnection', why: CONNECTION_UNKNOWN_MESSAGE };
   const members = [first, ...rest] as const;
   if (members.some(listensOnlyLocally))
-    return { reason: 'UnknownConnection', why: LISTENS_LOCALLY };
+    return { reason: 'UnknownConnection', why: LISTENS_LOCALLY_MESSAGE };
   if (hasPeersAmong(sources.neighbours, etcd, members)) return { reason: 'SeveralStatefulSets' };
   const discovered = await discoverConnection(
     { name, namespace, members, selector },
@@ -88,7 +92,10 @@ function hasNeighbourNamed(
     .some(({ object, pods }) => [object, ...pods].some(({ metadata }) => names.has(metadata.name)));
 }
 
-/** True if the connection needs a Secret that can't be read. If etcd has answered, etcd-guard already has access. */
+/**
+ * True if the connection needs a Secret that can't be read. False if etcd answered the test connection, because etcd-guard
+ * then has all the access that it needs.
+ */
 async function lacksSecrets(
   { connection, testResult, obstacle }: DiscoveredConnection,
   membersWithoutSecrets: readonly Member[],
@@ -114,7 +121,7 @@ function describeWithoutSecrets(
   const isFreeOfSecrets =
     membersWithoutSecrets.every(({ settings }) => settings.text('listen-client-urls') !== null) &&
     isDeepStrictEqual(membersWithoutSecrets.map(getQuotedSettings), members.map(getQuotedSettings));
-  return isFreeOfSecrets ? `${problem}.` : NO_CONNECTION_HINTS;
+  return isFreeOfSecrets ? `${problem}.` : CONNECTION_UNKNOWN_MESSAGE;
 }
 
 /** Returns the settings that a problem may quote. */
@@ -122,7 +129,10 @@ function getQuotedSettings({ settings }: Member) {
   return [settings.unreadableConfigFile, settings.text('client-cert-allowed-hostname')];
 }
 
-/** True if the operator has added a pod since the pods were listed. Its member would be mistaken for an external one. */
+/**
+ * True if the operator has added a pod since the pods were listed. The new pod's member would be mistaken for a member
+ * that runs elsewhere.
+ */
 function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): boolean {
   return (
     kind === 'Service' && testResult.kind === 'reached' && (testResult.pods ?? 0) > pods.length
@@ -130,8 +140,9 @@ function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): 
 }
 
 /**
- * True if etcd lists voters that may run outside of these pods. A guard would count them as down, and deny deletions
- * that are safe. Voters that run nowhere, as after a scale-down without `member remove`, don't count: they are down.
+ * True if etcd lists voters that may run outside of these pods. A guard would count such voters as down, and deny
+ * deletions that are safe. Voters that run nowhere, as after a scale-down without `member remove`, are ignored here,
+ * because they really are down.
  */
 function hasVotersElsewhere(
   etcd: FoundEtcd,

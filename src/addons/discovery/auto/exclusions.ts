@@ -7,7 +7,8 @@ import type { NamespaceState } from './namespace-state.ts';
 const SYSTEM_NAMESPACES = new Set(['kube-system', 'etcd-guard']);
 
 /**
- * The reasons why an etcd must have no auto-made guard, each with the text for the Event about the guard's deletion.
+ * The reasons why auto-protect must not create an EtcdGuard for an etcd. If it created one earlier, it deletes that
+ * EtcdGuard and records an Event with the text given here.
  */
 export const EXCLUSIONS = {
   OptedOut: `its namespace, StatefulSet, Service or pod template has the label ${PROTECT_LABEL}=disabled`,
@@ -16,8 +17,8 @@ export const EXCLUSIONS = {
 } as const;
 
 /**
- * Returns why the etcd of these pods, or of this pod template, must have no auto-made guard, or null if it may have one.
- * `object` is its StatefulSet or Service.
+ * Returns why auto-protect must not create an EtcdGuard for an etcd, or null if it may. `pods` are the etcd's pods or its
+ * pod template, and `object` is its StatefulSet or Service.
  */
 export function findExclusion(
   { name, namespace }: NamespaceState,
@@ -45,7 +46,7 @@ export function findLabelProblem({
   autoGuards,
 }: NamespaceState): ReconcileResult | null {
   const value = namespace.metadata.labels?.[PROTECT_LABEL];
-  // The label is written before the first guard, so a guard shows that the namespace once had it.
+  // Auto-protect labels the namespace before it creates the first EtcdGuard, so if one exists, the label was there once.
   if (value === undefined) return autoGuards.length > 0 ? { reason: 'LabelRemoved' } : null;
   return ['auto', 'enabled'].includes(value)
     ? null

@@ -12,7 +12,7 @@ const formatInitCommand = ({ namespace, name }: GuardName): string =>
 const formatOptOutCommand = ({ kind, namespace, name }: ObjectReference): string =>
   `kubectl label ${kind.toLowerCase()} ${name} -n ${namespace} ${PROTECT_LABEL}=disabled`;
 
-/** For each reason why an etcd is unprotected, builds the Event's text with the next step. Null means no Event. */
+/** Maps each reason why an etcd is unprotected to a function that builds the text of its Event. Null means no Event. */
 export const UNPROTECTED_MESSAGES = {
   OptedOut: null,
   NotReady: null,
@@ -49,8 +49,8 @@ export const UNPROTECTED_MESSAGES = {
 /** The state of one etcd after a reconcile. */
 export interface ReconcileResult {
   /**
-   * `Asleep`: the etcd is scaled to 0 or paused. `Pending`: its guard has no status yet. `NotReplaced`: a user
-   * guard selects its pods too, but can't replace the auto-made guard.
+   * `Asleep`: the etcd is scaled to 0 or paused. `Pending`: its guard has no status yet. `NotReplaced`: an EtcdGuard
+   * written by a user selects its pods too, but can't replace the EtcdGuard that auto-protect created.
    */
   readonly reason:
     keyof typeof UNPROTECTED_MESSAGES | 'AutoProtected' | 'NotReplaced' | 'Asleep' | 'Pending';
@@ -62,6 +62,7 @@ export interface ReconcileResult {
   readonly hasNoLeader?: boolean;
 }
 
+/** What auto-protect found out about one etcd: whether it is protected, and if not, why. */
 export interface Finding extends ReconcileResult {
   /** The etcd's StatefulSet or Service, or one of its pods if it has neither. */
   readonly about: ObjectReference;

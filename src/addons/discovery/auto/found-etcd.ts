@@ -18,7 +18,7 @@ export interface FoundEtcd {
   readonly selector: LabelSelector;
   /** The StatefulSet's pod template; null for a Service. */
   readonly template: Pod | null;
-  /** Its pods in rollout order: the highest ordinal first, or for a Service the newest pod. */
+  /** The etcd's pods in rollout order. The highest ordinal comes first for a StatefulSet, and the newest pod for a Service. */
   readonly pods: readonly Stored<Pod>[];
   /** Changes whenever the settings of its pods may have changed. */
   readonly revision: string;
@@ -36,7 +36,7 @@ export function areAllPodsReady({ pods, replicas }: FoundEtcd): boolean {
   return pods.length === replicas && ready.length === replicas;
 }
 
-/** Returns the port of each pod that a guard without `members.port` connects to. */
+/** Returns, for each pod, the port that a guard would connect to if `members.port` is not set. */
 export function getPodPorts({ pods }: FoundEtcd): readonly number[] {
   return pods
     .flatMap((pod) => toLivePod(pod) ?? [])
@@ -51,19 +51,19 @@ export function getPodsOrTemplate({ pods, template }: FoundEtcd): readonly Pod[]
 /** True if the selector matches the etcd's pods and template, and no other pods. */
 export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolean {
   const selects = (labels: Readonly<Record<string, string>>) => matchesLabels(selector, labels);
-  return getOwnLabels(etcd).every(selects) && etcd.selectOthers(selector).length === 0;
+  return getPodAndTemplateLabels(etcd).every(selects) && etcd.selectOthers(selector).length === 0;
 }
 
 /**
- * Builds the guard's selector from that of the StatefulSet or Service. Narrows it only if it also matches other pods.
- * Returns null if no selector tells them apart.
+ * Builds the guard's selector from the selector of the StatefulSet or Service, and narrows it only if it also matches
+ * other pods. Returns null if no selector tells the etcd's pods from the other pods.
  */
 export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
   const { matchLabels, matchExpressions = [] } = etcd.selector;
   const overlappingLabels = etcd.selectOthers(etcd.selector).map(getLabels);
   // Without a template it is unknown which labels the next member will have.
   const narrowing =
-    etcd.template === null ? null : buildSelector(getOwnLabels(etcd), overlappingLabels);
+    etcd.template === null ? null : buildSelector(getPodAndTemplateLabels(etcd), overlappingLabels);
   const selectors = [null, narrowing].map((addition) => ({
     matchLabels: { ...matchLabels, ...addition?.matchLabels },
     matchExpressions: [...matchExpressions, ...(addition?.matchExpressions ?? [NOT_A_JOB])],
@@ -71,6 +71,6 @@ export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
   return selectors.find((selector) => selectsExactly(selector, etcd)) ?? null;
 }
 
-function getOwnLabels({ template, pods }: FoundEtcd) {
+function getPodAndTemplateLabels({ template, pods }: FoundEtcd) {
   return (template === null ? pods : [template, ...pods]).map(getLabels);
 }

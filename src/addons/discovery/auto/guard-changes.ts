@@ -11,12 +11,16 @@ import { isOutdated, type DiscoveredFields } from './guard-object.ts';
 import { selectsExactly, buildGuardSelector, getPodPorts, type FoundEtcd } from './found-etcd.ts';
 import type { QuorumPolicy } from './quorum-policy.ts';
 
+/** An EtcdGuard that passed validation, both as stored and as parsed. */
 interface ValidGuard {
   readonly object: KubernetesObject;
   readonly guard: EtcdGuard;
 }
 
-/** Returns the desired values of a guard's fields. Omits the selector and the connection if they still work. */
+/**
+ * Returns the values that the fields of an auto-made EtcdGuard should have now. Omits the selector and the connection
+ * settings if the current ones still work.
+ */
 export async function discoverChanges(
   etcd: FoundEtcd,
   stored: ValidGuard,
@@ -30,7 +34,8 @@ export async function discoverChanges(
   }
   const { selector } = guard.spec;
   const quorum = quorumPolicy.choose(etcd, guard);
-  // The template lacks labels that the controller adds, so a selector narrowed by it alone could miss every pod.
+  // Change the selector only while pods exist. The pod template lacks the labels that the pods' controller adds, so a
+  // selector derived from the template alone could miss every pod.
   if (etcd.pods.length > 0 && !selectsExactly(selector, etcd) && !wouldDropMembers(etcd, guard)) {
     return { quorum, selector: buildGuardSelector(etcd) ?? selector };
   }
@@ -39,7 +44,7 @@ export async function discoverChanges(
     : { quorum };
 }
 
-/** True if the guard selects members that their Service no longer selects. They stay protected. */
+/** True if the guard selects members that their Service no longer selects. The guard then keeps its selector, to protect them. */
 function wouldDropMembers({ kind, object, selectOthers }: FoundEtcd, { spec }: EtcdGuard): boolean {
   return (
     kind === 'Service' &&
@@ -47,7 +52,7 @@ function wouldDropMembers({ kind, object, selectOthers }: FoundEtcd, { spec }: E
   );
 }
 
-/** Looks for connection settings for a guard whose status names no leader. Returns no fields to keep the current ones. */
+/** Looks for connection settings for a guard whose status names no leader. An empty result keeps the current settings. */
 async function findNewConnection(
   etcd: FoundEtcd,
   { object, guard }: ValidGuard,
@@ -55,25 +60,28 @@ async function findNewConnection(
 ): Promise<DiscoveredFields> {
   const { selector } = guard.spec;
   const testConnection: ConnectionTest = async (cluster, members) =>
-    isKnownSilent(members, guard, etcd) ? NOT_TESTED : sources.testConnection(cluster, members);
+    repeatsUnansweredConnection(members, guard, etcd)
+      ? NOT_TESTED
+      : sources.testConnection(cluster, members);
   const results = [];
-  for (const pods of listPodVersions(etcd))
+  for (const pods of listFutureAndCurrentPods(etcd))
     results.push(await discover(etcd, { pods, selector }, { ...sources, testConnection }));
   const candidates = results.filter((result) => 'fields' in result);
   const answered = candidates.find(({ voters }) => voters !== null);
   if (answered !== undefined) return answered.fields;
-  // Keep settings that have worked: etcd might just be down, and might reject the untested ones derived from its pods.
-  const mayGuess =
+  // No candidate got an answer. Keep settings that have worked before: etcd might just be down, and might reject the
+  // untested settings that were derived from its pods.
+  const mayUseUntestedSettings =
     isOutdated(object, etcd) &&
     (!guard.hasSeenQuorum || (await referencesMissingObject(guard, sources)));
-  return mayGuess ? { ...candidates.at(-1)?.fields } : {};
+  return mayUseUntestedSettings ? { ...candidates.at(-1)?.fields } : {};
 }
 
 /**
  * Returns the pods as they will be after a rollout, then as they are now. The template is tried first, because a guard
  * whose Secret is gone blocks the rollout that would bring the new Secret.
  */
-function listPodVersions({ pods, template }: FoundEtcd): readonly (readonly Pod[])[] {
+function listFutureAndCurrentPods({ pods, template }: FoundEtcd): readonly (readonly Pod[])[] {
   if (template === null) return [pods];
   return [pods.map((pod) => ({ ...pod, spec: { ...pod.spec, ...template.spec } })), pods];
 }
@@ -97,12 +105,13 @@ async function referencesMissingObject(
  * True if a test would use the connection on which the guard already gets no answer. Such tests are skipped: in an
  * outage of many etcds, new connections to all of them would slow down reviews.
  */
-function isKnownSilent(
+function repeatsUnansweredConnection(
   candidate: MembersSpec,
   { spec, status }: EtcdGuard,
   etcd: FoundEtcd,
 ): boolean {
-  // With these reasons the members do answer, with an error, which makes discovery try other connections.
+  // These status reasons mean that the members do answer, but with an error. The test must run, because that error makes
+  // discovery try other connection settings.
   if (/^NotInForce(TLS|Login|NoQuorum)/.test(status.reason ?? '')) return false;
   const getPorts = ({ port }: MembersSpec) => (port === undefined ? getPodPorts(etcd) : [port]);
   const { members } = spec;

@@ -75,7 +75,7 @@ function buildSpec({ selector, port, tls, auth, quorum, handOff }: DiscoveredFie
   return { selector, members: { port, tls, auth }, policy: { quorum, handOff } };
 }
 
-/** True if the etcd has changed since the guard's connection was written. */
+/** True if the etcd has changed since auto-protect wrote the guard's connection settings. */
 export function isOutdated(guard: KubernetesObject, { revision }: FoundEtcd): boolean {
   return parseJsonAnnotation(guard, DISCOVERED_ANNOTATION)['revision'] !== revision;
 }
@@ -89,26 +89,31 @@ export function buildUpdatePatch(
   { owner }: FoundEtcd,
   { revision, ...discovered }: DiscoveredFields,
 ) {
-  const written = parseJsonAnnotation(guard, DISCOVERED_ANNOTATION);
+  const lastWritten = parseJsonAnnotation(guard, DISCOVERED_ANNOTATION);
   const { selector, members, policy } = rawGuard.parse(guard).spec;
   const live: Json = { selector, ...members, ...policy };
   const changes = Object.entries(discovered).filter(
     ([key, value]) =>
-      isDeepStrictEqual(live[key], written[key]) && !isDeepStrictEqual(live[key], value),
+      isDeepStrictEqual(live[key], lastWritten[key]) && !isDeepStrictEqual(live[key], value),
   );
-  if (predatesHandOff(guard, written)) changes.push(['handOff', AUTOMATED_CALLERS]);
-  // After a rollback the older CRD prunes this field, so restore it. A user who wants shutdowns denied sets Deny, which stays.
+  if (predatesHandOff(guard, lastWritten)) changes.push(['handOff', AUTOMATED_CALLERS]);
+  // After a rollback of etcd-guard, the older CRD prunes `policy.shutdown`, so restore the field if it is missing. A user
+  // who wants shutdowns denied sets it to Deny, and that value is kept.
   const lacksShutdown = policy['shutdown'] === undefined;
   const isOwned = owner === null || isOwnedBy(guard, owner.uid);
   if (changes.length === 0 && isOwned && !lacksShutdown) return null;
-  const record = { ...written, ...Object.fromEntries(changes), ...(revision && { revision }) };
+  const annotationValue = {
+    ...lastWritten,
+    ...Object.fromEntries(changes),
+    ...(revision && { revision }),
+  };
   const patches = changes.map(([key, value]) => [key, buildMergePatch(live[key], value)]);
   const spec = buildSpec(Object.fromEntries(patches));
   const { shutdown } = FIXED_POLICY;
   return {
     metadata: {
       resourceVersion: guard.metadata.resourceVersion,
-      annotations: { [DISCOVERED_ANNOTATION]: JSON.stringify(record) },
+      annotations: { [DISCOVERED_ANNOTATION]: JSON.stringify(annotationValue) },
       ...(!isOwned && { ownerReferences: buildOwnerReferences(owner) }),
     },
     spec: { ...spec, policy: { ...spec.policy, ...(lacksShutdown && { shutdown }) } },
@@ -116,13 +121,13 @@ export function buildUpdatePatch(
 }
 
 /** True if an earlier version made the guard without `policy.handOff`, and its spec is still as that version wrote it. */
-function predatesHandOff(guard: KubernetesObject, written: Json): boolean {
+function predatesHandOff(guard: KubernetesObject, lastWritten: Json): boolean {
   const live = guardSpec.safeParse(guard.spec).data;
-  if (live === undefined || written['handOff'] !== undefined) return false;
-  const { policy, ...spec } = buildSpec(written);
+  if (live === undefined || lastWritten['handOff'] !== undefined) return false;
+  const { policy, ...spec } = buildSpec(lastWritten);
   // Earlier versions chose either value of `leader`.
   const { leader, shutdown = FIXED_POLICY.shutdown } = live.policy;
-  // A suspension that has ended leaves `suspend: false` behind, which changes nothing.
+  // A guard that was suspended and then resumed has `suspend: false`, which does not count as an edit.
   const suspend = live.suspend === false ? false : undefined;
   const original = guardSpec.safeParse({
     ...spec,
@@ -144,8 +149,9 @@ function buildMergePatch(before: unknown, after: unknown): unknown {
 }
 
 /**
- * Builds a merge patch that turns the guard into a user guard, if a user has applied one of the same name, such as the
- * output of `init`. Only the policy fields that the user applied are kept. Returns null if no user has applied one.
+ * Builds a merge patch that turns an auto-made guard into a user's guard, if a user has applied an EtcdGuard of the same
+ * name, such as the output of `init`. Only the policy fields that the user applied are kept. Returns null if no user has
+ * applied such an EtcdGuard.
  */
 export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
   const applied = [getLastApplied(guard), ...getServerSideAppliedFields(guard)]
@@ -153,7 +159,8 @@ export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
     .find(
       ({ metadata, spec }) =>
         spec.selector !== undefined &&
-        // Applying an exported copy of the auto-made guard only counts as an edit.
+        // An exported copy of the auto-made guard still has the annotation. Applying such a copy is an edit, not a
+        // takeover.
         metadata.annotations[DISCOVERED_ANNOTATION] === undefined,
     );
   if (applied === undefined) return null;

@@ -20,7 +20,7 @@ export interface WriterContext {
 /** The field manager is not called `kubectl-*`, since Flux takes over the fields of such managers. */
 const WRITE_OPTIONS = { fieldManager: 'etcd-guard-auto-protect', timeoutMs: REQUEST_TIMEOUT_MS };
 
-/** Makes and logs the writes of one reconcile of a namespace. Every method rejects with an ApiError. */
+/** Writes EtcdGuards during one reconcile of a namespace, and logs each write. A failed write rejects with an ApiError. */
 export class GuardWriter {
   readonly #namespace: KubernetesObject;
   readonly #context: WriterContext;
@@ -36,26 +36,26 @@ export class GuardWriter {
     return this.#createdCount;
   }
 
-  /** Creates a guard, after labelling the namespace if that has no label yet. */
+  /** Creates a guard. First sets PROTECT_LABEL on the namespace, unless the namespace already has that label. */
   async create(name: string, guard: Json): Promise<void> {
-    // A quota or a policy may reject the guard, and then the namespace must stay unlabelled.
-    await this.#api.create(this.#guards, guard, REQUEST_TIMEOUT_MS, {
+    // Start with a dry run: a quota or a policy may reject the guard, and then the namespace must stay unlabelled.
+    await this.#api.create(this.#guardResource, guard, REQUEST_TIMEOUT_MS, {
       ...WRITE_OPTIONS,
       dryRun: true,
     });
     if (this.#createdCount === 0) await this.#labelNamespace();
     this.#createdCount += 1;
-    await this.#api.create(this.#guards, guard, REQUEST_TIMEOUT_MS, WRITE_OPTIONS);
+    await this.#api.create(this.#guardResource, guard, REQUEST_TIMEOUT_MS, WRITE_OPTIONS);
     this.#log(name, 'create');
   }
 
   async patch(name: string, patch: Json): Promise<void> {
-    await this.#api.patch(this.#guards, name, patch, WRITE_OPTIONS);
+    await this.#api.patch(this.#guardResource, name, patch, WRITE_OPTIONS);
     this.#log(name, 'patch');
   }
 
   async delete(guard: KubernetesObject): Promise<void> {
-    await this.#api.delete(this.#guards, guard, REQUEST_TIMEOUT_MS);
+    await this.#api.delete(this.#guardResource, guard, REQUEST_TIMEOUT_MS);
     this.#log(guard.metadata.name, 'delete');
   }
 
@@ -66,7 +66,7 @@ export class GuardWriter {
     await this.#api.patch(NAMESPACES, name, { metadata }, WRITE_OPTIONS);
   }
 
-  get #guards() {
+  get #guardResource() {
     return guardsIn(this.#namespace.metadata.name);
   }
 

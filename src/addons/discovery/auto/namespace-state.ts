@@ -54,8 +54,8 @@ export async function readNamespaceState(
   api: ApiReader,
   name: string,
 ): Promise<NamespaceState | null> {
-  // Dependents are read before their owners. Otherwise a teardown between two reads would show a live StatefulSet
-  // whose guard is deleted or orphaned, which looks like the work of a user.
+  // Guards and pods are read before the objects that own them. Otherwise, if an owner were deleted between two reads,
+  // the result would show a live StatefulSet whose guard is deleted or orphaned, as if a user had done that to the guard.
   const [guardObjects, { pods, podsError }] = await Promise.all([
     api.list(guardsIn(name), {}, REQUEST_TIMEOUT_MS),
     listPods(api, name),
@@ -69,14 +69,17 @@ export async function readNamespaceState(
   const autoGuards = guards.filter(({ object }) => isAutoMade(object.metadata));
   const statefulEtcds = findStatefulEtcds(statefulSets, pods);
   // If a StatefulSet and a Service have the same name, the StatefulSet gets the guard.
-  const takenNames = getNames(statefulEtcds);
-  const otherGuardNames = getNames(
-    autoGuards.filter(({ object }) => !takenNames.has(object.metadata.name)),
+  const statefulEtcdNames = getNames(statefulEtcds);
+  // An auto-made guard that is not named after an etcd StatefulSet may belong to a Service.
+  const unmatchedGuardNames = getNames(
+    autoGuards.filter(({ object }) => !statefulEtcdNames.has(object.metadata.name)),
   );
   const needsServices =
-    otherGuardNames.size > 0 || pods.some((pod) => getOperatorServiceName(pod) !== null);
+    unmatchedGuardNames.size > 0 || pods.some((pod) => getOperatorServiceName(pod) !== null);
   const services = needsServices ? await listServices(api, name) : null;
-  const otherServices = (services ?? []).filter(({ metadata }) => !takenNames.has(metadata.name));
+  const otherServices = (services ?? []).filter(
+    ({ metadata }) => !statefulEtcdNames.has(metadata.name),
+  );
   const namespace = await api.get(NAMESPACES, name, REQUEST_TIMEOUT_MS);
   if (namespace === null || isTerminating(namespace)) return null;
   return {
@@ -84,7 +87,7 @@ export async function readNamespaceState(
     namespace,
     statefulSets,
     services,
-    etcds: [...statefulEtcds, ...findServiceEtcds(otherServices, pods, otherGuardNames)],
+    etcds: [...statefulEtcds, ...findServiceEtcds(otherServices, pods, unmatchedGuardNames)],
     pods,
     podsError,
     autoGuards,

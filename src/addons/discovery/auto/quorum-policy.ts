@@ -2,11 +2,12 @@ import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import type { FoundEtcd } from './found-etcd.ts';
 
-/** How long an operator may take to replace a member. After that, a small etcd is assumed to be intentional. */
+/** How long an operator may take to replace a member. An etcd that stays below three voters for longer was shrunk on purpose. */
 const REPLACEMENT_MS = 600_000;
 
-/** Chooses `policy.quorum`, and tracks how long each operator's etcd has had fewer than three voters, by Service uid. */
+/** Chooses `policy.quorum` for the guards that auto-protect creates. */
 export class QuorumPolicy {
+  /** Since when each operator-managed etcd has had fewer than three voters, by the UID of its Service. */
   readonly #smallSinceMs = new Map<string, number>();
 
   /**
@@ -22,7 +23,10 @@ export class QuorumPolicy {
     return healthyVoters >= MIN_FAULT_TOLERANT_SIZE ? 'Enforce' : spec.policy.quorum;
   }
 
-  /** Returns the time until this etcd has been small for long enough to get `Warn`; Infinity if it is not waiting. */
+  /**
+   * Returns the time until this etcd has been below three voters for long enough to get `Warn`. Returns Infinity if no
+   * such wait is in progress.
+   */
   getRemainingMs(uid: string): number {
     const remainingMs =
       (this.#smallSinceMs.get(uid) ?? Infinity) + REPLACEMENT_MS - performance.now();

@@ -41,16 +41,18 @@ import { getTakeover, type Takeover } from './takeover.ts';
 export interface ReconcileContext extends WriterContext {
   readonly recordEvent: RecordEvent;
   readonly testConnection: ConnectionTest;
+  /** True if etcd-guard may read the Secrets of every namespace. */
   readonly readsAllSecrets: boolean;
   /** The maximum number of auto-made EtcdGuards in one namespace. */
   readonly limit: number;
+  /** Delays recreating a guard that a user deleted. */
   readonly backoff: Backoff;
   readonly quorumPolicy: QuorumPolicy;
 }
 
 /**
  * Creates, updates and deletes the auto-made EtcdGuards of a namespace, and returns the state of each etcd. Rejects if
- * the reconcile should be retried.
+ * the reconcile should be retried. An auto-made guard is an EtcdGuard that auto-protect created; any other is a user guard.
  */
 export async function reconcile(
   namespace: string,
@@ -101,14 +103,14 @@ class Reconciliation {
     }
     if (errors.length > 0) throw errors[0];
     if (isOptedOut(this.#state.namespace)) await this.#deleteOrphanedGuards();
-    // The unread pods may run an etcd, so the namespace must be retried.
+    // The pods that could not be listed may run an etcd, so the namespace must be retried.
     if (podsError !== null && findings.length === 0) throw podsError;
     return [...findings, ...findStrayPods(this.#state)];
   }
 
   /**
-   * Returns null if the pods run no etcd or user guards protect it. Also returns null after deleting its guard or
-   * turning it into a user guard, which triggers another reconcile.
+   * Returns null if the pods run no etcd, or if user guards protect the etcd. Also returns null after deleting the auto-made
+   * guard or turning it into a user guard, which triggers another reconcile.
    */
   async #reconcileEtcd(etcd: FoundEtcd): Promise<ReconcileResult | null> {
     const { name, uid } = etcd.object.metadata;
@@ -119,7 +121,7 @@ class Reconciliation {
       etcd.template === null ? etcd.pods : [etcd.template],
       etcd.object,
     );
-    // Without the pod list, only an exclusion can be acted on.
+    // Without the pod list, the only possible action is to leave an excluded etcd unprotected.
     if (podsError !== null && exclusion === null) throw podsError;
     if (stored === undefined) {
       if (!(await this.#needsGuard(etcd))) return null;
@@ -160,14 +162,15 @@ class Reconciliation {
       return needsGuard ? { reason: 'NamespaceTooLarge', why: error.message, error } : null;
     }
     if (stored.guard === undefined) return null;
-    // Whether an operator's etcd is paused can't be known without its pods.
-    const isAsleep = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
+    // An operator's etcd is found by its Service, which has no replica count. Without the pods, it is unknown whether it is paused.
+    const isScaledToZero = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
     const result =
-      findLabelProblem(this.#state) ?? getGuardState(isAsleep, stored.guard, { kind: 'none' });
+      findLabelProblem(this.#state) ??
+      getGuardState(isScaledToZero, stored.guard, { kind: 'none' });
     return { ...result, error };
   }
 
-  /** True if the pods run etcd and are not being shut down, and one of them has no user guard. */
+  /** True if the pods run etcd and are not being shut down, and at least one pod is selected by no user guard. */
   async #needsGuard({
     pods,
     replicas,
@@ -177,8 +180,9 @@ class Reconciliation {
   }): Promise<boolean> {
     const { name, userGuards } = this.#state;
     if (replicas === 0 || pods.every((pod) => isSelected(pod, userGuards))) return false;
-    const sample = pods.slice(0, 1);
-    return findMembers(sample, await readConfigMaps(this.#sources.reads, name, sample)).length > 0;
+    const samplePods = pods.slice(0, 1);
+    const configMaps = await readConfigMaps(this.#sources.reads, name, samplePods);
+    return findMembers(samplePods, configMaps).length > 0;
   }
 
   /** Returns why no guard can be created for the etcd now, or null. */
@@ -254,8 +258,12 @@ class Reconciliation {
 }
 
 /** Returns the state of an etcd that has a valid auto-made guard. */
-function getGuardState(isAsleep: boolean, guard: EtcdGuard, takeover: Takeover): ReconcileResult {
-  if (isAsleep) return { reason: 'Asleep' };
+function getGuardState(
+  isScaledToZero: boolean,
+  guard: EtcdGuard,
+  takeover: Takeover,
+): ReconcileResult {
+  if (isScaledToZero) return { reason: 'Asleep' };
   const hasNoLeader = reportsNoLeader(guard);
   if (!guard.hasSeenQuorum) return { reason: hasNoLeader ? 'NotReached' : 'Pending' };
   if (takeover.kind === 'blocked')

@@ -9,8 +9,8 @@ import { metricDescriptions } from './metrics.ts';
  * The timeout of a connection test, which gives each member about half a second. It is short because a NetworkPolicy
  * might drop all packets until the namespace is labelled.
  */
-const TEST_TIMEOUT_MS = 1_700;
-/** States in which a guard is not expected to reach its etcd, so that alerts skip it. */
+const CONNECTION_TEST_TIMEOUT_MS = 1_700;
+/** The reasons for which an EtcdGuard is not expected to reach its etcd. Alerts skip such idle guards. */
 const IDLE_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
   'NotReached',
@@ -38,8 +38,9 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
       .filter(({ reason }) => isUnprotected(reason))
       .map(({ about, pods, reason }) => [about.namespace, pods, reason] as const),
   );
-  // Connection tests carry the auto-made label, which keeps them from connecting to pods on the host network.
-  const testConnection = createConnectionTest(reader, TEST_TIMEOUT_MS, AUTO_MADE_LABELS);
+  // A connection test uses the labels of an auto-made EtcdGuard, so that it does not connect to pods on the host network
+  // either.
+  const testConnection = createConnectionTest(reader, CONNECTION_TEST_TIMEOUT_MS, AUTO_MADE_LABELS);
   return {
     onStartedLeading() {
       controller = new AutoProtectController({

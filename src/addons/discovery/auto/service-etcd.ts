@@ -9,8 +9,9 @@ import { findController, getHeadlessSelector, getOperatorServiceName } from '../
 import type { FoundEtcd } from './found-etcd.ts';
 
 /**
- * Returns the headless Services that have an operator's etcd pods. Also returns those that select no pod but have an
- * auto-made guard of their name: such an etcd is paused. Expects pods from `stripUnlessEtcd`.
+ * Finds the etcd clusters that operators run, one for each headless Service that gives such pods their DNS names. A
+ * Service that selects no pod also counts if auto-protect has made a guard with the same name (`guardNames`): that etcd
+ * is paused. The pods must have gone through `stripUnlessEtcd`, which removes the spec of pods that run no etcd.
  */
 export function findServiceEtcds(
   services: readonly Stored<Service>[],
@@ -27,21 +28,21 @@ export function findServiceEtcds(
       .filter((pod) => getOperatorServiceName(pod) === name)
       .toSorted(compareNewestFirst);
     if (pods.length === 0 && (selected.length > 0 || !guardNames.has(name))) return [];
-    const ownPods = new Set(pods);
-    const hasSeveralServices = selected.some(
+    const memberPods = new Set(pods);
+    const selectsPodsOfOtherService = selected.some(
       (pod) => (getOperatorServiceName(pod) ?? name) !== name,
     );
     const etcd: FoundEtcd = {
       kind: 'Service',
       object,
-      owner: pods.length === 0 || hasSeveralServices ? null : findOwner(object, pods),
+      owner: pods.length === 0 || selectsPodsOfOtherService ? null : findOwner(object, pods),
       replicas: pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined).length,
       selector,
       template: null,
       pods,
-      // A pod's settings are immutable, so the uids identify them.
+      // A pod's settings are immutable, so the pods' uids change whenever the settings do.
       revision: hash('sha256', pods.map(({ metadata }) => metadata.uid).join()).slice(0, 16),
-      selectOthers: (other) => index.select(other).filter((pod) => !ownPods.has(pod)),
+      selectOthers: (other) => index.select(other).filter((pod) => !memberPods.has(pod)),
     };
     return [etcd];
   });
@@ -53,7 +54,7 @@ export function stripService({ metadata, spec }: Stored<Service>): Stored<Servic
   return { metadata: identity, ...(spec?.clusterIP === 'None' && { spec }) };
 }
 
-/** Returns the Service's controller, or else the one that all pods share, or null. */
+/** Returns the Service's controller, or else the controller that all pods share, or null. */
 function findOwner(service: Service, pods: readonly Pod[]): OwnerReference | null {
   const [first = null, ...rest] = pods.map(findController);
   return (

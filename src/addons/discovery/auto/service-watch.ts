@@ -23,10 +23,10 @@ const MAX_RETRY_MS = 600_000;
 interface CandidateService {
   readonly namespace: string;
   readonly name: string;
-  /** Selects its pods, except those of Jobs. */
+  /** Selects the Service's pods, except the pods of Jobs. */
   readonly labelSelector: string;
   readonly hasEtcdPort: boolean;
-  /** Changes whenever a reconcile is needed. */
+  /** The serialized fields of the Service that auto-protect depends on. A different value calls for a reconcile. */
   readonly digest: string;
 }
 
@@ -58,7 +58,7 @@ interface ServiceEvents {
 
 /**
  * Watches the candidate Services and reads one pod of each, which avoids watching all pods. Operators create the
- * Service before its pods, so one without pods is retried with backoff.
+ * Service before its pods, so a Service without pods is retried with backoff.
  */
 export class ServiceWatch {
   readonly #api: Pick<KubernetesApi, 'list'>;
@@ -66,7 +66,10 @@ export class ServiceWatch {
   readonly #informer: Informer<CandidateService, Stored<Service>>;
   readonly #queue = new WorkQueue((key) => this.#probe(key), { debounceMs: 500, concurrency: 2 });
   /** The Services for which no pod has been found yet. */
-  readonly #waiting = new Map<string, { readonly service: CandidateService; retryMs: number }>();
+  readonly #awaitingPod = new Map<
+    string,
+    { readonly service: CandidateService; retryMs: number }
+  >();
   /** The Services that are known to select an operator's etcd pod. */
   readonly #confirmed = new Set<string>();
 
@@ -96,7 +99,7 @@ export class ServiceWatch {
 
   stop(): void {
     this.#informer.stop();
-    this.#waiting.clear();
+    this.#awaitingPod.clear();
     this.#queue.clear();
   }
 
@@ -110,7 +113,7 @@ export class ServiceWatch {
   #handleChange(service: CandidateService): void {
     const key = getKey(service);
     if (!this.#confirmed.has(key)) {
-      this.#waiting.set(key, { service, retryMs: FIRST_RETRY_MS });
+      this.#awaitingPod.set(key, { service, retryMs: FIRST_RETRY_MS });
       this.#queue.markChanged(key);
     }
     this.#events.onChanged(service.namespace);
@@ -118,13 +121,13 @@ export class ServiceWatch {
 
   #handleDelete(service: CandidateService): void {
     this.#confirmed.delete(getKey(service));
-    this.#finish(getKey(service));
+    this.#stopProbing(getKey(service));
     this.#events.onChanged(service.namespace);
   }
 
   /** Reads a pod of the Service, and returns the delay until the next attempt if there is none. */
   async #probe(key: string): Promise<number> {
-    const entry = this.#waiting.get(key);
+    const entry = this.#awaitingPod.get(key);
     if (entry === undefined) return MAX_RETRY_MS;
     const { service, retryMs } = entry;
     entry.retryMs = Math.min(2 * retryMs, MAX_RETRY_MS);
@@ -135,9 +138,9 @@ export class ServiceWatch {
         this.#events.onFailed(toApiError(error, 'a pod of a Service could not be read'));
         return [];
       });
-    // If the Service has changed meanwhile, the pod might no longer be one of its own.
-    if (pod === undefined || this.#waiting.get(key) !== entry) return retryMs;
-    this.#finish(key);
+    // If the Service has changed meanwhile, it might no longer select this pod.
+    if (pod === undefined || this.#awaitingPod.get(key) !== entry) return retryMs;
+    this.#stopProbing(key);
     if (getOperatorServiceName(pod) !== null && mayRunEtcd(pod)) {
       this.#confirmed.add(key);
       this.#events.onChanged(namespace);
@@ -145,8 +148,8 @@ export class ServiceWatch {
     return retryMs;
   }
 
-  #finish(key: string): void {
-    this.#waiting.delete(key);
+  #stopProbing(key: string): void {
+    this.#awaitingPod.delete(key);
     this.#queue.forget(key);
   }
 }

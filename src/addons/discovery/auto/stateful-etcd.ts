@@ -8,7 +8,7 @@ import { isOwnedBy, type FoundEtcd } from './found-etcd.ts';
 
 /**
  * Returns the StatefulSets of a namespace that may run etcd, each with its pods. An owner reference can be forged, so a
- * pod's name has to match too.
+ * pod counts only if it is also named after the StatefulSet.
  */
 export function findStatefulEtcds(
   sets: readonly Stored<StatefulSet>[],
@@ -16,11 +16,11 @@ export function findStatefulEtcds(
 ): readonly FoundEtcd[] {
   const templates = new Map(sets.map((set) => [set, getTemplatePod(set)]));
   const index = new LabelIndex<Pod>([...namespacePods, ...templates.values()]);
-  const podsByName = Map.groupBy(namespacePods, (pod) => pod.metadata.name.replace(/-\d+$/, ''));
+  const podsBySetName = Map.groupBy(namespacePods, (pod) => pod.metadata.name.replace(/-\d+$/, ''));
   const etcdTemplates = [...templates].filter(([, template]) => mayRunEtcd(template));
   return etcdTemplates.map(([object, template]) => {
     const { name, uid, generation } = object.metadata;
-    const pods = (podsByName.get(name) ?? []).filter((pod) => isOwnedBy(pod, uid)).toReversed();
+    const pods = (podsBySetName.get(name) ?? []).filter((pod) => isOwnedBy(pod, uid)).toReversed();
     const ownPods = new Set([template, ...pods]);
     return {
       kind: 'StatefulSet',

@@ -6,14 +6,17 @@ import { findExclusion } from './exclusions.ts';
 import type { Finding } from './findings.ts';
 import { isSelected, type NamespaceState } from './namespace-state.ts';
 
-/** Returns a finding for each owner of running etcd pods that belong to no found etcd and have no guard. */
+/**
+ * Reports running etcd pods that no EtcdGuard selects and that belong to none of the etcd clusters that auto-protect has
+ * found. Returns one finding for each owner of such pods.
+ */
 export function findStrayPods(state: NamespaceState): readonly Finding[] {
   const foundPods = new Set(state.etcds.flatMap(({ pods }) => pods));
   // Pods that run no etcd have been stripped of their spec.
   const otherPods = state.pods.filter((pod) => pod.spec !== undefined && !foundPods.has(pod));
   const guards = [...state.autoGuards, ...state.userGuards];
   const members = findMembers(otherPods, new Map())
-    // Deleting the mirror of a static pod stops nothing.
+    // Mirror pods need no protection: deleting one does not stop the static pod.
     .filter(({ pod }) => pod.phase === 'Running' && !pod.mirror && !pod.terminating)
     .filter(
       (member) => !isSelected(member.object, guards) && !awaitsGarbageCollection(member, state),
@@ -27,7 +30,7 @@ export function findStrayPods(state: NamespaceState): readonly Finding[] {
   );
 }
 
-/** True if the pod's StatefulSet has been deleted. For an operator's pod, true if the Service in its peer URL has. */
+/** True if the pod's StatefulSet has been deleted or, for an operator's pod, if the Service in its peer URL has been deleted. */
 function awaitsGarbageCollection(
   { pod: { owner }, object, settings }: Member,
   { statefulSets, services }: NamespaceState,

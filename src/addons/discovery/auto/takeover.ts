@@ -2,8 +2,9 @@ import { reportsNoLeader } from './guard-changes.ts';
 import { isSelected, selectsPod, type StoredGuard } from './namespace-state.ts';
 import { getPodsOrTemplate, type FoundEtcd } from './found-etcd.ts';
 
-/** How far user guards have replaced the auto-made guard of an etcd. */
+/** How far EtcdGuards that users wrote (user guards) have replaced the guard that auto-protect made for an etcd. */
 export type Takeover =
+  /** No user guard selects the etcd's pods, or it is too early to tell whether the takeover is complete. */
   | { readonly kind: 'none' }
   /** `problem` says what is wrong with the user guards, and the next step. */
   | { readonly kind: 'blocked'; readonly problem: string }
@@ -33,7 +34,7 @@ export function getTakeover(
     const problem = `EtcdGuard ${name} has not seen a quorum. See why: kubectl describe etcdguard ${name} -n ${namespace}`;
     return { kind: 'blocked', problem };
   }
-  // A pod that is absent now may be one that the user guards leave out.
+  // Wait until all pods exist, because the user guards might not select a pod that is absent now.
   const isComplete =
     etcd.pods.length >= countWantedPods(etcd, autoGuard) && guards.every(seesLeader);
   return isComplete ? { kind: 'complete', guardNames } : { kind: 'none' };

@@ -13,14 +13,17 @@ import { mayBeEtcd, stripSetUnlessEtcd } from './stateful-etcd.ts';
 
 /**
  * Calls `onChanged` for each relevant change in a namespace that has an etcd or a guard. The watches only trigger
- * reconciles, which read everything again.
+ * auto-protect's reconciles, which read everything again.
  */
 export function watchTriggers(
   api: Pick<KubernetesApi, 'watch' | 'list'>,
   onChanged: (namespace: string) => void,
   onFailed: (error: ApiError) => void,
 ): { stop(): void } {
-  /** `relevantState` returns what is relevant besides the object's spec, labels and owners, or null to ignore the object. */
+  /**
+   * Creates an informer that calls `notify` when an object's spec, labels or owners change, or when the value that
+   * `relevantState` returns for it changes. If that value is null, the object is ignored.
+   */
   const watch = <Kind extends KubernetesObject>(
     resource: Resource<Kind>,
     options: ListOptions<Kind>,
@@ -40,7 +43,7 @@ export function watchTriggers(
       },
     );
   };
-  const contentInformers = [
+  const etcdAndGuardInformers = [
     watch(statefulSetsIn(null), { transform: stripSetUnlessEtcd }, (set) =>
       mayBeEtcd(set) ? [set.status] : null,
     ),
@@ -49,21 +52,21 @@ export function watchTriggers(
         parseGuardStatus(guard);
       return [observedGeneration, health, expectedVoters, leader === undefined, quorumSeenTime];
     }),
-    // Finds other etcds by their labels, since watching all pods would be too expensive.
+    // Find etcds that have no StatefulSet by their pods' labels, since watching all pods would be too expensive.
     ...['app=etcd', 'app.kubernetes.io/name=etcd'].map((label) => {
       const labelSelector = `${label},!statefulset.kubernetes.io/pod-name`;
       return watch(podsIn(null), { labelSelector }, ({ status }) => status?.phase);
     }),
   ];
   const notifyIfInUse = (name: string): void => {
-    const hasContent = contentInformers.some(
+    const hasEtcdOrGuard = etcdAndGuardInformers.some(
       (informer) => informer.listInNamespace(name).length > 0,
     );
-    if (hasContent || services.mayHaveEtcd(name)) onChanged(name);
+    if (hasEtcdOrGuard || services.mayHaveEtcd(name)) onChanged(name);
   };
   const services = new ServiceWatch(api, { onChanged: notifyIfInUse, onFailed });
   const informers = [
-    ...contentInformers,
+    ...etcdAndGuardInformers,
     services,
     watch(NAMESPACES, { metadataOnly: true }, () => '', notifyIfInUse),
   ];

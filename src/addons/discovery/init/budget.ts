@@ -17,8 +17,8 @@ export function readBudgets(reader: OptionalReader, namespace: string) {
 }
 
 /**
- * Matches owners that have a replica count. Only their pods can have a budget given as a
- * percentage.
+ * Matches owners that have a replica count. A PodDisruptionBudget can use a percentage only for
+ * the pods of such owners.
  */
 const SCALABLE_OWNER = /^(StatefulSet|ReplicaSet|ReplicationController)\//;
 

@@ -13,14 +13,14 @@ const DEPLOYMENTS = deploymentsIn(INSTALL_NAME);
 
 /** Proposes the objects that protect an etcd cluster running on control-plane nodes. */
 export async function proposeControlPlaneProtection(
-  plane: ControlPlane,
+  controlPlane: ControlPlane,
   reader: OptionalReader,
 ): Promise<Protection> {
-  if (plane.nodes.length < MIN_FAULT_TOLERANT_SIZE) {
+  if (controlPlane.nodes.length < MIN_FAULT_TOLERANT_SIZE) {
     const reason = `it has fewer than ${MIN_FAULT_TOLERANT_SIZE} members: each reboot of one stops it, and nothing can prevent that`;
     return { objects: null, notes: [reason] };
   }
-  if (plane.obstacles.length > 0) return { objects: null, notes: plane.obstacles };
+  if (controlPlane.obstacles.length > 0) return { objects: null, notes: controlPlane.obstacles };
   const deployment = await reader.get(DEPLOYMENTS, INSTALL_NAME);
   if (deployment === null) {
     const reason = `install etcd-guard first, and run init again with your own rights (the plugin: kubectl etcd-guard init): its Deployment ${INSTALL_NAME}/${INSTALL_NAME} can't be read`;
@@ -29,13 +29,14 @@ export async function proposeControlPlaneProtection(
   const namespace = await reader.get(NAMESPACES, INSTALL_NAME);
   const budgets = await readBudgets(reader, CONTROL_PLANE_NAMESPACE);
   const objects = [
-    ...buildStandInObjects(plane),
-    ...(budgets === null ? [] : [buildStandInBudget(plane)]),
-    ...buildOwnInstallPatches(plane, { namespace, deployment }),
+    ...buildStandInObjects(controlPlane),
+    ...(budgets === null ? [] : [buildStandInBudget(controlPlane)]),
+    ...buildOwnInstallPatches(controlPlane, { namespace, deployment }),
   ];
-  return { objects, notes: buildNotes(plane) };
+  return { objects, notes: buildNotes(controlPlane) };
 }
 
+/** Builds the notes that `init` prints about the control plane's etcd. */
 function buildNotes({ distribution, addresses }: ControlPlane): readonly string[] {
   const addressList = Object.values(addresses).join(', ');
   return [

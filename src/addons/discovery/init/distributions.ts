@@ -73,8 +73,8 @@ export const SETTINGS: Readonly<Record<Distribution, NodeEtcdSettings>> = {
 };
 
 /**
- * Detects the control plane from the etcd members in kube-system and the nodes, which may be empty
- * if unreadable. Returns null if the distribution is not recognised.
+ * Detects the control plane from the etcd members in kube-system and from the nodes. Either list may be empty
+ * if it could not be read. Returns null if the distribution is not recognised.
  */
 export function detectControlPlane(
   members: readonly Member[],

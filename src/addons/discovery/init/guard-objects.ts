@@ -21,7 +21,7 @@ export function buildGuardObjects(
 }
 
 /**
- * Builds the Role and RoleBinding to read the referenced objects, as in
+ * Builds the Role and RoleBinding that let etcd-guard read the Secrets and ConfigMaps that `members` refers to, as in
  * deploy/webhook/components/secrets.
  */
 function buildReadRbac(
@@ -48,8 +48,8 @@ function buildReadRbac(
 
 /**
  * Builds a Namespace with these labels. Previously applied labels and annotations are repeated with
- * their current values, because `kubectl apply` would remove them otherwise. `live` is null if the
- * Namespace can't be read.
+ * their current values, because `kubectl apply` would remove them otherwise. `live` is the Namespace
+ * in the cluster, or null if it can't be read.
  */
 export function buildNamespace(name: string, labels: Json, live: Namespace | null = null): Json {
   const applied = parseNamespace(getLastApplied(live)).metadata;

@@ -23,8 +23,8 @@ const EXIT_NOTHING_FOUND = 4;
 /** How many clusters are tested concurrently. */
 const CONCURRENCY = 8;
 /**
- * The timeout of a connection test, which gives each member two seconds. It is short because
- * outside the pod network every test runs into it.
+ * The timeout of a whole connection test, in which each member has two seconds to answer. It is short because every
+ * test times out when the command runs outside the pod network.
  */
 const TEST_TIMEOUT_MS = 7_000;
 /** The namespace of a control plane's static pods. */
@@ -59,14 +59,13 @@ export async function propose(
   const scope = allNamespaces ? null : (namespace ?? api.namespace ?? 'default');
   const reader = new OptionalReader(api);
   const namespaces = await readEtcdNamespaces(api, reader, scope);
-  const planeProposals = isControlPlaneWanted(scope, names)
+  const controlPlaneProposals = isControlPlaneWanted(scope, names)
     ? await proposeForControlPlane(namespaces, reader)
     : [];
   const podProposals = namespaces.map((etcdNamespace) => {
-    // The control plane's static pods are covered by its proposal, and need no EtcdGuard of their
-    // own.
+    // The proposal for the control plane covers its static pods, so they need no EtcdGuard of their own.
     const isControlPlaneCluster = ({ members }: DiscoveredCluster) =>
-      planeProposals.length > 0 &&
+      controlPlaneProposals.length > 0 &&
       etcdNamespace.name === STATIC_POD_NAMESPACE &&
       members[0].pod.mirror;
     const clusters = etcdNamespace.clusters.filter(
@@ -74,7 +73,7 @@ export async function propose(
     );
     return proposeForNamespace(clusters, etcdNamespace, reader, testConnection);
   });
-  const proposals = [...planeProposals, ...(await Promise.all(podProposals))];
+  const proposals = [...controlPlaneProposals, ...(await Promise.all(podProposals))];
   for (const { report } of proposals) err(report);
   err(describeForbiddenReads(reader));
   const objects = proposals.flatMap((proposal) => proposal.objects);
@@ -95,10 +94,10 @@ async function proposeForControlPlane(
 ) {
   const clusters = namespaces.find(({ name }) => name === STATIC_POD_NAMESPACE)?.clusters ?? [];
   const members = clusters.flatMap((cluster) => cluster.members);
-  const plane = detectControlPlane(members, (await reader.list(NODES)) ?? []);
-  if (plane === null) return [];
-  const { objects, notes } = await proposeControlPlaneProtection(plane, reader);
-  const title = `control plane: etcd of ${plane.distribution} on ${plane.nodes.join(', ')}`;
+  const controlPlane = detectControlPlane(members, (await reader.list(NODES)) ?? []);
+  if (controlPlane === null) return [];
+  const { objects, notes } = await proposeControlPlaneProtection(controlPlane, reader);
+  const title = `control plane: etcd of ${controlPlane.distribution} on ${controlPlane.nodes.join(', ')}`;
   return [{ report: formatReport(title, notes), objects: objects ?? [] }];
 }
 
@@ -120,10 +119,14 @@ async function proposeForNamespace(
     }),
   );
   const objects = results.flatMap((result) => (result.objects === null ? [] : [result.objects]));
-  const labelled = buildNamespace(namespace.name, PROTECTED_NAMESPACE_LABELS, namespace.object);
+  const labelledNamespace = buildNamespace(
+    namespace.name,
+    PROTECTED_NAMESPACE_LABELS,
+    namespace.object,
+  );
   return {
     report: results.map(({ report }) => report).join(''),
-    objects: objects.length === 0 ? [] : [labelled, ...objects.flat()],
+    objects: objects.length === 0 ? [] : [labelledNamespace, ...objects.flat()],
   };
 }
 

@@ -17,7 +17,7 @@ export interface Protection {
   readonly notes: readonly string[];
 }
 
-/** Proposes the objects that protect a cluster running in pods, apart from the namespace label. */
+/** Proposes the objects that protect an etcd cluster that runs in pods. The caller adds the labelled Namespace. */
 export async function proposeProtection(
   cluster: DiscoveredCluster,
   namespace: EtcdNamespace,
@@ -90,8 +90,8 @@ function describeExcludedNamespace({ name, object }: EtcdNamespace): string {
 }
 
 /**
- * Returns the name of an existing EtcdGuard that selects any of the pods. Prefers one not named
- * after the cluster, because adding a second guard would block the pods.
+ * Returns the name of an existing EtcdGuard that selects any of the pods. Prefers a guard that is not named after the
+ * cluster: the proposed guard would not replace that one, and pods that two guards select can't be deleted.
  */
 function findExistingGuard(
   { name, members }: DiscoveredCluster,

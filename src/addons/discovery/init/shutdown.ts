@@ -19,7 +19,8 @@ const TOOL_KEYS: readonly (readonly [key: string, tool: string])[] = [
 
 /**
  * Decides whether the guard gets `policy.shutdown: Allow`, with a note for the user. Returns null if no tool or
- * operator manages the etcd. Denying the StatefulSet's deletion would stop an uninstall halfway, with its Service gone.
+ * operator manages the etcd. Without that policy the StatefulSet's deletion is denied, which stops a tool's uninstall
+ * halfway, when the etcd's Service is already gone.
  */
 export function proposeShutdown(
   { name, namespace, members }: DiscoveredCluster,
@@ -54,7 +55,8 @@ function findTool(statefulSet: StatefulSet): string | null {
 
 /**
  * True if the member's data stays when this StatefulSet is deleted or scaled to 0. A claim that is not made from one of
- * its templates does not count, since a tool such as Helm might have made it, and would delete it too.
+ * its templates does not count as staying, since a tool such as Helm might have created that claim, and would
+ * then delete it too.
  */
 function keepsData(statefulSet: StatefulSet, member: Member): boolean {
   const { pod } = member;

@@ -1,3 +1,7 @@
+/*
+ * Builds the manifests with which `etcd-guard init` protects a control plane's etcd. A drain does not evict these members, so
+ * each of their nodes gets a stand-in: an idle pod whose eviction tells etcd-guard that the node is being drained.
+ */
 import type { Json } from '../../../text/json.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/guard-name.ts';
 import { extendLastApplied } from '../last-applied.ts';
@@ -71,7 +75,7 @@ export function buildStandInObjects({ nodes, settings, addresses }: ControlPlane
 }
 
 /**
- * Builds a budget that lets fewer than half of the members be drained at a time, even while
+ * Builds a PodDisruptionBudget that lets fewer than half of the members be drained at a time, even while
  * etcd-guard is down.
  */
 export function buildStandInBudget({ nodes }: ControlPlane): Json {
@@ -121,8 +125,8 @@ function buildStandInPodSpec({ nodeLabel }: NodeEtcdSettings): Json {
   };
 }
 
-function buildNodeAffinity(...anyOf: readonly string[]): Json {
-  const terms = anyOf.map((key) => ({ matchExpressions: [{ key, operator: 'Exists' }] }));
+function buildNodeAffinity(...anyOfLabels: readonly string[]): Json {
+  const terms = anyOfLabels.map((key) => ({ matchExpressions: [{ key, operator: 'Exists' }] }));
   const required = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms } };
   return { nodeAffinity: required };
 }
@@ -192,7 +196,7 @@ function buildWebhookPodSpec(settings: NodeEtcdSettings, args: readonly string[]
   return {
     affinity: buildNodeAffinity(nodeLabel, ...MANAGED_WORKER_LABELS),
     tolerations: ROLE_TOLERATIONS,
-    // Only root can read the files. The container still has no capabilities.
+    // Only root can read the node's certificate files. The container still has no capabilities.
     securityContext: {
       runAsNonRoot: false,
       runAsUser: 0,

@@ -22,8 +22,8 @@ import { podsIn } from '../../../kubernetes/api/resources.ts';
 
 /**
  * How long a member must be unhealthy before its ready pod is marked unready. An unready pod is
- * removed from Services, and a burst of writes between two answers can make a healthy member appear
- * to lag.
+ * removed from Services, and a healthy member can briefly appear to lag if a burst of writes falls
+ * between its answer and the leader's.
  */
 export const UNHEALTHY_GRACE_MS = 10_000;
 
@@ -67,7 +67,7 @@ export class ReadinessGates implements ReconcileHook {
     }));
     const now = performance.now();
     const unhealthy = observations.filter(
-      ({ pod, state }) => isReady(pod) && state.status === 'False',
+      ({ pod, state }) => isGateTrue(pod) && state.status === 'False',
     );
     const unhealthySince = new Map(
       unhealthy.map(({ pod: { uid } }) => [uid, previous?.get(uid) ?? now]),
@@ -80,7 +80,7 @@ export class ReadinessGates implements ReconcileHook {
     // These pods may become ready or unready without any watch event.
     return (
       unhealthy.length > 0 ||
-      observations.some(({ pod, state }) => !isReady(pod) && state.status !== 'True')
+      observations.some(({ pod, state }) => !isGateTrue(pod) && state.status !== 'True')
     );
   }
 
@@ -110,8 +110,9 @@ export class ReadinessGates implements ReconcileHook {
 
 /** True if the pod's condition must be rewritten. */
 function needsUpdate(pod: LivePod, state: ConditionState, unhealthyMs: number): boolean {
-  // A failure to reach etcd is no reason to take a pod out of service.
-  if (isReady(pod) && state.status !== 'True') return unhealthyMs >= UNHEALTHY_GRACE_MS;
+  // A failure to reach etcd is no reason to take a pod out of service. The state is then Unknown, for which `unhealthyMs`
+  // stays 0.
+  if (isGateTrue(pod) && state.status !== 'True') return unhealthyMs >= UNHEALTHY_GRACE_MS;
   const stored = findCondition(pod, IN_SYNC);
   return stored?.status !== toPodConditionStatus(state) || stored.reason !== state.reason;
 }
@@ -125,7 +126,7 @@ function toPodConditionStatus({ status }: ConditionState): 'True' | 'False' {
 }
 
 /** True if the pod's readiness gate condition is True. */
-function isReady(pod: LivePod): boolean {
+function isGateTrue(pod: LivePod): boolean {
   return findCondition(pod, IN_SYNC)?.status === 'True';
 }
 

@@ -41,22 +41,22 @@ interface PodPatch extends InjectionResult {
  * pod.
  */
 export function serveInjection({ api, metrics, log, webhookConfiguration }: InjectionContext) {
-  const count = createInjectionCounter(metrics);
+  const countOutcome = createInjectionCounter(metrics);
   const report = ({ uid, namespace, name }: PodCreation, patch: PodPatch): void => {
     const { guard, operations, warnings } = patch;
     const injected = operations.map(({ path }) => path);
     const fields = { requestId: uid, operation: 'inject', namespace, pod: name, guard, injected };
     if (warnings.length > 0) {
-      count('incomplete');
+      countOutcome('incomplete');
       log.warn({ ...fields, warnings }, 'injected, with warnings');
     } else {
-      count(operations.length > 0 ? 'injected' : 'unchanged');
+      countOutcome(operations.length > 0 ? 'injected' : 'unchanged');
       log.info(fields, 'injected');
     }
   };
   const reportFailure = (error: unknown, creation?: PodCreation): void => {
     const { uid, namespace, name } = creation ?? {};
-    count('failed');
+    countOutcome('failed');
     log.error({ requestId: uid, namespace, pod: name, err: error }, 'could not inject');
   };
   const handle = createReviewHandler<PodCreation>({
@@ -103,7 +103,8 @@ async function computePatch(
 ): Promise<PodPatch> {
   const { namespace, pod } = creation;
   const objects = await api.list(guardsIn(namespace), {}, timeoutMs);
-  // A user's EtcdGuard applies even before it is in force: its etcd might need the files to form a quorum.
+  // A user's EtcdGuard takes precedence over an auto-made one even before it is in force: its etcd might need the injected
+  // files to form a quorum.
   const guards = findSelectingGuards(objects, creation, preferUserGuards);
   const [candidate, second] = guards;
   if (candidate === undefined) {
@@ -165,8 +166,8 @@ function parsePodCreation(uid: string, request: Json): PodCreation | null {
   const { metadata = {} } = pod;
   const labels = toStringMap(metadata.labels);
   // A mirror pod must match its manifest on the node, and is forbidden to reference a ConfigMap.
-  const mirror = metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
-  if (mirror || labels[OPT_IN.label] !== OPT_IN.value) return null;
+  const isMirrorPod = metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
+  if (isMirrorPod || labels[OPT_IN.label] !== OPT_IN.value) return null;
   return {
     uid,
     namespace: nonEmpty(request['namespace']) ?? metadata.namespace ?? '',

@@ -11,7 +11,7 @@ import { parseLock, getRawStatus, getLockResource, type LockStatus } from './res
 
 type LastDenied = NonNullable<LockStatus['lastDenied']>;
 
-/** The pending denials of one lock. */
+/** The denials by one ExclusiveLock that are not yet written to its status. */
 interface PendingDenials {
   readonly lock: Pick<Lock, 'namespace' | 'name' | 'uid'>;
   /** The number of denials not yet written. */
@@ -80,7 +80,7 @@ export class DenialRecorder {
     const { count } = pending;
     pending.count = 0;
     try {
-      await this.#add(pending, count).catch(onApiError(undefined, 'not-found'));
+      await this.#addToStatus(pending, count).catch(onApiError(undefined, 'not-found'));
     } catch (error) {
       const isPermanent = !(error instanceof ApiError) || error.code === 'forbidden';
       pending.failures += 1;
@@ -94,7 +94,7 @@ export class DenialRecorder {
     return WRITE_INTERVAL_MS;
   }
 
-  async #add({ lock, last }: PendingDenials, count: number): Promise<void> {
+  async #addToStatus({ lock, last }: PendingDenials, count: number): Promise<void> {
     const resource = getLockResource(lock.namespace);
     const object = await this.#api.get(resource, lock.name, API_TIMEOUT_MS);
     // The lock was deleted, or replaced by another with the same name.

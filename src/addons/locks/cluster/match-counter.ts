@@ -6,13 +6,13 @@ import type { Lock } from '../evaluate.ts';
 import { ExpiringCache } from '../../../concurrency/expiring-cache.ts';
 import { toResource } from './resource.ts';
 
-/** The result of counting the objects that a lock matches. */
+/** The result of counting the objects that an ExclusiveLock matches. */
 export interface MatchCount {
   /** The number of matching objects, among the resources that could be listed. */
   readonly matched: number;
-  /** Resources that the API server does not serve: `statefulsets (is statefulsets.apps meant?)`. */
+  /** Resources that the API server does not serve, some with a hint, for example `statefulsets (is statefulsets.apps meant?)`. */
   readonly unknownResources: readonly string[];
-  /** Resources that could not be counted: `secrets (no right to list them)`. */
+  /** Resources that could not be counted, each with the reason, for example `secrets (no right to list them)`. */
   readonly uncountedResources: readonly string[];
 }
 

@@ -24,7 +24,10 @@ interface Denial {
   readonly lock: string;
 }
 
-/** Series expire after this time, because only the Lease holder learns that a lock was deleted. */
+/**
+ * A series is removed after this long without a denial. It can't be removed when its lock is deleted, because only the
+ * replica that holds the leader-election Lease learns of the deletion.
+ */
 const SERIES_TTL_MS = 86_400_000;
 
 /** Registers the denial counter and returns a function that increments it. */

@@ -13,8 +13,8 @@ import type { AnyObject } from '../../../objects/metadata.ts';
 export const API_VERSION = 'etcd-guard.io/v1alpha1';
 
 /**
- * Returns the ExclusiveLock resource of a namespace. Null means all namespaces, for lists and
- * watches only.
+ * Returns the ExclusiveLock resource of a namespace. A null namespace means all namespaces, which is
+ * valid only for lists and watches.
  */
 export function getLockResource(namespace: string | null): Resource {
   return untypedResource(`/apis/${API_VERSION}`, 'exclusivelocks', namespace);
@@ -51,7 +51,7 @@ export function getRawStatus(object: KubernetesObject): Json {
   return toRecord(object['status']);
 }
 
-const specOnly = z.object({ spec: lockSpec });
+const objectWithSpec = z.object({ spec: lockSpec });
 
 /**
  * Parses an ExclusiveLock. Never throws. A spec that an older API server accepted or a newer
@@ -63,8 +63,8 @@ export function parseLock(object: KubernetesObject): ParsedLock {
   const spec = toRecord(object['spec']);
   const problems = listSpecProblems(
     { spec },
-    specOnly.safeParse({ spec }).error?.issues ?? [],
-    specOnly,
+    objectWithSpec.safeParse({ spec }).error?.issues ?? [],
+    objectWithSpec,
   );
   const identity = { namespace, name, uid };
   return {
@@ -87,7 +87,7 @@ function buildLock(
   // In Kubernetes a contradictory selector matches nothing, so it must not deny anything.
   if (findContradictoryKey(data.selector) !== null) return null;
   const { exclusive, reason = '', until, ...rest } = data;
-  const [first] = problems;
+  const [firstProblem] = problems;
   return {
     ...identity,
     ...rest,
@@ -96,7 +96,7 @@ function buildLock(
     ),
     reason,
     untilMs: until === undefined ? null : Date.parse(until),
-    problem: first === undefined ? null : formatSpecProblem(first),
+    problem: firstProblem === undefined ? null : formatSpecProblem(firstProblem),
   };
 }
 

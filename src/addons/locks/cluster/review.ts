@@ -13,7 +13,7 @@ import { parseLock, getLockResource, toResource } from './resource.ts';
 const API_TIMEOUT_MS = 2_500;
 
 /** The next step that a denial suggests, by the code of the ApiError. */
-const HELP = {
+const ADVICE_BY_ERROR_CODE = {
   forbidden:
     'give etcd-guard that permission and retry, or delete the webhook configuration etcd-guard-locks to be rid of all locks.',
   'not-found':
@@ -21,23 +21,24 @@ const HELP = {
 };
 
 /**
- * Evaluates a change against the locks. Returns the verdict, and the change with its object if that
- * had to be read. Rejects with a GuardSourceError.
+ * Evaluates a change against the ExclusiveLocks of its namespace. Returns the change and the verdict. If the changed object
+ * had to be read, the returned change includes it. Rejects with a GuardSourceError.
  */
 export async function reviewChange(
   change: Change,
   api: ApiReader,
   readTimeoutMs: number,
-): Promise<readonly [Change, LockVerdict]> {
-  // Check this before any API request, because kubelets and controllers write status constantly.
-  if (isKnown(change) && isEssential(change)) return [change, allow('Essential')];
+): Promise<readonly [change: Change, verdict: LockVerdict]> {
+  // Locks never deny a change that Kubernetes needs in order to work. Check for such a change before any API request,
+  // because kubelets and controllers write status constantly.
+  if (isOldObjectKnown(change) && isEssential(change)) return [change, allow('Essential')];
   const timeoutMs = Math.min(API_TIMEOUT_MS, readTimeoutMs);
   const { namespace } = change.location;
   const listing = api.list(getLockResource(namespace), { cached: true }, timeoutMs);
   const cachedLocks = await denyOnApiError(
     listing,
     `which ExclusiveLocks there are in ${namespace}`,
-    HELP,
+    ADVICE_BY_ERROR_CODE,
   );
   const candidates = cachedLocks
     .flatMap(toActiveLocks)
@@ -47,12 +48,19 @@ export async function reviewChange(
   // If the object does not exist, the API server rejects the request itself.
   if (knownChange === null) return [change, allow('NotLocked')];
   // Read each matching lock again, uncached: it may have been deleted or list other actors by now.
-  const reads = evaluateChange(knownChange, candidates, Date.now()).locks.map((lock) => {
+  const lockRequests = evaluateChange(knownChange, candidates, Date.now()).locks.map((lock) => {
     const request = api.get(getLockResource(namespace), lock.name, timeoutMs);
-    return denyOnApiError(request, `what ExclusiveLock ${toObjectKey(lock)} says`, HELP);
+    return denyOnApiError(
+      request,
+      `what ExclusiveLock ${toObjectKey(lock)} says`,
+      ADVICE_BY_ERROR_CODE,
+    );
   });
-  const live = (await Promise.all(reads)).filter((object) => object !== null);
-  return [knownChange, evaluateChange(knownChange, live.flatMap(toActiveLocks), Date.now())];
+  const currentLocks = (await Promise.all(lockRequests)).filter((object) => object !== null);
+  return [
+    knownChange,
+    evaluateChange(knownChange, currentLocks.flatMap(toActiveLocks), Date.now()),
+  ];
 }
 
 /** Returns the lock as a list of one, or an empty list if it is unusable or terminating. */
@@ -67,17 +75,18 @@ async function readMissingObject(
   api: ApiReader,
   timeoutMs: number,
 ): Promise<KnownChange | null> {
-  if (isKnown(change)) return change;
+  if (isOldObjectKnown(change)) return change;
   const { resource, namespace, name } = change.location;
   const request = api.get(toResource(change.location), name, timeoutMs);
   const object = await denyOnApiError(
     request,
     `what labels ${resource} ${namespace}/${name} has`,
-    HELP,
+    ADVICE_BY_ERROR_CODE,
   );
   return object && { ...change, before: toObjectFacts(object), object: getIdentity(object) };
 }
 
-function isKnown(change: Change): change is KnownChange {
+/** True if the object as it was before the change does not have to be read from the API server. */
+function isOldObjectKnown(change: Change): change is KnownChange {
   return change.before !== 'unread';
 }

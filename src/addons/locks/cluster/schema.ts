@@ -10,8 +10,8 @@ import {
 
 /*
  * These schemas mirror deploy/webhook/components/exclusive-locks/crd.yaml, which documents the
- * fields. `meta` gives the JSON Schema equivalent of a refinement, so that a test can compare the
- * two in full.
+ * fields. `meta` gives the JSON Schema equivalent of a refinement, so that a test can compare
+ * these schemas with the CRD in full.
  */
 
 /** The resources that a lock covers if its spec lists none. */
@@ -68,6 +68,7 @@ export const lockSpec = z.strictObject({
     .min(1)
     .max(64)
     .default([...DEFAULT_RESOURCES]),
+  // The only actors that may change the locked objects.
   exclusive: z.array(actor).max(64).default([]),
   // No default, because API servers before 1.21 treat an empty default as null.
   reason: z.string().max(1024).optional(),

@@ -36,18 +36,18 @@ import { NAMESPACES } from '../../../kubernetes/api/resources.ts';
 interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {
   readonly api: KubernetesApi;
   readonly discovery: ResourceDiscovery;
-  /** The webhook configuration that sends changes to this webhook. */
+  /** The ValidatingWebhookConfiguration of the webhook that enforces locks. */
   readonly configurationRef: WebhookConfigurationRef;
   /**
-   * True if this process serves that webhook. If false, a configuration that it is forbidden to read
-   * counts as absent.
+   * True if this process serves the lock webhook (--exclusive-locks). If false, and reading the webhook configuration
+   * is forbidden, the configuration counts as absent.
    */
   readonly isEnabled: boolean;
 }
 
 const REFRESH_MS = 30_000;
 const CONFLICT_RETRY_MS = 1_000;
-/** A reconcile lists many objects, so run few at a time and limit the rate for each lock. */
+/** A reconcile lists many objects, so run few reconciles at a time and limit the rate for each lock. */
 const TIMING: QueueTiming = { debounceMs: 100, minIntervalMs: 2_000, concurrency: 2 };
 
 /** Updates the status of each lock while this replica holds the Lease. */

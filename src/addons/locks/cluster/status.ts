@@ -16,7 +16,7 @@ import { formatActor, type Actor, type Lock } from '../evaluate.ts';
 import type { MatchCount } from './match-counter.ts';
 import { describeProblem, type ParsedLock, type LockStatus } from './resource.ts';
 
-/** Everything that a lock's status is built from. */
+/** Everything that an ExclusiveLock's status is built from. */
 export interface LockFindings extends MatchCount {
   readonly parsedLock: ParsedLock;
   /** Why the lock is not fully enforced, or null if it is. */
@@ -38,7 +38,7 @@ export function buildLockStatus(findings: LockFindings): LockStatus {
   const [Accepted, InForce] = [buildAcceptedCondition(findings), buildInForceCondition(findings)];
   const states = { Accepted, InForce, Counted: buildCountedCondition(findings, InForce) };
   const firstFailing = [Accepted, InForce].find(({ status }) => status !== 'True');
-  const { denials, lastDenied, conditions: before = [] } = parsedLock.status;
+  const { denials, lastDenied, conditions: previousConditions = [] } = parsedLock.status;
   return {
     observedGeneration: parsedLock.generation,
     ...(firstFailing !== undefined && { reason: firstFailing.reason }),
@@ -47,7 +47,7 @@ export function buildLockStatus(findings: LockFindings): LockStatus {
     ...(denials !== undefined && { denials }),
     ...(lastDenied !== undefined && { lastDenied }),
     conditions: Object.entries(states).map(([type, state]) => {
-      const previous = before.find((condition) => condition.type === type);
+      const previous = previousConditions.find((condition) => condition.type === type);
       const isUnchanged = previous?.status === state.status;
       return {
         type,
@@ -60,7 +60,7 @@ export function buildLockStatus(findings: LockFindings): LockStatus {
   };
 }
 
-/** Formats the actors for a table column. */
+/** Formats the users, groups and service accounts that may change the locked objects, for a table column. */
 export function formatActors(exclusive: readonly Actor[]): string {
   return exclusive.length === 0 ? 'nobody' : exclusive.map(formatActor).join(', ');
 }

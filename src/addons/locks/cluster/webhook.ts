@@ -42,7 +42,7 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
     const { kind: decision, reason, lock } = verdict;
     const lockNames = verdict.locks.map(({ name }) => name);
     const fields = { ...buildLogFields(change), decision, reason };
-    // Most changes match no lock, and kubelets make them constantly.
+    // Most changes match no lock, and kubelets make such changes constantly.
     if (lockNames.length === 0) log.debug(fields, 'decided by locks');
     else log.info({ ...fields, locks: lockNames }, 'decided by locks');
     for (const event of buildEvents(change, verdict)) recordEvent(event);
@@ -60,10 +60,10 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
       report(change, verdict);
       const { kind: decision, reason, message, warnings, lock } = verdict;
       const audit = lock === null ? {} : { decision, reason, lock: toObjectKey(lock) };
-      // Evictions also get 403 instead of 429: a lock stays until it is removed, so retries would
-      // not help.
+      // Every denial is answered as a delete, so that evictions also get 403 instead of 429: a lock stays until it is
+      // removed, so retries would not help.
       return message === null
-        ? allowed(reviewId, { warnings: [...warnings, ...request.advice], audit })
+        ? allowed(reviewId, { warnings: [...warnings, ...request.specWarnings], audit })
         : denied(reviewId, { operation: 'delete', message, warnings, audit });
     },
     onError({ reviewId, request }, error, message) {
@@ -82,7 +82,10 @@ function parseRequest(uid: string, request: Json) {
   const writesLock =
     change.operation !== 'DELETE' &&
     formatResourceWithSubresource(change) === 'exclusivelocks.etcd-guard.io';
-  return { change, advice: writesLock ? listLockWarnings(parseAnyObject(request['object'])) : [] };
+  return {
+    change,
+    specWarnings: writesLock ? listLockWarnings(parseAnyObject(request['object'])) : [],
+  };
 }
 
 /** Builds the log fields. They hold only names, because the review of a Secret includes its data. */
