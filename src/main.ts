@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import packageJson from '../package.json' with { type: 'json' };
 import type { Streams, Terminal } from './cli/streams.ts';
 import { parseConfig, type Config, type ConfigOf } from './cli/options.ts';
-import { checkNodeRelease } from './cli/node-release.ts';
+import { checkNodejsVersion } from './cli/node-release.ts';
 import { stripControlCharacters } from './text/sanitize.ts';
 import { ADD_ONS } from './addons/registry.ts';
 import { getErrorMessage } from './text/error.ts';
@@ -82,7 +82,7 @@ async function runOfflineCommand(
  * older Node fails with a missing export, and a newer one may fail only on the first request.
  */
 function checkNodeVersion(): number | null {
-  const problem = checkNodeRelease(process.versions.node, packageJson.engines.node);
+  const problem = checkNodejsVersion(process.versions.node, packageJson.engines.node);
   if (problem === null) return null;
   writeStderr(`etcd-guard: ${problem}\n`);
   return EXIT_USAGE;

@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import {
   guardSpec,
-  ledger,
+  ledgerSchema,
   statusSchema,
   STATUS_COLUMNS,
-  volumes,
+  volumeRecordsSchema,
 } from '../../src/kubernetes/guards/guard-resource-schema.ts';
 import { ADD_ONS } from '../../src/addons/registry.ts';
 import { loadHooks } from '../../src/cli/hooks.ts';
@@ -18,8 +18,8 @@ export const CRDS: Readonly<Record<string, Checked>> = {
     spec: guardSpec,
     status: z.object({
       ...statusSchema.shape,
-      disruptedPods: ledger.optional(),
-      volumes: volumes.optional(),
+      disruptedPods: ledgerSchema.optional(),
+      volumes: volumeRecordsSchema.optional(),
     }),
     columns: STATUS_COLUMNS,
   },

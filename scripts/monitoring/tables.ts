@@ -13,13 +13,13 @@ export function between(text: string, name: string, content: string): string {
 
 /** A row for each metric of the guard's own. */
 export function metricsTable(): string {
-  const rows = ALL_METRICS.map(({ name, type, labels, summary, absent, from }) => [
+  const rows = ALL_METRICS.map(({ name, type, labels, summary, absent, exportedBy }) => [
     `\`${name}\``,
     type,
     Object.keys(labels).join(', '),
     summary,
     absent ?? 'Never absent.',
-    from ?? 'every replica',
+    exportedBy ?? 'every replica',
   ]);
   return table(['metric', 'type', 'labels', 'what', 'when it is absent', 'from'], rows);
 }

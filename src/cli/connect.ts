@@ -5,7 +5,7 @@ import { getProcessActiveMs, type ActiveMs } from '../concurrency/clock.ts';
 /** Creates an etcd client for a command. Its requests are not recorded in metrics. */
 export function connectForCommand(settings: ConnectionSettings): EtcdCluster {
   return withRetryWhenBusy(
-    connectEtcd(settings, { etcdRequest: () => undefined }, { keepAllConnections: true }),
+    connectEtcd(settings, { observeEtcdRequest: () => undefined }, { keepAllConnections: true }),
   );
 }
 
@@ -47,7 +47,7 @@ export function withRetryWhenBusy(
       retryIfBusy(
         timeoutMs,
         () => etcd.prove(endpoints, timeoutMs),
-        ({ served, after }) => !served || after === null,
+        ({ served, statusAfterRead }) => !served || statusAfterRead === null,
       ),
     moveLeader: (leader, to, timeoutMs) => etcd.moveLeader(leader, to, timeoutMs),
     close: () => etcd.close(),

@@ -46,7 +46,9 @@ function formatOption(option: Option): string {
     ...(defaultValue === undefined ? [] : [`default ${defaultValue}`]),
   ];
   // Strip Markdown links and backticks.
-  const description = option.about.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll('`', '');
+  const description = option.description
+    .replace(/\[([^\]]+)\]\([^)]+\)/g, '$1')
+    .replaceAll('`', '');
   const [first = '', ...others] = description.split('\n');
   const firstWithNotes = notes.length === 0 ? first : `${first} (${notes.join(', ')})`;
   const lines = [firstWithNotes, ...others].flatMap((part) =>

@@ -2,7 +2,7 @@
  * Returns a one-line message if this Node version is unsupported, otherwise null. `supportedRange` has the
  * format of `engines` in package.json: `^22.19 || ^24`.
  */
-export function checkNodeRelease(version: string, supportedRange: string): string | null {
+export function checkNodejsVersion(version: string, supportedRange: string): string | null {
   const [major, minor = 0] = version.split('.').map(Number);
   const releases = supportedRange
     .split('||')

@@ -4,7 +4,7 @@
  */
 export interface Column {
   readonly title: string;
-  readonly short?: string;
+  readonly shortTitle?: string;
   readonly wraps?: boolean;
 }
 
@@ -24,7 +24,7 @@ export function formatTable(
   width = Infinity,
 ): string {
   const titles = columns.map(({ title }) => title);
-  const shortTitles = columns.map((column) => column.short ?? column.title);
+  const shortTitles = columns.map((column) => column.shortTitle ?? column.title);
   const allRows = [
     sumWidths(measureColumns([titles, ...rows])) <= width ? titles : shortTitles,
     ...rows,

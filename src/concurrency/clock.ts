@@ -5,7 +5,7 @@ export interface Clock {
   /** Calls the callback once after the delay. Returns a function that cancels the timer. */
   after(ms: number, callback: () => void): () => void;
   /** Like `after`, but does not keep the process alive. */
-  afterIdle(ms: number, callback: () => void): () => void;
+  afterUnref(ms: number, callback: () => void): () => void;
 }
 
 export const systemClock: Clock = {
@@ -14,7 +14,7 @@ export const systemClock: Clock = {
     const timer = setTimeout(callback, ms);
     return () => clearTimeout(timer);
   },
-  afterIdle(ms, callback) {
+  afterUnref(ms, callback) {
     const timer = setTimeout(callback, ms).unref();
     return () => clearTimeout(timer);
   },

@@ -44,7 +44,7 @@ function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   // to confirm that still no quorum has been seen.
   const needsNewReservation =
     hasStaleReservation(context) || (reserve === 'required' && hasNeverSeenQuorum(context));
-  const reusedReservation = needsNewReservation ? null : context.ownReservation;
+  const reusedReservation = needsNewReservation ? null : context.targetReservation;
   return {
     ...outcome,
     reason: reserve === 'required' ? (reusedReservation?.reason ?? reason) : reason,
@@ -108,7 +108,7 @@ function buildClusterWarnings(context: RuleContext): readonly string[] {
  */
 function findMismatchedMemberName({ answer, situation }: RuleContext): string | null {
   if (answer?.kind !== 'status') return null;
-  const name = answer.list?.find(({ id }) => id === answer.id)?.name;
+  const name = answer.memberList?.find(({ id }) => id === answer.id)?.name;
   if (name === undefined || name === situation.target.name) return null;
   return situation.pods.some((guardedPod) => guardedPod.name === name) ? name : null;
 }

@@ -61,15 +61,15 @@ export function isLeader(
 /**
  * Whether the voters agree on a member list. A list counts if a quorum of the voters on it reports it.
  * - `agreed`: exactly one list counts.
- * - `none`: no list counts, for example because too few voters answer.
- * - `several`: more than one list counts, so the pods belong to separate etcd clusters.
+ * - `no-quorum`: no list counts, for example because too few voters answer.
+ * - `conflicting`: more than one list counts, so the pods belong to separate etcd clusters.
  */
-export type MemberListState = 'agreed' | 'none' | 'several';
+export type MemberListState = 'agreed' | 'no-quorum' | 'conflicting';
 
 /** The state of an etcd cluster, derived from its members' answers. */
 export interface ClusterView {
   /** Whether the voters agree on a member list. Unless they do, `members` is empty and the counts are 0. */
-  readonly list: MemberListState;
+  readonly memberListState: MemberListState;
   readonly clusterId: string | null;
   readonly leader: LeaderView;
   /** The highest term that any voter reported, or null if none answered. For display only. */
@@ -102,8 +102,8 @@ export function getQuorumSize(voters: number): number {
 }
 
 /** True if a quorum of voters agrees on the member list and on the leader. */
-export function hasQuorum({ list, leader }: ClusterView): boolean {
-  return list === 'agreed' && leader.kind === 'confirmed';
+export function hasQuorum({ memberListState, leader }: ClusterView): boolean {
+  return memberListState === 'agreed' && leader.kind === 'confirmed';
 }
 
 /** Returns the kinds of alarm that are active. Each makes etcd refuse writes. */
@@ -173,8 +173,8 @@ export function buildClusterView(
     return answer?.kind === 'status' ? [{ ...answer, pod: name }] : [];
   });
   const [agreedList, secondList] = findAgreedLists(statuses);
-  if (agreedList === undefined) return buildViewWithoutList('none', statuses);
-  if (secondList !== undefined) return buildViewWithoutList('several', statuses);
+  if (agreedList === undefined) return buildViewWithoutList('no-quorum', statuses);
+  if (secondList !== undefined) return buildViewWithoutList('conflicting', statuses);
   return buildViewFromList(agreedList, statuses, { ...cluster, answers, proof });
 }
 
@@ -188,8 +188,10 @@ function toListKey(list: readonly ListedMember[]): string {
 
 /** Returns every member list that a quorum of its own voters reports with the same cluster id. */
 function findAgreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] {
-  const reports = statuses.flatMap(({ id, clusterId, list }) =>
-    list === null ? [] : [{ reporter: id, clusterId, key: toListKey(list), members: list }],
+  const reports = statuses.flatMap(({ id, clusterId, memberList }) =>
+    memberList === null
+      ? []
+      : [{ reporter: id, clusterId, key: toListKey(memberList), members: memberList }],
   );
   const reportsByList = Map.groupBy(reports, ({ clusterId, key }) => `${clusterId} ${key}`);
   return [...reportsByList.values()].flatMap((lists) => {
@@ -206,15 +208,15 @@ function findAgreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] 
  * report no leader. They need not be a quorum, because after a quorum loss only a minority is left to answer.
  */
 function buildViewWithoutList(
-  list: 'none' | 'several',
+  memberListState: 'no-quorum' | 'conflicting',
   statuses: readonly PodStatus[],
 ): ClusterView {
   const voters = statuses.filter(
-    (status) => !status.list?.some(({ id, learner }) => id === status.id && learner),
+    (status) => !status.memberList?.some(({ id, learner }) => id === status.id && learner),
   );
-  const leaderless = list === 'none' && allReportNoLeader(voters);
+  const leaderless = memberListState === 'no-quorum' && allReportNoLeader(voters);
   return {
-    list,
+    memberListState,
     clusterId: null,
     leader: { kind: leaderless ? 'leaderless' : 'unclear' },
     term: findMax(voters.map(({ term }) => term)),
@@ -256,7 +258,7 @@ function buildViewFromList(
   };
   const members = list.members.map((member) => buildMemberView(member, context));
   return {
-    list: 'agreed',
+    memberListState: 'agreed',
     clusterId: list.clusterId,
     leader,
     term: findMax(voterStatuses.map(({ term }) => term)),
@@ -351,7 +353,7 @@ function getSilentMemberHealth(
     const answer = answers.get(pod);
     return answer === undefined || answer.kind === 'status' ? [] : [answer];
   });
-  const health = failedAnswers.some(({ kind }) => kind === 'refused') ? 'Unhealthy' : 'Unknown';
+  const health = failedAnswers.some(({ kind }) => kind === 'error') ? 'Unhealthy' : 'Unknown';
   const hasCandidatePod = allPods.some(({ name }) =>
     identities.candidateMemberIds(name).includes(id),
   );
@@ -372,14 +374,15 @@ function findHealthProblems(
 ): { readonly problems: readonly string[]; readonly disruptionReason: string | null } {
   const memberPods = allPods.filter(({ name }) => pods.includes(name));
   const reservation = reservations.find(
-    (candidate) => !candidate.own && pods.includes(candidate.pod),
+    (candidate) => !candidate.isForTarget && pods.includes(candidate.pod),
   );
   const terminatingProblem = memberPods.some((pod) => pod.terminating) && 'its pod is terminating';
   const reservedProblem = reservation !== undefined && describeReservation(reservation);
   const problems = [
     // Learners don't serve MemberList.
-    memberStatuses.some(({ list }) => (list === null ? !learner : toListKey(list) !== agreedKey)) &&
-      'gives another member list',
+    memberStatuses.some(({ memberList }) =>
+      memberList === null ? !learner : toListKey(memberList) !== agreedKey,
+    ) && 'gives another member list',
     memberStatuses.some((status) => status.leader === null || status.leader !== leader) &&
       'does not name the confirmed leader',
     corrupt.has(id) && 'has a CORRUPT alarm',

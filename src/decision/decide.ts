@@ -70,7 +70,7 @@ function buildRuleContexts(situation: Situation): readonly RuleContext[] {
     candidateIds,
     guard: situation.guards.length === 1 ? (situation.guards[0] ?? null) : null,
     answer: answers && (answers.get(target.name) ?? noAnswer),
-    ownReservation: situation.reservations.find(({ own }) => own) ?? null,
+    targetReservation: situation.reservations.find(({ isForTarget }) => isForTarget) ?? null,
   };
   const ids = candidateIds.length === 0 ? [null] : candidateIds;
   return ids.map((memberId) => {

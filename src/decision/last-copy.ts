@@ -29,7 +29,7 @@ export function findNewerData(
   answers: ReadonlyMap<string, Answer>,
 ): LastCopyRisk | null {
   // This check does not require a confirmed leader. If it did, a deletion that is retried during an election would be allowed.
-  if (view.list !== 'agreed') return null;
+  if (view.memberListState !== 'agreed') return null;
   const record = getLatestRecord(volume, view, answers);
   if (record === undefined) return null;
   if (record.clusterId !== view.clusterId) {

@@ -71,7 +71,8 @@ function getAnsweringPods({ pods }: MemberView, { situation }: RuleContext): rea
 function isNamedLeaderAfterReads({ memberId, view, situation }: RuleContext): boolean {
   if (memberId === null) return false;
   return [...(situation.proof ?? [])].some(
-    ([, { after }]) => after?.clusterId === view?.clusterId && after?.leader === memberId,
+    ([, { statusAfterRead }]) =>
+      statusAfterRead?.clusterId === view?.clusterId && statusAfterRead?.leader === memberId,
   );
 }
 
@@ -83,8 +84,9 @@ function findProofFailure(
   if (answer?.served !== true) {
     return `did not serve a linearizable read (${answer?.cause ?? 'no answer'})`;
   }
-  const { after } = answer;
-  if (after === null) return 'did not answer after its read';
-  if (after.id !== member.id || after.clusterId !== view.clusterId) return 'changed its identity';
-  return isLeader(view, after.leader) ? null : 'names another leader after its read';
+  const { statusAfterRead } = answer;
+  if (statusAfterRead === null) return 'did not answer after its read';
+  if (statusAfterRead.id !== member.id || statusAfterRead.clusterId !== view.clusterId)
+    return 'changed its identity';
+  return isLeader(view, statusAfterRead.leader) ? null : 'names another leader after its read';
 }

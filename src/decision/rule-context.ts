@@ -31,15 +31,15 @@ export interface RuleContext {
   /** The voters other than the target that are unhealthy only because they lag. */
   readonly laggingVoters: readonly MemberView[];
   /** The target's reservation, if its deletion was allowed earlier. */
-  readonly ownReservation: Reservation | null;
+  readonly targetReservation: Reservation | null;
 }
 
 /** How long a repeated request can reuse the reservation that the first request made. */
 const RESERVATION_REUSE_MS = 60_000;
 
 /** True if the target's reservation is too old to reuse. */
-export function hasStaleReservation({ ownReservation }: RuleContext): boolean {
-  return ownReservation !== null && ownReservation.ageMs > RESERVATION_REUSE_MS;
+export function hasStaleReservation({ targetReservation }: RuleContext): boolean {
+  return targetReservation !== null && targetReservation.ageMs > RESERVATION_REUSE_MS;
 }
 
 /** True if the target answers with the id of another cluster. */
@@ -109,7 +109,7 @@ export function isOnlyVoter(context: RuleContext): boolean {
  */
 export function findLastCopyRisk({ situation, view, member }: RuleContext): LastCopyRisk | null {
   const { target, pods, answers } = situation;
-  if (target.data.kind === 'retained' || view?.list !== 'agreed' || answers === null) {
+  if (target.data.kind === 'retained' || view?.memberListState !== 'agreed' || answers === null) {
     return null;
   }
   const recorded = pods.find(({ name }) => name === target.name)?.recorded;

@@ -22,7 +22,7 @@ export interface CustomOwner {
 
 /** The result of checking whether the caller is the operator of a `CustomOwner`, that is, may update the owner's status. */
 export type OperatorCheck = { readonly owner: CustomOwner } & (
-  | { readonly kind: 'operator' | 'other' }
+  | { readonly kind: 'operator' | 'not-operator' }
   /** The caller has rights on every API group, so its rights don't show whether it is the operator. */
   | { readonly kind: 'administrator' }
   | { readonly kind: 'failed'; readonly cause: string }
@@ -125,7 +125,7 @@ export interface TargetFacts {
   readonly customOwner?: CustomOwner;
   readonly breakGlass: BreakGlass | null;
   /** Why the pod's member can't be running, or null if it might be running. */
-  readonly down: DownCause | null;
+  readonly downCause: DownCause | null;
   readonly data: DataRetention;
   /** True if the pod is labelled as etcd, whether or not a guard selects it. */
   readonly looksLikeEtcd: boolean;
@@ -220,7 +220,7 @@ export interface StatusAnswer {
   readonly id: MemberId;
   readonly clusterId: string;
   /** The member list as this member reports it. Null if it answered Status but returned no list. */
-  readonly list: readonly ListedMember[] | null;
+  readonly memberList: readonly ListedMember[] | null;
   /** The leader according to this member, or null if it knows of none. */
   readonly leader: MemberId | null;
   /** The term of the member's last applied entry. For display only; no decision uses it. */
@@ -253,7 +253,7 @@ export interface SilentAnswer {
    * Set if the pod's status shows that this container has terminated. `isLasting` is true if it has
    * been down for minutes or keeps restarting.
    */
-  readonly ended?: { readonly container: string; readonly isLasting: boolean };
+  readonly terminatedContainer?: { readonly container: string; readonly isLasting: boolean };
 }
 
 /** The result of querying one pod's member. */
@@ -261,7 +261,7 @@ export type Answer =
   | StatusAnswer
   | SilentAnswer
   /** The server responded with an error, such as a missing permission or an unknown method. */
-  | { readonly kind: 'refused'; readonly cause: string; readonly rejected?: RejectedSetting };
+  | { readonly kind: 'error'; readonly cause: string; readonly rejectedSetting?: RejectedSetting };
 
 /** The part of the EtcdGuard's connection settings that a member does not accept. A retry fails in the same way. */
 export type RejectedSetting = 'tls' | 'login' | 'protocol';
@@ -271,7 +271,7 @@ export interface ProofAnswer {
   /** True if the member served the linearizable read. */
   readonly served: boolean;
   /** The Status response after the read, or null if there was none. */
-  readonly after: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader'> | null;
+  readonly statusAfterRead: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader'> | null;
   /** Why the read or the Status call failed, or null if both succeeded. */
   readonly cause: string | null;
 }
@@ -280,7 +280,7 @@ export interface ProofAnswer {
 export interface Reservation {
   readonly pod: string;
   /** True if this is the target's reservation, which means its deletion was already allowed. */
-  readonly own: boolean;
+  readonly isForTarget: boolean;
   readonly ageMs: number;
   /** The time until the reservation expires if the pod is not deleted. Absent if unknown. */
   readonly expiresInMs?: number;
@@ -300,7 +300,7 @@ export type Obstacle =
   | { readonly kind: 'OutOfTime' }
   | { readonly kind: 'LedgerUnavailable'; readonly cause: string }
   /** Some of the cluster's objects could not be read during this review. */
-  | { readonly kind: 'Unread'; readonly cause: string }
+  | { readonly kind: 'ReadFailed'; readonly cause: string }
   | { readonly kind: 'Misconfigured'; readonly cause: string };
 
 /** The progress of the hand-off for this request's target. */

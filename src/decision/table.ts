@@ -29,7 +29,7 @@ import type { Reason } from './situation.ts';
 const ROWS: readonly (readonly Rule[])[] = [
   [notGuarded.rule],
   [alreadyGoing.rule],
-  [suspended.rule, suspended.withStatefulSet],
+  [suspended.rule, suspended.statefulSetShutdown],
   [notRunningHere.mirrorOrUnscheduled, notRunningHere.finished],
   [preconditionStale.rule],
   [breakGlass.rule],
@@ -41,7 +41,7 @@ const ROWS: readonly (readonly Rule[])[] = [
     unverifiable.notQueried,
     unverifiable.lastCopy,
     unverifiable.onlyVoterHangs,
-    unverifiable.noList,
+    unverifiable.noAgreedMemberList,
     unverifiable.foreignCluster,
     unverifiable.leaderUnclear,
   ],

@@ -77,7 +77,7 @@ export class Authentication {
     for (let attempt = 1; ; attempt += 1) {
       const outcome = await connection.request(request, window, token);
       this.#recordTimeout(connection, token, outcome);
-      if (outcome.ok || outcome.failure.kind !== 'refused') return outcome;
+      if (outcome.ok || outcome.failure.kind !== 'error') return outcome;
       const { failure } = outcome;
       const credentials =
         attempt < MAX_ATTEMPTS && needsLogin(failure, token) ? this.#credentials : null;
@@ -198,15 +198,15 @@ function getDisplayName({ username, shownAs = username }: Credentials): string {
 }
 
 /**
- * Builds the failure of a login. It is always `refused`, never a timeout or `unreachable`, because the member has
+ * Builds the failure of a login. It is always `error`, never a timeout or `unreachable`, because the member has
  * just answered a request.
  */
 function toLoginFailure(username: string, failure: Failure): Failure {
   return {
     ...failure,
-    kind: 'refused',
+    kind: 'error',
     message: `authentication as '${username}' failed: ${failure.message}`,
-    connection: 'fine',
+    connection: 'intact',
   };
 }
 

@@ -7,14 +7,14 @@ const MAX_MESSAGE_LENGTH = 200;
 
 /** Describes why a request to a member failed. */
 export interface Failure {
-  /** `timeout` and `unreachable` mean that nothing answered. `refused` is any other failure, such as an error from etcd or TLS. */
-  readonly kind: 'timeout' | 'unreachable' | 'refused';
+  /** `timeout` and `unreachable` mean that nothing answered. `error` is any other failure, such as an error from etcd or TLS. */
+  readonly kind: 'timeout' | 'unreachable' | 'error';
   /** The message shown to users. Messages of etcd have no `etcdserver: ` prefix. */
   readonly message: string;
   /** The state of the connection that the request used. `not-tried` means that the request was never sent on it. */
-  readonly connection: 'fine' | 'lost' | 'not-tried';
+  readonly connection: 'intact' | 'lost' | 'not-tried';
   /** Names the connection setting that made the request fail. Absent if the failure has another cause. */
-  readonly rejected?: RejectedSetting;
+  readonly rejectedSetting?: RejectedSetting;
 }
 
 /** The result of a request. `src/etcd` returns a member's failures instead of throwing them. */
@@ -68,7 +68,7 @@ const PROTOCOL_CAUSES: readonly (readonly [
 ];
 
 /**
- * Classifies an error from the etcd3 client library. Unknown errors count as `refused`, because treating the member as silent could
+ * Classifies an error from the etcd3 client library. Unknown errors count as `error`, because treating the member as silent could
  * allow a deletion.
  */
 export function classifyError(error: unknown): Failure {
@@ -76,15 +76,15 @@ export function classifyError(error: unknown): Failure {
   const etcdMessage = /^etcdserver: (?<message>.*)$/s.exec(details)?.groups?.['message'];
   if (etcdMessage !== undefined)
     return {
-      kind: 'refused',
+      kind: 'error',
       message: truncateLine(etcdMessage, MAX_MESSAGE_LENGTH),
-      connection: 'fine',
-      ...(LOGIN_ERROR.test(etcdMessage) && { rejected: 'login' }),
+      connection: 'intact',
+      ...(LOGIN_ERROR.test(etcdMessage) && { rejectedSetting: 'login' }),
     };
   // gRPC code 4 is DEADLINE_EXCEEDED.
   if (code === '4') return TIMED_OUT;
   if (NOT_TRIED.test(details)) {
-    return { kind: 'refused', message: 'the request could not be sent', connection: 'not-tried' };
+    return { kind: 'error', message: 'the request could not be sent', connection: 'not-tried' };
   }
   return classifyTransportError(code, cleanDetails(details));
 }
@@ -95,7 +95,7 @@ export function classifyLookupError(error: unknown): Failure {
   if (code === 'ENOTFOUND' || code === 'ENODATA') return buildDnsFailure('name does not resolve');
   if (code === 'EAI_AGAIN')
     return buildDnsFailure('name does not resolve (no name server answers)');
-  return { kind: 'refused', message: `name look-up failed: ${code}`, connection: 'fine' };
+  return { kind: 'error', message: `name look-up failed: ${code}`, connection: 'intact' };
 }
 
 function buildDnsFailure(message: string): Failure {
@@ -111,7 +111,7 @@ function parseGrpcError(error: unknown): { readonly code: string; readonly detai
 
 function classifyTransportError(code: string, cause: string): Failure {
   // grpc-js reports a broken connection as 1 CANCELLED, 13 INTERNAL or 14 UNAVAILABLE.
-  const connection = ['1', '13', '14'].includes(code) ? 'lost' : 'fine';
+  const connection = ['1', '13', '14'].includes(code) ? 'lost' : 'intact';
   if (connection === 'lost') {
     const unreachableCause = UNREACHABLE_CAUSES.find(([pattern]) => pattern.test(cause));
     if (unreachableCause !== undefined)
@@ -119,20 +119,20 @@ function classifyTransportError(code: string, cause: string): Failure {
   }
   const protocol = PROTOCOL_CAUSES.find(([pattern]) => pattern.test(cause));
   if (protocol !== undefined)
-    return { kind: 'refused', message: protocol[1], connection, rejected: protocol[2] };
+    return { kind: 'error', message: protocol[1], connection, rejectedSetting: protocol[2] };
   const alert = /SSL routines:.*?\balert (?<alert>[a-z ]+)/.exec(cause)?.groups?.['alert'];
   if (alert !== undefined) {
     return {
-      kind: 'refused',
+      kind: 'error',
       message: `TLS: it refuses our side (${alert})`,
       connection,
-      rejected: 'tls',
+      rejectedSetting: 'tls',
     };
   }
   const isTlsError = /certificate|SSL routines|\bTLS\b|altnames|\balert\b/i.test(cause);
   return isTlsError
-    ? { kind: 'refused', message: `TLS: ${cause}`, connection, rejected: 'tls' }
-    : { kind: 'refused', message: cause, connection };
+    ? { kind: 'error', message: `TLS: ${cause}`, connection, rejectedSetting: 'tls' }
+    : { kind: 'error', message: cause, connection };
 }
 
 function cleanDetails(details: string): string {

@@ -5,9 +5,9 @@ import type { Failure } from './failure.ts';
 
 /** The failure for a Status response without a member id. */
 export const MISSING_MEMBER_ID: Failure = {
-  kind: 'refused',
+  kind: 'error',
   message: 'it answers Status without a member id',
-  connection: 'fine',
+  connection: 'intact',
 };
 
 // No real cluster is this large, and processing a longer list would block the event loop.
@@ -31,7 +31,7 @@ export function parseStatus(status: IStatusResponse): StatusAnswer | null {
   return {
     kind: 'status',
     ...identity,
-    list: null,
+    memberList: null,
     term: BigInt(status.raftTerm),
     raftIndex,
     appliedIndex: reportsAppliedIndex(status.version) ? BigInt(status.raftAppliedIndex) : raftIndex,
@@ -44,7 +44,7 @@ export function parseStatus(status: IStatusResponse): StatusAnswer | null {
 }
 
 /** Returns the member, cluster and leader ids of a Status response, or null if one of the first two is missing. */
-export function parseIdentity(status: IStatusResponse): ProofAnswer['after'] {
+export function parseIdentity(status: IStatusResponse): ProofAnswer['statusAfterRead'] {
   // The type says that the header is always present, but a response can omit it.
   const header: IStatusResponse['header'] | null = status.header;
   if (header === null) return null;

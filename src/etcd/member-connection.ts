@@ -29,12 +29,12 @@ export interface RequestWindow {
   readonly sinceMs: number;
   readonly untilMs: number;
   /** `untilMs` as wall-clock time, which grpc-js requires. */
-  readonly deadline: number;
+  readonly wallClockDeadlineMs: number;
 }
 
 export function createRequestWindow(clock: Clock, untilMs: number): RequestWindow {
   const sinceMs = clock.now();
-  return { sinceMs, untilMs, deadline: Date.now() + untilMs - sinceMs };
+  return { sinceMs, untilMs, wallClockDeadlineMs: Date.now() + untilMs - sinceMs };
 }
 
 export interface ConnectionContext {
@@ -107,7 +107,7 @@ export class MemberConnection {
       const session = this.#session ?? (await this.#open());
       if (!(session instanceof Session)) return { ok: false, failure: session };
       const outcome = await this.#send(session, request, window, token);
-      if (outcome.ok || outcome.failure.connection === 'fine') return outcome;
+      if (outcome.ok || outcome.failure.connection === 'intact') return outcome;
       const retry = attempt < MAX_ATTEMPTS && shouldRetry(outcome.failure, session, window);
       if (this.#session === session) this.discard();
       if (!retry) return outcome;
@@ -125,7 +125,7 @@ export class MemberConnection {
     if (startMs >= window.untilMs) return { ok: false, failure: TIMED_OUT };
     const interceptors =
       token === null ? [rewriteInvalidTokenError] : [rewriteInvalidTokenError, token];
-    const options = { deadline: window.deadline, interceptors };
+    const options = { deadline: window.wallClockDeadlineMs, interceptors };
     let outcome: Outcome<T>;
     try {
       outcome = { ok: true, value: await session.run((client) => request.send(client, options)) };
@@ -134,7 +134,12 @@ export class MemberConnection {
     }
     if (request.method !== null) {
       const seconds = (clock.now() - startMs) / 1000;
-      observer.etcdRequest(request.method, toOutcomeLabel(outcome), seconds, this.#target.address);
+      observer.observeEtcdRequest(
+        request.method,
+        toOutcomeLabel(outcome),
+        seconds,
+        this.#target.address,
+      );
     }
     return outcome;
   }
@@ -205,5 +210,5 @@ function toOutcomeLabel(outcome: Outcome<unknown>): 'ok' | 'error' | 'timeout' {
 }
 
 function buildRefusedFailure(message: string): Failure {
-  return { kind: 'refused', message, connection: 'fine' };
+  return { kind: 'error', message, connection: 'intact' };
 }

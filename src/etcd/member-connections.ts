@@ -79,7 +79,7 @@ export class MemberConnections {
     const { idle, maxIdle } = this.#pool;
     const idleMs = entry.keepOpenUntilMs - clock.now();
     if (this.#closed || idleMs <= 0) return entry.close();
-    entry.cancelIdleTimer = clock.afterIdle(idleMs, entry.close);
+    entry.cancelIdleTimer = clock.afterUnref(idleMs, entry.close);
     const [oldest] = idle.add(entry);
     if (idle.size > maxIdle) oldest?.close();
   }

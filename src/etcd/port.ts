@@ -76,7 +76,7 @@ export interface EtcdCluster {
 /** A failed request to etcd. The message is shown to users. */
 export class EtcdRequestError extends Error {
   override readonly name = 'EtcdRequestError';
-  readonly code: 'timeout' | 'unreachable' | 'refused';
+  readonly code: 'timeout' | 'unreachable' | 'error';
 
   constructor(code: EtcdRequestError['code'], message: string, cause?: unknown) {
     super(message, { cause });
@@ -89,7 +89,7 @@ export type EtcdMethod = 'Status' | 'MemberList' | 'Range' | 'MoveLeader' | 'Ala
 
 /** An observer that is notified when a request to etcd has ended. */
 export interface EtcdRequestObserver {
-  etcdRequest(
+  observeEtcdRequest(
     method: EtcdMethod,
     outcome: 'ok' | 'error' | 'timeout',
     seconds: number,

@@ -91,17 +91,21 @@ export const askStatus: MemberQuery<Answer> = async (connection, context) => {
 /** Builds the member's answer from the responses that arrived within the timeout. */
 function buildAnswer(responses: Responses, connection: Connection, timeoutMs: number): Answer {
   const { status, list } = responses;
-  if (status?.ok) return { ...status.value, list: list?.ok ? list.value : null };
-  if (status?.failure.kind === 'refused') return toRefusedAnswer(status.failure);
+  if (status?.ok) return { ...status.value, memberList: list?.ok ? list.value : null };
+  if (status?.failure.kind === 'error') return toRefusedAnswer(status.failure);
   const silentAnswer = buildSilentAnswer(connection, status?.failure, timeoutMs);
   const otherResponse = describeOtherResponse(responses);
   return otherResponse === null
     ? silentAnswer
-    : { kind: 'refused', cause: `${otherResponse}; then ${silentAnswer.cause}` };
+    : { kind: 'error', cause: `${otherResponse}; then ${silentAnswer.cause}` };
 }
 
-export function toRefusedAnswer({ message, rejected }: Failure): Answer {
-  return { kind: 'refused', cause: message, ...(rejected !== undefined && { rejected }) };
+export function toRefusedAnswer({ message, rejectedSetting }: Failure): Answer {
+  return {
+    kind: 'error',
+    cause: message,
+    ...(rejectedSetting !== undefined && { rejectedSetting }),
+  };
 }
 
 function toStatusOutcome(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswer> {
@@ -114,7 +118,7 @@ function toStatusOutcome(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswe
 function describeOtherResponse({ rejection, list }: Responses): string | null {
   if (rejection !== undefined) return rejection.message;
   if (list?.ok) return list.value === null ? null : 'it told its member list';
-  return list?.failure.kind === 'refused' ? list.failure.message : null;
+  return list?.failure.kind === 'error' ? list.failure.message : null;
 }
 
 function buildSilentAnswer(
@@ -130,7 +134,7 @@ function buildSilentAnswer(
 
 /** Asks the member to serve a linearizable read itself, then asks for its Status, which is returned as `after`. */
 export const askProof: MemberQuery<ProofAnswer> = async (connection, context) => {
-  if (connection === null) return { served: false, after: null, cause: NO_ADDRESS };
+  if (connection === null) return { served: false, statusAfterRead: null, cause: NO_ADDRESS };
   const { authentication, window, timeoutMs } = context;
   const responses: { read?: Outcome<IRangeResponse>; status?: Outcome<IStatusResponse> } = {};
   const prove = async (): Promise<void> => {
@@ -145,15 +149,23 @@ export const askProof: MemberQuery<ProofAnswer> = async (connection, context) =>
   if (read === undefined || !wasServed(read)) {
     return {
       served: false,
-      after: null,
+      statusAfterRead: null,
       cause: `linearizable read: ${describeFailure(read, timeoutMs)}`,
     };
   }
   if (status?.ok !== true) {
-    return { served: true, after: null, cause: `Status: ${describeFailure(status, timeoutMs)}` };
+    return {
+      served: true,
+      statusAfterRead: null,
+      cause: `Status: ${describeFailure(status, timeoutMs)}`,
+    };
   }
-  const after = parseIdentity(status.value);
-  return { served: true, after, cause: after === null ? MISSING_MEMBER_ID.message : null };
+  const statusAfterRead = parseIdentity(status.value);
+  return {
+    served: true,
+    statusAfterRead,
+    cause: statusAfterRead === null ? MISSING_MEMBER_ID.message : null,
+  };
 };
 
 // Errors that etcd returns only after it has confirmed the read index. Any other error may have come before that.
@@ -166,7 +178,7 @@ const AFTER_READ_INDEX: ReadonlySet<string> = new Set([
 ]);
 
 function wasServed(read: Outcome<IRangeResponse>): boolean {
-  return read.ok || (read.failure.kind === 'refused' && AFTER_READ_INDEX.has(read.failure.message));
+  return read.ok || (read.failure.kind === 'error' && AFTER_READ_INDEX.has(read.failure.message));
 }
 
 function describeFailure(outcome: Outcome<unknown> | undefined, timeoutMs: number): string {

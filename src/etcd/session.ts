@@ -97,7 +97,7 @@ export class Session {
     const sockets = this.#sockets;
     this.#client.close();
     // The callback must not capture `this`, which would keep a client of about 20 KB alive.
-    this.#clock.afterIdle(SHUTDOWN_GRACE_MS, () => {
+    this.#clock.afterUnref(SHUTDOWN_GRACE_MS, () => {
       sockets.closed = true;
       for (const socket of sockets.open) socket.destroy();
     });

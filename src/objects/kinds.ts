@@ -14,7 +14,7 @@ import type {
   V1StatefulSet,
   V1ValidatingWebhookConfiguration,
 } from '@kubernetes/client-node';
-import { common, labelSelector, metadata } from './metadata.ts';
+import { commonFields, labelSelector, metadata } from './metadata.ts';
 import { condition, podSpec } from './pod.ts';
 import { buildParser, type Checked, type Shape } from './shape.ts';
 
@@ -27,7 +27,7 @@ import { buildParser, type Checked, type Shape } from './shape.ts';
 const template = { metadata, spec: podSpec } as const;
 
 const statefulSet = {
-  ...common,
+  ...commonFields,
   spec: {
     replicas: 'number',
     ordinals: { start: 'number' },
@@ -45,19 +45,19 @@ const statefulSet = {
 export type StatefulSet = Checked<V1StatefulSet, typeof statefulSet>;
 export const parseStatefulSet = buildParser<StatefulSet>(statefulSet);
 
-const deployment = { ...common, spec: { template } } as const satisfies Shape<V1Deployment>;
+const deployment = { ...commonFields, spec: { template } } as const satisfies Shape<V1Deployment>;
 export type Deployment = Checked<V1Deployment, typeof deployment>;
 export const parseDeployment = buildParser<Deployment>(deployment);
 
 const service = {
-  ...common,
+  ...commonFields,
   spec: { clusterIP: 'string', selector: 'strings', ports: [{ port: 'number' }] },
 } as const satisfies Shape<V1Service>;
 export type Service = Checked<V1Service, typeof service>;
 export const parseService = buildParser<Service>(service);
 
 const claim = {
-  ...common,
+  ...commonFields,
   spec: { volumeName: 'string' },
   status: { phase: 'string' },
 } as const satisfies Shape<V1PersistentVolumeClaim>;
@@ -65,7 +65,7 @@ export type PersistentVolumeClaim = Checked<V1PersistentVolumeClaim, typeof clai
 export const parseClaim = buildParser<PersistentVolumeClaim>(claim);
 
 const node = {
-  ...common,
+  ...commonFields,
   spec: { unschedulable: 'boolean', taints: [{ key: 'string!' }] },
   status: {
     conditions: [condition],
@@ -76,16 +76,20 @@ const node = {
 export type Node = Checked<V1Node, typeof node>;
 export const parseNode = buildParser<Node>(node);
 
-const namespace = common satisfies Shape<V1Namespace>;
+const namespace = commonFields satisfies Shape<V1Namespace>;
 export type Namespace = Checked<V1Namespace, typeof namespace>;
 export const parseNamespace = buildParser<Namespace>(namespace);
 
-const secret = { ...common, type: 'string', data: 'strings' } as const satisfies Shape<V1Secret>;
+const secret = {
+  ...commonFields,
+  type: 'string',
+  data: 'strings',
+} as const satisfies Shape<V1Secret>;
 export type Secret = Checked<V1Secret, typeof secret>;
 export const parseSecret = buildParser<Secret>(secret);
 
 const configMap = {
-  ...common,
+  ...commonFields,
   data: 'strings',
   binaryData: 'strings',
 } as const satisfies Shape<V1ConfigMap>;
@@ -93,7 +97,7 @@ export type ConfigMap = Checked<V1ConfigMap, typeof configMap>;
 export const parseConfigMap = buildParser<ConfigMap>(configMap);
 
 const lease = {
-  ...common,
+  ...commonFields,
   spec: {
     holderIdentity: 'string',
     leaseDurationSeconds: 'number',
@@ -106,7 +110,7 @@ export type Lease = Checked<V1Lease, typeof lease>;
 export const parseLease = buildParser<Lease>(lease);
 
 const webhookConfiguration = {
-  ...common,
+  ...commonFields,
   webhooks: [
     {
       name: 'string!',
@@ -127,7 +131,7 @@ export type WebhookConfiguration = Checked<
 export const parseWebhookConfiguration = buildParser<WebhookConfiguration>(webhookConfiguration);
 
 const budget = {
-  ...common,
+  ...commonFields,
   spec: { selector: labelSelector },
 } as const satisfies Shape<V1PodDisruptionBudget>;
 export type PodDisruptionBudget = Checked<V1PodDisruptionBudget, typeof budget>;
@@ -143,6 +147,6 @@ const deleteOptions = {
 export type DeleteOptions = Checked<V1DeleteOptions, typeof deleteOptions>;
 export const parseDeleteOptions = buildParser<DeleteOptions>(deleteOptions);
 
-const eviction = { ...common, deleteOptions } as const satisfies Shape<V1Eviction>;
+const eviction = { ...commonFields, deleteOptions } as const satisfies Shape<V1Eviction>;
 export type Eviction = Checked<V1Eviction, typeof eviction>;
 export const parseEviction = buildParser<Eviction>(eviction);

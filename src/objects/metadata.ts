@@ -41,7 +41,7 @@ export type Metadata = Checked<V1ObjectMeta, typeof metadata>;
 export type OwnerReference = NonNullable<Metadata['ownerReferences']>[number];
 
 /** The fields that objects of every kind have. */
-export const common = { apiVersion: 'string', kind: 'string', metadata } as const;
+export const commonFields = { apiVersion: 'string', kind: 'string', metadata } as const;
 
 /** An object of any kind. Only its type and metadata are checked; custom resources have zod schemas for the rest. */
 export interface AnyObject {
@@ -58,7 +58,7 @@ export interface AnyObject {
   readonly [field: string]: unknown;
 }
 
-export const parseAnyObject = buildParser<AnyObject>(common);
+export const parseAnyObject = buildParser<AnyObject>(commonFields);
 
 export const labelSelector = {
   matchLabels: 'strings',

@@ -6,7 +6,7 @@ import type {
   V1Volume,
 } from '@kubernetes/client-node';
 import { getField, toRecord } from '../text/json.ts';
-import { common } from './metadata.ts';
+import { commonFields } from './metadata.ts';
 import { buildParser, type Checked, type Shape } from './shape.ts';
 
 /*
@@ -107,7 +107,7 @@ export const condition = {
 } as const;
 
 const pod = {
-  ...common,
+  ...commonFields,
   spec: podSpec,
   status: {
     phase: 'string',

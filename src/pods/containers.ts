@@ -33,7 +33,7 @@ export function runsEtcd(container: Container): boolean {
 }
 
 /** True if the container runs the etcd binary directly, not a wrapper that starts etcd in its own way. */
-export function startsEtcd(container: Container): boolean {
+export function startsEtcdDirectly(container: Container): boolean {
   const command = getCommandLine(container).join(' ');
   // An explicit command overrides the image's entrypoint.
   return command === ''

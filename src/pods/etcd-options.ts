@@ -5,7 +5,7 @@ import { getCommandLine } from './containers.ts';
 /** The etcd options that a container sets. */
 export interface OptionLookup {
   /** Returns an option's value, or null if it is not set. Parts that the pod object does not reveal become UNKNOWN_VALUE. */
-  readonly text: (name: string) => string | null;
+  readonly getValue: (name: string) => string | null;
   /** True if a boolean option such as `client-cert-auth` is enabled. */
   readonly isOn: (name: string) => boolean;
 }
@@ -24,7 +24,7 @@ export function getEtcdOptions(
     `${program}_${name.toUpperCase().replaceAll('-', '_')}`;
   const words = getCommandLine(container).map((word) => environment.expand(word));
   return {
-    text: (name) =>
+    getValue: (name) =>
       findFlag(words, name) ??
       findInScript(words, { name, variable: toVariableName(name) }, environment) ??
       nonEmpty(environment.value(toVariableName(name))),

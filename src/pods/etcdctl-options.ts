@@ -24,8 +24,8 @@ export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup) {
 }
 
 function buildFlags(etcd: OptionLookup): readonly string[] | null {
-  const listenUrls = etcd.text('listen-client-urls')?.split(',');
-  if (listenUrls === undefined || etcd.text('config-file') !== null) return null;
+  const listenUrls = etcd.getValue('listen-client-urls')?.split(',');
+  if (listenUrls === undefined || etcd.getValue('config-file') !== null) return null;
   const loopbackUrls = listenUrls
     .filter((url) => LOOPBACK_URL.test(url))
     .map((url) => url.replace(LOOPBACK_URL, '$1://127.0.0.1:$2'));
@@ -40,8 +40,8 @@ function buildFlagsForUrls(
   etcd: OptionLookup,
   loopbackUrls: readonly string[],
 ): readonly string[] | null {
-  const ca = etcd.text('trusted-ca-file');
-  const advertisedUrls = etcd.text('advertise-client-urls')?.split(',') ?? [];
+  const ca = etcd.getValue('trusted-ca-file');
+  const advertisedUrls = etcd.getValue('advertise-client-urls')?.split(',') ?? [];
   // With a CA, prefer the advertised URLs: the server certificate has those names, but may lack the loopback address.
   const urls = ca === null ? [loopbackUrls, advertisedUrls] : [advertisedUrls, loopbackUrls];
   const url = urls.flat().find((candidate) => !candidate.includes(UNKNOWN_VALUE));
@@ -49,12 +49,14 @@ function buildFlagsForUrls(
   return [`--endpoints=${url}`, ...(url.startsWith('https:') ? buildTlsFlags(etcd, ca) : [])];
 }
 
-function buildTlsFlags({ text }: OptionLookup, ca: string | null): readonly string[] {
+function buildTlsFlags({ getValue }: OptionLookup, ca: string | null): readonly string[] {
   // Without a trusted CA, etcd asks for no client certificate, and the pod has no CA to verify the server with.
   if (ca === null) return ['--insecure-skip-tls-verify'];
   // Prefer the peer certificate if the same CA is trusted for peers and clients. A peer certificate always allows client
   // authentication; a server certificate usually does.
-  const prefix = text('peer-trusted-ca-file') === ca ? 'peer-' : '';
-  const [cert, key] = ['cert', 'key'].map((part) => text(`${prefix}${part}-file`) ?? UNKNOWN_VALUE);
+  const prefix = getValue('peer-trusted-ca-file') === ca ? 'peer-' : '';
+  const [cert, key] = ['cert', 'key'].map(
+    (part) => getValue(`${prefix}${part}-file`) ?? UNKNOWN_VALUE,
+  );
   return [`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`];
 }

@@ -21,8 +21,8 @@ export function listMemberSetups(pod: Pod) {
 function getMemberSetup(container: Container, pod: Pod) {
   const etcdOptions = getEtcdOptions(container, pod);
   const mounts = getMounts(container, pod);
-  const dataDir = etcdOptions.text('data-dir') ?? getImageDefaults(container).dataDir ?? '.';
-  const walDir = etcdOptions.text('wal-dir') ?? posix.join(dataDir, 'member/wal');
+  const dataDir = etcdOptions.getValue('data-dir') ?? getImageDefaults(container).dataDir ?? '.';
+  const walDir = etcdOptions.getValue('wal-dir') ?? posix.join(dataDir, 'member/wal');
   const claims = [posix.join(dataDir, 'member/snap'), walDir].map(
     (path) => findContainingMount(path, mounts)?.volume.definition.persistentVolumeClaim?.claimName,
   );

@@ -104,7 +104,7 @@ function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'
 }
 
 function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot {
-  const { text: getOption } = getEtcdOptions(container, pod);
+  const { getValue: getOption } = getEtcdOptions(container, pod);
   const imageDefaults = getImageDefaults(container);
   return {
     name: container.name,

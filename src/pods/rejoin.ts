@@ -1,5 +1,5 @@
 import type { Container } from '../objects/pod.ts';
-import { getCommandLine, startsEtcd } from './containers.ts';
+import { getCommandLine, startsEtcdDirectly } from './containers.ts';
 import type { OptionLookup } from './etcd-options.ts';
 import { getImageDefaults } from './image-defaults.ts';
 
@@ -10,8 +10,8 @@ const STATE_SETTING = /-initial-cluster-state\b|\bETCD_INITIAL_CLUSTER_STATE=/g;
  * and setting ETCD_INITIAL_CLUSTER_STATE=existing. Returns null if the steps are unknown, or if the container's command
  * line or config file would have to be edited.
  */
-export function getRejoinRequirements(container: Container, { text }: OptionLookup) {
-  const state = text('initial-cluster-state');
+export function getRejoinRequirements(container: Container, { getValue }: OptionLookup) {
+  const state = getValue('initial-cluster-state');
   const needsStateVariable = state !== 'existing';
   if (hasBitnamiScript(container)) {
     // If the chart sets no initial cluster state, Bitnami's start script chooses the state itself.
@@ -21,7 +21,9 @@ export function getRejoinRequirements(container: Container, { text }: OptionLook
   // A script that runs etcdctl, or sets the state twice, decides by itself how to start.
   const stateSettingCount = commandLine.match(STATE_SETTING)?.length ?? 0;
   const isPlainEtcd =
-    runsEtcdDirectly(container) && !commandLine.includes('etcdctl') && text('config-file') === null;
+    runsEtcdDirectly(container) &&
+    !commandLine.includes('etcdctl') &&
+    getValue('config-file') === null;
   // If the variable has to be set, the command line must not set the state at all.
   if (!isPlainEtcd || stateSettingCount > (needsStateVariable ? 0 : 1)) return null;
   return { needsMemberAdd: true, needsStateVariable };
@@ -37,5 +39,5 @@ function hasBitnamiScript(container: Container): boolean {
 /** True if the command starts etcd, or if there are only flags for the entrypoint of etcd's image. */
 function runsEtcdDirectly(container: Container): boolean {
   const [first = ''] = getCommandLine(container);
-  return startsEtcd(first.startsWith('-') ? { ...container, args: [] } : container);
+  return startsEtcdDirectly(first.startsWith('-') ? { ...container, args: [] } : container);
 }

@@ -32,7 +32,7 @@ export async function loadAccess(
       isAuthorized: (authorization: string | undefined) => isAuthorized?.(authorization) ?? true,
     },
     /** Polls the files and applies new versions to the servers. */
-    watch({ webhook, observability }: Pick<ServerSetup, 'webhook' | 'observability'>): Poller {
+    watch({ webhook, metricsServer }: Pick<ServerSetup, 'webhook' | 'metricsServer'>): Poller {
       const watches = [
         authority?.watch(
           buildReloadEvents('authority of clients', telemetry, (ca) =>
@@ -41,8 +41,8 @@ export async function loadAccess(
         ),
         certificate?.watch(
           buildReloadEvents('certificate of the metrics port', telemetry, (next) => {
-            if ('setSecureContext' in observability) {
-              observability.setSecureContext(buildSecureContextOptions(next));
+            if ('setSecureContext' in metricsServer) {
+              metricsServer.setSecureContext(buildSecureContextOptions(next));
             }
           }),
         ),

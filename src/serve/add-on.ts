@@ -75,7 +75,7 @@ export interface PageContext {
   /** The name of this replica's pod, or the host name. */
   readonly replica: string;
   /** Returns why this replica is not ready, or null if it is. */
-  readonly unready: () => string | null;
+  readonly getUnreadyReason: () => string | null;
 }
 
 export interface RunningPage {

@@ -47,9 +47,9 @@ export async function openKubernetesBackend(
   const nodeFiles = controlPlane === null ? undefined : createNodeFilesReader(controlPlane);
   const access = findClusterAccess(kubeconfig, environment);
   const api = await connectOrThrow(access, NO_CONFIG_HINT);
-  const createReader = (reads: ClusterReaderContext['api']): ClusterReader =>
+  const createReader = (readerApi: ClusterReaderContext['api']): ClusterReader =>
     new ClusterReader({
-      api: reads,
+      api: readerApi,
       connect: (settings) => traces.connect(settings, metrics),
       nodeFiles,
       readsAllSecrets: config.readsAllSecrets,
@@ -103,7 +103,7 @@ export async function openKubernetesBackend(
     certificates: {
       api,
       namespace: environment['POD_NAMESPACE'] || api.namespace || 'etcd-guard',
-      others: runningAddOns.flatMap(({ configurationRef }) => configurationRef ?? []),
+      addOnConfigurations: runningAddOns.flatMap(({ configurationRef }) => configurationRef ?? []),
     },
     start: () => controllers.start(),
     async close() {
@@ -150,16 +150,16 @@ function createStatusSource(
     observationsPerSecond: 10,
     listGuards,
     async observe({ namespace, name }) {
-      const object = await reader.reads.get(guardsIn(namespace), name, API_TIMEOUT_MS);
+      const object = await reader.api.get(guardsIn(namespace), name, API_TIMEOUT_MS);
       if (object === null || object.metadata.deletionTimestamp !== undefined) return null;
       const resolved = await reader.resolve(
         object,
         createTimeBudget(OBSERVATION_TIMEOUT_MS, API_TIMEOUT_MS),
       );
       const scope = readWebhookScope(configurationReads, webhookConfiguration);
-      const pods = resolved.reading?.livePods ?? [];
-      const unprotected = await readProtectionGap(reader.reads, namespace, scope, pods);
-      const guardWithContext = { ...resolved, namespaceGuards: listGuards(), unprotected };
+      const pods = resolved.snapshot?.livePods ?? [];
+      const protectionGap = await readProtectionGap(reader.api, namespace, scope, pods);
+      const guardWithContext = { ...resolved, namespaceGuards: listGuards(), protectionGap };
       return observe(buildGuardSnapshot(guardWithContext), { source });
     },
     close: () => reader.close(),

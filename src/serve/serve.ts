@@ -71,22 +71,22 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
     ...context,
     webhook,
   });
-  const unready = (): string | null => webhook.unreadyReason;
-  metrics.collectReadiness(() => unready() === null);
+  const getUnreadyReason = (): string | null => webhook.unreadyReason;
+  metrics.collectReadiness(() => getUnreadyReason() === null);
   const replica = environment['POD_NAME'] || hostname();
-  const page = servePage?.({ source: backend.status, version, replica, unready });
-  const observability = createObservabilityServer({
+  const page = servePage?.({ source: backend.status, version, replica, getUnreadyReason });
+  const metricsServer = createObservabilityServer({
     page: page?.routes,
     metrics,
-    unready,
+    getUnreadyReason,
     version,
     ...access.metricsPort,
     onFailed: (error) => log.error({ err: error }, 'could not answer on the metrics port'),
   });
   const { listen, metricsListen } = config;
-  const servers = await startServers({ webhook, observability, listen, metricsListen });
+  const servers = await startServers({ webhook, metricsServer, listen, metricsListen });
   await listenForService(servers, config, context);
-  const fileWatch = access.watch({ webhook, observability });
+  const fileWatch = access.watch({ webhook, metricsServer });
   backend.start();
   const stopped = streams.stop.aborted ? null : once(streams.stop, 'abort');
   await Promise.race([certificate.served, stopped]);
@@ -139,7 +139,7 @@ function createWebhookServer(
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),
   });
-  const handlers = new Map([[PATHS.reviews, handle], ...(extraHandlers ?? [])]);
+  const handlers = new Map([[PATHS.pods, handle], ...(extraHandlers ?? [])]);
   return new WebhookServer({
     clients,
     handlers: new Map([...handlers].map(([path, handler]) => [path, traces.wrapHandler(handler)])),

@@ -20,7 +20,10 @@ import type { Telemetry } from './telemetry.ts';
  * What is needed to keep the certificate in a Secret: an API client, the default namespace, and the webhook configurations
  * of add-ons.
  */
-export interface CertificateStorage extends Pick<CertificateLocation, 'namespace' | 'others'> {
+export interface CertificateStorage extends Pick<
+  CertificateLocation,
+  'namespace' | 'addOnConfigurations'
+> {
   readonly api: KubernetesApi;
 }
 

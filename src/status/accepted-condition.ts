@@ -1,6 +1,6 @@
 import { isAutoMade, isEstablished } from '../kubernetes/guards/auto-made.ts';
 import { matchesLabels, formatSelector } from '../kubernetes/guards/label-selector.ts';
-import type { ClusterReading, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
+import type { ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import type { EtcdGuard } from '../kubernetes/guards/guard-resource.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import {
@@ -16,7 +16,7 @@ export interface GuardWithContext extends ResolvedGuard {
   /** All guards of its namespace. Any guards of other namespaces in the list are ignored. */
   readonly namespaceGuards: readonly CachedGuard[];
   /** Why deletions in its namespace are not reviewed. Null if they are reviewed, or if that is not known. */
-  readonly unprotected: ProtectionGap | null;
+  readonly protectionGap: ProtectionGap | null;
   /** True if the injection webhook is installed. If this field is absent, the stored Injects condition is used. */
   readonly isInjectionInstalled?: boolean;
 }
@@ -29,27 +29,28 @@ export interface AcceptedCondition extends ConditionState {
 
 /** Builds the Accepted condition, which says whether the spec can protect its pods. */
 export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCondition {
-  const { guard, problem, reading, unprotected } = resolved;
+  const { guard, problem, snapshot, protectionGap } = resolved;
   if (guard === null) return buildFalseCondition('Invalid', problem);
   if (guard.spec.suspend === true) return checkOverlap(resolved) ?? buildSuspendedCondition();
-  if (unprotected !== null) return buildFalseCondition(unprotected.reason, unprotected.message);
-  if (reading === null) return buildUnknownCondition('PodsNotRead', "its pods can't be read");
-  if (reading.livePods.length === 0) {
+  if (protectionGap !== null)
+    return buildFalseCondition(protectionGap.reason, protectionGap.message);
+  if (snapshot === null) return buildUnknownCondition('PodsNotRead', "its pods can't be read");
+  if (snapshot.livePods.length === 0) {
     return buildFalseCondition(
       'NoPodSelected',
       describeNoPodSelected(formatSelector(guard.spec.selector)),
     );
   }
-  return checkOverlap(resolved) ?? checkSpecWarnings(guard, reading);
+  return checkOverlap(resolved) ?? checkSpecWarnings(guard, snapshot);
 }
 
 function checkOverlap({
   object,
-  reading,
+  snapshot,
   namespaceGuards,
 }: GuardWithContext): AcceptedCondition | null {
   const { namespace, name: ownName } = object.metadata;
-  const pods = reading?.livePods ?? [];
+  const pods = snapshot?.livePods ?? [];
   const isAutoGuard = isAutoMade(object.metadata);
   // An auto-made guard is one that auto-protect created; all others are user guards. A guard is established if it has
   // seen a quorum or is suspended.
@@ -58,7 +59,11 @@ function checkOverlap({
     .filter(({ autoMade }) => isAutoGuard || !autoMade)
     // As in `applyPrecedence`, an established auto-made guard yields only to established user guards.
     .filter(
-      (other) => !isAutoGuard || other.autoMade || other.established || !isEstablished({ object }),
+      (other) =>
+        !isAutoGuard ||
+        other.autoMade ||
+        other.hasSeenQuorumOrIsSuspended ||
+        !isEstablished({ object }),
     )
     .filter(
       ({ selector }) =>
@@ -78,17 +83,17 @@ function buildYieldCondition(userGuards: readonly string[]): AcceptedCondition {
   return buildFalseCondition('OverlapsAnotherGuard', message);
 }
 
-function checkSpecWarnings(guard: EtcdGuard, reading: ClusterReading): AcceptedCondition {
+function checkSpecWarnings(guard: EtcdGuard, snapshot: ClusterSnapshot): AcceptedCondition {
   if (guard.ignoredFields.length > 0) {
     const fields = guard.ignoredFields.join(', ');
     const message = `this version of etcd-guard does not know ${fields}, and ignores it`;
     return buildTrueCondition('FieldsIgnored', message);
   }
   if (guard.spec.members.tls?.insecureSkipVerify === true) {
-    const message = `guards ${reading.livePods.length} pods, whose certificates are not checked (spec.members.tls.insecureSkipVerify)`;
+    const message = `guards ${snapshot.livePods.length} pods, whose certificates are not checked (spec.members.tls.insecureSkipVerify)`;
     return buildTrueCondition('CertificatesNotChecked', message);
   }
-  return buildGuardingCondition(reading.livePods.length);
+  return buildGuardingCondition(snapshot.livePods.length);
 }
 
 /**

@@ -147,7 +147,7 @@ export function buildClusterStatus(
   const leader = view.members.find(({ id }) => isLeader(view, id));
   return {
     leader: leader === undefined ? null : getMemberName(leader),
-    ...(view.list === 'agreed' ? getCounts(view) : UNKNOWN_COUNTS),
+    ...(view.memberListState === 'agreed' ? getCounts(view) : UNKNOWN_COUNTS),
     disruptionsAllowed: acceptance.deniesAll === true ? 0 : countAllowedDisruptions(view),
     members: [
       ...view.members.map((member) => toMemberStatus(member, member === leader)),
@@ -312,7 +312,7 @@ function compareByPodName(a: ObservedMember, b: ObservedMember): number {
 }
 
 function buildResilientCondition({ view, pods }: ObservedCluster): ConditionState {
-  if (view.list !== 'agreed') return UNKNOWN_CONDITION;
+  if (view.memberListState !== 'agreed') return UNKNOWN_CONDITION;
   const weaknesses = findWeaknesses(
     view,
     pods.map(({ name }) => name),
@@ -331,12 +331,12 @@ function buildResilientCondition({ view, pods }: ObservedCluster): ConditionStat
 }
 
 function buildReachableCondition(cluster: ObservedCluster): ConditionState {
-  const { list } = cluster.view;
-  const noListMessage = describeMissingMemberList(list);
+  const { memberListState } = cluster.view;
+  const noListMessage = describeMissingMemberList(memberListState);
   if (noListMessage === null) {
     return buildTrueCondition('QuorumAnswers', 'a quorum of voters agrees on the member list');
   }
-  if (list === 'several') {
+  if (memberListState === 'conflicting') {
     const { cause, advice } = describeSeveralClusters(cluster.answers);
     return buildFalseCondition('SeveralMemberLists', `${cause}. Next: ${advice}`);
   }
@@ -370,7 +370,7 @@ const UNNAMED_CORRUPT_ALARM = {
 };
 
 function buildHealthyCondition(view: ClusterView): ConditionState {
-  if (view.list !== 'agreed') return UNKNOWN_CONDITION;
+  if (view.memberListState !== 'agreed') return UNKNOWN_CONDITION;
   const leaderProblem =
     LEADER_PROBLEMS[view.leader.kind] ??
     (view.hasCorruptAlarmWithoutMember ? UNNAMED_CORRUPT_ALARM : null);

@@ -21,7 +21,7 @@ export function withAssumedDeletions(
       );
       const assumedReservations = otherPods.map((pod): Reservation => ({
         pod: pod.name,
-        own: false,
+        isForTarget: false,
         ageMs: 0,
         reason: 'Spared',
         handOffTo: null,

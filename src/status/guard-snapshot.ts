@@ -20,12 +20,12 @@ import { buildAcceptedCondition, type GuardWithContext } from './accepted-condit
 
 /** Builds the snapshot of an EtcdGuard. Its status is computed as the reconciler computes it. */
 export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
-  const { object, cluster, reading, unprotected } = resolved;
+  const { object, cluster, snapshot, protectionGap } = resolved;
   return {
     object,
     cluster,
-    pods: (reading?.livePods ?? []).toSorted((a, b) => compareNames(a.name, b.name)),
-    unprotected,
+    pods: (snapshot?.livePods ?? []).toSorted((a, b) => compareNames(a.name, b.name)),
+    protectionGap,
     accepted: buildAcceptedCondition(resolved),
     buildStatus: (roundResult, now) => buildGuardStatus(resolved, roundResult, now),
   };
@@ -42,7 +42,7 @@ export function buildGuardStatus(
   workloadConditions = getStoredWorkloadConditions(resolved),
 ): ClusterStatus {
   const { guard, pods, failure = 'its pods are not known' } = resolved.cluster;
-  const selector = resolved.reading && formatSelector(resolved.reading.guard.spec.selector);
+  const selector = resolved.snapshot && formatSelector(resolved.snapshot.guard.spec.selector);
   const cluster = roundResult === null ? { failure, pods } : { ...roundResult, pods, selector };
   const quorumSeenTime = getQuorumSeenTime(
     resolved,
@@ -61,13 +61,13 @@ export function buildGuardStatus(
     buildClusterStatus(cluster, buildAcceptedCondition(resolved), now, extraConditions),
     resolved,
   );
-  return { ...withTransitionTimes(status, resolved.recorded.conditions ?? []), quorumSeenTime };
+  return { ...withTransitionTimes(status, resolved.storedStatus.conditions ?? []), quorumSeenTime };
 }
 
 /** Returns the conditions about rollouts and Services from the stored status. */
-export function getStoredWorkloadConditions({ recorded }: ResolvedGuard): WorkloadConditions {
+export function getStoredWorkloadConditions({ storedStatus }: ResolvedGuard): WorkloadConditions {
   const find = (type: keyof WorkloadConditions) => {
-    const stored = recorded.conditions?.find((condition) => condition.type === type);
+    const stored = storedStatus.conditions?.find((condition) => condition.type === type);
     return stored?.status === 'False' ? buildFalseCondition(stored.reason, stored.message) : null;
   };
   return { Progressing: find('Progressing'), ServiceFound: find('ServiceFound') };
@@ -78,11 +78,11 @@ export function getStoredWorkloadConditions({ recorded }: ResolvedGuard): Worklo
  * stored no such time, only the number of voters.
  */
 function getQuorumSeenTime(
-  { guard, recorded }: ResolvedGuard,
+  { guard, storedStatus }: ResolvedGuard,
   hasQuorumNow: boolean,
   now: string,
 ): string | null {
-  const { quorumSeenTime, voters, lastCheckTime = now } = recorded;
+  const { quorumSeenTime, voters, lastCheckTime = now } = storedStatus;
   if (quorumSeenTime !== undefined) return quorumSeenTime;
   if (voters !== undefined) return lastCheckTime;
   return hasQuorumNow || guard?.hasSeenQuorum === true ? now : null;
@@ -94,7 +94,7 @@ function getQuorumSeenTime(
  * reads it.
  */
 function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext): ClusterStatus {
-  const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = resolved.recorded;
+  const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = resolved.storedStatus;
   if (status.voters !== null || voters === 0 || !isSameCluster(resolved)) return status;
   const formerMembers = members.filter(({ id }) => id !== undefined).map(toUnknownMember);
   const formerPods = new Set(formerMembers.map(({ pod }) => pod));
@@ -111,16 +111,19 @@ function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext):
 /**
  * True if etcd's members were queried. An unusable guard, or one that selects no pod, says nothing about etcd's health.
  */
-function wereMembersQueried({ conditions }: ClusterStatus, { reading }: GuardWithContext): boolean {
-  const hasPods = reading !== null && reading.livePods.length > 0;
+function wereMembersQueried(
+  { conditions }: ClusterStatus,
+  { snapshot }: GuardWithContext,
+): boolean {
+  const hasPods = snapshot !== null && snapshot.livePods.length > 0;
   return hasPods && !conditions.some(({ reason }) => reason === 'NotAsked');
 }
 
 /** False if the selector has been changed to other pods, so that the stored voters don't apply. */
-function isSameCluster({ object, recorded, reading }: GuardWithContext): boolean {
-  const { observedGeneration, members = [] } = recorded;
-  if (observedGeneration === (object.metadata.generation ?? 0) || reading === null) return true;
-  return members.some(({ pod }) => reading.livePods.some(({ name }) => name === pod));
+function isSameCluster({ object, storedStatus, snapshot }: GuardWithContext): boolean {
+  const { observedGeneration, members = [] } = storedStatus;
+  if (observedGeneration === (object.metadata.generation ?? 0) || snapshot === null) return true;
+  return members.some(({ pod }) => snapshot.livePods.some(({ name }) => name === pod));
 }
 
 function toUnknownMember({ pod, name, id }: MemberStatus): ObservedMember {
@@ -133,11 +136,11 @@ function toUnknownMember({ pod, name, id }: MemberStatus): ObservedMember {
  */
 function buildInjectsCondition({
   object,
-  recorded,
+  storedStatus,
   isInjectionInstalled,
 }: GuardWithContext): ConditionState | null {
   const isInstalled =
-    isInjectionInstalled ?? !recorded.conditions?.some(({ type }) => type === 'Injects');
+    isInjectionInstalled ?? !storedStatus.conditions?.some(({ type }) => type === 'Injects');
   if (isInstalled || !hasInjectSpec(object)) return null;
   return buildFalseCondition('InjectionNotInstalled', INJECTION_MISSING_WARNING);
 }

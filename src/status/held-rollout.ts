@@ -3,7 +3,7 @@ import type { Caller, Reason } from '../decision/situation.ts';
 import { API_TIMEOUT_MS, nullIfUnreadable, type ApiGetter } from '../kubernetes/api/api.ts';
 import { buildFalseCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import { isStatefulSet, statefulSetsIn } from '../kubernetes/api/resources.ts';
-import type { ClusterReading } from '../kubernetes/guards/cluster-reader.ts';
+import type { ClusterSnapshot } from '../kubernetes/guards/cluster-reader.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import type { LivePod } from '../kubernetes/members/live-pod.ts';
 import { shortenDenial } from '../text/denial.ts';
@@ -23,7 +23,7 @@ const STATEFUL_SET_CONTROLLER: Caller = {
 };
 
 interface RolloutContext {
-  readonly reads: ApiGetter;
+  readonly api: ApiGetter;
   readonly source: GuardSource;
   readonly recordEvent: RecordEvent;
 }
@@ -62,11 +62,11 @@ export class RolloutMonitor {
    * if the stored status has the condition.
    */
   async check(
-    reading: ClusterReading,
+    snapshot: ClusterSnapshot,
     protectionGap: ProtectionGap | null,
     wasHeld: boolean,
   ): Promise<ConditionState | null> {
-    this.#pending = await this.#readPending(reading, wasHeld);
+    this.#pending = await this.#readPending(snapshot, wasHeld);
     const overdue = this.#pending.filter(({ dueAt }) => dueAt <= performance.now());
     const conditions = await Promise.all(
       overdue.map(async (deletion) => {
@@ -84,7 +84,7 @@ export class RolloutMonitor {
   }
 
   async #readPending(
-    { guard: { namespace }, livePods }: ClusterReading,
+    { guard: { namespace }, livePods }: ClusterSnapshot,
     wasHeld: boolean,
   ): Promise<readonly PendingDeletion[]> {
     const names = new Set(
@@ -92,7 +92,7 @@ export class RolloutMonitor {
     );
     const sets = await Promise.all(
       Array.from(names, (name) =>
-        nullIfUnreadable(this.#context.reads.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
+        nullIfUnreadable(this.#context.api.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
       ),
     );
     // If the first check finds the condition in the stored status, the previous Lease holder has already waited HELD_AFTER_MS.
@@ -112,7 +112,7 @@ export class RolloutMonitor {
 
   #recordEvent(statefulSet: ObjectReference, { message }: ConditionState): void {
     this.#context.recordEvent({
-      about: [statefulSet],
+      involvedObjects: [statefulSet],
       type: 'Warning',
       reason: 'RolloutHeld',
       action: 'Refused',

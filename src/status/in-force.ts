@@ -23,7 +23,7 @@ const REASONS: readonly (readonly [(answer: FailedAnswer) => boolean, reason: st
 ];
 
 function isSettingRejected(answer: FailedAnswer, setting: RejectedSetting): boolean {
-  return answer.kind === 'refused' && answer.rejected === setting;
+  return answer.kind === 'error' && answer.rejectedSetting === setting;
 }
 
 const NEVER_SEEN_MESSAGE =

@@ -2,21 +2,21 @@ import { formatNames } from '../decision/messages/format.ts';
 import { API_TIMEOUT_MS, onApiError, type ApiGetter } from '../kubernetes/api/api.ts';
 import { buildFalseCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import { servicesIn } from '../kubernetes/api/resources.ts';
-import type { ClusterReading } from '../kubernetes/guards/cluster-reader.ts';
+import type { ClusterSnapshot } from '../kubernetes/guards/cluster-reader.ts';
 
 /**
  * Returns the ServiceFound=False condition if a Service that gives the pods their DNS names does not
  * exist. Returns null if all exist or reading them is forbidden, and rejects with any other ApiError.
  */
 export async function readServiceFoundCondition(
-  { guard, livePods }: Pick<ClusterReading, 'guard' | 'livePods'>,
-  reads: ApiGetter,
+  { guard, livePods }: Pick<ClusterSnapshot, 'guard' | 'livePods'>,
+  api: ApiGetter,
 ): Promise<ConditionState | null> {
   // A StatefulSet sets the subdomain of its pods to its serviceName.
   const names = [...new Set(livePods.flatMap(({ subdomain }) => subdomain ?? []))];
   const services = await Promise.all(
     names.map((name) =>
-      reads
+      api
         .get(servicesIn(guard.namespace), name, API_TIMEOUT_MS)
         .catch(onApiError('unknown', 'forbidden')),
     ),

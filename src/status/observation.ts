@@ -7,7 +7,7 @@ import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Answer, Guard, Operation, Reason } from '../decision/situation.ts';
 import type { ObjectMeta } from '../kubernetes/api/api.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
-import type { GuardName } from '../kubernetes/guards/guard-name.ts';
+import type { NamespacedName } from '../kubernetes/guards/guard-name.ts';
 import type { RoundResult, ClusterStatus } from './cluster-status.ts';
 import { isSkippedByDrain } from './drain.ts';
 import {
@@ -34,7 +34,7 @@ export interface GuardSnapshot {
   /** The pods that the guard selects. */
   readonly pods: readonly PodSnapshot[];
   /** Why deletions of these pods are not reviewed. Null if they are, as far as is known. */
-  readonly unprotected: ProtectionGap | null;
+  readonly protectionGap: ProtectionGap | null;
   readonly accepted: AcceptedCondition;
   /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
   readonly buildStatus: (roundResult: RoundResult | null, now: string) => ClusterStatus;
@@ -120,22 +120,22 @@ export async function askMembers(
 
 async function dryRunVerdicts(
   pod: PodSnapshot,
-  { cluster: { reservations }, unprotected }: GuardSnapshot,
+  { cluster: { reservations }, protectionGap }: GuardSnapshot,
   dryRunOptions: DryRunOptions,
 ): Promise<PodVerdict> {
   const { name, nodeName, terminating } = pod;
   const dryRun = async (operation: Operation) => {
     const result = await reviewLocally(pod, operation, dryRunOptions);
     // If the protection gap lists individual pods, the webhook still reviews their evictions.
-    const isReviewed = operation === 'eviction' && unprotected?.pods !== undefined;
+    const isReviewed = operation === 'eviction' && protectionGap?.pods !== undefined;
     const { decision, reason, message } = isReviewed
       ? result
-      : overrideIfUnprotected(result, name, unprotected);
+      : overrideIfUnprotected(result, name, protectionGap);
     return { result, verdict: { decision, reason: reason ?? result.reason, message } };
   };
   const { result, verdict } = await dryRun('delete');
   // These are the only cases in which a delete and an eviction get different verdicts.
-  const mayDiffer = result.reason === 'LeaderProtected' || unprotected?.pods?.includes(name);
+  const mayDiffer = result.reason === 'LeaderProtected' || protectionGap?.pods?.includes(name);
   const evictionVerdict =
     mayDiffer && nodeName !== null ? (await dryRun('eviction')).verdict : verdict;
   return {
@@ -165,7 +165,7 @@ export function describeNoAnswers(answers: ReadonlyMap<string, Answer>): string 
 }
 
 /** A guard's name and last known health, which are available without asking etcd. */
-export interface ListedGuard extends GuardName {
+export interface ListedGuard extends NamespacedName {
   readonly overallHealth: OverallHealth;
 }
 
@@ -179,5 +179,5 @@ export interface StatusSource {
    * Asks etcd and dry-runs the deletion of each pod. Returns null if the guard does not exist.
    * Rejects with a message meant for users.
    */
-  observe(guard: GuardName): Promise<Observation | null>;
+  observe(guard: NamespacedName): Promise<Observation | null>;
 }

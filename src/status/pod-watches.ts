@@ -136,7 +136,7 @@ export function countUnguardedPods(
   namespaces: Pick<ProtectedNamespaces, 'isProtected'>,
 ): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
-  if (!guards.complete) return counts;
+  if (!guards.hasSynced) return counts;
   for (const { namespace, labels, isRunning } of pods.etcdLabelledPods.values()) {
     const isGuarded = guards.listInNamespace(namespace).some((guard) => maySelect(guard, labels));
     if (!isRunning || isGuarded || !namespaces.isProtected(namespace)) continue;

@@ -87,7 +87,7 @@ export class ProtectedNamespaces {
 
   /** Returns why deletions of these pods are not reviewed, or null if they are reviewed or that is not known yet. */
   findProtectionGap(name: string, pods: readonly PodSnapshot[]): ProtectionGap | null {
-    if (this.#scope === null || !this.#namespaces.complete) return null;
+    if (this.#scope === null || !this.#namespaces.hasSynced) return null;
     const namespace = this.#namespaces.get({ name }) ?? { name, labels: {} };
     return findProtectionGap(this.#scope, namespace, pods);
   }
@@ -124,7 +124,7 @@ export class ProtectedNamespaces {
   }
 
   #resolveIfSynced(): void {
-    if (this.#scope !== null && this.#namespaces.complete) this.#synced.resolve();
+    if (this.#scope !== null && this.#namespaces.hasSynced) this.#synced.resolve();
   }
 }
 

@@ -17,15 +17,16 @@ type Role = 'leader' | 'follower' | 'learner';
  * before the old one is relabelled, so that one pod always has the leader label.
  */
 export async function syncRoleLabels(
-  { cluster, reading }: ResolvedGuard,
+  { cluster, snapshot }: ResolvedGuard,
   observedView: ClusterView,
   context: WriteContext,
 ): Promise<void> {
   // A null view removes all labels. That is needed if the guard is suspended, or else the admission policy that reads
   // the labels (docs/fallback-policy.md) would still protect the leader.
   const view = cluster.guard.suspended === true ? null : observedView;
-  if (view !== null && (view.list !== 'agreed' || view.leader.kind !== 'confirmed')) return;
-  const changes = (reading?.livePods ?? [])
+  if (view !== null && (view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed'))
+    return;
+  const changes = (snapshot?.livePods ?? [])
     .map((pod) => ({ pod, role: view && getRole(pod, view) }))
     .filter(({ pod, role }) => (pod.labels[ROLE_LABEL] ?? null) !== role)
     .toSorted((a, b) => Number(b.role === 'leader') - Number(a.role === 'leader'));

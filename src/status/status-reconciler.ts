@@ -3,7 +3,11 @@ import { GuardSourceError } from '../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
 import { UNTIL_NEXT_POLL_MS } from '../etcd/port.ts';
-import { toObjectKey, parseObjectKey, type GuardName } from '../kubernetes/guards/guard-name.ts';
+import {
+  toObjectKey,
+  parseObjectKey,
+  type NamespacedName,
+} from '../kubernetes/guards/guard-name.ts';
 import { matchesLabels, mayOverlap } from '../kubernetes/guards/label-selector.ts';
 import {
   onApiError,
@@ -39,7 +43,7 @@ import {
   getIdleIntervalMs,
 } from './intervals.ts';
 
-export interface ClusterMetrics extends Omit<GuardGauges, keyof GuardName> {
+export interface ClusterMetrics extends Omit<GuardGauges, keyof NamespacedName> {
   readonly view: ClusterView;
   /** The last known number of voters, or null if it was never known. */
   readonly voters: number | null;
@@ -56,7 +60,7 @@ interface ReconcilerContext extends WriteContext {
   readonly isInjectionInstalled: boolean;
   readonly hooks: readonly ReconcileHook[];
   readonly recordEvent: RecordEvent;
-  readonly onObserved: (guard: GuardName, metrics: ClusterMetrics) => void;
+  readonly onObserved: (guard: NamespacedName, metrics: ClusterMetrics) => void;
 }
 
 /** The state kept for a guard between reconciles. */
@@ -153,7 +157,10 @@ export class StatusReconciler {
     const key = toObjectKey(guard);
     if (oldGuard?.generation !== guard.generation || oldGuard.uid !== guard.uid) {
       this.#onSpecChanged(guard, oldGuard);
-    } else if (oldGuard.established !== guard.established && !guard.autoMade) {
+    } else if (
+      oldGuard.hasSeenQuorumOrIsSuspended !== guard.hasSeenQuorumOrIsSuspended &&
+      !guard.autoMade
+    ) {
       // A user's guard takes precedence over auto-made guards once it has seen a quorum or is suspended. That has just
       // changed, and the status of the auto-made guards must reflect it.
       const autoMade = this.#context.guards
@@ -203,7 +210,7 @@ export class StatusReconciler {
       lastWrittenVersion: Promise.resolve(null),
       writtenAt: -Infinity,
       rollouts: new RolloutMonitor({
-        reads: reader.reads,
+        api: reader.api,
         source: new KubernetesSource(reader),
         recordEvent,
       }),
@@ -253,7 +260,7 @@ export class StatusReconciler {
     clearTimeout(this.#labelCleanupTimer);
     this.#labelCleanupTimer = setTimeout(() => {
       const { guards } = this.#context;
-      if (guards.complete) void removeStaleRoleLabels(guards, this.#context);
+      if (guards.hasSynced) void removeStaleRoleLabels(guards, this.#context);
     }, LABEL_CLEANUP_DELAY_MS);
     this.#labelCleanupTimer.unref();
   }
@@ -266,7 +273,7 @@ export class StatusReconciler {
     // Wait until the namespace cache has synced. Otherwise a guard in an unprotected namespace would be reported as accepted.
     await this.#namespaces.waitForSync();
     try {
-      const object = await reader.reads.get(guardsIn(namespace), name, API_TIMEOUT_MS);
+      const object = await reader.api.get(guardsIn(namespace), name, API_TIMEOUT_MS);
       if (object !== null && this.#holdsLease) {
         await this.#observeAndWrite(key, object, state);
         return this.#getDelayMs(object, state);
@@ -291,13 +298,13 @@ export class StatusReconciler {
     // Leave the etcd connections open if the next reconcile comes soon.
     const keepOpenMs =
       this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
-    const unprotected = this.#namespaces.findProtectionGap(
+    const protectionGap = this.#namespaces.findProtectionGap(
       guard.namespace,
-      resolved.reading?.livePods ?? [],
+      resolved.snapshot?.livePods ?? [],
     );
     const [roundResult, workload] = await Promise.all([
       askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs }),
-      this.#readWorkloadConditions(resolved, unprotected, state),
+      this.#readWorkloadConditions(resolved, protectionGap, state),
     ]);
     // Stop if the guard was deleted meanwhile. Going on would recreate its metrics.
     if (this.#states.get(key) !== state) return;
@@ -305,7 +312,7 @@ export class StatusReconciler {
       {
         ...resolved,
         namespaceGuards: guards.listInNamespace(guard.namespace),
-        unprotected,
+        protectionGap,
         isInjectionInstalled,
       },
       failure === undefined ? roundResult : null,
@@ -313,7 +320,7 @@ export class StatusReconciler {
       workload,
     );
     state.lastViewSummary = summarizeView(roundResult.view);
-    state.unprotectedPodCount = guard.suspended === true ? 0 : (unprotected?.pods?.length ?? 0);
+    state.unprotectedPodCount = guard.suspended === true ? 0 : (protectionGap?.pods?.length ?? 0);
     onObserved(guard, toClusterMetrics(resolved, roundResult.view, status));
     await this.#writeStatus(resolved, status, roundResult, state);
     await this.#writeToPods(resolved, roundResult, state);
@@ -326,15 +333,15 @@ export class StatusReconciler {
     { rollouts }: GuardState,
   ): Promise<WorkloadConditions> {
     const stored = getStoredWorkloadConditions(resolved);
-    const { reading } = resolved;
-    if (reading === null) return stored;
+    const { snapshot } = resolved;
+    if (snapshot === null) return stored;
     const [Progressing, ServiceFound] = await Promise.all([
-      rollouts.check(reading, unprotected, stored.Progressing !== null).catch((error: unknown) => {
+      rollouts.check(snapshot, unprotected, stored.Progressing !== null).catch((error: unknown) => {
         // `rollouts.check` runs a review as a dry run, which reports a failed read as one of these errors, not as an ApiError.
         const isFailedRead = error instanceof GuardSourceError || error instanceof OutOfTimeError;
         return isFailedRead ? stored.Progressing : onApiError(stored.Progressing)(error);
       }),
-      readServiceFoundCondition(reading, this.#context.reader.reads).catch(
+      readServiceFoundCondition(snapshot, this.#context.reader.api).catch(
         onApiError(stored.ServiceFound),
       ),
     ]);
@@ -358,16 +365,16 @@ export class StatusReconciler {
     const { api, mayWrite } = this.#context;
     const records = parseVolumeRecords(resolved.object);
     const volumes =
-      resolved.reading === null
+      resolved.snapshot === null
         ? records
-        : await updateVolumeRecords(records, resolved.reading, answers, () => API_TIMEOUT_MS);
+        : await updateVolumeRecords(records, resolved.snapshot, answers, () => API_TIMEOUT_MS);
     const sinceWrittenMs = performance.now() - state.writtenAt;
     const next = buildStatusWrite({
       ...resolved,
       status,
       volumes,
       ignoreMessages: sinceWrittenMs < MESSAGE_UPDATE_INTERVAL_MS,
-      renewAfterMs: getStatusMaxAgeMs(this.#states.size, sinceWrittenMs),
+      maxStatusAgeMs: getStatusMaxAgeMs(this.#states.size, sinceWrittenMs),
     });
     if (next === null || !mayWrite()) return;
     const options = { subresource: 'status', timeoutMs: API_TIMEOUT_MS } as const;
@@ -421,9 +428,9 @@ function toClusterMetrics(
  * Summarises a view for comparison: the state of the member list, the leader and each member's
  * health.
  */
-function summarizeView({ list, leader, members }: ClusterView): string {
+function summarizeView({ memberListState, leader, members }: ClusterView): string {
   const health = members
     .map(({ id, health: state, learner }) => `${id} ${state} ${learner}`)
     .sort();
-  return JSON.stringify([list, leader, health]);
+  return JSON.stringify([memberListState, leader, health]);
 }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../text/json.ts';
 import type { KubernetesObject } from '../kubernetes/api/api.ts';
-import { getActiveEntries, type LedgerReading } from '../kubernetes/guards/resource-ledger.ts';
+import { getActiveEntries, type LedgerSnapshot } from '../kubernetes/guards/resource-ledger.ts';
 import {
   getRawLedger,
   getRawStatus,
@@ -17,9 +17,9 @@ import type { ClusterStatus } from './cluster-status.ts';
 import { toSingleLine, truncateLine } from '../text/sanitize.ts';
 import { needsStatusRefresh } from './intervals.ts';
 
-interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
+interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'storedStatus'> {
   /** The guard and its pods, which show which reservations have ended. If null, all reservations are kept. */
-  readonly reading: Pick<LedgerReading, 'guard' | 'pods' | 'readAtMs'> | null;
+  readonly snapshot: Pick<LedgerSnapshot, 'guard' | 'pods' | 'readAtMs'> | null;
   readonly status: ClusterStatus;
   /**
    * The volume records to store. A change in them never causes a write by itself, since the raft index changes all
@@ -29,7 +29,7 @@ interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'recorded'> {
   /** If true, a change in condition messages alone does not cause a write. */
   readonly ignoreMessages: boolean;
   /** The maximum age of `lastCheckTime` while nothing else changes. */
-  readonly renewAfterMs: number;
+  readonly maxStatusAgeMs: number;
 }
 
 interface StatusWrite {
@@ -47,7 +47,7 @@ const MIN_SIGNIFICANT_LAG = 1_000;
  * stored one needs renewing.
  */
 export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
-  const { object, recorded: previous } = update;
+  const { object, storedStatus: previous } = update;
   const next = keepStableValues(toStoredStatus(update), previous);
   const entries = getRawLedger(object);
   const activeEntries = filterActiveEntries(entries, update);
@@ -55,7 +55,7 @@ export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
     isDeepStrictEqual(toComparable(previous, update), toComparable(next, update)) &&
     Object.keys(activeEntries).length === Object.keys(entries).length;
   const nowMs = Date.parse(update.status.lastCheckTime);
-  if (unchanged && !needsStatusRefresh(previous.lastCheckTime, nowMs, update.renewAfterMs))
+  if (unchanged && !needsStatusRefresh(previous.lastCheckTime, nowMs, update.maxStatusAgeMs))
     return null;
   const ledger = Object.keys(activeEntries).length === 0 ? {} : { disruptedPods: activeEntries };
   const volumes = Object.keys(update.volumes).length === 0 ? {} : { volumes: update.volumes };
@@ -135,8 +135,8 @@ function maskNumbers({ message }: Condition): string {
 }
 
 /** Returns the active ledger entries unparsed, which preserves fields added by other versions. */
-function filterActiveEntries(entries: Json, { reading }: StatusUpdate): Json {
-  if (reading === null) return entries;
-  const active = getActiveEntries(reading.guard.ledger, reading.pods, reading.readAtMs);
+function filterActiveEntries(entries: Json, { snapshot }: StatusUpdate): Json {
+  if (snapshot === null) return entries;
+  const active = getActiveEntries(snapshot.guard.ledger, snapshot.pods, snapshot.readAtMs);
   return Object.fromEntries(Object.entries(entries).filter(([uid]) => Object.hasOwn(active, uid)));
 }

@@ -1,6 +1,6 @@
 import { describeProblems } from './problems.ts';
 import type { OverallHealth } from './weaknesses.ts';
-import type { GuardName } from '../kubernetes/guards/guard-name.ts';
+import type { NamespacedName } from '../kubernetes/guards/guard-name.ts';
 import { isAutoMade, isEstablished } from '../kubernetes/guards/auto-made.ts';
 import { type LabelSelector, matchesLabels } from '../kubernetes/guards/label-selector.ts';
 import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
@@ -14,7 +14,7 @@ import {
 } from '../kubernetes/guards/guard-resource.ts';
 
 /** The part of an EtcdGuard that the informer caches. It is kept small because there may be thousands of EtcdGuards. */
-export interface CachedGuard extends GuardName {
+export interface CachedGuard extends NamespacedName {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation: number;
@@ -23,7 +23,7 @@ export interface CachedGuard extends GuardName {
   /** True if auto-protect made the guard. */
   readonly autoMade: boolean;
   /** True if the guard has seen a quorum or is suspended. */
-  readonly established: boolean;
+  readonly hasSeenQuorumOrIsSuspended: boolean;
   /** The keys of `status.volumes`. */
   readonly volumeUids: readonly string[];
   /** The cluster's health according to the stored status. It is `trouble` (needs attention) if Accepted is False. */
@@ -54,10 +54,10 @@ export function toCachedGuard(object: KubernetesObject): CachedGuard {
   const { selector, guard } = parseGuard(object);
   const overallHealth = getStoredHealth(guard?.status ?? parseGuardStatus(object));
   const autoMade = isAutoMade(object.metadata);
-  const established = isEstablished({ object });
+  const hasSeenQuorumOrIsSuspended = isEstablished({ object });
   const identity = { namespace, name, uid, resourceVersion, generation };
   const volumeUids = Object.keys(parseVolumeRecords(object));
-  return { ...identity, selector, autoMade, established, volumeUids, overallHealth };
+  return { ...identity, selector, autoMade, hasSeenQuorumOrIsSuspended, volumeUids, overallHealth };
 }
 
 /** True if the guard selects a pod with these labels, or might because its selector is invalid. */

@@ -22,7 +22,7 @@ const MIN_RESILIENT_VOTERS = 3;
  * Lists the cluster's weaknesses, most severe first. Returns none without an agreed member list.
  */
 export function findWeaknesses(view: ClusterView, pods: readonly string[]): readonly Weakness[] {
-  if (view.list !== 'agreed') return [];
+  if (view.memberListState !== 'agreed') return [];
   const learners = view.members.filter(({ learner, health }) => learner && health !== 'Healthy');
   return [
     ...checkTooFewVoters(view, pods),

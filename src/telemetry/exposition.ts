@@ -4,8 +4,9 @@ export interface Exposition {
   readonly body: string;
 }
 
-export const TEXT = 'text/plain; version=0.0.4; charset=utf-8';
-export const OPEN_METRICS = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
+export const TEXT_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+export const OPEN_METRICS_CONTENT_TYPE =
+  'application/openmetrics-text; version=1.0.0; charset=utf-8';
 
 /**
  * Returns `text`, which is in the Prometheus format, converted to OpenMetrics if the Accept header prefers
@@ -13,8 +14,8 @@ export const OPEN_METRICS = 'application/openmetrics-text; version=1.0.0; charse
  */
 export function buildExposition(accept: string, text: string): Exposition {
   return prefersOpenMetrics(accept)
-    ? { contentType: OPEN_METRICS, body: toOpenMetrics(text) }
-    : { contentType: TEXT, body: text };
+    ? { contentType: OPEN_METRICS_CONTENT_TYPE, body: toOpenMetrics(text) }
+    : { contentType: TEXT_CONTENT_TYPE, body: text };
 }
 
 /**

@@ -11,7 +11,7 @@ export interface MetricDescription {
   /** For each label, its possible values, or a description of them. */
   readonly labels: Readonly<Record<string, readonly string[] | string>>;
   /** Set if only the replica that writes the status of EtcdGuards exports the metric. Omitted if all replicas export it. */
-  readonly from?: 'the replica that keeps the status';
+  readonly exportedBy?: 'the replica that keeps the status';
 }
 
 export const OPERATIONS: readonly Operation[] = ['delete', 'eviction'];
@@ -101,7 +101,7 @@ export const METRICS = {
       'Pods whose deletion was allowed, but that are still there; each counts as gone for the other members.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
   guardedPods: {
     name: 'etcdguard_guarded_pods',
@@ -109,16 +109,16 @@ export const METRICS = {
     summary: 'Pods that the EtcdGuard selects.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
-  losing: {
+  membersLosingData: {
     name: 'etcdguard_members_losing_data',
     type: 'gauge',
     summary:
       'Pods that lose their data when they end, as the claim of their volume is being deleted, is lost or is gone.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
   suspended: {
     name: 'etcdguard_suspended',
@@ -126,7 +126,7 @@ export const METRICS = {
     summary: '1 while spec.suspend of the EtcdGuard lets each of its pods go, else 0.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
   inForce: {
     name: 'etcdguard_in_force',
@@ -135,7 +135,7 @@ export const METRICS = {
       '0 while the EtcdGuard lets go what it can not judge, because it has never seen a quorum of its etcd (policy.unknown AllowUntilSeen), else 1.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
   unguardedPods: {
     name: 'etcdguard_unguarded_pods',
@@ -147,7 +147,7 @@ export const METRICS = {
       namespace: 'namespaces that have such pods',
       reason: 'why auto-protect leaves them out; absent otherwise',
     },
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
   voters: {
     name: 'etcdguard_cluster_voters',
@@ -156,7 +156,7 @@ export const METRICS = {
       'Voting members in the member list, by health as last seen. Learners are not counted. While no quorum gives a member list, those of the last one are unknown.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: { ...GUARD_LABELS, health: ['healthy', 'unhealthy', 'unknown'] },
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
   learnerInSync: {
     name: 'etcdguard_cluster_learner_in_sync',
@@ -168,7 +168,7 @@ export const METRICS = {
       ...GUARD_LABELS,
       member: "the learner's pod, or its id in etcd where no pod is known",
     },
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
   hasLeader: {
     name: 'etcdguard_cluster_has_leader',
@@ -176,7 +176,7 @@ export const METRICS = {
     summary: '1 if a quorum of voters agreed on a leader when last asked, else 0.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
   alarm: {
     name: 'etcdguard_cluster_alarm',
@@ -186,7 +186,7 @@ export const METRICS = {
     absent:
       'Absent while no quorum gives a member list, until the cluster was checked, and on other replicas.',
     labels: { ...GUARD_LABELS, alarm: ['NOSPACE', 'CORRUPT'] },
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
   leaderChanges: {
     name: 'etcdguard_cluster_leader_changes_total',
@@ -195,7 +195,7 @@ export const METRICS = {
     absent:
       'Absent until the cluster was checked. Stays on a replica that no longer keeps the status.',
     labels: GUARD_LABELS,
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
   disruptionsAllowed: {
     name: 'etcdguard_cluster_disruptions_allowed',
@@ -203,9 +203,9 @@ export const METRICS = {
     summary: 'Healthy voters beyond the quorum when last asked; 0 while no leader is confirmed.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
-    from: STATUS_REPLICA,
+    exportedBy: STATUS_REPLICA,
   },
-  keepsStatus: {
+  statusWriter: {
     name: 'etcdguard_keeps_status',
     type: 'gauge',
     summary:

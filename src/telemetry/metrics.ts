@@ -122,23 +122,24 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Renders the response of `/metrics` for this Accept header. */
-  async exposition(accept: string): Promise<Exposition> {
+  async renderExposition(accept: string): Promise<Exposition> {
     for (const update of this.#beforeScrape) await update();
     return buildExposition(accept, await this.#registry.metrics());
   }
 
   /** Sets the per-guard gauges from `rows` at each scrape. */
   collectGuardGauges(rows: () => Iterable<GuardGauges>): void {
-    const { reservations, guardedPods, suspended, inForce, losing } = this.#metrics;
+    const { reservations, guardedPods, suspended, inForce, membersLosingData } = this.#metrics;
     this.#beforeScrape.push(() => {
-      for (const gauge of [reservations, guardedPods, suspended, inForce, losing]) gauge.reset();
+      for (const gauge of [reservations, guardedPods, suspended, inForce, membersLosingData])
+        gauge.reset();
       for (const row of rows()) {
         const labels = getGuardLabels(row);
         reservations.set(labels, row.reservations);
         guardedPods.set(labels, row.pods);
         suspended.set(labels, row.suspended ? 1 : 0);
         inForce.set(labels, row.inForce ? 1 : 0);
-        losing.set(labels, row.podsLosingData);
+        membersLosingData.set(labels, row.podsLosingData);
       }
     });
   }
@@ -191,7 +192,7 @@ export class Metrics implements EtcdRequestObserver {
 
   /** Records whether this replica is the one that writes the status of EtcdGuards. */
   setStatusWriter(isWriter: boolean): void {
-    this.#metrics.keepsStatus.set(isWriter ? 1 : 0);
+    this.#metrics.statusWriter.set(isWriter ? 1 : 0);
   }
 
   reviewStarted(): void {
@@ -218,7 +219,7 @@ export class Metrics implements EtcdRequestObserver {
     this.#metrics.handOffs.inc({ ...getGuardLabels(guard), outcome });
   }
 
-  etcdRequest(
+  observeEtcdRequest(
     method: EtcdMethod,
     outcome: (typeof METRICS.etcdDuration.labels.outcome)[number],
     seconds: number,
@@ -235,7 +236,7 @@ export class Metrics implements EtcdRequestObserver {
     const before = this.#clusters.get(getGuardKey(guard)) ?? NO_HISTORY;
     const leader = view.leader.kind === 'confirmed' ? view.leader.id : null;
     this.#metrics.leaderChanges.inc(labels, countLeaderChange(before.leader, leader));
-    const isAgreed = view.list === 'agreed';
+    const isAgreed = view.memberListState === 'agreed';
     const lastAgreedVoters = isAgreed ? view.voters : before.lastAgreedVoters;
     this.#clusters.set(getGuardKey(guard), {
       labels,

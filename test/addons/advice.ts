@@ -31,7 +31,7 @@ export async function adviceOn(
     }),
     metrics: new Metrics('test', () => 0),
     traces: await openTraces({}, { version: 'test', log }),
-    checkOperator: async ({ owner }) => ({ owner, kind: 'other' }),
+    checkOperator: async ({ owner }) => ({ owner, kind: 'not-operator' }),
     recordEvent: () => undefined,
     isRecordedVolume: () => false,
     webhookConfiguration: 'etcd-guard',

@@ -37,7 +37,7 @@ function row(option: Option): string {
   const cells = [
     `\`${option.flags.replace(', ', '`, `').replace('|', '\\|')}\``,
     option.default === undefined ? '' : `\`${option.default}\``,
-    option.repeatable === true ? `${option.about} (repeatable)` : option.about,
+    option.repeatable === true ? `${option.description} (repeatable)` : option.description,
   ];
   return `| ${cells.join(' | ')} |`.replace('|  |', '| |');
 }

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import lock from '../../package-lock.json' with { type: 'json' };
 import packageJson from '../../package.json' with { type: 'json' };
-import { checkNodeRelease } from '../../src/cli/node-release.ts';
+import { checkNodejsVersion } from '../../src/cli/node-release.ts';
 
 const NEEDED = packageJson.engines.node;
 
 describe('the Node that runs the program', () => {
   it.each(['22.19.0', '22.23.3', '24.0.0', '24.21.0', '26.10.0'])('may be %s', (version) => {
-    expect(checkNodeRelease(version, NEEDED)).toBeNull();
+    expect(checkNodejsVersion(version, NEEDED)).toBeNull();
   });
 
   it.each(['18.20.8', '20.20.2', '22.18.0', '23.11.1', '25.9.0', '27.0.0'])(
     'may not be %s, which is said in a line',
     (version) => {
-      expect(checkNodeRelease(version, NEEDED)).toBe(
+      expect(checkNodejsVersion(version, NEEDED)).toBe(
         `needs Node 22.19+, 24 or 26, and this is ${version}; install one of them, or put it first in your PATH`,
       );
     },

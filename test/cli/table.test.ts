@@ -4,7 +4,7 @@ import { formatTable, wrap, type Column } from '../../src/cli/table.ts';
 const COLUMNS: readonly Column[] = [
   { title: 'GUARD', wraps: true },
   { title: 'HEALTHY' },
-  { title: 'DISRUPTIONS ALLOWED', short: 'DISRUPTIONS' },
+  { title: 'DISRUPTIONS ALLOWED', shortTitle: 'DISRUPTIONS' },
 ];
 
 function widest(text: string): number {

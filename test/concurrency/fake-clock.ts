@@ -24,7 +24,7 @@ export class FakeClock implements Clock {
     return () => this.#timers.delete(timer);
   }
 
-  afterIdle(ms: number, run: () => void): () => void {
+  afterUnref(ms: number, run: () => void): () => void {
     return this.after(ms, run);
   }
 

@@ -111,12 +111,12 @@ describe('the cases together', () => {
   });
 
   test('are where docs/decision.md says for each rule', () => {
-    const rows = RULES.map(({ id, row, why }) => {
+    const rows = RULES.map(({ id, row, description }) => {
       const files = comments.filter((one) => new RegExp(`Row ${row}\\b`).test(one.comments));
       expect(files, `files with a comment that names row ${row}`).not.toEqual([]);
       const names = files.map(({ file }) => file.replace('.txt', '')).join(', ');
       const isWholeRow = RULES.every((other) => other.id === id || other.row !== row);
-      return `| \`${id}\` | ${row} | ${isWholeRow ? 'as its row' : why} | ${names} |\n`;
+      return `| \`${id}\` | ${row} | ${isWholeRow ? 'as its row' : description} | ${names} |\n`;
     });
     const text = DOCS.replace(RULE_ROWS, (_, head: string) => head + rows.join(''));
     if (process.env['UPDATE_DOCS']) writeFileSync(PAGE, text);

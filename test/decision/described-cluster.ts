@@ -169,6 +169,7 @@ const CUSTOM_OWNER = { group: 'etcd.example.com', kind: 'EtcdMember', name: 'kv'
 function buildOperatorCheck(words: Words): OperatorCheck {
   const kind = words.choice('caller', ['operator', 'administrator', 'other', 'failed'] as const);
   const owner = CUSTOM_OWNER;
+  if (kind === 'other') return { owner, kind: 'not-operator' };
   return kind === 'failed' ? { owner, kind, cause: 'no answer in time' } : { owner, kind };
 }
 
@@ -196,7 +197,7 @@ function targetOf(words: Words, name: string): Situation['target'] {
     unscheduled: words.has('unscheduled'),
     finished: words.has('finished'),
     breakGlass: reason === null && until === null ? null : { reason, until },
-    down: downCause(words),
+    downCause: downCause(words),
     data: dataOf(words),
     looksLikeEtcd: words.has('looksLikeEtcd'),
     ...(words.has('owned') && { customOwner: CUSTOM_OWNER }),
@@ -277,7 +278,7 @@ function buildRecord(words: Words, pod: string): DataRecord {
 }
 
 function reservationsOf(words: Words, target: string): readonly Reservation[] {
-  const entry = { own: false, ageMs: 10_000, reason: 'Spared' as const, handOffTo: null };
+  const entry = { isForTarget: false, ageMs: 10_000, reason: 'Spared' as const, handOffTo: null };
   const own = words.text('own');
   const all = [
     ...words.items('reserved').map(({ name, value }) => ({
@@ -288,7 +289,7 @@ function reservationsOf(words: Words, target: string): readonly Reservation[] {
     ...words
       .items('candidate')
       .map(({ name, value }) => ({ ...entry, pod: name, handOffTo: idOf(value ?? '') })),
-    ...(own === null ? [] : [{ ...entry, ...ownOf(words, own), pod: target, own: true }]),
+    ...(own === null ? [] : [{ ...entry, ...ownOf(words, own), pod: target, isForTarget: true }]),
   ];
   return all.map((one) => ({ ...one, expiresInMs: Math.max(0, 120_000 - one.ageMs) }));
 }
@@ -322,18 +323,23 @@ function untold(words: Words, pod: string): Answer | null {
   const ended = words.of('ended', pod);
   if (ended !== undefined) {
     const cause = 'its container has ended with exit code 1';
-    return { kind: 'silent', cause, ended: { container: 'etcd', isLasting: ended === 'lasting' } };
+    return {
+      kind: 'silent',
+      cause,
+      terminatedContainer: { container: 'etcd', isLasting: ended === 'lasting' },
+    };
   }
   const refused = words.of('refusing', pod);
-  if (refused !== undefined) return { kind: 'refused', cause: refused ?? 'permission denied' };
+  if (refused !== undefined) return { kind: 'error', cause: refused ?? 'permission denied' };
   return null;
 }
 
 function buildRejection(words: Words, pod: string): Answer | null {
-  const rejected = words.of('rejects', pod);
-  if (rejected === 'tls') return { kind: 'refused', cause: 'TLS: unknown ca', rejected };
-  return rejected === 'login'
-    ? { kind: 'refused', cause: 'authentication failed', rejected }
+  const rejectedSetting = words.of('rejects', pod);
+  if (rejectedSetting === 'tls')
+    return { kind: 'error', cause: 'TLS: unknown ca', rejectedSetting };
+  return rejectedSetting === 'login'
+    ? { kind: 'error', cause: 'authentication failed', rejectedSetting }
     : null;
 }
 
@@ -346,7 +352,7 @@ function answerOf(words: Words, pod: string, { members, now }: Now): Answer {
     kind: 'status',
     id: answeredId(words, pod),
     clusterId: words.of('cluster', pod) ?? (words.lists('cluster', pod) ? 'dead' : CLUSTER),
-    list: listOf(words, pod, members),
+    memberList: listOf(words, pod, members),
     leader: namedBy(words, pod, now),
     term: 7n,
     raftIndex: 100_000n,
@@ -382,18 +388,20 @@ function listOf(
 
 function proofOf(words: Words, pod: string, now: MemberId | null): ProofAnswer | null {
   const id = answeredId(words, pod);
-  const after = { id, clusterId: CLUSTER, leader: namedBy(words, pod, now) };
-  const good: ProofAnswer = { served: true, after, cause: null };
+  const statusAfterRead = { id, clusterId: CLUSTER, leader: namedBy(words, pod, now) };
+  const good: ProofAnswer = { served: true, statusAfterRead, cause: null };
   const faults: Readonly<Record<string, ProofAnswer | null>> = {
-    unserved: { served: false, after, cause: 'etcdserver: request timed out' },
-    noStatus: { served: true, after: null, cause: 'connection reset' },
-    leaderless: { ...good, after: { ...after, leader: null } },
-    renamed: { ...good, after: { ...after, id: parseMemberId('bad') } },
-    otherCluster: { ...good, after: { ...after, clusterId: 'dead' } },
+    unserved: { served: false, statusAfterRead, cause: 'etcdserver: request timed out' },
+    noStatus: { served: true, statusAfterRead: null, cause: 'connection reset' },
+    leaderless: { ...good, statusAfterRead: { ...statusAfterRead, leader: null } },
+    renamed: { ...good, statusAfterRead: { ...statusAfterRead, id: parseMemberId('bad') } },
+    otherCluster: { ...good, statusAfterRead: { ...statusAfterRead, clusterId: 'dead' } },
     late: null,
   };
   const fault = words.of('proofs', pod) ?? words.of('proofs', '*') ?? null;
   if (fault === null) return good;
   const known = faults[fault];
-  return known === undefined ? { ...good, after: { ...after, leader: idOf(fault) } } : known;
+  return known === undefined
+    ? { ...good, statusAfterRead: { ...statusAfterRead, leader: idOf(fault) } }
+    : known;
 }

@@ -22,7 +22,7 @@ function healthy(id: MemberId): Answer {
     kind: 'status',
     id,
     clusterId: 'ef37ad9dc622a7c4',
-    list: MEMBERS,
+    memberList: MEMBERS,
     leader: LEADER,
     term: 7n,
     raftIndex: 4711n,
@@ -52,7 +52,7 @@ function situation(target: string, changes: Partial<Situation> = {}): Situation 
       unscheduled: false,
       finished: false,
       breakGlass: null,
-      down: null,
+      downCause: null,
       data: { kind: 'retained' },
       looksLikeEtcd: true,
     },
@@ -83,7 +83,7 @@ function situation(target: string, changes: Partial<Situation> = {}): Situation 
         `etcd-${i}`,
         {
           served: true,
-          after: { id, clusterId: 'ef37ad9dc622a7c4', leader: LEADER },
+          statusAfterRead: { id, clusterId: 'ef37ad9dc622a7c4', leader: LEADER },
           cause: null,
         },
       ]),
@@ -282,6 +282,6 @@ describe('texts from outside', () => {
   });
 
   function unserved() {
-    return { served: false, after: null, cause: NASTY };
+    return { served: false, statusAfterRead: null, cause: NASTY };
   }
 });

@@ -145,7 +145,9 @@ export function look(s: Situation, guard: Guard, answers: ReadonlyMap<string, An
   const [only] = agreed;
   if (agreed.length !== 1 || only === undefined) {
     // An answer without a list may be a voter's; only a learner by its own list is none.
-    const voters = heard.filter(({ status: { id, list } }) => !isLearnerIn(list ?? [], id));
+    const voters = heard.filter(
+      ({ status: { id, memberList } }) => !isLearnerIn(memberList ?? [], id),
+    );
     const leaderless = agreed.length === 0 && allNameNobody(voters);
     return { s, guard, heard, clusterId: null, list: null, leader: null, leaderless };
   }
@@ -175,20 +177,20 @@ function agreedLists(
 ): readonly { readonly clusterId: string; readonly list: readonly ListedMember[] }[] {
   const found = new Map<string, { clusterId: string; list: readonly ListedMember[] }>();
   for (const {
-    status: { clusterId, list },
+    status: { clusterId, memberList },
   } of heard) {
-    if (list === null) continue;
-    const print = fingerprint(clusterId, list);
-    const givers = votersOf(list).filter((id) =>
+    if (memberList === null) continue;
+    const print = fingerprint(clusterId, memberList);
+    const givers = votersOf(memberList).filter((id) =>
       heard.some(
         ({ status }) =>
           status.id === id &&
-          status.list !== null &&
-          fingerprint(status.clusterId, status.list) === print,
+          status.memberList !== null &&
+          fingerprint(status.clusterId, status.memberList) === print,
       ),
     );
-    if (givers.length >= majority(votersOf(list).length) && !found.has(print))
-      found.set(print, { clusterId, list });
+    if (givers.length >= majority(votersOf(memberList).length) && !found.has(print))
+      found.set(print, { clusterId, list: memberList });
   }
   return [...found.values()];
 }
@@ -320,8 +322,8 @@ export function isSound(w: World, id: MemberId): boolean {
   const print = w.list === null ? '' : fingerprint(w.clusterId ?? '', w.list);
   const sound = answers.every(
     ({ status }) =>
-      status.list !== null &&
-      fingerprint(status.clusterId, status.list) === print &&
+      status.memberList !== null &&
+      fingerprint(status.clusterId, status.memberList) === print &&
       status.leader === w.leader,
   );
   const corrupt = w.heard.some(
@@ -341,7 +343,7 @@ function behind(w: World, status: StatusAnswer): bigint {
 }
 
 function isReserved(s: Situation, pod: string): boolean {
-  return s.reservations.some((entry) => entry.pod === pod && !entry.own);
+  return s.reservations.some((entry) => entry.pod === pod && !entry.isForTarget);
 }
 
 interface After {
@@ -394,14 +396,14 @@ export function proofStands(w: World, target: MemberId, after: After): boolean {
       const given = w.s.proof?.get(pod);
       return (
         given?.served === true &&
-        given.after?.id === id &&
-        given.after.clusterId === w.clusterId &&
-        given.after.leader === w.leader
+        given.statusAfterRead?.id === id &&
+        given.statusAfterRead.clusterId === w.clusterId &&
+        given.statusAfterRead.leader === w.leader
       );
     }),
   );
   const need = Math.min(majority(votersOf(w.list ?? []).length), after.members.length);
-  const words = [...(w.s.proof?.values() ?? [])].map((given) => given.after);
+  const words = [...(w.s.proof?.values() ?? [])].map((given) => given.statusAfterRead);
   const elected =
     target !== w.leader &&
     words.some((word) => word?.leader === target && word.clusterId === w.clusterId);
@@ -435,7 +437,7 @@ function finishedForGood(w: World, id: Reading): Core | null {
 }
 
 function knownDown(w: World, id: Reading): Core | null {
-  const { down, data } = w.s.target;
+  const { downCause, data } = w.s.target;
   const { members, quorum } = afterwards(w, id);
   const kept =
     data.kind === 'retained' ||
@@ -444,7 +446,9 @@ function knownDown(w: World, id: Reading): Core | null {
     ? ['NodeOutOfService']
     : ['NodeOutOfService', 'ContainersEnded'];
   const mayGo = [targetIsSilent(w), kept, !volumeGoes(w.s)].every(Boolean) || leftByPause(w);
-  return evidence.includes(down ?? '') && mayGo ? allow(w.s, 'KnownDown', id, 'ifPossible') : null;
+  return evidence.includes(downCause ?? '') && mayGo
+    ? allow(w.s, 'KnownDown', id, 'ifPossible')
+    : null;
 }
 
 /** Clause "etcd's own operator": what the garbage collector finds when etcd has stopped. */
@@ -491,7 +495,7 @@ export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: Da
 /** No quorum of its etcd was ever seen, nor is one now; what passes by itself is no reason to rely on that. */
 function wasNeverSeen(s: Situation, guard: Guard, w: World | null): boolean {
   const isSeenNow = w !== null && w.list !== null && w.leader !== null;
-  const passes = ['OutOfTime', 'LedgerUnavailable', 'Unread'].includes(s.obstacle?.kind ?? '');
+  const passes = ['OutOfTime', 'LedgerUnavailable', 'ReadFailed'].includes(s.obstacle?.kind ?? '');
   return guard.neverSawQuorum === true && !isSeenNow && !passes;
 }
 
@@ -509,7 +513,7 @@ function hangsAlone(w: World, id: Reading): Core | null {
   if (w.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'retained')
     return null;
   const hasCompany =
-    s.pods.length > 1 || w.heard.some(({ status }) => (status.list ?? []).length > 1);
+    s.pods.length > 1 || w.heard.some(({ status }) => (status.memberList ?? []).length > 1);
   const isOfOne = guard.hadOneVoter === true && [undefined, 1].includes(guard.voters);
   const isUndisturbed = s.obstacle === null && s.handOff.kind === 'none';
   return [!hasCompany, isOfOne, isUndisturbed].includes(false)
@@ -682,7 +686,7 @@ function staleOwn(s: Situation): boolean {
 }
 
 function ownEntry(s: Situation): { readonly ageMs: number; readonly reason: Reason } | null {
-  return s.reservations.find((entry) => entry.own) ?? null;
+  return s.reservations.find((entry) => entry.isForTarget) ?? null;
 }
 
 // ---- answers ----

@@ -92,14 +92,14 @@ function handOff(decision: Extract<Decision, { kind: 'handOff' }>, turn: Turn): 
     return { situation: { ...situation, handOff: state }, leader };
   }
   const leads = leaderAfter(move?.name, { before: leader, to: to.id });
-  const own = { pod: from.pod, own: true, ageMs: 0, reason, handOffTo: to.id };
+  const own = { pod: from.pod, isForTarget: true, ageMs: 0, reason, handOffTo: to.id };
   steps.push('asked');
   return {
     situation: {
       ...situation,
       answers: move?.name === 'unclear' ? new Map() : cluster.answers(leads),
       proof: null,
-      reservations: [...situation.reservations.filter((entry) => !entry.own), own],
+      reservations: [...situation.reservations.filter((entry) => !entry.isForTarget), own],
       handOff: { kind: 'moved' },
     },
     leader: leads,
@@ -124,7 +124,7 @@ function report(
     ({ id, learner, health }) => !learner && health === 'Healthy' && id !== verdict.member,
   );
   const arithmetic =
-    view?.list === 'agreed' ? ` after=${healthy.length} quorum=${view.quorum}` : '';
+    view?.memberListState === 'agreed' ? ` after=${healthy.length} quorum=${view.quorum}` : '';
   const reserve = verdict.kind === 'allow' && verdict.reserve !== 'no' ? verdict.reserve : null;
   return [
     `${verdict.kind} ${verdict.reason}${arithmetic}${reserve === null ? '' : ` reserve=${reserve}`}`,

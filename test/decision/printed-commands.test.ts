@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { describe, expect, it } from 'vitest';
 import { getClusterView } from '../../src/decision/decide.ts';
 import { formatEtcdctl } from '../../src/decision/messages/etcdctl.ts';
-import { REPAIRS } from '../../src/decision/messages/repair-page.ts';
+import { REPAIR_ANCHORS } from '../../src/decision/messages/repair-page.ts';
 import { buildReplaceAdvice } from '../../src/decision/messages/replace-member.ts';
 import type { Guard } from '../../src/decision/situation.ts';
 import { guardSpec } from '../../src/kubernetes/guards/guard-resource-schema.ts';
@@ -297,5 +297,5 @@ it('each repair that messages name is a section of docs/repair.md', () => {
   const anchors = page
     .match(/(?<=^##+ ).+/gm)
     ?.map((title) => title.toLowerCase().replaceAll(' ', '-'));
-  expect(anchors).toEqual(expect.arrayContaining([...REPAIRS]));
+  expect(anchors).toEqual(expect.arrayContaining([...REPAIR_ANCHORS]));
 });

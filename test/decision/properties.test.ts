@@ -169,24 +169,29 @@ function renamedAnswer(answer: Answer): Answer {
   return {
     ...answer,
     id: newId(answer.id),
-    list: answer.list?.map((m) => ({ ...m, id: newId(m.id), name: newName(m.name) })) ?? null,
+    memberList:
+      answer.memberList?.map((m) => ({ ...m, id: newId(m.id), name: newName(m.name) })) ?? null,
     leader: answer.leader === null ? null : newId(answer.leader),
     corrupt: answer.corrupt.map(newId),
   };
 }
 
 function renamedProof(proof: ProofAnswer): ProofAnswer {
-  const { after } = proof;
-  if (after === null) return proof;
-  const leader = after.leader === null ? null : newId(after.leader);
-  return { ...proof, after: { ...after, id: newId(after.id), leader } };
+  const { statusAfterRead } = proof;
+  if (statusAfterRead === null) return proof;
+  const leader = statusAfterRead.leader === null ? null : newId(statusAfterRead.leader);
+  return {
+    ...proof,
+    statusAfterRead: { ...statusAfterRead, id: newId(statusAfterRead.id), leader },
+  };
 }
 
 /** What the scene's sound voters agree on: the list and leader of the first pod that is sound. */
 function soundAnswer({ situation, answers }: Scene): StatusAnswer | null {
   for (const { name } of situation.pods) {
     const answer = answers.get(name);
-    if (answer?.kind === 'status' && answer.list !== null && answer.leader !== null) return answer;
+    if (answer?.kind === 'status' && answer.memberList !== null && answer.leader !== null)
+      return answer;
   }
   return null;
 }
@@ -199,7 +204,7 @@ function isEnforced({ situation: { guards } }: Scene): boolean {
 /** A member that is about to go is not asked for proof, and so can't say that the target leads. */
 function isTargetNamed({ situation: { target }, answers, proof }: Scene): boolean {
   const own = answers.get(target.name);
-  const ids = new Set([...proof.values()].map(({ after }) => after?.leader));
+  const ids = new Set([...proof.values()].map(({ statusAfterRead }) => statusAfterRead?.leader));
   return own?.kind !== 'status' || ids.has(own.id);
 }
 
@@ -240,7 +245,7 @@ describe('monotony', () => {
       for (const { name } of pods.filter((pod) => !mayBeTargetsMember(pod.name, scene))) {
         const entry = {
           pod: name,
-          own: false,
+          isForTarget: false,
           ageMs: 1,
           reason: 'Spared',
           handOffTo: null,
@@ -263,7 +268,9 @@ function withRecovered(scene: Scene): Scene | null {
     ({ name }) => name !== situation.target.name && answers.get(name)?.kind === 'silent',
   );
   const plain = silent.flatMap((pod) =>
-    (model?.list ?? []).filter((m) => isPlainly(m, pod, scene)).map((member) => ({ pod, member })),
+    (model?.memberList ?? [])
+      .filter((m) => isPlainly(m, pod, scene))
+      .map((member) => ({ pod, member })),
   );
   const [found] = plain;
   if (found === undefined || model === null) return null;
@@ -274,11 +281,11 @@ function withRecovered(scene: Scene): Scene | null {
     appliedIndex: model.raftIndex,
     corrupt: [],
   };
-  const after = { id: member.id, clusterId: model.clusterId, leader: model.leader };
+  const statusAfterRead = { id: member.id, clusterId: model.clusterId, leader: model.leader };
   return {
     situation,
     answers: new Map([...answers, [pod.name, sound]]),
-    proof: new Map([...proof, [pod.name, { served: true, after, cause: null }]]),
+    proof: new Map([...proof, [pod.name, { served: true, statusAfterRead, cause: null }]]),
   };
 }
 
@@ -321,7 +328,9 @@ describe('safety, counted from what was seen alone', () => {
       const seen = [...(at.answers ?? [])].flatMap(([pod, a]) =>
         a.kind === 'status' ? [{ pod, a }] : [],
       );
-      const counted = seen.map(({ a: { list } }) => list).filter((list) => list !== null);
+      const counted = seen
+        .map(({ a: { memberList } }) => memberList)
+        .filter((list) => list !== null);
       const witnesses = counted.map((list) => {
         const voters = list.filter(({ learner, id }) => !learner && id !== member);
         const total = list.filter(({ learner }) => !learner).length;
@@ -350,10 +359,11 @@ describe('safety, counted from what was seen alone', () => {
 /** The lists of voters of whom, by their own list, more than half name this member. */
 function listsThatLead(at: Situation, id: MemberId | null): readonly (readonly ListedMember[])[] {
   const statuses = [...(at.answers ?? [])].flatMap(([, a]) => (a.kind === 'status' ? [a] : []));
-  return statuses.flatMap(({ list, clusterId }) => {
-    const voters = (list ?? []).filter(({ learner }) => !learner);
+  return statuses.flatMap(({ memberList, clusterId }) => {
+    const voters = (memberList ?? []).filter(({ learner }) => !learner);
     const naming = statuses.filter(
-      (a) => a.list?.length === list?.length && a.clusterId === clusterId && a.leader === id,
+      (a) =>
+        a.memberList?.length === memberList?.length && a.clusterId === clusterId && a.leader === id,
     );
     const named = voters.filter((voter) => naming.some((a) => a.id === voter.id));
     const isVoter = voters.some((voter) => voter.id === id);
@@ -371,7 +381,7 @@ function proven(of: {
   const { at, seen, voters, leader } = of;
   const good = seen.filter(({ pod, a }) => {
     const proof = at.proof?.get(pod);
-    const still = proof?.after?.leader === leader && proof.after.id === a.id;
+    const still = proof?.statusAfterRead?.leader === leader && proof.statusAfterRead.id === a.id;
     return a.leader === leader && proof?.served === true && still;
   });
   return voters.filter(({ id }) => good.some(({ a }) => a.id === id)).length;

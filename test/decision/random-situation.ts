@@ -16,7 +16,7 @@ export const NOW_MS = Date.UTC(2026, 0, 15, 12);
 
 /** What one pod of a random cluster is like; mostly sound, with faults thrown in. */
 interface PodSketch {
-  readonly answer: 'status' | 'silent' | 'refused';
+  readonly answer: 'status' | 'silent' | 'error';
   readonly names: 'leader' | 'nobody' | 'itself' | 'next';
   readonly list: 'agreed' | 'other' | 'absent';
   readonly foreign: boolean;
@@ -56,7 +56,7 @@ function oneIn(n: number): fc.Arbitrary<boolean> {
 }
 
 const podSketch: fc.Arbitrary<PodSketch> = fc.record({
-  answer: weighted([24, 'status'], [3, 'silent'], [1, 'refused']),
+  answer: weighted([24, 'status'], [3, 'silent'], [1, 'error']),
   names: weighted([45, 'leader'], [1, 'nobody'], [1, 'itself'], [1, 'next']),
   list: weighted([45, 'agreed'], [1, 'other'], [1, 'absent']),
   foreign: oneIn(40),
@@ -153,7 +153,11 @@ const targetSketch = fc.record({
     [1, { reason: 'ok', until: 'tomorrow' }],
     [1, { reason: null, until: '2026-01-15T12:00:01Z' }],
   ),
-  down: weighted([14, null], [1, 'ContainersEnded' as const], [1, 'NodeOutOfService' as const]),
+  downCause: weighted(
+    [14, null],
+    [1, 'ContainersEnded' as const],
+    [1, 'NodeOutOfService' as const],
+  ),
   data: weighted(
     [4, { kind: 'retained' as const }],
     [1, { kind: 'lost' as const, where: 'on an emptyDir' }],
@@ -196,7 +200,7 @@ function scenesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<Scene> {
         [12, null],
         [1, 'OutOfTime'],
         [1, 'LedgerUnavailable'],
-        [1, 'Unread'],
+        [1, 'ReadFailed'],
         [1, 'Misconfigured'],
       ),
     })
@@ -359,13 +363,18 @@ function reservationsOf(
   const to = sketch.handOffTo === null ? null : (members[sketch.handOffTo]?.id ?? null);
   const all: Reservation[] = others.map((i, nth) => ({
     pod: podName(i),
-    own: false,
+    isForTarget: false,
     ageMs: 10_000,
     reason: 'Spared',
     handOffTo: nth === 0 ? to : null,
   }));
   if (sketch.own === null) return all;
-  const own = { pod: podName(target), own: true, ageMs: sketch.own, reason: sketch.ownReason };
+  const own = {
+    pod: podName(target),
+    isForTarget: true,
+    ageMs: sketch.own,
+    reason: sketch.ownReason,
+  };
   return [...all, { ...own, handOffTo: others.length === 0 && to !== idOf(target) ? to : null }];
 }
 
@@ -376,7 +385,7 @@ function handOffOf(kind: string): Situation['handOff'] {
 
 function obstacleOf(kind: string | null): Situation['obstacle'] {
   if (kind === 'LedgerUnavailable') return { kind, cause: 'connection refused' };
-  if (kind === 'Unread') return { kind, cause: 'a Secret could not be read' };
+  if (kind === 'ReadFailed') return { kind, cause: 'a Secret could not be read' };
   if (kind === 'Misconfigured') return { kind, cause: 'a Secret is missing' };
   return kind === 'OutOfTime' ? { kind } : null;
 }
@@ -396,7 +405,7 @@ function answerOf({ sketch, members, leader }: Numbered, i: number): Answer {
     kind: 'status',
     id,
     clusterId: one.foreign ? 'f00' : 'c1',
-    list: lists[one.list],
+    memberList: lists[one.list],
     leader: sketch.mood === 'leaderless' ? null : named[one.names],
     term: 7n,
     raftIndex: 100_000n - unreceived(one.lag),
@@ -414,22 +423,34 @@ function unreceived(lag: number): bigint {
 
 function proofOf({ sketch, leader }: Numbered, i: number): ProofAnswer | null {
   const one = pod(sketch, i);
-  const after = { id: idOf(one.twin ? i + 1 : i), clusterId: 'c1', leader };
+  const statusAfterRead = { id: idOf(one.twin ? i + 1 : i), clusterId: 'c1', leader };
   switch (one.proof) {
     case 'good':
-      return { served: true, after, cause: null };
+      return { served: true, statusAfterRead, cause: null };
     case 'unserved':
-      return { served: false, after, cause: 'etcdserver: request timed out' };
+      return { served: false, statusAfterRead, cause: 'etcdserver: request timed out' };
     case 'noAfter':
-      return { served: true, after: null, cause: 'connection reset' };
+      return { served: true, statusAfterRead: null, cause: 'connection reset' };
     case 'leader':
-      return { served: true, after: { ...after, leader: null }, cause: null };
+      return { served: true, statusAfterRead: { ...statusAfterRead, leader: null }, cause: null };
     case 'target':
-      return { served: true, after: { ...after, leader: idOf(sketch.target) }, cause: null };
+      return {
+        served: true,
+        statusAfterRead: { ...statusAfterRead, leader: idOf(sketch.target) },
+        cause: null,
+      };
     case 'id':
-      return { served: true, after: { ...after, id: parseMemberId('dead') }, cause: null };
+      return {
+        served: true,
+        statusAfterRead: { ...statusAfterRead, id: parseMemberId('dead') },
+        cause: null,
+      };
     case 'cluster':
-      return { served: true, after: { ...after, clusterId: 'f00' }, cause: null };
+      return {
+        served: true,
+        statusAfterRead: { ...statusAfterRead, clusterId: 'f00' },
+        cause: null,
+      };
     case 'absent':
       return null;
   }

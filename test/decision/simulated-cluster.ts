@@ -204,7 +204,7 @@ export class SimulatedCluster {
       kind: 'status',
       id: member.id,
       clusterId: CLUSTER_ID,
-      list: this.#list(),
+      memberList: this.#list(),
       leader: member.names,
       term: BigInt(member.term),
       raftIndex: 100n,
@@ -231,7 +231,7 @@ export class SimulatedCluster {
     return this.#leads(leader) && leader.term === member.term;
   }
 
-  afterRead(member: Member): ProofAnswer['after'] {
+  afterRead(member: Member): ProofAnswer['statusAfterRead'] {
     const status = this.status(member);
     if (status.kind !== 'status') return null;
     return { id: status.id, clusterId: status.clusterId, leader: status.leader };

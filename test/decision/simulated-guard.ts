@@ -248,7 +248,7 @@ export class SimulatedGuard {
       unscheduled: false,
       finished: false,
       breakGlass: null,
-      down: this.#world.containersDown.has(target.pod) ? 'ContainersEnded' : null,
+      downCause: this.#world.containersDown.has(target.pod) ? 'ContainersEnded' : null,
       data:
         this.#world.surroundings.onEmptyDirs && this.#world.design.data
           ? { kind: 'lost', where: 'on an emptyDir' }
@@ -306,7 +306,7 @@ export class SimulatedGuard {
   #seen({ pod, uid, atMs, reason, handOffTo }: LedgerEntry): Reservation {
     return {
       pod,
-      own: uid === this.#ask.uid,
+      isForTarget: uid === this.#ask.uid,
       ageMs: this.#ageMs(atMs),
       reason,
       handOffTo: this.#world.design.candidates ? handOffTo : null,
@@ -343,7 +343,7 @@ export class SimulatedGuard {
       const served = !design.proof || (!cut && cluster.serves(member));
       if (served) this.#seenAt = cluster.moment;
       yield* this.#pause();
-      proof.set(pod, { served, after: cluster.afterRead(member), cause: null });
+      proof.set(pod, { served, statusAfterRead: cluster.afterRead(member), cause: null });
     }
     return proof;
   }
@@ -353,7 +353,7 @@ export class SimulatedGuard {
     yield* this.#pause();
     if (reserve !== 'no') return this.#write(reason, null) !== null;
     const own = this.#world.entries.find(({ uid }) => uid === this.#ask.uid);
-    const relies = situation.answers !== null && situation.reservations.some((r) => r.own);
+    const relies = situation.answers !== null && situation.reservations.some((r) => r.isForTarget);
     if (!relies || !this.#world.design.keep) return true;
     if (own === undefined || !this.#lives(own)) return false;
     this.#replace(own, { ...own, reliedOn: true });

@@ -41,5 +41,5 @@ test('every reason has a row', () => {
 
 test('rule ids are unique, and every rule says why', () => {
   expect(new Set(RULES.map(({ id }) => id)).size).toBe(RULES.length);
-  expect(RULES.filter(({ why }) => why.trim() === '')).toEqual([]);
+  expect(RULES.filter(({ description }) => description.trim() === '')).toEqual([]);
 });

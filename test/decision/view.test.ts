@@ -37,7 +37,7 @@ test('the view of a round is made once, and anew whenever it would look differen
   );
 
   const reservations = [
-    { pod: 'c', own: false, ageMs: 1000, reason: 'Spared', handOffTo: null } as const,
+    { pod: 'c', isForTarget: false, ageMs: 1000, reason: 'Spared', handOffTo: null } as const,
   ];
   const reserved = getClusterView({ ...situation, reservations });
   expect(reserved?.healthyVoters).toBe(2);

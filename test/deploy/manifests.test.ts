@@ -348,7 +348,7 @@ describe('the component restarts', () => {
     op: z.literal('add'),
     path: z.literal('/webhooks/-'),
     value: z.looseObject({
-      clientConfig: z.object({ service: z.looseObject({ path: z.literal(PATHS.reviews) }) }),
+      clientConfig: z.object({ service: z.looseObject({ path: z.literal(PATHS.pods) }) }),
       matchConditions: z.tuple([z.object({ expression: z.string() })]),
     }),
   });

@@ -39,7 +39,7 @@ const known: ReadonlyMap<string, Labels> = new Map([
 
 /** Node's own, which have no labels of which we make use. */
 async function defaultMetrics(): Promise<readonly string[]> {
-  const { body } = await new Metrics('1.2.3').exposition('');
+  const { body } = await new Metrics('1.2.3').renderExposition('');
   return [...body.matchAll(/^# TYPE ((?:process|nodejs)_\w+)/gm)].map(([, name = '']) => name);
 }
 

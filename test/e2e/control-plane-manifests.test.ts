@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SETTINGS } from '../../src/addons/discovery/init/distributions.ts';
+import { SETTINGS_BY_DISTRIBUTION } from '../../src/addons/discovery/init/distributions.ts';
 import { buildOwnInstallPatches } from '../../src/addons/discovery/init/stand-ins.ts';
 import { only, renderTogether } from '../deploy/manifests.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
@@ -8,7 +8,7 @@ import { parseDeployment, parseNamespace } from '../../src/objects/kinds.ts';
 const PLANE = {
   distribution: 'kubeadm',
   nodes: ['a', 'b', 'c'],
-  settings: SETTINGS.kubeadm,
+  settings: SETTINGS_BY_DISTRIBUTION.kubeadm,
   addresses: {},
   obstacles: [],
 } as const;

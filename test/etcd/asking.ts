@@ -9,7 +9,11 @@ import type { EtcdMethod, EtcdRequestObserver, MemberEndpoint } from '../../src/
 export class Observations implements EtcdRequestObserver {
   readonly requests: { method: EtcdMethod; outcome: string; seconds: number }[] = [];
 
-  etcdRequest(method: EtcdMethod, outcome: 'ok' | 'error' | 'timeout', seconds: number): void {
+  observeEtcdRequest(
+    method: EtcdMethod,
+    outcome: 'ok' | 'error' | 'timeout',
+    seconds: number,
+  ): void {
     this.requests.push({ method, outcome, seconds });
   }
 

@@ -16,7 +16,7 @@ const CLIENT = new Etcd3();
 CLIENT.mock({ exec: async () => JSON.parse('{"token":"issued"}') });
 
 function refusal(message: string): Failure {
-  return { kind: 'refused', message, connection: 'fine' };
+  return { kind: 'error', message, connection: 'intact' };
 }
 
 /** A member that refuses Status with these words, one a request, and then answers it. */

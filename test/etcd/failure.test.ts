@@ -13,13 +13,13 @@ describe('failureOf', () => {
 
   // As etcd3 1.1.2 on grpc-js 1.14 words them.
   it.each([
-    ['refused', 'permission denied', 'fine', '7 PERMISSION_DENIED: etcdserver: permission denied'],
-    ['refused', 'user name is empty', 'fine', '3 INVALID_ARGUMENT: etcdserver: user name is empty'],
-    ['refused', 'no leader', 'fine', '14 UNAVAILABLE: etcdserver: no leader'],
-    ['refused', 'request timed out', 'fine', '14 UNAVAILABLE: etcdserver: request timed out'],
-    ['refused', 'too many requests', 'fine', '8 RESOURCE_EXHAUSTED: etcdserver: too many requests'],
-    ['refused', 'not leader', 'fine', '9 FAILED_PRECONDITION: etcdserver: not leader'],
-    ['refused', 'unknown service X', 'fine', '12 UNIMPLEMENTED: unknown service X'],
+    ['error', 'permission denied', 'intact', '7 PERMISSION_DENIED: etcdserver: permission denied'],
+    ['error', 'user name is empty', 'intact', '3 INVALID_ARGUMENT: etcdserver: user name is empty'],
+    ['error', 'no leader', 'intact', '14 UNAVAILABLE: etcdserver: no leader'],
+    ['error', 'request timed out', 'intact', '14 UNAVAILABLE: etcdserver: request timed out'],
+    ['error', 'too many requests', 'intact', '8 RESOURCE_EXHAUSTED: etcdserver: too many requests'],
+    ['error', 'not leader', 'intact', '9 FAILED_PRECONDITION: etcdserver: not leader'],
+    ['error', 'unknown service X', 'intact', '12 UNIMPLEMENTED: unknown service X'],
     ['timeout', 'no answer in time', 'lost', '4 DEADLINE_EXCEEDED: Deadline exceeded after 1.502s'],
     ['unreachable', 'connection lost', 'lost', '14 UNAVAILABLE: Connection dropped'],
     [
@@ -30,7 +30,7 @@ describe('failureOf', () => {
     ],
     // It runs, and does not like what the proxy sends.
     [
-      'refused',
+      'error',
       'upstream connect error or disconnect/reset before headers. reset reason: connection termination',
       'lost',
       '14 UNAVAILABLE: upstream connect error or disconnect/reset before headers. reset reason: connection termination',
@@ -55,61 +55,61 @@ describe('failureOf', () => {
       '14 UNAVAILABLE: Name resolution failed for target dns:no-such.invalid:2379',
     ],
     [
-      'refused',
+      'error',
       'the request could not be sent',
       'not-tried',
       '14 UNAVAILABLE: Channel closed before call started',
     ],
     [
-      'refused',
+      'error',
       'the request could not be sent',
       'not-tried',
       `${NO_CONNECTION}null. Resolution note: `,
     ],
     [
-      'refused',
+      'error',
       'it closed the connection at once (does it want TLS?)',
       'lost',
       `${NO_CONNECTION}Failed to connect (2026-11-21T09:07:15.372Z). Resolution note: `,
     ],
     [
-      'refused',
+      'error',
       'TLS: it closed the connection during the handshake (does it speak TLS?)',
       'lost',
       `${NO_CONNECTION}Error: Client network socket disconnected before secure TLS connection was established. Resolution note: `,
     ],
     [
-      'refused',
+      'error',
       "TLS: Hostname/IP does not match certificate's altnames: IP: 127.0.0.1 is not in the cert's list:",
       'lost',
       `${NO_CONNECTION}Error [ERR_TLS_CERT_ALTNAME_INVALID]: Hostname/IP does not match certificate's altnames: IP: 127.0.0.1 is not in the cert's list: . Resolution note: `,
     ],
     [
-      'refused',
+      'error',
       'TLS: it answers without TLS',
       'lost',
       `${NO_CONNECTION}Error: 402DC5:error:0A00010B:SSL routines:tls_validate_record_header:wrong version number:../x.c:77:\n. Resolution note: `,
     ],
     [
-      'refused',
+      'error',
       'TLS: it refuses our side (bad certificate)',
       'lost',
       `${NO_CONNECTION}Error: 409D25:error:0A000412:SSL routines:ssl3_read_bytes:ssl/tls alert bad certificate:../rec_layer_s3.c:918:SSL alert number 42\n. Resolution note: `,
     ],
     [
-      'refused',
+      'error',
       'TLS: unable to verify the first certificate',
       'lost',
       `${NO_CONNECTION}Error: unable to verify the first certificate; if the root CA is installed locally, try running Node.js with --use-system-ca. Resolution note: `,
     ],
     [
-      'refused',
+      'error',
       'it does not speak gRPC',
       'lost',
       `${NO_CONNECTION}Protocol error (2026-11-21T09:07:15.396Z). Resolution note: `,
     ],
-    ['refused', 'Call cancelled', 'lost', '1 CANCELLED: Call cancelled'],
-    ['refused', 'something new', 'fine', 'something new'],
+    ['error', 'Call cancelled', 'lost', '1 CANCELLED: Call cancelled'],
+    ['error', 'something new', 'intact', 'something new'],
   ])('%s: %s (%s)', (kind, message, connection, thrown) => {
     expect(classifyError(new Error(thrown))).toMatchObject({ kind, message, connection });
   });
@@ -125,16 +125,16 @@ describe('failureOf', () => {
     [undefined, '14 UNAVAILABLE: etcdserver: no leader'],
     [undefined, '14 UNAVAILABLE: Connection dropped'],
   ])('names the rejected setting %s: %s', (rejected, thrown) => {
-    expect(classifyError(new Error(thrown)).rejected).toBe(rejected);
+    expect(classifyError(new Error(thrown)).rejectedSetting).toBe(rejected);
   });
 
   it('takes whatever is thrown', () => {
-    expect(classifyError('x')).toEqual({ kind: 'refused', message: 'x', connection: 'fine' });
+    expect(classifyError('x')).toEqual({ kind: 'error', message: 'x', connection: 'intact' });
   });
 
   it('does not mistake an answer that mentions a broken connection for silence', () => {
     const answer = new Error('2 UNKNOWN: proxy: connect ECONNREFUSED');
-    expect(classifyError(answer)).toMatchObject({ kind: 'refused' });
+    expect(classifyError(answer)).toMatchObject({ kind: 'error' });
   });
 });
 
@@ -142,7 +142,7 @@ describe('failureOfLookUp', () => {
   it.each([
     ['unreachable', 'ENOTFOUND', 'name does not resolve'],
     ['unreachable', 'EAI_AGAIN', 'name does not resolve (no name server answers)'],
-    ['refused', 'EMFILE', 'name look-up failed: EMFILE'],
+    ['error', 'EMFILE', 'name look-up failed: EMFILE'],
   ])('%s: %s', (kind, code, message) => {
     const error = Object.assign(new Error('getaddrinfo'), { code });
     expect(classifyLookupError(error)).toMatchObject({ kind, message });

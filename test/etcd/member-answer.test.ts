@@ -38,7 +38,7 @@ describe('statusIn', () => {
       kind: 'status',
       id: '995ca',
       clusterId: 'ffffffffffffffff',
-      list: null,
+      memberList: null,
       leader: '11',
       term: 4n,
       raftIndex: 9_007_199_254_740_993n,

@@ -42,7 +42,7 @@ it('is out of time when the leader says so first', async () => {
 
 it('is refused in the words of the leader for any other reason', async () => {
   expect(await moved('not leader')).toMatchObject({
-    code: 'refused',
+    code: 'error',
     message: 'MoveLeader at etcd-0: not leader',
   });
 });

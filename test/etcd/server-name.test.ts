@@ -15,8 +15,8 @@ const REFUSED = {
   'grpc-message': 'etcdserver: heard',
 } as const;
 
-const HEARD = 'refused: heard';
-const MISMATCH = /^refused: TLS: Hostname\/IP does not match certificate's altnames: /;
+const HEARD = 'error: heard';
+const MISMATCH = /^error: TLS: Hostname\/IP does not match certificate's altnames: /;
 
 let authority: CertificateAuthority;
 
@@ -99,7 +99,7 @@ describe('a member that is asked by its IP', () => {
   ])('is refused with %s', async (_what, names, commonName) => {
     const port = await members.start(names, commonName);
     const { heard } = await asked(`127.0.0.1:${port}`, null);
-    expect(heard).toMatch(/^refused: TLS: Hostname\/IP does not match/);
+    expect(heard).toMatch(/^error: TLS: Hostname\/IP does not match/);
   });
 });
 
@@ -166,5 +166,5 @@ it('a member that signs for itself is believed only where certificates are not c
   const port = await members.start(['elsewhere']);
   expect((await asked(`127.0.0.1:${port}`, null, { insecureSkipVerify: true })).heard).toBe(HEARD);
   authority = await CertificateAuthority.create('another');
-  expect((await asked(`127.0.0.1:${port}`, 'elsewhere')).heard).toMatch(/^refused: TLS: /);
+  expect((await asked(`127.0.0.1:${port}`, 'elsewhere')).heard).toMatch(/^error: TLS: /);
 });

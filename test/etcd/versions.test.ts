@@ -134,7 +134,7 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
       appliedIndex: INDEX,
       corrupt: [],
       noSpace: [],
-      list: [
+      memberList: [
         {
           id: '1',
           name: 'etcd-1',
@@ -169,7 +169,7 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
     expect(await ask({ leader: 2n, applied: 0n, members })).toMatchObject({
       leader: '2',
       appliedIndex: 0n,
-      list: [{ learner: true }, { learner: false }],
+      memberList: [{ learner: true }, { learner: false }],
     });
   });
 
@@ -179,10 +179,10 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
     const proof = await etcd.prove([endpoint], 10_000);
     expect(proof.get('etcd-1')).toMatchObject({
       served: true,
-      after: { id: '1', clusterId: '63', leader: '1' },
+      statusAfterRead: { id: '1', clusterId: '63', leader: '1' },
     });
-    const { list } = statusOf(await etcd.ask([endpoint], 10_000), 'etcd-1');
-    const [own] = list ?? [];
+    const { memberList } = statusOf(await etcd.ask([endpoint], 10_000), 'etcd-1');
+    const [own] = memberList ?? [];
     if (own === undefined) throw new Error('no list');
     await expect(etcd.moveLeader(endpoint, own.id, 10_000)).resolves.toBeUndefined();
   });

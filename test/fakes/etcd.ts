@@ -119,11 +119,11 @@ export class FakeEtcd implements EtcdCluster {
 
   async moveLeader(leader: MemberEndpoint, to: MemberId, withinMs: number): Promise<void> {
     await this.#enter('moveLeader');
-    if (this.whenMoved === 'fails') throw new EtcdRequestError('refused', 'not leader');
+    if (this.whenMoved === 'fails') throw new EtcdRequestError('error', 'not leader');
     if (this.whenMoved !== 'hangs' && this.whenMoved !== 'ignores') {
       const target = this.members.find(({ id }) => id === to);
       if (target === undefined || this.member(leader.pod).id !== this.#leaderNow()) {
-        throw new EtcdRequestError('refused', 'not leader');
+        throw new EtcdRequestError('error', 'not leader');
       }
       this.#leader = to;
       this.moves.push(target.pod);
@@ -174,12 +174,12 @@ export class FakeEtcd implements EtcdCluster {
     if (!member.running) return { kind: 'silent', cause: 'connection refused' };
     if (member.reach === 'hangs') return { kind: 'silent', cause: 'timed out', timedOut: true };
     if (member.reach === 'forbids')
-      return { kind: 'refused', cause: 'permission denied', rejected: 'login' };
+      return { kind: 'error', cause: 'permission denied', rejectedSetting: 'login' };
     return {
       kind: 'status',
       id: member.id,
       clusterId: CLUSTER_ID,
-      list: this.#list(),
+      memberList: this.#list(),
       leader: this.#namedBy(member),
       term: 7n,
       raftIndex: RAFT_INDEX,
@@ -193,12 +193,12 @@ export class FakeEtcd implements EtcdCluster {
   #proofOf(endpoint: MemberEndpoint): ProofAnswer {
     const member = this.#at(endpoint);
     if (member?.running !== true || member.reach !== 'answers') {
-      return { served: false, after: null, cause: 'timed out' };
+      return { served: false, statusAfterRead: null, cause: 'timed out' };
     }
     const leader = this.#namedBy(member);
     return {
       served: this.#leaderNow() !== null,
-      after: { id: member.id, clusterId: CLUSTER_ID, leader },
+      statusAfterRead: { id: member.id, clusterId: CLUSTER_ID, leader },
       cause: null,
     };
   }

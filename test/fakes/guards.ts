@@ -86,7 +86,7 @@ function fakeGuard({ guard, selector, pods }: LoadedGuard, etcd: EtcdCluster) {
       object: { metadata: { namespace, name: guard.name }, spec: { selector } },
       cluster: clusterFor(''),
       pods: pods.map(({ name }) => buildPodFromName(namespace, name)),
-      unprotected: null,
+      protectionGap: null,
       accepted: buildGuardingCondition(pods.length),
       buildStatus(answered, now) {
         const found = answered === null ? { failure: 'it was not asked' } : { ...answered, pods };

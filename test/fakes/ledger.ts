@@ -33,7 +33,7 @@ export class FakeLedger {
         pod,
         reason,
         handOffTo,
-        own: pod === target,
+        isForTarget: pod === target,
         ageMs: performance.now() - madeAtMs,
         expiresInMs: endsAtMs - performance.now(),
       })),

@@ -99,7 +99,7 @@ export class LyingEtcd implements EtcdCluster {
     const member = this.#member(pod);
     if (member.kind === 'liar') return;
     if (member.kind === 'silent') throw new EtcdRequestError('timeout', 'no answer');
-    if (member.id !== this.leader) throw new EtcdRequestError('refused', 'not leader');
+    if (member.id !== this.leader) throw new EtcdRequestError('error', 'not leader');
     this.leader = BigInt(`0x${to}`).toString();
   }
 

@@ -125,7 +125,7 @@ test.each([false, true])(
         appliedIndex: 5_000n,
         corrupt: [],
         noSpace: [],
-        list: [
+        memberList: [
           {
             id: '1',
             name: 'etcd-0',

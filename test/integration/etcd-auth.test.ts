@@ -78,7 +78,7 @@ describe('authentication', () => {
     const client = reader(auth);
     expect(await client.read('etcd-0')).toMatchObject({
       ok: false,
-      failure: { kind: 'refused', message, rejected: 'login' },
+      failure: { kind: 'error', message, rejectedSetting: 'login' },
     });
     client.close();
   });
@@ -89,13 +89,13 @@ describe('a cluster with authentication', () => {
     const isOpen = (await askGateway(cluster.endpoints, 'maintenance/status', {})).length > 0;
     const kind = isOpen
       ? 'status'
-      : 'refused: this etcd wants a user for Status, and none is configured (user name is empty)';
+      : 'error: this etcd wants a user for Status, and none is configured (user name is empty)';
     const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
     const endpoints = endpointsOf(cluster.members);
     expect(Object.values(kindsOf(await etcd.ask(endpoints, 5000)))).toEqual([kind, kind, kind]);
-    const after = isOpen ? { leader: (await cluster.leader()).id } : null;
+    const statusAfterRead = isOpen ? { leader: (await cluster.leader()).id } : null;
     for (const answer of (await etcd.prove(endpoints, 5000)).values()) {
-      expect(answer).toMatchObject({ served: true, after });
+      expect(answer).toMatchObject({ served: true, statusAfterRead });
     }
     etcd.close();
   });
@@ -110,7 +110,7 @@ describe('a cluster with authentication', () => {
     });
     const leader = await cluster.leader();
     for (const answer of (await etcd.prove(endpoints, 5000)).values()) {
-      expect(answer).toMatchObject({ served: true, after: { leader: leader.id } });
+      expect(answer).toMatchObject({ served: true, statusAfterRead: { leader: leader.id } });
     }
     etcd.close();
   });
@@ -121,7 +121,7 @@ describe('a cluster with authentication', () => {
     const others = cluster.members.filter(({ name }) => name !== leader.name);
     await Promise.all(others.map(({ name }) => cluster.killMember(name)));
     const proof = await etcd.prove(endpointsOf([leader]), 1000);
-    expect(proof.get(leader.name)).toMatchObject({ served: false, after: null });
+    expect(proof.get(leader.name)).toMatchObject({ served: false, statusAfterRead: null });
     await Promise.all(others.map(({ name }) => cluster.restartMember(name)));
     etcd.close();
   });

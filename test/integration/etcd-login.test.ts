@@ -88,7 +88,7 @@ describe('a client certificate whose common name is no user', () => {
     expect(outcomes['etcd-0']).toMatchObject({
       ok: false,
       failure: {
-        kind: 'refused',
+        kind: 'error',
         message:
           "this etcd wants a user for MoveLeader: the client certificate's common name is not one, and no other is configured (user name not found)",
       },
@@ -103,7 +103,7 @@ describe('a client certificate whose common name is no user', () => {
     const [at] = endpointsOf([leader]);
     if (follower === undefined || at === undefined) throw new Error('no followers');
     for (const answer of (await etcd.prove(endpoints, 5000)).values()) {
-      expect(answer).toMatchObject({ served: true, after: { leader: leader.id } });
+      expect(answer).toMatchObject({ served: true, statusAfterRead: { leader: leader.id } });
     }
     await etcd.moveLeader(at, parseMemberId(follower.id), 5000);
     expect((await cluster.leader()).name).toBe(follower.name);

@@ -54,7 +54,7 @@ describe('a plain cluster', () => {
       });
       expect(answer.raftIndex).toBeGreaterThan(0n);
       expect(answer.appliedIndex).toBe(answer.raftIndex);
-      const listed = answer.list?.find(({ id }) => id === member.id);
+      const listed = answer.memberList?.find(({ id }) => id === member.id);
       expect(listed).toEqual({
         id: member.id,
         name: member.name,
@@ -63,7 +63,7 @@ describe('a plain cluster', () => {
         clientAddresses: [member.address],
         hosts: [member.host],
       });
-      expect(answer.list).toHaveLength(3);
+      expect(answer.memberList).toHaveLength(3);
     }
     expect(observed.summary).toEqual([
       ...Array.from({ length: 3 }, () => 'MemberList ok'),
@@ -78,7 +78,7 @@ describe('a plain cluster', () => {
     for (const { name, id } of cluster.members) {
       expect(proof.get(name)).toEqual({
         served: true,
-        after: { id, clusterId, leader: leader.id },
+        statusAfterRead: { id, clusterId, leader: leader.id },
         cause: null,
       });
     }
@@ -201,13 +201,13 @@ describe('moving the leadership', () => {
       etcd.moveLeader(at(follower.name), parseMemberId(leader.id), 5000),
     ).rejects.toMatchObject({
       name: 'EtcdRequestError',
-      code: 'refused',
+      code: 'error',
       message: `MoveLeader at ${follower.name}: not leader`,
     });
     await expect(
       etcd.moveLeader(at(leader.name), parseMemberId('abc'), 5000),
     ).rejects.toMatchObject({
-      code: 'refused',
+      code: 'error',
       message: `MoveLeader at ${leader.name}: bad leader transferee`,
     });
     await expect(
@@ -266,7 +266,7 @@ describe('members that go and come back', () => {
     }
     expect((await etcd.prove(endpoints, 1000)).get('etcd-1')).toEqual({
       served: false,
-      after: null,
+      statusAfterRead: null,
       cause: 'linearizable read: connection refused',
     });
     await cluster.restartMember('etcd-1');
@@ -301,7 +301,7 @@ describe('members that go and come back', () => {
     expect(proof.get(leader.name)?.served).toBe(true);
     expect(proof.get(paused.name)).toEqual({
       served: false,
-      after: null,
+      statusAfterRead: null,
       cause: 'linearizable read: no answer within 0.6 s',
     });
     cluster.resumeMember(paused.name);
@@ -319,9 +319,9 @@ describe('members that go and come back', () => {
       return status.leader === null && status;
     });
     expect(answer).toMatchObject({ id: other.id, leader: null });
-    expect(answer.list).toHaveLength(3);
+    expect(answer.memberList).toHaveLength(3);
     const proof = await etcd.prove(endpointsOf([other]), 700);
-    expect(proof.get(other.name)).toMatchObject({ served: false, after: null });
+    expect(proof.get(other.name)).toMatchObject({ served: false, statusAfterRead: null });
     await Promise.all([cluster.restartMember(leader.name), cluster.restartMember(one.name)]);
     await cluster.waitHealthy();
   });
@@ -335,17 +335,19 @@ describe('a learner', () => {
       const learner = await other.addLearner();
       const endpoints = endpointsOf(other.members);
       const answers = await etcd.ask(endpoints, 5000);
-      const { list } = statusOf(answers, 'etcd-0');
+      const { memberList } = statusOf(answers, 'etcd-0');
       // Lists are in the order of ids, which differ from run to run.
-      const learners = Object.fromEntries(list?.map(({ name, learner: is }) => [name, is]) ?? []);
+      const learners = Object.fromEntries(
+        memberList?.map(({ name, learner: is }) => [name, is]) ?? [],
+      );
       expect(learners).toEqual({ 'etcd-0': false, [learner.name]: true });
       // It answers Status alone.
-      expect(statusOf(answers, learner.name)).toMatchObject({ id: learner.id, list: null });
+      expect(statusOf(answers, learner.name)).toMatchObject({ id: learner.id, memberList: null });
       const proof = await etcd.prove(endpoints, 2000);
       expect(proof.get('etcd-0')?.served).toBe(true);
       expect(proof.get(learner.name)).toEqual({
         served: false,
-        after: null,
+        statusAfterRead: null,
         cause: 'linearizable read: rpc not supported for learner',
       });
     } finally {

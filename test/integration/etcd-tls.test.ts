@@ -50,7 +50,7 @@ describe('TLS with client certificates', () => {
     expect(await asked({ ...settings, serverName })).toEqual(ALL_ANSWER);
     const wrong = await asked({ ...settings, serverName: 'etcd-1.etcd.default.svc' });
     expect(wrong).toMatchObject({
-      'etcd-0': expect.stringMatching(/^refused: TLS: Hostname\/IP does not match/),
+      'etcd-0': expect.stringMatching(/^error: TLS: Hostname\/IP does not match/),
       'etcd-1': 'status',
     });
   });
@@ -60,7 +60,7 @@ describe('TLS with client certificates', () => {
     const endpoints = endpointsOf(cluster.members);
     const leader = await cluster.leader();
     const proof = await etcd.prove(endpoints, 5000);
-    expect([...proof.values()].map(({ after }) => after?.leader)).toEqual([
+    expect([...proof.values()].map(({ statusAfterRead }) => statusAfterRead?.leader)).toEqual([
       leader.id,
       leader.id,
       leader.id,
@@ -76,13 +76,13 @@ describe('TLS with client certificates', () => {
 
   it('is refused, not silent, without a client certificate', async () => {
     expect(await asked({ ...settings, cert: null, key: null })).toEqual(
-      all(expect.stringMatching(/^refused: TLS: it refuses our side \(.*certificate/)),
+      all(expect.stringMatching(/^error: TLS: it refuses our side \(.*certificate/)),
     );
   });
 
   it('is refused, not silent, by an authority that is not trusted', async () => {
     expect(await asked({ ...settings, ca: null })).toEqual(
-      all(expect.stringMatching(/^refused: TLS: .*certificate/)),
+      all(expect.stringMatching(/^error: TLS: .*certificate/)),
     );
   });
 
@@ -91,16 +91,18 @@ describe('TLS with client certificates', () => {
     const etcd = connectEtcd({ tls: { ...settings, ca }, auth: null }, new Observations());
     const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
     etcd.close();
-    expect(Object.fromEntries(answers)).toMatchObject(all({ kind: 'refused', rejected: 'tls' }));
+    expect(Object.fromEntries(answers)).toMatchObject(
+      all({ kind: 'error', rejectedSetting: 'tls' }),
+    );
   });
 
   it('is refused, not silent, without TLS', async () => {
-    expect(await asked(null)).toEqual(all(expect.stringMatching(/^refused: .*TLS/)));
+    expect(await asked(null)).toEqual(all(expect.stringMatching(/^error: .*TLS/)));
   });
 
   it('says what is wrong with settings that are no certificates', async () => {
     expect(await asked({ ...settings, key: Buffer.from('nonsense') })).toEqual(
-      all(expect.stringMatching(/^refused: TLS settings that cannot be used: /)),
+      all(expect.stringMatching(/^error: TLS settings that cannot be used: /)),
     );
   });
 });

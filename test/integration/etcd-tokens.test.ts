@@ -65,13 +65,16 @@ describe('a rejected token leads to a new login', { timeout: 120_000 }, () => {
     await cluster.restartMember(name);
     const answers = await etcd.ask(endpoints, TIMEOUT_MS);
     expect(kindsOf(answers)).toEqual(ALL_ANSWER);
-    expect(statusOf(answers, name).list).toHaveLength(3);
+    expect(statusOf(answers, name).memberList).toHaveLength(3);
     expect(takeFailures()).toBeLessThanOrEqual(MAX_REJECTIONS);
 
     await cluster.restartMember(name);
     const leader = await cluster.leader();
     const proofs = await etcd.prove(endpoints, TIMEOUT_MS);
-    expect(proofs.get(name)).toMatchObject({ served: true, after: { leader: leader.id } });
+    expect(proofs.get(name)).toMatchObject({
+      served: true,
+      statusAfterRead: { leader: leader.id },
+    });
   });
 
   it('for MoveLeader', async () => {
@@ -138,7 +141,7 @@ it(
     await cluster.restartMember('etcd-0');
     await Promise.all([cluster.killMember('etcd-1'), cluster.killMember('etcd-2')]);
     expect((await etcd.ask(endpoints, 2000)).get('etcd-0')).toMatchObject({
-      kind: 'refused',
+      kind: 'error',
       cause: expect.stringMatching(/invalid auth token|authentication as 'root' failed/) as unknown,
     });
   },

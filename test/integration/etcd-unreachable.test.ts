@@ -105,7 +105,7 @@ describe('one member', () => {
     await connected(async (etcd) => {
       expect((await etcd.prove(besides(null), WITHIN_MS)).get('odd')).toEqual({
         served: false,
-        after: null,
+        statusAfterRead: null,
         cause: 'no address yet',
       });
     });
@@ -135,7 +135,7 @@ describe('one member', () => {
   });
 
   it('at an address that is none is not silent', async () => {
-    const expected = thrice(others("refused: 'etcd-2' is not host:port"));
+    const expected = thrice(others("error: 'etcd-2' is not host:port"));
     expect(await askRepeatedly('etcd-2')).toEqual(expected);
   });
 
@@ -145,7 +145,7 @@ describe('one member', () => {
     await once(server, 'listening');
     const address = server.address();
     const port = address !== null && typeof address === 'object' ? address.port : 0;
-    const expected = thrice(others('refused: it does not speak gRPC'));
+    const expected = thrice(others('error: it does not speak gRPC'));
     expect(await askRepeatedly(`127.0.0.1:${port}`)).toEqual(expected);
     server.closeAllConnections();
     server.close();

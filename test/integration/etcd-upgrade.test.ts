@@ -150,8 +150,8 @@ describe('a newer etcd', () => {
     const learner = await cluster.addLearner();
     const endpoints = endpointsOf(cluster.members);
     const answers = await etcd.ask(endpoints, 5_000);
-    const { list } = statusOf(answers, (await cluster.leader()).name);
-    expect(list?.filter((one) => one.learner).map(({ id }) => id)).toEqual([learner.id]);
+    const { memberList } = statusOf(answers, (await cluster.leader()).name);
+    expect(memberList?.filter((one) => one.learner).map(({ id }) => id)).toEqual([learner.id]);
     const proof = await etcd.prove(endpointsOf([learner]), 5_000);
     expect(proof.get(learner.name)).toMatchObject({ served: false });
   });

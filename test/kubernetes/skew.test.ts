@@ -50,8 +50,8 @@ function entries(): unknown {
 describe('beside replicas of another version', () => {
   test('their entries count, whatever else they say', () => {
     expect(toReservations(read().guard.ledger, 'a', NOW_MS)).toMatchObject([
-      { pod: 'etcd-1', own: false, ageMs: 7_089, reason: 'Spared', handOffTo: null },
-      { pod: 'etcd-2', own: false, ageMs: 6_089, reason: 'Spared', handOffTo: null },
+      { pod: 'etcd-1', isForTarget: false, ageMs: 7_089, reason: 'Spared', handOffTo: null },
+      { pod: 'etcd-2', isForTarget: false, ageMs: 6_089, reason: 'Spared', handOffTo: null },
     ]);
   });
 
@@ -100,10 +100,10 @@ describe('beside replicas of another version', () => {
     const seen = {
       object,
       status,
-      recorded: ledgerRead.guard.status,
-      reading: ledgerRead,
+      storedStatus: ledgerRead.guard.status,
+      snapshot: ledgerRead,
       ignoreMessages: false,
-      renewAfterMs: 60_000,
+      maxStatusAgeMs: 60_000,
       volumes: {},
     };
     expect(buildStatusWrite(seen)?.object).toMatchObject({

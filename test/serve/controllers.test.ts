@@ -35,7 +35,7 @@ test('a status that can’t be written is warned of every ten minutes', async ()
     log,
     metrics: new Metrics('test'),
     traces: await openTraces({}, { version: 'test', log }),
-    checkOperator: async ({ owner }) => ({ owner, kind: 'other' }),
+    checkOperator: async ({ owner }) => ({ owner, kind: 'not-operator' }),
     recordEvent: () => undefined,
     webhookConfiguration: 'etcd-guard',
     environment: {},

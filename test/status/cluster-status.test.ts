@@ -20,7 +20,7 @@ function alone(id: string): Answer {
     appliedIndex: 10n,
     corrupt: [],
     noSpace: [],
-    list: [{ id: member, name: id, learner: false, clientAddresses: [], hosts: [] }],
+    memberList: [{ id: member, name: id, learner: false, clientAddresses: [], hosts: [] }],
   };
 }
 
@@ -57,14 +57,14 @@ test('Reachable says why there is no member list in the words that refusals have
     status: 'False',
     reason: 'SeveralMemberLists',
     message: expect.stringContaining(
-      `${describeMissingMemberList('several')} (etcd-0 for cluster id a1; etcd-1 for cluster id a2)`,
+      `${describeMissingMemberList('conflicting')} (etcd-0 for cluster id a1; etcd-1 for cluster id a2)`,
     ),
   });
   const silent: Answer = { kind: 'silent', cause: 'connection refused' };
   expect(reachableOf({ 'etcd-0': silent })).toMatchObject({
     status: 'False',
     reason: 'NoAgreedMemberList',
-    message: `${describeMissingMemberList('none')}; etcd-0: connection refused`,
+    message: `${describeMissingMemberList('no-quorum')}; etcd-0: connection refused`,
   });
 });
 

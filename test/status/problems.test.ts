@@ -123,7 +123,7 @@ async function expectShownEverywhere(type: string, text: string): Promise<void> 
   const object = api.at('EtcdGuard', 'etcd');
   expect(toCachedGuard(object).overallHealth).toBe('trouble');
   const resolved = await reader.resolve(object, () => 1_000);
-  const snapshot = buildGuardSnapshot({ ...resolved, namespaceGuards: [], unprotected: null });
+  const snapshot = buildGuardSnapshot({ ...resolved, namespaceGuards: [], protectionGap: null });
   const source = new KubernetesSource(reader);
   const observation = await observe(snapshot, { source });
   expect(observation.status.reason).toBe(getStatus().reason);
@@ -148,7 +148,7 @@ async function holdRollout(): Promise<void> {
 }
 
 async function listAlarmSamples(): Promise<readonly string[]> {
-  const { body } = await metrics.exposition('');
+  const { body } = await metrics.renderExposition('');
   const samples = body.matchAll(/^etcdguard_cluster_alarm\{.*alarm="(\w+)".* (\d)$/gm);
   return Array.from(samples, ([, alarm, value]) => `${alarm} ${value}`);
 }
@@ -163,7 +163,7 @@ describe('a rollout', () => {
     expect(findCondition('Healthy')?.reason).toBe('NotAllVotersHealthy');
     const statefulSet = { kind: 'StatefulSet', apiVersion: 'apps/v1', uid: 'uid-of-set-etcd' };
     expect(events.at(-1)).toMatchObject({
-      about: [{ ...statefulSet, name: 'etcd', namespace: 'default' }],
+      involvedObjects: [{ ...statefulSet, name: 'etcd', namespace: 'default' }],
       type: 'Warning',
       reason: 'RolloutHeld',
       message: expect.stringContaining(RETRY),

@@ -177,9 +177,9 @@ function entry(pod: string) {
 async function reserve(pod: string): Promise<unknown> {
   const object = await api.get(guardsIn('default'), 'etcd', 1_000);
   if (object === null) throw new Error('no guard');
-  const { reading } = await reader.resolve(object, () => 1_000);
-  if (reading === null) throw new Error('not read');
-  const cluster = reader.buildCluster(reading, { uid: `uid-of-${pod}`, name: pod });
+  const { snapshot } = await reader.resolve(object, () => 1_000);
+  if (snapshot === null) throw new Error('not read');
+  const cluster = reader.buildCluster(snapshot, { uid: `uid-of-${pod}`, name: pod });
   return cluster.reserve({
     reason: 'Spared',
     by: 'alice',
@@ -842,7 +842,10 @@ describe('a total outage', () => {
     });
     expect(JSON.stringify(statusOf())).not.toContain('"role"');
     expect(statusOf()).not.toHaveProperty('leader');
-    expect(looked.at(-1)).toMatchObject({ voters: 3, view: { list: 'none', voters: 0 } });
+    expect(looked.at(-1)).toMatchObject({
+      voters: 3,
+      view: { memberListState: 'no-quorum', voters: 0 },
+    });
     const before = writes();
     await advance(2 * A_ROUND);
     expect(writes()).toBe(before);

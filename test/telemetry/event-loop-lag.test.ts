@@ -38,7 +38,7 @@ test('a real event loop that is blocked is late', async () => {
   const max = await until('a blocked loop is seen', async () => {
     const untilMs = performance.now() + 250;
     while (performance.now() < untilMs);
-    const seen = milliseconds((await metrics.exposition('')).body)['max'] ?? 0;
+    const seen = milliseconds((await metrics.renderExposition('')).body)['max'] ?? 0;
     return seen > 0 && seen;
   });
   expect(max).toBeGreaterThan(100);

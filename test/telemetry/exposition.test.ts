@@ -1,6 +1,10 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { describe, expect, test } from 'vitest';
-import { buildExposition, OPEN_METRICS, TEXT } from '../../src/telemetry/exposition.ts';
+import {
+  buildExposition,
+  OPEN_METRICS_CONTENT_TYPE,
+  TEXT_CONTENT_TYPE,
+} from '../../src/telemetry/exposition.ts';
 
 /** As Prometheus 2.42 and 3.5 send it. */
 const PROMETHEUS_2 =
@@ -11,20 +15,20 @@ const BROWSER = 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8
 
 describe('the format of /metrics', () => {
   test.each([
-    [PROMETHEUS_2, OPEN_METRICS],
-    [PROMETHEUS_3, OPEN_METRICS],
-    ['application/openmetrics-text', OPEN_METRICS],
-    ['Application/OpenMetrics-Text; Version="1.0.0"; charset=utf-8', OPEN_METRICS],
-    ['text/plain;q=0.5, application/openmetrics-text;q=0.5', OPEN_METRICS],
-    ['application/openmetrics-text;version=0.0.1', TEXT],
-    ['application/openmetrics-text;q=0', TEXT],
-    ['application/openmetrics-text;q=rubbish', TEXT],
-    ['application/openmetrics-text;q=0.4,text/plain', TEXT],
-    ['text/plain;version=0.0.4', TEXT],
-    [BROWSER, TEXT],
-    ['*/*', TEXT],
-    ['', TEXT],
-    [',;,=;q', TEXT],
+    [PROMETHEUS_2, OPEN_METRICS_CONTENT_TYPE],
+    [PROMETHEUS_3, OPEN_METRICS_CONTENT_TYPE],
+    ['application/openmetrics-text', OPEN_METRICS_CONTENT_TYPE],
+    ['Application/OpenMetrics-Text; Version="1.0.0"; charset=utf-8', OPEN_METRICS_CONTENT_TYPE],
+    ['text/plain;q=0.5, application/openmetrics-text;q=0.5', OPEN_METRICS_CONTENT_TYPE],
+    ['application/openmetrics-text;version=0.0.1', TEXT_CONTENT_TYPE],
+    ['application/openmetrics-text;q=0', TEXT_CONTENT_TYPE],
+    ['application/openmetrics-text;q=rubbish', TEXT_CONTENT_TYPE],
+    ['application/openmetrics-text;q=0.4,text/plain', TEXT_CONTENT_TYPE],
+    ['text/plain;version=0.0.4', TEXT_CONTENT_TYPE],
+    [BROWSER, TEXT_CONTENT_TYPE],
+    ['*/*', TEXT_CONTENT_TYPE],
+    ['', TEXT_CONTENT_TYPE],
+    [',;,=;q', TEXT_CONTENT_TYPE],
   ])('for "%s" is %s', (accept, contentType) => {
     expect(buildExposition(accept, '').contentType).toBe(contentType);
   });
@@ -42,7 +46,7 @@ describe('the format of /metrics', () => {
       0.75,
     );
     const text = (await registers[0]?.metrics()) ?? '';
-    expect(buildExposition('', text)).toEqual({ contentType: TEXT, body: text });
+    expect(buildExposition('', text)).toEqual({ contentType: TEXT_CONTENT_TYPE, body: text });
     expect(buildExposition(PROMETHEUS_2, text).body.split('\n')).toEqual([
       String.raw`# HELP refused Says \"no\".`,
       '# TYPE refused counter',

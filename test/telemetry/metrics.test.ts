@@ -25,7 +25,7 @@ function viewLedBy(leader: string | null): ClusterView {
     namesItselfLeader: id === leader,
   }));
   return {
-    list: 'agreed',
+    memberListState: 'agreed',
     clusterId: 'c',
     leader:
       leader === null ? { kind: 'leaderless' } : { kind: 'confirmed', id: parseMemberId(leader) },
@@ -50,7 +50,7 @@ beforeEach(() => {
 });
 
 async function lines(start: string): Promise<readonly string[]> {
-  const { body } = await metrics.exposition('');
+  const { body } = await metrics.renderExposition('');
   return body.split('\n').filter((line) => line.startsWith(start));
 }
 
@@ -163,7 +163,7 @@ describe('the metrics', () => {
   test('count the voters that were last known as unknown while no list is agreed on', async () => {
     const silent: ClusterView = {
       ...viewLedBy(null),
-      list: 'none',
+      memberListState: 'no-quorum',
       members: [],
       voters: 0,
       healthyVoters: 0,

@@ -33,10 +33,10 @@ function guardStatus(fault: string): unknown {
   const seen = {
     object,
     status,
-    recorded: {},
-    reading: null,
+    storedStatus: {},
+    snapshot: null,
     ignoreMessages: false,
-    renewAfterMs: 60_000,
+    maxStatusAgeMs: 60_000,
     volumes: {},
   };
   return buildStatusWrite(seen)?.object['status'];
@@ -46,7 +46,13 @@ describe('what users write stays text in', () => {
   it.each<readonly [string, unknown]>([
     [
       'an Event',
-      eventOf({ about: [], type: 'Normal', reason: 'Any', action: 'Allowed', message: WRITTEN }),
+      eventOf({
+        involvedObjects: [],
+        type: 'Normal',
+        reason: 'Any',
+        action: 'Allowed',
+        message: WRITTEN,
+      }),
     ],
     ['a refusal', denied(ASKED, { operation: 'delete', message: WRITTEN })],
     ['the refusal of an eviction', denied(ASKED, { operation: 'eviction', message: WRITTEN })],

@@ -19,7 +19,7 @@ import { podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
 interface GuardedPod {
   readonly pod: LivePod;
   readonly spec: GuardSpec;
-  readonly reads: ApiGetter;
+  readonly api: ApiGetter;
   readonly remainingMs: () => number;
 }
 
@@ -43,7 +43,7 @@ export async function listMountingPods(
     readonly selectors: readonly (LabelSelector | null)[];
     readonly isGuarded: (pod: LivePod) => boolean;
   },
-  reads: ApiReader,
+  api: ApiReader,
   remainingMs: () => number,
 ): Promise<readonly LivePod[]> {
   const labelSelectors = mergeSelectors(
@@ -54,7 +54,7 @@ export async function listMountingPods(
     (spec?.volumes ?? []).some((volume) => volume.persistentVolumeClaim?.claimName === claim.name);
   const lists = await Promise.all(
     labelSelectors.map((labelSelector) =>
-      orApiError(reads.list(podsIn(claim.namespace), { labelSelector, filter }, remainingMs())),
+      orApiError(api.list(podsIn(claim.namespace), { labelSelector, filter }, remainingMs())),
     ),
   );
   const pods = lists
@@ -69,7 +69,7 @@ export async function listMountingPods(
 /** True if the pod stores, or might store, its etcd data on the claim. */
 export async function keepsDataOn(
   claim: string,
-  { pod, spec, reads, remainingMs }: GuardedPod,
+  { pod, spec, api, remainingMs }: GuardedPod,
 ): Promise<boolean> {
   const port = getMemberPort(spec, pod);
   if (!getClaimNames(pod, port).includes(claim)) return false;
@@ -77,8 +77,8 @@ export async function keepsDataOn(
   const claimStates = new Map([[claim, { outlivesPod: false, type: `claim ${claim}` }]]);
   const data = await readCurrentDataRetention(
     pod,
-    { spec, port, down: null, claimStates },
-    reads,
+    { spec, port, downCause: null, claimStates },
+    api,
     remainingMs,
   );
   return data.kind !== 'retained' && data.viaClaimDeletion === true;
@@ -89,21 +89,21 @@ export async function keepsDataOn(
  * is enough to leave the member out of the remaining voters (`PodFacts.dataAtRisk`), but is no reason to allow deleting
  * its data.
  */
-export async function losesDataAnyway({
+export async function isAlreadyLosingData({
   pod,
   spec,
-  reads,
+  api,
   remainingMs,
 }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
   // A claim that would only be garbage-collected with its owner is not lost yet, because this review decides whether it
   // may be deleted.
-  const states = [...(await readClaimStates(reads, pod, port, remainingMs))];
+  const states = [...(await readClaimStates(api, pod, port, remainingMs))];
   const claimStates = new Map(states.filter(([, state]) => state?.isDeletedWithOwner !== true));
   const data = await readCurrentDataRetention(
     pod,
-    { spec, port, down: null, claimStates },
-    reads,
+    { spec, port, downCause: null, claimStates },
+    api,
     remainingMs,
   );
   return data.kind === 'lost' && data.viaClaimDeletion === true;
@@ -117,12 +117,12 @@ export async function losesDataAnyway({
 export async function readPodFromTemplate(
   namespace: string,
   claim: string,
-  reads: ApiGetter,
+  api: ApiGetter,
   remainingMs: () => number,
 ): Promise<LivePod | null> {
   // The name is ambiguous: in `data-my-etcd-2` the claim template may be `data` or `data-my`.
   for (const { template, set: setName, ordinal } of parseClaimName(claim)) {
-    const set = await reads.get(statefulSetsIn(namespace), setName, remainingMs());
+    const set = await api.get(statefulSetsIn(namespace), setName, remainingMs());
     const pod = set === null ? null : buildPodFromTemplate(set, { template, ordinal, claim });
     if (pod !== null) return pod;
   }
@@ -133,11 +133,11 @@ export async function readPodFromTemplate(
 export async function hasLiveStatefulSet(
   namespace: string,
   claim: string,
-  reads: ApiGetter,
+  api: ApiGetter,
   remainingMs: () => number,
 ): Promise<boolean> {
   const checks = parseClaimName(claim).map(async ({ set: name, template }) => {
-    const set = await reads.get(statefulSetsIn(namespace), name, remainingMs());
+    const set = await api.get(statefulSetsIn(namespace), name, remainingMs());
     if (set === null || set.metadata.deletionTimestamp !== undefined) return false;
     const { replicas, volumeClaimTemplates = [] } = set.spec ?? {};
     return (

@@ -65,7 +65,7 @@ const MESSAGES: Readonly<
   NotAMember: (evaluation) =>
     evaluation.situation.claim.unused
       ? `${formatClaim(evaluation)} is used by no member that etcd lists.`
-      : `${formatClaim(evaluation)} is of ${evaluation.view?.list === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
+      : `${formatClaim(evaluation)} is of ${evaluation.view?.memberListState === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
   Learner: (evaluation) =>
     `${formatClaim(evaluation)} is of a learner, which gets its data from the others.`,
   Suspended: (evaluation) =>
@@ -168,7 +168,7 @@ function describePausedEtcd(evaluation: ClaimEvaluation): DenialParts | null {
 }
 
 function describeSplitCluster(evaluation: ClaimEvaluation): DenialParts | null {
-  if (evaluation.view?.list !== 'several') return null;
+  if (evaluation.view?.memberListState !== 'conflicting') return null;
   const { cause, advice } = describeSeveralClusters(evaluation.situation.answers);
   return {
     why: [`${describeClaimData(evaluation)}, and the others may not have all of it: ${cause}.`],
@@ -197,7 +197,8 @@ function describeUnreachable(evaluation: ClaimEvaluation): string {
 function describeUnverifiable({ view, proofFailure }: ClaimEvaluation): string {
   if (proofFailure !== '') return proofFailure;
   return (
-    describeMissingMemberList(view?.list ?? 'none') ?? 'no quorum of voters agrees on a leader'
+    describeMissingMemberList(view?.memberListState ?? 'no-quorum') ??
+    'no quorum of voters agrees on a leader'
   );
 }
 

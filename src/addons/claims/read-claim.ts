@@ -3,7 +3,7 @@ import { API_TIMEOUT_MS, onApiError, type KubernetesObject } from '../../kuberne
 import { podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
 import { applyPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import {
-  buildUnreadCluster,
+  buildEmptyCluster,
   type ClusterReader,
   type GuardCandidate,
 } from '../../kubernetes/guards/cluster-reader.ts';
@@ -24,13 +24,13 @@ import {
   hasLiveStatefulSet,
   keepsDataOn,
   listMountingPods,
-  losesDataAnyway,
+  isAlreadyLosingData,
   readPodFromTemplate,
 } from './claim-pods.ts';
 import type { ClaimFacts } from './table.ts';
 
 /** What was read from Kubernetes for the review of a PersistentVolumeClaim. The ledger is read before the pods and claims. */
-export interface ClaimReading {
+export interface ClaimSnapshot {
   /** One cluster for each EtcdGuard of the claim. Pods and ledger are read only if there is exactly one EtcdGuard. */
   readonly clusters: readonly GuardedCluster[];
   readonly facts: Pick<
@@ -45,7 +45,7 @@ export interface ClaimReading {
   >;
 }
 
-const NOT_GUARDED: ClaimReading = {
+const NOT_GUARDED: ClaimSnapshot = {
   clusters: [],
   facts: { pods: [], dataAlreadyLost: false, noSignOfEtcd: false },
 };
@@ -69,31 +69,31 @@ export async function readClaim(
   request: ClaimRequest,
   reader: ClusterReader,
   timeoutMs: number,
-): Promise<ClaimReading> {
+): Promise<ClaimSnapshot> {
   const { namespace, name } = request;
   const remainingMs = createTimeBudget(timeoutMs, API_TIMEOUT_MS);
-  const allGuardObjects = await reader.reads.list(guardsIn(namespace), {}, remainingMs());
+  const allGuardObjects = await reader.api.list(guardsIn(namespace), {}, remainingMs());
   const guardObjects = allGuardObjects.filter(
     ({ metadata }) => metadata.deletionTimestamp === undefined,
   );
   if (guardObjects.length === 0) return NOT_GUARDED;
-  if (await isNamespaceTerminating(reader.reads, namespace, remainingMs())) return NOT_GUARDED;
+  if (await isNamespaceTerminating(reader.api, namespace, remainingMs())) return NOT_GUARDED;
   const context = { request, reader, guardObjects, remainingMs };
   const selectors = guardObjects.map(parseSelector);
   // Other pods that mount the claim, such as those of backup Jobs, say nothing about whose data is on it.
   const isGuarded = (pod: LivePod): boolean =>
     !isJobPod(pod) && findSelectingGuards(guardObjects, pod).length > 0;
-  const pods = await listMountingPods(request, { selectors, isGuarded }, reader.reads, remainingMs);
+  const pods = await listMountingPods(request, { selectors, isGuarded }, reader.api, remainingMs);
   if (pods.length > 0) return readUsedClaim(pods, context);
   // While a StatefulSet replaces a pod, its claim is as much in use as before.
-  const nextPod = await readPodFromTemplate(namespace, name, reader.reads, remainingMs);
+  const nextPod = await readPodFromTemplate(namespace, name, reader.api, remainingMs);
   return nextPod === null ? readUnusedClaim(context) : readUsedClaim([nextPod], context);
 }
 
 async function readUsedClaim(
   mountingPods: readonly LivePod[],
   context: ReadContext,
-): Promise<ClaimReading> {
+): Promise<ClaimSnapshot> {
   const { request, reader } = context;
   const uses = (await Promise.all(mountingPods.map((pod) => findDataUses(pod, context)))).flat();
   const guards = [...new Map(uses.map(({ guard }) => [guard.object, guard])).values()];
@@ -107,10 +107,10 @@ async function readUsedClaim(
     noSignOfEtcd: !pods.some(looksLikeMember),
   };
   if (guards.length > 1 || isSuspended(guard))
-    return { clusters: guards.map(buildUnreadCluster), facts };
-  const { cluster, reading } = await resolveGuard(guard, pod.name, context);
-  if (reading === null) return { clusters: [cluster], facts };
-  const { spec } = reading.guard;
+    return { clusters: guards.map(buildEmptyCluster), facts };
+  const { cluster, snapshot } = await resolveGuard(guard, pod.name, context);
+  if (snapshot === null) return { clusters: [cluster], facts };
+  const { spec } = snapshot.guard;
   // A pod that does not exist yet can't answer, so it is matched to its member by name.
   const absentPods = pods.filter(({ name }) => !cluster.pods.some((other) => other.name === name));
   const absentFacts = absentPods.map((absentPod) => ({
@@ -119,10 +119,10 @@ async function readUsedClaim(
   }));
   const losesDataByPod = await Promise.all(
     pods.map((claimPod) =>
-      losesDataAnyway({
+      isAlreadyLosingData({
         pod: claimPod,
         spec,
-        reads: reader.reads,
+        api: reader.api,
         remainingMs: context.remainingMs,
       }),
     ),
@@ -149,7 +149,7 @@ async function readTemplateUpdate(
 ) {
   if (!setup?.statefulSet || setup.rejoin?.needsStateVariable !== true) return undefined;
   // Only the advice in a denial needs the StatefulSet, so leave most of the time budget for the decision.
-  const statefulSet = await reader.reads
+  const statefulSet = await reader.api
     .get(statefulSetsIn(request.namespace), setup.statefulSet, remainingMs() / 4)
     .catch(onApiError(null));
   return statefulSet === null ? undefined : getTemplateUpdate(statefulSet);
@@ -167,7 +167,7 @@ async function findDataUses(
   const uses = guards.map(async (guard) => {
     // An invalid guard has no port to find etcd's container by, so the defaults are used.
     const spec = guard.guard?.spec ?? DEFAULT_SPEC;
-    return (await keepsDataOn(request.name, { pod, spec, reads: reader.reads, remainingMs }))
+    return (await keepsDataOn(request.name, { pod, spec, api: reader.api, remainingMs }))
       ? [{ guard, pod }]
       : [];
   });
@@ -175,7 +175,7 @@ async function findDataUses(
 }
 
 /** Reads a claim that no guarded pod uses. The claim still holds a member's data if an EtcdGuard lists it in `status.volumes`. */
-async function readUnusedClaim(context: ReadContext): Promise<ClaimReading> {
+async function readUnusedClaim(context: ReadContext): Promise<ClaimSnapshot> {
   const { request, reader, guardObjects } = context;
   const guardsWithRecord = guardObjects.flatMap((object) => {
     const record = findVolumeRecord(object, request);
@@ -195,11 +195,11 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimReading> {
     unused: true,
   } as const;
   if (guards.length > 1 || isSuspended(guard))
-    return { clusters: guards.map(buildUnreadCluster), facts };
-  const { cluster, reading } = await resolveGuard(guard, record.pod, context);
+    return { clusters: guards.map(buildEmptyCluster), facts };
+  const { cluster, snapshot } = await resolveGuard(guard, record.pod, context);
   const isShutDown =
-    reading?.livePods.every(({ terminating }) => terminating) === true &&
-    !(await hasLiveStatefulSet(request.namespace, request.name, reader.reads, context.remainingMs));
+    snapshot?.livePods.every(({ terminating }) => terminating) === true &&
+    !(await hasLiveStatefulSet(request.namespace, request.name, reader.api, context.remainingMs));
   return { clusters: [cluster], facts: { ...facts, ...(isShutDown && { shutDown: true }) } };
 }
 
@@ -208,7 +208,7 @@ async function isNoLongerGuarded(
   name: string,
   { request, reader, guardObjects, remainingMs }: ReadContext,
 ) {
-  const object = await reader.reads.get(podsIn(request.namespace), name, remainingMs());
+  const object = await reader.api.get(podsIn(request.namespace), name, remainingMs());
   const pod = object === null ? null : toLivePod(object);
   return pod !== null && findSelectingGuards(guardObjects, pod).length === 0;
 }
@@ -219,9 +219,9 @@ async function resolveGuard(
   pod: string,
   { request, reader, remainingMs }: ReadContext,
 ) {
-  const { cluster, reading } = await reader.resolve(object, remainingMs);
+  const { cluster, snapshot } = await reader.resolve(object, remainingMs);
   const target = { uid: request.claimUid ?? '', name: pod, claim: request.name };
-  return { cluster: reading === null ? cluster : reader.buildCluster(reading, target), reading };
+  return { cluster: snapshot === null ? cluster : reader.buildCluster(snapshot, target), snapshot };
 }
 
 function findVolumeRecord(guard: KubernetesObject, { claimUid }: ClaimRequest) {

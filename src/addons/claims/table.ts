@@ -178,14 +178,14 @@ export const ROWS: readonly Row[] = [
     reason: 'NotAMember',
     when: 'its member is not in the member list, as after `etcdctl member remove`, or runs on another volume',
     kind: 'allow',
-    applies: ({ view, members }) => view?.list === 'agreed' && members.length === 0,
+    applies: ({ view, members }) => view?.memberListState === 'agreed' && members.length === 0,
   },
   {
     reason: 'Learner',
     when: 'its member has no vote',
     kind: 'allow',
     applies: ({ view, members }) =>
-      view?.list === 'agreed' && members.every(({ learner }) => learner),
+      view?.memberListState === 'agreed' && members.every(({ learner }) => learner),
   },
   {
     reason: 'QuorumLost',
@@ -331,7 +331,7 @@ function isUnverifiable({ situation, view }: ClaimEvaluation): boolean | QuerySt
       const answer = answers.get(pod);
       return answer?.kind === 'status' && answer.clusterId !== view.clusterId;
     });
-  return view.list !== 'agreed' || view.leader.kind !== 'confirmed' || isInOtherCluster;
+  return view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed' || isInOtherCluster;
 }
 
 /**
@@ -411,6 +411,6 @@ function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null
     candidateIds: members.map(({ id }) => id),
     remainingHealthyVoters,
     laggingVoters: getLaggingVoters(evaluation),
-    ownReservation: null,
+    targetReservation: null,
   };
 }

@@ -12,7 +12,7 @@ import {
 import { ReviewLoop, type ReviewKind } from '../../webhook/admission/review-loop.ts';
 import type { Obstacle } from '../../decision/situation.ts';
 import { isLabelledAsEtcd } from '../../pods/signs.ts';
-import { denyOnApiError } from '../../kubernetes/guards/kubernetes-source.ts';
+import { wrapApiError } from '../../kubernetes/guards/kubernetes-source.ts';
 import type { AddOnContext } from '../../serve/add-on.ts';
 import {
   reportVerdict,
@@ -23,7 +23,7 @@ import {
 } from '../../webhook/admission/object-reviews.ts';
 import { metricDescriptions } from './metrics.ts';
 import { parseClaimRequest, type ClaimRequest } from './claim-request.ts';
-import { readClaim, type ClaimReading } from './read-claim.ts';
+import { readClaim, type ClaimSnapshot } from './read-claim.ts';
 import { decideClaim, type ClaimSituation } from './table.ts';
 import { formatVerdict } from './messages.ts';
 import { getErrorMessage } from '../../text/error.ts';
@@ -78,7 +78,7 @@ function buildClaimReview(
   request: ClaimRequest,
   { reader, checkOperator }: Pick<AddOnContext, 'reader' | 'checkOperator'>,
   deadline: Deadline,
-): ReviewKind<ClaimReading, ClaimSituation, ObjectVerdict | null> {
+): ReviewKind<ClaimSnapshot, ClaimSituation, ObjectVerdict | null> {
   const operatorLookup = new OperatorLookup(checkOperator, deadline, decideClaim);
   return {
     dryRun: request.dryRun,
@@ -86,7 +86,7 @@ function buildClaimReview(
     // data must not be deleted based on outdated answers.
     asksAllAfterReread: true,
     read() {
-      const pendingRead = denyOnApiError(readClaim(request, reader, deadline.remainingMs()));
+      const pendingRead = wrapApiError(readClaim(request, reader, deadline.remainingMs()));
       return withDeadline(deadline, pendingRead, 'its pods were not read');
     },
     buildSituation: ({ facts }, evidence) => ({

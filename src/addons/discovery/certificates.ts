@@ -83,7 +83,7 @@ function tryParse<T>(parse: () => T): T | null {
  * True if the source's Secret also holds the private key of one of these CAs, so that anyone who can read the Secret can
  * sign certificates.
  */
-export function canSign(
+export function holdsCaPrivateKey(
   source: KeySource,
   namespaceData: NamespaceData,
   authorities = parseStoredCertificates(source, namespaceData),
@@ -148,7 +148,8 @@ export function findClientCertificate(
     const problem = findCertificateProblem(certificate, requirements);
     if (problem !== null) rejections.set(cert, `the certificate in Secret ${cert.name} ${problem}`);
     // A Secret with the CA's private key is the most privileged, so it is the last resort.
-    else if (canSign(cert, namespaceData, authorities)) fallback ??= { cert, key, certificate };
+    else if (holdsCaPrivateKey(cert, namespaceData, authorities))
+      fallback ??= { cert, key, certificate };
     else return { best: { cert, key, certificate }, problems: [] };
   }
   return { best: fallback, problems: candidates.flatMap(({ cert }) => rejections.get(cert) ?? []) };

@@ -24,8 +24,8 @@ export function parseUrls(list: string | null | undefined): readonly ClientUrl[]
 }
 
 /** Returns the URL at which clients outside the pod reach the member, or null if it is unknown. */
-export function findClientUrl({ settings: { text } }: Member): ClientUrl | null {
-  const urls = [text('listen-client-urls'), text('advertise-client-urls')]
+export function findClientUrl({ settings: { getValue } }: Member): ClientUrl | null {
+  const urls = [getValue('listen-client-urls'), getValue('advertise-client-urls')]
     .flatMap((list) => parseUrls(list?.replaceAll(UNKNOWN_VALUE, UNKNOWN_HOST)))
     .filter(({ protocol }) => /^https?:/.test(protocol));
   return urls.find(({ hostname }) => !LOOPBACK.test(hostname)) ?? urls[0] ?? null;
@@ -36,7 +36,7 @@ const LOCAL_URL = /^\s*(unixs?:|https?:\/\/(127\.|localhost\b|\[::1\]))/;
 
 /** True if the member listens only on loopback addresses and Unix sockets. */
 export function listensOnlyLocally({ settings }: Member): boolean {
-  const urls = settings.text('listen-client-urls');
+  const urls = settings.getValue('listen-client-urls');
   return urls !== null && urls.split(',').every((url) => LOCAL_URL.test(url));
 }
 
@@ -44,5 +44,5 @@ export function listensOnlyLocally({ settings }: Member): boolean {
 export function servesTls(member: Member): boolean {
   const url = findClientUrl(member);
   if (url !== null) return url.protocol === 'https:';
-  return member.settings.text('cert-file') !== null || findTlsEtcdctl(member.object) !== null;
+  return member.settings.getValue('cert-file') !== null || findTlsEtcdctl(member.object) !== null;
 }

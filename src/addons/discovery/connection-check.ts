@@ -17,14 +17,14 @@ export type ConnectionTestResult =
       /** The host names of listed voters that seem to run nowhere. They may still belong to another etcd's pods. */
       readonly absentVoters?: readonly string[];
       /** The number of pods that the test queried. The test lists the pods itself, so the caller's count might be older. */
-      readonly pods?: number;
+      readonly podCount?: number;
       readonly message: string;
     }
   /**
-   * `separate`: the pods belong to different clusters. `refused`: the members permanently reject these
+   * `separate-clusters`: the pods belong to different clusters. `refused`: the members permanently reject these
    * connection settings. `inconclusive`: too few members answered to tell.
    */
-  | { readonly kind: 'separate' | 'refused' | 'inconclusive'; readonly message: string };
+  | { readonly kind: 'separate-clusters' | 'refused' | 'inconclusive'; readonly message: string };
 
 export const NOT_TESTED: ConnectionTestResult = { kind: 'inconclusive', message: '' };
 
@@ -61,20 +61,26 @@ export function createConnectionTest(
 }
 
 export function classifyAnswers(
-  view: Pick<ClusterView, 'list' | 'voters' | 'healthyVoters' | 'members'>,
+  view: Pick<ClusterView, 'memberListState' | 'voters' | 'healthyVoters' | 'members'>,
   answers: ReadonlyMap<string, Answer>,
   endpoints: readonly MemberEndpoint[],
 ): ConnectionTestResult {
-  if (view.list === 'several' || areSeparateClusters(answers, endpoints)) {
-    return { kind: 'separate', message: 'its pods answer as several etcds' };
+  if (view.memberListState === 'conflicting' || areSeparateClusters(answers, endpoints)) {
+    return { kind: 'separate-clusters', message: 'its pods answer as several etcds' };
   }
-  if (view.list === 'agreed') {
+  if (view.memberListState === 'agreed') {
     const message = `tried from here: ${view.healthyVoters}/${view.voters} healthy`;
     const absentVoters = findAbsentVoters(view.members);
-    return { kind: 'reached', voters: view.voters, absentVoters, pods: endpoints.length, message };
+    return {
+      kind: 'reached',
+      voters: view.voters,
+      absentVoters,
+      podCount: endpoints.length,
+      message,
+    };
   }
   for (const [pod, answer] of answers) {
-    if (answer.kind !== 'refused' || answer.rejected === undefined) continue;
+    if (answer.kind !== 'error' || answer.rejectedSetting === undefined) continue;
     return { kind: 'refused', message: `${pod} does not tell: ${answer.cause}` };
   }
   const message = `${describeNoAnswers(answers)}; kubectl get etcdguards tells whether the guard reaches them`;
@@ -119,5 +125,8 @@ function areSeparateClusters(
     const answer = answers.get(pod);
     if (answer?.kind === 'status') byAddress.set(address, answer);
   }
-  return byAddress.size > 1 && [...byAddress.values()].every(({ list }) => list?.length === 1);
+  return (
+    byAddress.size > 1 &&
+    [...byAddress.values()].every(({ memberList }) => memberList?.length === 1)
+  );
 }

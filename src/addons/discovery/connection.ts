@@ -48,7 +48,8 @@ export async function discoverConnection(
   // The members rejected the derived settings. Try plain HTTP, then the mounted certificates.
   for (const tls of [null, deriveTlsFromMounts(member, namespaceData)]) {
     const retry = await attempt(deriveConnection(member, namespaceData, tls));
-    if (retry.testResult.kind === 'reached' || retry.testResult.kind === 'separate') return retry;
+    if (retry.testResult.kind === 'reached' || retry.testResult.kind === 'separate-clusters')
+      return retry;
   }
   return firstAttempt;
 }
@@ -76,7 +77,7 @@ const NOT_ONE_CLUSTER =
  */
 function findObstacle(members: readonly Member[], testResult: ConnectionTestResult): string | null {
   if (testResult.kind === 'reached' && testResult.voters > 1) return null;
-  if (testResult.kind === 'separate') return `${testResult.message}: ${NOT_ONE_CLUSTER}`;
+  if (testResult.kind === 'separate-clusters') return `${testResult.message}: ${NOT_ONE_CLUSTER}`;
   if (members.length > 1 && members.every(startsStandalone)) {
     return `each of its pods runs an etcd of its own, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`;
   }

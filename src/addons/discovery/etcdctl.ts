@@ -16,11 +16,11 @@ export function findTlsEtcdctl(object: Pod): ConfiguredContainer | null {
   return candidates.find(usesTls) ?? null;
 }
 
-function usesTls({ settings: { text, isOn } }: ConfiguredContainer): boolean {
+function usesTls({ settings: { getValue, isOn } }: ConfiguredContainer): boolean {
   return (
-    text('cacert') !== null ||
+    getValue('cacert') !== null ||
     isOn('insecure-skip-tls-verify') ||
-    text('endpoints')?.startsWith('https://') === true
+    getValue('endpoints')?.startsWith('https://') === true
   );
 }
 

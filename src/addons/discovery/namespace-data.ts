@@ -1,4 +1,4 @@
-import type { ListBound } from '../../kubernetes/api/api.ts';
+import type { ListSizeLimit } from '../../kubernetes/api/api.ts';
 import { configMapsIn, secretsIn } from '../../kubernetes/api/resources.ts';
 import { listConfigMapNames, type ConfigMaps } from '../../kubernetes/members/etcd-settings.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
@@ -44,7 +44,7 @@ export async function readConfigMaps(
 export async function readSecrets(
   reader: OptionalReader,
   namespace: string,
-  bound?: ListBound,
+  sizeLimit?: ListSizeLimit,
 ): Promise<NamespaceData['secrets']> {
   const secrets = await reader.list(secretsIn(namespace), {
     fieldSelector: 'type!=helm.sh/release.v1',
@@ -53,7 +53,7 @@ export async function readSecrets(
       metadata: { name, uid, resourceVersion },
       data,
     }),
-    ...(bound !== undefined && { bound }),
+    ...(sizeLimit !== undefined && { sizeLimit }),
   });
   return (
     secrets && new Map(secrets.map(({ metadata, data }) => [metadata.name, decodeSecretData(data)]))
@@ -87,7 +87,7 @@ export function findFileSource(
   configuredContainer: ConfiguredContainer,
   namespaceData: NamespaceData,
 ): KeySource | null {
-  const path = configuredContainer.settings.text(option);
+  const path = configuredContainer.settings.getValue(option);
   const mounts = getMounts(configuredContainer.container, configuredContainer.object);
   return path === null
     ? null

@@ -1,7 +1,7 @@
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { nonEmpty } from '../../text/json.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
-import { startsEtcd } from '../../pods/containers.ts';
+import { startsEtcdDirectly } from '../../pods/containers.ts';
 
 /** The size of the smallest etcd cluster that can lose a member. In a smaller cluster, every drain would be denied forever. */
 export const MIN_FAULT_TOLERANT_SIZE = 3;
@@ -14,7 +14,7 @@ export function getPeerHosts({ pod, object, settings }: Member): readonly string
   return [
     ...(domain === null ? [] : [`${nonEmpty(hostname) ?? pod.name}.${domain}`]),
     ...(ip === null ? [] : [ip]),
-    ...parseHosts(settings.text('initial-advertise-peer-urls')),
+    ...parseHosts(settings.getValue('initial-advertise-peer-urls')),
   ];
 }
 
@@ -23,7 +23,7 @@ export function getPeerHosts({ pod, object, settings }: Member): readonly string
  * joined later, the members at that time.
  */
 export function getInitialHosts({ settings }: Member): readonly string[] {
-  return parseHosts(settings.text('initial-cluster'));
+  return parseHosts(settings.getValue('initial-cluster'));
 }
 
 /** True if one host equals or extends the other: `etcd-0.etcd` matches `etcd-0.etcd.default.svc`. */
@@ -33,7 +33,7 @@ export function isSameHost(host: string, other: string): boolean {
 
 /** Returns the number of members in `initial-cluster`, including this one. */
 export function countInitialMembers({ settings }: Member): number {
-  return settings.text('initial-cluster')?.split(',').length ?? 1;
+  return settings.getValue('initial-cluster')?.split(',').length ?? 1;
 }
 
 const DISCOVERY_FLAGS = ['discovery', 'discovery-srv', 'discovery-endpoints'];
@@ -41,10 +41,11 @@ const DISCOVERY_FLAGS = ['discovery', 'discovery-srv', 'discovery-endpoints'];
 /** True if the member certainly starts a single-member cluster, because it has no peers configured. */
 export function startsStandalone(member: Member): boolean {
   const { container, settings } = member;
-  const { text, unreadableConfigFile, isPartial } = settings;
-  const areSettingsKnown = unreadableConfigFile === null && !isPartial && startsEtcd(container);
-  if (!areSettingsKnown || DISCOVERY_FLAGS.some((name) => text(name) !== null)) return false;
-  const cluster = text('initial-cluster');
+  const { getValue, unreadableConfigFile, isPartial } = settings;
+  const areSettingsKnown =
+    unreadableConfigFile === null && !isPartial && startsEtcdDirectly(container);
+  if (!areSettingsKnown || DISCOVERY_FLAGS.some((name) => getValue(name) !== null)) return false;
+  const cluster = getValue('initial-cluster');
   return cluster === null || ONE_MEMBER.test(cluster);
 }
 

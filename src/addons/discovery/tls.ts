@@ -6,7 +6,7 @@ import { nonEmpty } from '../../text/json.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { getSubject } from '../../webhook/server/certificate.ts';
 import {
-  canSign,
+  holdsCaPrivateKey,
   parseStoredCertificates,
   findClientCertificate,
   isSignedBy,
@@ -40,14 +40,14 @@ const SELF_SIGNED: TlsFragment = buildFragment(
 
 /** Derives `spec.members.tls` from the pod of a member that serves TLS. */
 export function deriveTls(member: Member, namespaceData: NamespaceData): TlsFragment {
-  const { text, isOn } = member.settings;
-  if (text('cert-file') === null) {
+  const { getValue, isOn } = member.settings;
+  if (getValue('cert-file') === null) {
     const etcdctl = isOn('auto-tls') ? null : findTlsEtcdctl(member.object);
     // With auto-TLS, etcd requires no client certificate, regardless of its other flags.
     return etcdctl === null ? SELF_SIGNED : deriveTlsFromEtcdctl(etcdctl, namespaceData);
   }
   // etcd requires a client certificate whenever a trusted CA is configured.
-  const requiresClientCert = isOn('client-cert-auth') || text('trusted-ca-file') !== null;
+  const requiresClientCert = isOn('client-cert-auth') || getValue('trusted-ca-file') !== null;
   return mergeFragments(
     deriveServerTrust(member, namespaceData),
     requiresClientCert ? deriveClientCert(member, namespaceData) : buildFragment(),
@@ -90,19 +90,19 @@ function deriveTlsFromEtcdctl(
   etcdctl: ConfiguredContainer,
   namespaceData: NamespaceData,
 ): TlsFragment {
-  const { text, isOn } = etcdctl.settings;
+  const { getValue, isOn } = etcdctl.settings;
   const [ca, cert, key] = ['cacert', 'cert', 'key'].map((option) =>
     findFileSource(option, etcdctl, namespaceData),
   );
   const server = isOn('insecure-skip-tls-verify') ? SELF_SIGNED : ca && useCa(ca, namespaceData);
-  const file = text('cert');
+  const file = getValue('cert');
   const note = `client certificate from Secret ${cert?.name}, which etcdctl in its pods has`;
   const client =
     cert && key?.kind === 'Secret'
       ? useClientCert(cert, key, note)
       : buildUnstoredFileFragment(file);
   return mergeFragments(
-    server ?? buildUnstoredFileFragment(text('cacert')),
+    server ?? buildUnstoredFileFragment(getValue('cacert')),
     file === null ? buildFragment() : client,
   );
 }
@@ -126,7 +126,7 @@ function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFrag
   const memberCertificates = ['cert-file', 'peer-cert-file'].flatMap((option) =>
     parseOptionFile(option).slice(0, 1),
   );
-  const names = member.settings.text('client-cert-allowed-hostname')?.split(',') ?? [];
+  const names = member.settings.getValue('client-cert-allowed-hostname')?.split(',') ?? [];
   const { best, problems } = findClientCertificate(namespaceData, {
     authorities,
     hostnames: names,
@@ -192,7 +192,10 @@ function deriveServerTrust(member: Member, namespaceData: NamespaceData): TlsFra
 
 function useCa(ca: KeySource, namespaceData: NamespaceData): TlsFragment {
   const note = `Secret ${ca.name} has the private key of the CA, too, which the guard then may read: put the certificate alone into another Secret, and run init again`;
-  return buildFragment({ ca: toReference(ca) }, ...(canSign(ca, namespaceData) ? [note] : []));
+  return buildFragment(
+    { ca: toReference(ca) },
+    ...(holdsCaPrivateKey(ca, namespaceData) ? [note] : []),
+  );
 }
 
 /**
@@ -212,7 +215,7 @@ function findCaSource(member: Member, serverCert: KeySource | null, namespaceDat
   const hasSigned = (source: KeySource): boolean =>
     isSignedBy(chain, parseStoredCertificates(source, namespaceData));
   return (
-    sources.find((source) => hasSigned(source) && !canSign(source, namespaceData)) ??
+    sources.find((source) => hasSigned(source) && !holdsCaPrivateKey(source, namespaceData)) ??
     sources.find(hasSigned)
   );
 }

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import {
-  findLineProblem,
+  findCredentialProblem,
   findTlsProblem,
-  decodeLine,
+  decodeCredential,
 } from '../../kubernetes/connections/credentials.ts';
 import type { ConnectionSettings } from '../../etcd/port.ts';
 import { toUtf8 } from '../../text/decode.ts';
@@ -32,9 +32,9 @@ export async function readConnection(
   };
   const readLine = async (field: string, path?: string): Promise<string> => {
     const content = await read(field, path);
-    const problem = content && findLineProblem(content);
+    const problem = content && findCredentialProblem(content);
     if (problem) addProblem(field, `the file ${problem}`);
-    return content === null ? '' : decodeLine(content);
+    return content === null ? '' : decodeCredential(content);
   };
   const files = { ...tls, ...auth };
   const [ca, cert, key, username, password] = await Promise.all([

@@ -22,7 +22,7 @@ export function buildFileSnapshot(fileGuard: FileGuard): GuardSnapshot {
     cluster,
     pods: pods.map((pod) => buildPodFromName(namespace, pod.name)),
     // Without an API server, it is unknown whether the namespace lacks the label that enables the webhook.
-    unprotected: null,
+    protectionGap: null,
     accepted: acceptedCondition,
     buildStatus: (round, now) =>
       buildClusterStatus(round === null ? { failure } : { ...round, pods }, acceptedCondition, now),

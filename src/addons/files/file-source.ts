@@ -192,7 +192,7 @@ function classifyMembers(
   answers: ReadonlyMap<string, Answer>,
   pods: readonly PodFacts[],
   guard: Guard,
-): (pod: string) => 'silent' | 'healthy' | 'other' {
+): (pod: string) => 'silent' | 'healthy' | 'inconclusive' {
   const view = buildClusterView({ guard, pods, reservations: [] }, answers);
   const healthy = new Set(
     view.members
@@ -204,7 +204,7 @@ function classifyMembers(
   const isNetworkUp =
     answers.size === 1 || [...answers.values()].some(({ kind }) => kind === 'status');
   return (pod) => {
-    if (answers.get(pod)?.kind === 'silent') return isNetworkUp ? 'silent' : 'other';
-    return healthy.has(pod) ? 'healthy' : 'other';
+    if (answers.get(pod)?.kind === 'silent') return isNetworkUp ? 'silent' : 'inconclusive';
+    return healthy.has(pod) ? 'healthy' : 'inconclusive';
   };
 }

@@ -56,7 +56,7 @@ export class MemoryLedger {
     const now = performance.now();
     const reservations = [...this.#entries.values()].map((entry) => ({
       pod: entry.pod,
-      own: entry.pod === targetPod,
+      isForTarget: entry.pod === targetPod,
       ageMs: now - entry.createdAtMs,
       expiresInMs: entry.expiresAtMs - now,
       reason: entry.reason,
@@ -102,7 +102,10 @@ export class MemoryLedger {
    * A reservation is skipped if the round began before the reservation last allowed a deletion, or before its member was
    * seen silent.
    */
-  observe(readAt: number, getState: (pod: string) => 'silent' | 'healthy' | 'other'): boolean {
+  observe(
+    readAt: number,
+    getState: (pod: string) => 'silent' | 'healthy' | 'inconclusive',
+  ): boolean {
     const version = this.#version;
     for (const entry of this.#entries.values()) {
       if (readAt < (entry.silentAt ?? entry.reliedOnAt ?? entry.createdAt)) continue;

@@ -17,7 +17,7 @@ export const OPT_IN = { label: 'etcd-guard.io/inject', value: 'enabled' } as con
 /** The label that marks pods that were injected. */
 const INJECTED_LABEL = 'etcd-guard.io/injected';
 /** The pod condition that the readiness gate waits for. */
-export const IN_SYNC = 'etcd-guard.io/InSync';
+export const IN_SYNC_CONDITION = 'etcd-guard.io/InSync';
 
 /** One operation of a JSON Patch (RFC 6902). `add` replaces an existing object member. */
 interface PatchOperation {
@@ -81,12 +81,16 @@ export function inject({ metadata, spec }: Pod, injection: Injection): Injection
  */
 function injectReadinessGate(spec: PodSpec, wanted: boolean, wasInjected: boolean): FeatureResult {
   if (!wanted) return NOTHING_TO_INJECT;
-  if (spec.readinessGates?.some(({ conditionType }) => conditionType === IN_SYNC) === true) {
-    const warnings = wasInjected ? [] : [`the pod already has the readiness gate ${IN_SYNC}`];
+  if (
+    spec.readinessGates?.some(({ conditionType }) => conditionType === IN_SYNC_CONDITION) === true
+  ) {
+    const warnings = wasInjected
+      ? []
+      : [`the pod already has the readiness gate ${IN_SYNC_CONDITION}`];
     return { operations: [], warnings, isApplied: true };
   }
   const operations = append(spec.readinessGates, '/spec/readinessGates', [
-    { conditionType: IN_SYNC },
+    { conditionType: IN_SYNC_CONDITION },
   ]);
   return { operations, warnings: [], isApplied: true };
 }

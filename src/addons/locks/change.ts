@@ -11,7 +11,7 @@ export interface ObjectFacts {
   readonly labels: Readonly<Record<string, string>>;
   readonly terminating: boolean;
   /** True if the object has an owner reference. */
-  readonly owned: boolean;
+  readonly hasOwner: boolean;
 }
 
 /** Locates an object, so that it can be read if the review does not include it. */
@@ -141,6 +141,6 @@ export function toObjectFacts({ metadata = {} }: AnyObject): ObjectFacts {
   return {
     labels: metadata.labels ?? {},
     terminating: nonEmpty(metadata.deletionTimestamp) !== null,
-    owned: (metadata.ownerReferences ?? []).length > 0,
+    hasOwner: (metadata.ownerReferences ?? []).length > 0,
   };
 }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { formatResourceName, type Change, type ObjectFacts } from './change.ts';
 
 /** A change whose old object is known, either from the review or from a separate read. */
-export type KnownChange = Change & { readonly before: ObjectFacts | null };
+export type ChangeWithOldObject = Change & { readonly before: ObjectFacts | null };
 
 /**
  * A kind of request that an ExclusiveLock never denies, because Kubernetes would get stuck without it. docs/locks.md
@@ -12,7 +12,7 @@ export interface EssentialRequest {
   readonly id: string;
   /** Describes the request for the documentation. */
   readonly why: string;
-  readonly applies: (change: KnownChange) => boolean;
+  readonly applies: (change: ChangeWithOldObject) => boolean;
 }
 
 /** The changes that are always allowed, in the order in which they are checked. */
@@ -82,7 +82,7 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
 ];
 
 /** True if the change is allowed regardless of any lock. */
-export function isEssential(change: KnownChange): boolean {
+export function isEssential(change: ChangeWithOldObject): boolean {
   return ESSENTIAL_REQUESTS.some((essential) => essential.applies(change));
 }
 
@@ -119,8 +119,8 @@ function isControlPlane({ user }: Change): boolean {
   );
 }
 
-function isGarbageCollection(change: KnownChange): boolean {
-  if (change.operation === 'DELETE') return change.before?.owned === true;
+function isGarbageCollection(change: ChangeWithOldObject): boolean {
+  if (change.operation === 'DELETE') return change.before?.hasOwner === true;
   return keepsLabels(change);
 }
 
@@ -128,7 +128,7 @@ function isGarbageCollection(change: KnownChange): boolean {
  * True if the change is an update that leaves the labels unchanged, so the same locks match
  * afterwards.
  */
-function keepsLabels({ operation, before, after }: KnownChange): boolean {
+function keepsLabels({ operation, before, after }: ChangeWithOldObject): boolean {
   if (operation !== 'UPDATE' || before === null) return false;
   return after === null || isDeepStrictEqual(before.labels, after.labels);
 }

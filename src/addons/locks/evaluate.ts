@@ -6,7 +6,7 @@ import {
 import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDenial, type Advice } from '../../text/denial.ts';
 import { formatResourceName, type Change, type ObjectFacts } from './change.ts';
-import { isEssential, type KnownChange } from './essential.ts';
+import { isEssential, type ChangeWithOldObject } from './essential.ts';
 
 /** A user, group or service account that may change locked objects. */
 export type Actor =
@@ -61,7 +61,7 @@ export interface LockVerdict {
  * of a lock or into one.
  */
 export function evaluateChange(
-  change: KnownChange,
+  change: ChangeWithOldObject,
   locks: readonly Lock[],
   nowMs: number,
 ): LockVerdict {
@@ -110,7 +110,7 @@ export function allow(reason: LockVerdict['reason'], locks: readonly Lock[] = []
   return { kind: 'allow', reason, message: null, warnings: [], lock: locks[0] ?? null, locks };
 }
 
-function matchesChange(lock: Lock, change: KnownChange): boolean {
+function matchesChange(lock: Lock, change: ChangeWithOldObject): boolean {
   const versions: readonly (ObjectFacts | null)[] = [change.before, change.after];
   return versions.some(
     (version) => version !== null && matchesLabels(lock.selector, version.labels),

@@ -41,14 +41,14 @@ export async function listObjects(
 
 function buildLockReport(object: KubernetesObject, nowMs: number): ObjectReport {
   const parsed = parseLock(object);
-  const { namespace, name, lock, status } = parsed;
-  const untilMs = lock?.untilMs ?? null;
+  const { namespace, name, enforced, status } = parsed;
+  const untilMs = enforced?.untilMs ?? null;
   return {
     kind: KIND,
     title: `${namespace}/${name}`,
-    facts: {
-      selector: toSingleLine(lock === null ? '?' : formatSelector(lock.selector)),
-      exclusive: toSingleLine(formatActors(lock?.exclusive ?? [])),
+    cells: {
+      selector: toSingleLine(enforced === null ? '?' : formatSelector(enforced.selector)),
+      exclusive: toSingleLine(formatActors(enforced?.exclusive ?? [])),
       // '?' until the status has a count.
       matched: `${status.matched ?? '?'}`,
       until: untilMs === null ? '' : new Date(untilMs).toISOString().replace('.000', ''),
@@ -60,12 +60,12 @@ function buildLockReport(object: KubernetesObject, nowMs: number): ObjectReport 
 
 /** Formats the IN FORCE column from the spec if that decides it, and otherwise from the status. */
 function formatInForce(
-  { lock, terminating, status: { conditions = [] } }: ReturnType<typeof parseLock>,
+  { enforced, terminating, status: { conditions = [] } }: ReturnType<typeof parseLock>,
   nowMs: number,
 ): string {
-  if (lock === null) return 'no (InvalidSpec)';
+  if (enforced === null) return 'no (InvalidSpec)';
   if (terminating) return 'no (Terminating)';
-  if (!isInForce(lock, nowMs)) return 'no (Expired)';
+  if (!isInForce(enforced, nowMs)) return 'no (Expired)';
   const condition = conditions.find(({ type }) => type === 'InForce');
   // The lock has not expired, so an Expired condition is stale: spec.until was changed since.
   if (condition === undefined || condition.reason === 'Expired') return '?';

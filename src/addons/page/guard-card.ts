@@ -113,7 +113,7 @@ function buildObservedContent(observation: Observation): CardContent {
       ({ type, status }) => type === 'Accepted' && status === 'False',
     ) ||
     describeProblems(observation.status).length > 0 ||
-    observation.unprotected !== null ||
+    observation.protectionGap !== null ||
     observation.pods.some(({ reason }) => UNVERIFIED_REASONS.has(reason));
   return {
     health: needsAttention ? 'trouble' : getOverallHealth(observation.view),
@@ -125,12 +125,12 @@ function buildObservedContent(observation: Observation): CardContent {
 
 const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Unverifiable', 'AmbiguousGuard']);
 
-function listNotes({ unprotected, status }: Observation): readonly string[] {
+function listNotes({ protectionGap, status }: Observation): readonly string[] {
   const overlap = status.conditions.find(({ reason }) => reason === 'OverlapsAnotherGuard');
   const resilient = status.conditions.find(({ type }) => type === 'Resilient');
   return [
     ...describeProblems(status),
-    ...(unprotected === null ? [] : [`Any of them can be deleted: ${unprotected.message}`]),
+    ...(protectionGap === null ? [] : [`Any of them can be deleted: ${protectionGap.message}`]),
     ...(overlap === undefined ? [] : [`${overlap.message}.`]),
     ...(resilient?.status === 'False' ? [`${capitalize(resilient.message)}.`] : []),
   ];

@@ -32,9 +32,9 @@ export const SHORT_REASONS: Readonly<Record<Reason, string>> = {
 /** Returns one short sentence on why deleting the pod now would be allowed or denied. */
 export function describeReason(
   { decision, reason, terminating, reserved }: PodVerdict,
-  { unprotected }: Pick<Observation, 'unprotected'>,
+  { protectionGap }: Pick<Observation, 'protectionGap'>,
 ): string {
-  if (unprotected !== null && reason === 'Unverifiable')
+  if (protectionGap !== null && reason === 'Unverifiable')
     return 'The guard is not asked about it, so it would be deleted even if etcd needs it.';
   if (decision === 'allow' && reserved && !terminating)
     return 'Its deletion was allowed a moment ago. The others are judged as if it were gone.';
@@ -89,9 +89,11 @@ function describeCluster({ failure, view, answers }: Observation, rows: readonly
   if (failure !== null) return `Its etcd can't be asked: ${failure}.`;
   if (view === null) return 'Its etcd was not asked.';
   if (rows.length === 0) return 'No pod matches its selector.';
-  if (view.list === 'several') return `${capitalize(describeSeveralClusters(answers).cause)}.`;
+  if (view.memberListState === 'conflicting')
+    return `${capitalize(describeSeveralClusters(answers).cause)}.`;
   if (view.leader.kind === 'leaderless') return 'No leader: the members that answer report none.';
-  if (view.list === 'none') return 'Too few members answer to tell how the cluster stands.';
+  if (view.memberListState === 'no-quorum')
+    return 'Too few members answer to tell how the cluster stands.';
   const counts = `${view.healthyVoters} of ${view.voters} voters are healthy, ${getQuorumSize(view.expectedVoters)} are needed.`;
   if (view.leader.kind === 'unclear') return `There is no confirmed leader. ${counts}`;
   const leader = rows.find(({ role }) => role === 'Leader')?.name ?? 'A member in no known pod';
@@ -99,13 +101,13 @@ function describeCluster({ failure, view, answers }: Observation, rows: readonly
 }
 
 function describeDeletablePods(
-  { guard, unprotected }: Observation,
+  { guard, protectionGap }: Observation,
   rows: readonly PodRow[],
 ): string {
   if (guard.suspended === true) {
     return 'It is being shut down (spec.suspend): any of its pods may be deleted.';
   }
-  if (unprotected !== null) {
+  if (protectionGap !== null) {
     return 'These pods are not protected now: each of them would be deleted, even if etcd needs it.';
   }
   const leavingRows = rows.filter(isTerminatingOrReserved);

@@ -1,4 +1,4 @@
-import { toObjectKey, type GuardName } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey, type NamespacedName } from '../../kubernetes/guards/guard-name.ts';
 import { withTransitionTimes, type ConditionTransition } from '../../status/cluster-status.ts';
 import type { Observation, StatusSource } from '../../status/observation.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
@@ -47,12 +47,12 @@ export class ObservationCache {
     this.#source = source;
   }
 
-  get(guard: GuardName): ObservationResult | null {
+  get(guard: NamespacedName): ObservationResult | null {
     return this.#entries.get(toObjectKey(guard))?.last ?? null;
   }
 
   /** Observes each guard whose cached result is older than `maxAgeMs`. Never rejects. */
-  async refresh(guards: readonly GuardName[], maxAgeMs: number): Promise<void> {
+  async refresh(guards: readonly NamespacedName[], maxAgeMs: number): Promise<void> {
     await Promise.all(guards.map((guard) => this.#refreshGuard(guard, maxAgeMs)));
   }
 
@@ -61,7 +61,7 @@ export class ObservationCache {
     this.#stopped = true;
   }
 
-  async #refreshGuard(guard: GuardName, maxAgeMs: number): Promise<void> {
+  async #refreshGuard(guard: NamespacedName, maxAgeMs: number): Promise<void> {
     const entry = this.#touch(toObjectKey(guard));
     const isFresh = entry.last !== null && performance.now() - entry.startedAt < maxAgeMs;
     if (isFresh && entry.running === null) return;
@@ -89,7 +89,7 @@ export class ObservationCache {
     return entry;
   }
 
-  async #observe(guard: GuardName, entry: CacheEntry): Promise<void> {
+  async #observe(guard: NamespacedName, entry: CacheEntry): Promise<void> {
     await this.#semaphore.run(async () => {
       await this.#waitForRateLimit();
       if (this.#stopped) return;

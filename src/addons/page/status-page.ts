@@ -96,9 +96,12 @@ class StatusPage {
   }
 
   async #renderDocument(query: PageQuery): Promise<string> {
-    const { version, replica, unready } = this.#context;
+    const { version, replica, getUnreadyReason } = this.#context;
     await this.#refresh(query);
-    return renderPage({ version, replica, query, unready: unready() }, this.#renderParts(query));
+    return renderPage(
+      { version, replica, query, unready: getUnreadyReason() },
+      this.#renderParts(query),
+    );
   }
 
   async #handleApiRequest(parameters: URLSearchParams): Promise<{ status: number; body: object }> {

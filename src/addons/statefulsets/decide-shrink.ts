@@ -102,7 +102,7 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
     return allow('NotRunningHere', `${describeShrink(shrink)} takes no pod.`);
   }
   const unverifiableCause =
-    failure ?? describeMissingMemberList(view.list) ?? describeMissingLeader(view);
+    failure ?? describeMissingMemberList(view.memberListState) ?? describeMissingLeader(view);
   if (unverifiableCause !== null)
     return decideUnverifiable(
       shrink,

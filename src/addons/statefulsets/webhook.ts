@@ -27,12 +27,12 @@ import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { getDataRetention } from '../../kubernetes/members/data-retention.ts';
 import { getMemberPort } from '../../kubernetes/members/live-pod.ts';
 import {
-  buildUnreadCluster,
+  buildEmptyCluster,
   type ClusterReader,
-  type ClusterReading,
+  type ClusterSnapshot,
 } from '../../kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
-import { denyOnApiError } from '../../kubernetes/guards/kubernetes-source.ts';
+import { wrapApiError } from '../../kubernetes/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../../kubernetes/guards/protection.ts';
 import { findSelectingGuards } from '../../kubernetes/guards/selecting-guards.ts';
 import type { AddOnContext } from '../../serve/add-on.ts';
@@ -78,7 +78,7 @@ export function serveCluster(
       const review = async (request: ShrinkRequest) => {
         const read = () => {
           const timeoutMs = Math.min(getReadTimeoutMs(timing), deadline.remainingMs());
-          return denyOnApiError(
+          return wrapApiError(
             readStatefulSet(request, reader, createTimeBudget(timeoutMs, API_TIMEOUT_MS)),
           );
         };
@@ -119,35 +119,35 @@ async function readStatefulSet(
   remainingMs: () => number,
 ): Promise<GuardedStatefulSet | null> {
   const { namespace, name } = request;
-  const { reads } = reader;
-  const guardObjects = await reads.list(guardsIn(namespace), {}, remainingMs());
+  const { api } = reader;
+  const guardObjects = await api.list(guardsIn(namespace), {}, remainingMs());
   if (guardObjects.length === 0) return null;
   const facts =
     request.facts ??
-    (await reads
+    (await api
       .get(statefulSetsIn(namespace), name, remainingMs())
       .then((set) => set && getStatefulSetFacts(set)));
   // The StatefulSet does not exist, which the API server reports itself.
   if (facts === null) return null;
   const [first, ...others] = findSelectingGuards(guardObjects, facts);
-  if (first === undefined || (await isNamespaceTerminating(reads, namespace, remainingMs())))
+  if (first === undefined || (await isNamespaceTerminating(api, namespace, remainingMs())))
     return null;
   if (others.length > 0) {
-    const clusters = [buildUnreadCluster(first), ...others.map(buildUnreadCluster)] as const;
+    const clusters = [buildEmptyCluster(first), ...others.map(buildEmptyCluster)] as const;
     return { facts, clusters, removedPods: null };
   }
-  const { cluster, reading } = await reader.resolve(first.object, remainingMs);
-  return { facts, clusters: [cluster], ...findRemovedPods(reading, request, facts) };
+  const { cluster, snapshot } = await reader.resolve(first.object, remainingMs);
+  return { facts, clusters: [cluster], ...findRemovedPods(snapshot, request, facts) };
 }
 
 /** Finds the pods that the request would remove, and whether all of etcd's data is lost with them. */
 function findRemovedPods(
-  reading: ClusterReading | null,
+  snapshot: ClusterSnapshot | null,
   request: ShrinkRequest,
   facts: StatefulSetFacts,
 ): Pick<GuardedStatefulSet, 'removedPods' | 'lostDataLocation'> {
-  if (reading === null) return { removedPods: null };
-  const { livePods, guard } = reading;
+  if (snapshot === null) return { removedPods: null };
+  const { livePods, guard } = snapshot;
   const removed = livePods.filter((pod) => isPodRemoved(pod, request, facts));
   const lostLocations = removed.flatMap((pod) => {
     const data = getDataRetention(pod, getMemberPort(guard.spec, pod));
@@ -173,16 +173,16 @@ function buildShrinkReview(
     dryRun: request.dryRun,
     read: async () => (await read()) ?? { clusters: [] },
     buildSituation: (_reading, evidence) => evidence,
-    decide(evidence, reading) {
-      if (!('facts' in reading) || runsNoEtcd(reading)) return { kind: 'conclude', result: null };
-      if (request.operation === 'recreate' && reading.removedPods?.size === 0)
+    decide(evidence, snapshot) {
+      if (!('facts' in snapshot) || runsNoEtcd(snapshot)) return { kind: 'conclude', result: null };
+      if (request.operation === 'recreate' && snapshot.removedPods?.size === 0)
         return { kind: 'conclude', result: null };
-      const verdict = decideShrink(request, reading, evidence);
+      const verdict = decideShrink(request, snapshot, evidence);
       if (verdict === null) return { kind: 'ask' };
-      const { clusters } = reading;
+      const { clusters } = snapshot;
       return {
         kind: 'conclude',
-        result: { ...addDataLossWarning(verdict, reading), clusters },
+        result: { ...addDataLossWarning(verdict, snapshot), clusters },
       };
     },
   };
@@ -209,7 +209,8 @@ function decideShrink(
   const answers = evidence.answers ?? new Map<string, Answer>();
   const view = buildClusterView({ ...evidence, guard }, answers);
   // An etcd that never started has no member list. Ignore its stopped pods here: the deletion of each pod is reviewed separately.
-  const pods = view.list === 'agreed' ? evidence.pods : getRunningPods(evidence.pods, answers);
+  const pods =
+    view.memberListState === 'agreed' ? evidence.pods : getRunningPods(evidence.pods, answers);
   const removedPods = pods.filter(({ name }) => removedNames?.has(name));
   return decideWithEtcd(shrink, {
     removedPods: removedPods.map(({ name }) => name),

@@ -28,11 +28,11 @@ export const checkNodes = defineCommand(
     const { nodes: names, namespace, via, output } = config;
     const printedNotes = new Set<string>();
     // Members of one cluster produce the same note, so print each note once.
-    const note = (text: string): void => {
+    const printNote = (text: string): void => {
       if (!printedNotes.has(text)) streams.err(text);
       printedNotes.add(text);
     };
-    const context = { guards, via, note };
+    const context = { guards, via, printNote };
     const readNode = await createNodeReader(guards.api, namespace);
     const nodes: CheckedNode[] = [];
     for (const name of names) nodes.push(await checkNode(name, await readNode(name), context));
@@ -142,7 +142,7 @@ interface CheckedNode {
   readonly leads: boolean;
 }
 
-type DrainContext = Pick<DryRunRequest, 'guards' | 'via' | 'note'>;
+type DrainContext = Pick<DryRunRequest, 'guards' | 'via' | 'printNote'>;
 
 /**
  * Checks the eviction of each etcd pod on the node. A second member of the same cluster is checked
@@ -237,8 +237,8 @@ function isSameCluster(etcdPod: EtcdPod, other: EtcdPod): boolean {
   );
 }
 
-function isLeader({ dryRun, recordedLeader }: CheckedPod): boolean {
-  if (dryRun.view === null) return recordedLeader || dryRun.successor !== undefined;
+function isLeader({ dryRun, isRecordedLeader }: CheckedPod): boolean {
+  if (dryRun.view === null) return isRecordedLeader || dryRun.successor !== undefined;
   return dryRun.successor !== undefined || dryRun.reason === 'LeaderProtected';
 }
 

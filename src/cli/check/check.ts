@@ -23,7 +23,7 @@ export const check = defineCommand(
     const { pod, via, output } = config;
     const { namespace } = guards;
     const operation = config.eviction ? 'eviction' : 'delete';
-    const dryRun = await dryRunByName(pod, { guards, via, operation, note: streams.err });
+    const dryRun = await dryRunByName(pod, { guards, via, operation, printNote: streams.err });
     if (dryRun === null) {
       throw new CommandError([`there is no pod ${pod} in namespace ${namespace}`], 4);
     }
@@ -59,7 +59,7 @@ const UNKNOWN_FACTS = { leader: null, term: null, healthy: null, voters: null, q
 
 /** Returns the cluster's figures for the JSON output. Unknown values are null. */
 function buildClusterFacts(view: ClusterView | null) {
-  if (view === null || view.list !== 'agreed') return UNKNOWN_FACTS;
+  if (view === null || view.memberListState !== 'agreed') return UNKNOWN_FACTS;
   return {
     leader: view.leader.kind === 'confirmed' ? view.leader.id : null,
     term: view.term === null ? null : Number(view.term),
@@ -77,7 +77,7 @@ const MAX_NAMES = 7;
  * or no member list was agreed.
  */
 export function explainQuorum(pod: string, view: ClusterView | null): readonly string[] {
-  if (view === null || view.list !== 'agreed') return [];
+  if (view === null || view.memberListState !== 'agreed') return [];
   const voters = view.members
     .filter(({ learner }) => !learner)
     .toSorted((a, b) => compareNames(formatMemberName(a), formatMemberName(b)));

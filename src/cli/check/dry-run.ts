@@ -30,7 +30,7 @@ export interface DryRunRequest extends PodOperation {
   readonly guards: GuardAccess;
   readonly via: Via;
   /** Prints a note in addition to the result. */
-  readonly note: (text: string) => void;
+  readonly printNote: (text: string) => void;
 }
 
 type DecisionAndReason = Pick<DryRunResult, 'decision' | 'reason'>;
@@ -104,7 +104,7 @@ async function dryRunWithFallback(
   request: DryRunRequest,
   api: CommandApi,
 ): Promise<DryRunResult | null> {
-  const { pod, operation, guards, note } = request;
+  const { pod, operation, guards, printNote } = request;
   const direct = await reviewLocally(pod, operation, guards).catch((error: unknown) => {
     if (isKubernetesError(error)) return error;
     throw error;
@@ -113,11 +113,11 @@ async function dryRunWithFallback(
   if (!directFailed && isConclusive(direct)) return direct;
   try {
     const result = await dryRunViaApiServer(api, request, directFailed ? undefined : direct.guard);
-    note(describeFallback(direct, result));
+    printNote(describeFallback(direct, result));
     return result;
   } catch (error) {
     if (!isKubernetesError(error)) throw error;
-    note(`etcd-guard: asking the API server instead failed: ${describeError(error)}\n`);
+    printNote(`etcd-guard: asking the API server instead failed: ${describeError(error)}\n`);
     if (directFailed) throw direct;
     return toUnverifiable(direct);
   }

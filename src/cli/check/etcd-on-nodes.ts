@@ -26,7 +26,7 @@ export interface EtcdPod {
   /** True if the pod is a stand-in for a member that runs directly on the node. */
   readonly standIn: boolean;
   /** True if the EtcdGuard's status names this pod as leader. The status may be stale. */
-  readonly recordedLeader: boolean;
+  readonly isRecordedLeader: boolean;
 }
 
 /** The etcd members on a node. */
@@ -70,11 +70,11 @@ function toEtcdPod(object: Stored<Pod>, guards: readonly KubernetesObject[]): re
   const [first] = findSelectingGuards(namespaceGuards, pod);
   if (first === undefined) {
     const runsEtcd = findMember(object, new Map()) !== null;
-    return runsEtcd ? [{ pod, guard: null, standIn: false, recordedLeader: false }] : [];
+    return runsEtcd ? [{ pod, guard: null, standIn: false, isRecordedLeader: false }] : [];
   }
   const standIn = first.guard?.spec.members.runOn === 'Nodes';
-  const recordedLeader = parseGuardStatus(first.object).leader === pod.name;
-  return [{ pod, guard: first.object.metadata.name, standIn, recordedLeader }];
+  const isRecordedLeader = parseGuardStatus(first.object).leader === pod.name;
+  return [{ pod, guard: first.object.metadata.name, standIn, isRecordedLeader }];
 }
 
 /** Formats the pod's namespace and name, as in `default/etcd-0`. */

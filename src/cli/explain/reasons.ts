@@ -3,7 +3,7 @@ import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { AUTO_PROTECT_REASONS } from './auto-protect.ts';
 import type { Explanations } from './explanations.ts';
 import { DENIALS } from './denials.ts';
-import { GATE_STATES, LOCK_STATES, STATES } from './states.ts';
+import { READINESS_GATE_REASONS, LOCK_STATES, GUARD_CONDITION_REASONS } from './states.ts';
 
 function describeOverride(risk: string, object = 'pod POD'): string {
   return `Override (${risk}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then delete it again.`;
@@ -188,8 +188,8 @@ const OTHER_REASONS: Explanations = {
 const GROUPS: readonly (readonly [Explanations, source?: string])[] = [
   [POD_DECISION_REASONS],
   [OTHER_REASONS],
-  [STATES, 'status of an EtcdGuard'],
-  [GATE_STATES, 'condition etcd-guard.io/InSync'],
+  [GUARD_CONDITION_REASONS, 'status of an EtcdGuard'],
+  [READINESS_GATE_REASONS, 'condition etcd-guard.io/InSync'],
   [LOCK_STATES, 'status of an ExclusiveLock'],
   [AUTO_PROTECT_REASONS, 'auto-protect'],
 ];

@@ -227,7 +227,7 @@ const OTHER_STATES: Explanations = {
 };
 
 /** Every reason that a condition of an EtcdGuard can have. */
-export const STATES: Explanations = { ...FAILURE_STATES, ...OTHER_STATES };
+export const GUARD_CONDITION_REASONS: Explanations = { ...FAILURE_STATES, ...OTHER_STATES };
 
 const POD_READY = 'the pod is Ready once its containers are';
 /**
@@ -243,7 +243,7 @@ const CLUSTER_STARTUP_STEP =
   'While a whole cluster starts: no pod can pass the gate before a quorum runs, so podManagementPolicy has to be Parallel, and the headless Service needs publishNotReadyAddresses: true.';
 
 /** Every reason that the condition of a pod with the readiness gate can have. */
-export const GATE_STATES: Explanations = {
+export const READINESS_GATE_REASONS: Explanations = {
   HealthyVoter: [
     POD_READY,
     'Its member is a healthy voter that has caught up with the leader.',

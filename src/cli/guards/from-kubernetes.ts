@@ -128,14 +128,14 @@ async function readGuards(
       object,
       createTimeBudget(READ_TIMEOUT_MS, READ_TIMEOUT_MS),
     );
-    const pods = resolved.reading?.livePods ?? [];
-    const unprotected = await readProtectionGap(
+    const pods = resolved.snapshot?.livePods ?? [];
+    const protectionGap = await readProtectionGap(
       reads,
       namespace,
       discoverWebhookScope(reads),
       pods,
     );
-    return buildGuardSnapshot({ ...resolved, namespaceGuards, unprotected });
+    return buildGuardSnapshot({ ...resolved, namespaceGuards, protectionGap });
   };
   const semaphore = new Semaphore(MAX_CONCURRENT_READS);
   const selected = objects.filter(

@@ -182,7 +182,7 @@ function buildEvent(
   { cluster }: SelectedCluster,
 ): NewEvent {
   return {
-    about: [{ kind: 'Pod', ...from }, toGuardReference(cluster)],
+    involvedObjects: [{ kind: 'Pod', ...from }, toGuardReference(cluster)],
     type: 'Normal',
     reason: 'LeadershipMoved',
     action: 'MovedLeadership',

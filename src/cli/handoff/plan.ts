@@ -99,7 +99,7 @@ function describeUnknownLeader(
   const details = failures.length === 0 ? '' : ` (${failures.slice(0, 5).join(', ')})`;
   if (view.leader.kind === 'leaderless')
     return `voters answer, but none reports a leader${details}`;
-  const missingListReason = describeMissingMemberList(view.list, details);
+  const missingListReason = describeMissingMemberList(view.memberListState, details);
   if (missingListReason !== null) return missingListReason;
   return view.leader.kind === 'confirmed' ? null : `no quorum agrees on a leader${details}`;
 }

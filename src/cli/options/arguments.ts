@@ -24,7 +24,7 @@ export interface Option extends Completable {
   readonly repeatable?: true;
   readonly default?: string;
   /** The description, in Markdown. --help strips links and backticks. */
-  readonly about: string;
+  readonly description: string;
 }
 
 /** Maps flags such as `-o, --output FORMAT` to their description and optional settings. */
@@ -38,13 +38,21 @@ export type OptionDescriptions = Readonly<
 
 /** Builds options from their descriptions. An option whose value is FILE completes file names. */
 export function defineOptions(descriptions: OptionDescriptions): readonly Option[] {
-  return Object.entries(descriptions).map(([flags, description]) => {
-    const [about, extras] = typeof description === 'string' ? [description] : description;
+  return Object.entries(descriptions).map(([flags, entry]) => {
+    const [description, extras] = typeof entry === 'string' ? [entry] : entry;
     const [flagList = '', value] = flags.split(/ (?!-)/);
     const names = flagList.split(', ');
     const files = value === 'FILE' ? ({ completes: 'files' } as const) : {};
     const name = names.at(-1)?.slice(2) ?? '';
-    return { flags, names, name, takesValue: value !== undefined, about, ...files, ...extras };
+    return {
+      flags,
+      names,
+      name,
+      takesValue: value !== undefined,
+      description,
+      ...files,
+      ...extras,
+    };
   });
 }
 
@@ -54,7 +62,7 @@ const HELP = defineOptions({ '-h, --help': 'this text' });
 /** A positional argument. */
 interface Positional extends Completable {
   /** The error message if the argument is omitted. Setting it makes the argument required. */
-  readonly missing?: string;
+  readonly missingMessage?: string;
   readonly repeatable?: true;
 }
 
@@ -156,8 +164,8 @@ export class Arguments {
   #checkPositionals(positional: Positional | undefined): void {
     const [first, second] = this.positionals;
     const surplus = positional === undefined ? first : second;
-    if (first === undefined && positional?.missing !== undefined)
-      this.problems.push(positional.missing);
+    if (first === undefined && positional?.missingMessage !== undefined)
+      this.problems.push(positional.missingMessage);
     if (surplus !== undefined && positional?.repeatable !== true) {
       this.problems.push(`unexpected argument '${surplus}'`);
     }

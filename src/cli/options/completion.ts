@@ -25,7 +25,10 @@ Examples:
 Exit codes: 0, 2 wrong usage.
 `,
   options: [],
-  positional: { choices: SHELLS, missing: 'the name of a shell is missing: bash, zsh or fish' },
+  positional: {
+    choices: SHELLS,
+    missingMessage: 'the name of a shell is missing: bash, zsh or fish',
+  },
   parse({ positionals: [word], problems }) {
     const shell = SHELLS.find((candidate) => candidate === word);
     if (word !== undefined && shell === undefined) {

@@ -38,7 +38,10 @@ export const ALL_NAMESPACES = { '-A, --all-namespaces': 'all namespaces' };
 export const VIA_OPTION = { choices: VIA_CHOICES, default: 'auto' };
 
 /** The positional argument of commands that take one pod. */
-export const POD_ARGUMENT = { completes: 'pods', missing: 'the name of a pod is missing' } as const;
+export const POD_ARGUMENT = {
+  completes: 'pods',
+  missingMessage: 'the name of a pod is missing',
+} as const;
 
 /** Parses the arguments shared by commands that take one pod. */
 export function parsePodConfig(args: Arguments) {

@@ -20,11 +20,13 @@ export function describeChanges(before: StatusReport, after: StatusReport): read
   return [...changed, ...removed.map((title) => `${title}: gone`)];
 }
 
-function collectFacts({ guards, others }: StatusReport): ReadonlyMap<string, Facts> {
+function collectFacts({ guards, addOnObjects }: StatusReport): ReadonlyMap<string, Facts> {
   return new Map([
     ...guards.map((entry) => [entry.title, getGuardFacts(entry)] as const),
     // Prefix the kind, because a guard may have the same name.
-    ...others.map((entry) => [`${entry.kind.noun} ${entry.title}`, getObjectFacts(entry)] as const),
+    ...addOnObjects.map(
+      (entry) => [`${entry.kind.noun} ${entry.title}`, getObjectFacts(entry)] as const,
+    ),
   ]);
 }
 
@@ -49,8 +51,8 @@ function getGuardFacts({ item: { status, pods }, leaderless }: GuardReport): Fac
   ]);
 }
 
-function getObjectFacts({ facts }: ObjectReport): Facts {
-  return new Map(Object.entries(facts).filter(([, value]) => value !== ''));
+function getObjectFacts({ cells }: ObjectReport): Facts {
+  return new Map(Object.entries(cells).filter(([, value]) => value !== ''));
 }
 
 const HIGHLIGHT_MS = 10_000;

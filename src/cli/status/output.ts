@@ -19,9 +19,9 @@ const MEMBER_COLUMNS: readonly Column[] = [
 const ANSWER_COLUMNS: readonly Column[] = [POD, { title: 'MEMBER', wraps: true }, DELETE_NOW];
 
 /** Formats each guard, followed by one table per kind of add-on object. */
-export function formatStatusTables({ guards, others }: StatusReport, width?: number): string {
-  const objectTables = groupByKind(others).map(([{ columns }, objects]) => {
-    const rows = objects.map(({ title, facts }) => [title, ...Object.values(facts)]);
+export function formatStatusTables({ guards, addOnObjects }: StatusReport, width?: number): string {
+  const objectTables = groupByKind(addOnObjects).map(([{ columns }, objects]) => {
+    const rows = objects.map(({ title, cells }) => [title, ...Object.values(cells)]);
     return formatTable(columns, rows, width ?? Infinity);
   });
   return [...guards.map((entry) => formatGuard(entry, width)), ...objectTables].join('\n');
@@ -46,8 +46,8 @@ function formatGuard(report: GuardReport, width = Infinity): string {
 /** Builds a summary column. Only the leader column wraps, because pod names can be long. */
 function buildColumn(name: string): Column {
   const title = name.toUpperCase();
-  const [short = title] = title.split(' ');
-  return { title, short, wraps: name === 'Leader' };
+  const [shortTitle = title] = title.split(' ');
+  return { title, shortTitle, wraps: name === 'Leader' };
 }
 
 function formatNote(title: string, note: string, width: number): string {
@@ -96,15 +96,18 @@ export function formatStatus(
   terminal: Terminal | null = null,
 ): string {
   if (output === 'table') return formatStatusTables(report, terminal?.size().columns);
-  const { guards, others } = report;
+  const { guards, addOnObjects } = report;
   const document = {
     items: guards.map(({ item }) => item),
     ...Object.fromEntries(
-      groupByKind(others).map(([{ plural }, objects]) => [plural, objects.map(({ item }) => item)]),
+      groupByKind(addOnObjects).map(([{ plural }, objects]) => [
+        plural,
+        objects.map(({ item }) => item),
+      ]),
     ),
   };
   if (output !== 'name') return formatDocument(document, output);
-  return [...guards, ...others]
+  return [...guards, ...addOnObjects]
     .map(({ item }) => `${item.kind.toLowerCase()}.etcd-guard.io/${item.metadata.name}\n`)
     .join('');
 }

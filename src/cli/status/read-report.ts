@@ -51,7 +51,7 @@ export async function readStatusReport(
   timeoutMs?: number,
 ): Promise<StatusReport> {
   const context = { guards, via, semaphore: new Semaphore(MAX_CONCURRENCY), timeoutMs };
-  const [reports, others = []] = await Promise.all([
+  const [reports, addOnObjects = []] = await Promise.all([
     guards
       .find(namespace, name)
       .then((snapshots) =>
@@ -59,7 +59,7 @@ export async function readStatusReport(
       ),
     name === null ? guards.listAddOnObjects?.(namespace) : [],
   ]);
-  return { guards: reports, others };
+  return { guards: reports, addOnObjects };
 }
 
 interface ReadContext extends Pick<StatusQuery, 'via'> {
@@ -99,7 +99,7 @@ async function readFromEtcd(
   if (via !== 'auto' || !isUnreachable(observation) || !hasRecordedStatus(snapshot))
     return buildGuardReport(observation);
   const pods = observation.pods.map((pod) =>
-    pod.conclusive || observation.unprotected !== null
+    pod.conclusive || observation.protectionGap !== null
       ? toPodReport(pod)
       : { ...toPodReport(pod), decision: null, reason: 'Unverifiable' as const },
   );
@@ -129,7 +129,7 @@ async function readViaWebhook(
   );
   const why = 'etcd was not asked (--via=webhook)';
   // If the namespace is unprotected, one note already covers all pods.
-  const hint = snapshot.unprotected === null ? describePodsWithoutVerdict(pods) : [];
+  const hint = snapshot.protectionGap === null ? describePodsWithoutVerdict(pods) : [];
   return buildRecordedReport(snapshot, why, pods, hint);
 }
 
@@ -170,7 +170,7 @@ function hasRecordedStatus({ object }: GuardSnapshot): boolean {
 
 async function checkPodViaWebhook(
   pod: PodSnapshot,
-  { cluster: { guard }, unprotected }: GuardSnapshot,
+  { cluster: { guard }, protectionGap }: GuardSnapshot,
   api: CommandApi,
 ): Promise<PodReport> {
   const { name } = pod;
@@ -178,7 +178,7 @@ async function checkPodViaWebhook(
   try {
     const result = await dryRunViaApiServer(api, { pod, operation: 'delete' }, guard);
     if (result === null) return { ...undecided, message: `${name} has just gone.` };
-    return toPodReport({ pod: name, ...overrideIfUnprotected(result, name, unprotected) });
+    return toPodReport({ pod: name, ...overrideIfUnprotected(result, name, protectionGap) });
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     return { ...undecided, message: describeError(error) };

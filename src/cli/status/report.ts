@@ -64,7 +64,7 @@ export interface ObjectReport {
   /** The object's `NAMESPACE/NAME`. */
   readonly title: string;
   /** The table cells in column order. A cell may be empty. */
-  readonly facts: Readonly<Record<string, string>>;
+  readonly cells: Readonly<Record<string, string>>;
   /** The stored object, as printed by `etcd-guard status -o json`. */
   readonly item: ReturnType<typeof buildDocument> & { readonly status: unknown };
 }
@@ -72,13 +72,13 @@ export interface ObjectReport {
 export interface StatusReport {
   readonly guards: readonly GuardReport[];
   /** The objects of add-ons, such as ExclusiveLocks. */
-  readonly others: readonly ObjectReport[];
+  readonly addOnObjects: readonly ObjectReport[];
 }
 
 export function buildGuardReport(observation: Observation): GuardReport {
   const { object, view, status, answers } = observation;
   const pods = observation.pods.map(toPodReport);
-  const hasAgreedMemberList = view?.list === 'agreed';
+  const hasAgreedMemberList = view?.memberListState === 'agreed';
   const memberAnswers = new Map(
     Array.from(answers, ([pod, answer]) => [pod, describeAnswer(answer)]),
   );
@@ -119,14 +119,14 @@ function listObservationNotes({
   if (view === null) return [`It can't be asked: ${failure}.`];
   const noPodsCondition = status.conditions.find(({ reason }) => reason === 'NoPodSelected');
   if (noPodsCondition !== undefined) return [toSentence(noPodsCondition.message)];
-  const missingListNote = capitalize(describeMissingMemberList(view.list) ?? '');
-  if (view.list === 'several') {
+  const missingListNote = capitalize(describeMissingMemberList(view.memberListState) ?? '');
+  if (view.memberListState === 'conflicting') {
     const { cause, advice } = describeSeveralClusters(answers);
     return [`${capitalize(cause)}. Next: ${advice}.`];
   }
   const leaderlessNote =
     view.leader.kind === 'leaderless' ? 'Voters answer, but none reports a leader.' : '';
-  if (view.list === 'none') return [`${missingListNote}. ${leaderlessNote}`.trim()];
+  if (view.memberListState === 'no-quorum') return [`${missingListNote}. ${leaderlessNote}`.trim()];
   const weaknesses = findWeaknesses(
     view,
     pods.map(({ pod }) => pod),

@@ -23,7 +23,7 @@ export const status = defineCommand(
       streams.err(`etcd-guard: ${await describeNoGuards(query, guards)}\n`);
       if (config.name !== null) return EXIT_NO_SUCH_GUARD;
       const isText = config.output === 'table' || config.output === 'name';
-      if (isText && initialReport.others.length === 0) return 0;
+      if (isText && initialReport.addOnObjects.length === 0) return 0;
     }
     if (config.watch) {
       guards.api?.failFast();

@@ -173,9 +173,9 @@ function formatUpdate(
  */
 const TIMESTAMP_FIELDS: ReadonlySet<string> = new Set(['lastTransitionTime', 'lastCheckTime']);
 
-function serializeWithoutTimes({ guards, others }: StatusReport): string {
+function serializeWithoutTimes({ guards, addOnObjects }: StatusReport): string {
   return JSON.stringify(
-    [...guards, ...others].map(({ item }) => item),
+    [...guards, ...addOnObjects].map(({ item }) => item),
     (key, value: unknown) => (TIMESTAMP_FIELDS.has(key) ? undefined : value),
   );
 }

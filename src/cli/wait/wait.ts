@@ -75,7 +75,7 @@ async function checkDeletable(
   { pod, via }: ConfigOf<'wait'>,
 ): Promise<WaitState> {
   // Discard notes about falling back to the API server.
-  const request = { guards, via, operation: 'delete', note: () => undefined } as const;
+  const request = { guards, via, operation: 'delete', printNote: () => undefined } as const;
   const result = await dryRunByName(pod, request);
   const where = `in namespace ${guards.namespace}`;
   if (result === null) return notReached(`there is no pod ${pod} ${where} now`);
@@ -117,7 +117,7 @@ async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promi
   if (hasNoAnswers(view)) {
     return notReached(`no member answers from here (${pod}: ${describeAnswer(answers.get(pod))})`);
   }
-  const missingListReason = describeMissingMemberList(view.list);
+  const missingListReason = describeMissingMemberList(view.memberListState);
   if (missingListReason !== null) return notReached(missingListReason);
   const member = view.members.find(({ pods }) => pods.includes(pod));
   if (member === undefined) return notReached(`${pod} runs no member`);

@@ -126,8 +126,8 @@ export function describeVotersKept(context: RuleContext): string {
  * otherwise an empty string.
  */
 export function describeDataAtRisk(context: RuleContext): string {
-  const { down, data } = context.situation.target;
-  const isDown = down !== null && context.answer?.kind === 'silent';
+  const { downCause, data } = context.situation.target;
+  const isDown = downCause !== null && context.answer?.kind === 'silent';
   if (data.kind === 'retained' || !(isDown || losesVolume(context))) return '';
   const subject = isDown ? 'It is down, but its' : 'Its';
   return data.kind === 'lost'

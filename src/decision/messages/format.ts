@@ -64,9 +64,15 @@ export function formatNames(names: readonly string[], limit = MAX_NAMES_SHOWN): 
  * Returns a clause that explains why there is no agreed member list, or null if there is one.
  * `silentSuffix` gives details, such as the silent members, and is appended if no list has a quorum.
  */
-export function describeMissingMemberList(list: MemberListState, silentSuffix = ''): string | null {
-  if (list === 'several') return 'its pods answer for two clusters, each with a quorum';
-  return list === 'none' ? `no quorum of voters agrees on a member list${silentSuffix}` : null;
+export function describeMissingMemberList(
+  memberListState: MemberListState,
+  silentSuffix = '',
+): string | null {
+  if (memberListState === 'conflicting')
+    return 'its pods answer for two clusters, each with a quorum';
+  return memberListState === 'no-quorum'
+    ? `no quorum of voters agrees on a member list${silentSuffix}`
+    : null;
 }
 
 /**
@@ -74,7 +80,7 @@ export function describeMissingMemberList(list: MemberListState, silentSuffix = 
  * empty string without an agreed member list.
  */
 export function formatClusterSummary({ memberId, candidateIds, view }: RuleContext): string {
-  if (view === null || view.list !== 'agreed') return '';
+  if (view === null || view.memberListState !== 'agreed') return '';
   const qualifier = candidateIds.length > 1 ? 'perhaps ' : '';
   const id = memberId === null ? '' : `${qualifier}member ${memberId}, `;
   return `${id}term ${view.term ?? '?'}; ${view.healthyVoters}/${view.voters} voters healthy, quorum ${view.quorum}`;

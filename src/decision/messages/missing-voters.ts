@@ -247,9 +247,9 @@ function describeDownMember(member: MemberView, context: RuleContext): MissingVo
     return { cause, next: [uncordon, [suspend, formatSuspendCommand(context.guard)]] };
   }
   const answer = context.situation.answers?.get(name);
-  if (answer?.kind !== 'silent' || answer.ended === undefined) return null;
-  const logs = `kubectl logs ${name} -c ${answer.ended.container} -n ${context.situation.target.namespace}`;
-  const fallbackAdvice = answer.ended.isLasting
+  if (answer?.kind !== 'silent' || answer.terminatedContainer === undefined) return null;
+  const logs = `kubectl logs ${name} -c ${answer.terminatedContainer.container} -n ${context.situation.target.namespace}`;
+  const fallbackAdvice = answer.terminatedContainer.isLasting
     ? buildReplaceAdvice("only if the log says that it can't rejoin, replace it", member, context)
     : buildDeleteInsteadAdvice(name, context);
   return { cause, next: [[`see why ${name} has ended`, logs], fallbackAdvice] };

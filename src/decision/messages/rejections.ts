@@ -67,5 +67,5 @@ export function buildCertificateAdvice(
 }
 
 function getRejectedSetting(answer: Answer | undefined) {
-  return answer?.kind === 'refused' ? answer.rejected : undefined;
+  return answer?.kind === 'error' ? answer.rejectedSetting : undefined;
 }

@@ -1,5 +1,5 @@
 /** The anchors of the sections of docs/repair.md. */
-export const REPAIRS = [
+export const REPAIR_ANCHORS = [
   'save-a-snapshot',
   'the-quorum-is-lost',
   'a-survivor-has-the-data',
@@ -12,7 +12,7 @@ export const REPAIRS = [
 ] as const;
 
 /** Returns the link by which a message names a repair, such as `docs/repair.md#the-quorum-is-lost`. */
-export function formatRepairLink(repair: (typeof REPAIRS)[number]): string {
+export function formatRepairLink(repair: (typeof REPAIR_ANCHORS)[number]): string {
   return `docs/repair.md#${repair}`;
 }
 

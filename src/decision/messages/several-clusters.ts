@@ -36,16 +36,16 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   return { cause, advice };
 }
 
-function formsQuorum({ pods, answer: { list } }: ClusterGroup): boolean {
-  return 2 * pods.length > (list ?? []).filter(({ learner }) => !learner).length;
+function formsQuorum({ pods, answer: { memberList } }: ClusterGroup): boolean {
+  return 2 * pods.length > (memberList ?? []).filter(({ learner }) => !learner).length;
 }
 
 /** Groups the pods by cluster id and member list. The id alone is not enough, because `--force-new-cluster` keeps it. */
 function groupByCluster(answers: ReadonlyMap<string, Answer>): readonly ClusterGroup[] {
   const groups = new Map<string, ClusterGroup>();
   for (const [pod, answer] of [...answers].toSorted(([a], [b]) => compareNames(a, b))) {
-    if (answer.kind !== 'status' || answer.list === null) continue;
-    const key = [answer.clusterId, ...answer.list.map(({ id }) => id).toSorted()].join();
+    if (answer.kind !== 'status' || answer.memberList === null) continue;
+    const key = [answer.clusterId, ...answer.memberList.map(({ id }) => id).toSorted()].join();
     groups.set(key, { pods: [...(groups.get(key)?.pods ?? []), pod], answer });
   }
   return [...groups.values()];
@@ -61,9 +61,9 @@ function hasFoundedOwnCluster(group: ClusterGroup, other: ClusterGroup): boolean
 }
 
 /** True if the first group's member list has a member for each pod of the second, by name or host. */
-function listsAll({ answer: { list } }: ClusterGroup, { pods }: ClusterGroup): boolean {
+function listsAll({ answer: { memberList } }: ClusterGroup, { pods }: ClusterGroup): boolean {
   return pods.every((pod) =>
-    (list ?? []).some(
+    (memberList ?? []).some(
       ({ name, hosts }) => name === pod || hosts.some((host) => host.split('.')[0] === pod),
     ),
   );

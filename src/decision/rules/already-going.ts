@@ -4,7 +4,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'already-going',
   reason: 'AlreadyGoing',
-  why: 'the pod is terminating already; the last DELETE must pass, or it hangs',
+  description: 'the pod is terminating already; the last DELETE must pass, or it hangs',
   applies: ({ situation }) => situation.target.terminating,
   outcome: () => allow('AlreadyGoing', { reserve: 'no' }),
 };

@@ -5,7 +5,7 @@ import { deny, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'ambiguous-guard',
   reason: 'AmbiguousGuard',
-  why: 'more than one EtcdGuard selects the pod',
+  description: 'more than one EtcdGuard selects the pod',
   applies: ({ situation }) => situation.guards.length > 1,
   outcome: () => deny('AmbiguousGuard'),
 };

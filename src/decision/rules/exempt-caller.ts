@@ -5,7 +5,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'exempt-caller',
   reason: 'ExemptCaller',
-  why: 'each EtcdGuard that selects the pod names the caller in `policy.exempt`',
+  description: 'each EtcdGuard that selects the pod names the caller in `policy.exempt`',
   applies: ({ situation: { guards, request } }) => isExempt(request.user, guards),
   outcome: () => allow('ExemptCaller', { reserve: 'ifPossible' }),
 };

@@ -13,7 +13,8 @@ import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.
 export const rule: Rule = {
   id: 'known-down',
   reason: 'KnownDown',
-  why: 'its container is down on a Ready node, or its node is out of service, and its member is silent; its data outlives it, or a quorum of healthy voters is left',
+  description:
+    'its container is down on a Ready node, or its node is out of service, and its member is silent; its data outlives it, or a quorum of healthy voters is left',
   // This rule does not apply if the pod's volume claim is deleted too. The other members may lag behind this member, so
   // later rules must require a proof.
   applies: (context) =>
@@ -25,7 +26,8 @@ export const rule: Rule = {
 export const garbageCollectionRule: Rule = {
   id: 'collected-after-pause',
   reason: 'KnownDown',
-  why: 'it is down, the garbage collector deletes it after the custom resource that controls it, no pod of its etcd answers or is Ready, and `shutdown: Allow`',
+  description:
+    'it is down, the garbage collector deletes it after the custom resource that controls it, no pod of its etcd answers or is Ready, and `shutdown: Allow`',
   applies: (context) =>
     isKnownDown(context) &&
     context.situation.target.customOwner !== undefined &&
@@ -45,8 +47,8 @@ function isEtcdStopped({ situation: { answers, pods } }: RuleContext): boolean {
 /** True if the member is known to be down. A stand-in's container state says nothing about its member. */
 function isKnownDown({ guard, situation: { target } }: RuleContext): boolean {
   return (
-    target.down === 'NodeOutOfService' ||
-    (target.down !== null && guard?.membersRunOnNodes !== true)
+    target.downCause === 'NodeOutOfService' ||
+    (target.downCause !== null && guard?.membersRunOnNodes !== true)
   );
 }
 
@@ -70,8 +72,8 @@ const DOWN_CAUSE_TEXTS: Readonly<Record<DownCause, string>> = {
 
 export const messages: RuleMessages = {
   message: (context) => {
-    const { down } = context.situation.target;
-    const cause = down === null ? '' : `${DOWN_CAUSE_TEXTS[down]}, `;
+    const { downCause } = context.situation.target;
+    const cause = downCause === null ? '' : `${DOWN_CAUSE_TEXTS[downCause]}, `;
     return `${getTargetName(context)} of ${formatClusterName(context)} is down already (${cause}its member does not answer).`;
   },
 };

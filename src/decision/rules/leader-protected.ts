@@ -42,7 +42,7 @@ import { applyUnknownPolicy } from './unverifiable.ts';
 export const leader: Rule = {
   id: 'leader',
   reason: 'LeaderProtected',
-  why: 'its member is the confirmed leader, answering us or not, reserved or not',
+  description: 'its member is the confirmed leader, answering us or not, reserved or not',
   applies: isConfirmedLeader,
   outcome: handOffOrDeny,
 };
@@ -50,7 +50,7 @@ export const leader: Rule = {
 export const handOffTarget: Rule = {
   id: 'hand-off-candidate',
   reason: 'LeaderProtected',
-  why: 'leadership is being handed to it',
+  description: 'leadership is being handed to it',
   applies: isHandOffTarget,
   outcome: () => deny('LeaderProtected'),
 };
@@ -58,7 +58,7 @@ export const handOffTarget: Rule = {
 export const namesItselfLeader: Rule = {
   id: 'names-itself-leader',
   reason: 'LeaderProtected',
-  why: 'it names itself leader, and the proof does not stand for another',
+  description: 'it names itself leader, and the proof does not stand for another',
   applies: (context) => {
     if (context.member?.namesItselfLeader !== true) return false;
     if (canRequestProof(context)) return buildProofStep(context);
@@ -226,10 +226,10 @@ function buildHandOffAdvice(context: RuleContext): Advice {
  */
 function buildEvictionAdvice({
   guard,
-  ownReservation,
+  targetReservation,
   situation: { request, target },
 }: RuleContext): Advice | null {
-  if (guard === null || ownReservation !== null) return null;
+  if (guard === null || targetReservation !== null) return null;
   const evictionGetsHandOff = isEligibleForHandOff(guard.policy, 'eviction', request.user);
   // If this request was already eligible for a hand-off, an eviction would fail in the same way.
   if (!evictionGetsHandOff || isEligibleForHandOff(guard.policy, request.operation, request.user))

@@ -4,7 +4,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'learner',
   reason: 'Learner',
-  why: 'its member has no vote',
+  description: 'its member has no vote',
   applies: ({ member }) => member?.learner === true,
   outcome: () => allow('Learner', { reserve: 'ifPossible' }),
 };

@@ -10,7 +10,8 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const noSignOfEtcd: Rule = {
   id: 'no-sign-of-etcd',
   reason: 'NotAMember',
-  why: 'nothing in it hints at etcd, no pod of its guard answers, and the guard has never seen a quorum',
+  description:
+    'nothing in it hints at etcd, no pod of its guard answers, and the guard has never seen a quorum',
   applies: (context) => {
     const { target, obstacle, answers } = context.situation;
     // Stand-in pods never show any sign of etcd.
@@ -27,14 +28,14 @@ export const noSignOfEtcd: Rule = {
 export const rule: Rule = {
   id: 'not-a-member',
   reason: 'NotAMember',
-  why: 'it answers as no member, or all members are known to be other pods',
-  applies: ({ view, memberId }) => view?.list === 'agreed' && memberId === null,
+  description: 'it answers as no member, or all members are known to be other pods',
+  applies: ({ view, memberId }) => view?.memberListState === 'agreed' && memberId === null,
   outcome: () => allow('NotAMember', { reserve: 'no' }),
 };
 
 export const messages: RuleMessages = {
   message: (context) =>
-    context.view?.list === 'agreed'
+    context.view?.memberListState === 'agreed'
       ? `${getTargetName(context)} runs no member of ${formatClusterName(context)}${formatMemberPods(context)}.`
       : `${getTargetName(context)} has no sign of etcd, and EtcdGuard ${formatGuardName(context)} has never seen one.`,
 };

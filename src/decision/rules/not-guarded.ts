@@ -4,7 +4,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'not-guarded',
   reason: 'NotGuarded',
-  why: 'no EtcdGuard selects the pod',
+  description: 'no EtcdGuard selects the pod',
   applies: ({ situation }) => situation.guards.length === 0,
   outcome: () => allow('NotGuarded', { reserve: 'no' }),
 };

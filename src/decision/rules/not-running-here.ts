@@ -5,7 +5,7 @@ import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.
 export const mirrorOrUnscheduled: Rule = {
   id: 'not-running-here',
   reason: 'NotRunningHere',
-  why: 'a mirror pod, or never scheduled',
+  description: 'a mirror pod, or never scheduled',
   applies: ({ situation: { target } }) => target.mirror || target.unscheduled,
   outcome: () => allow('NotRunningHere', { reserve: 'ifPossible' }),
 };
@@ -13,7 +13,8 @@ export const mirrorOrUnscheduled: Rule = {
 export const finished: Rule = {
   id: 'finished',
   reason: 'NotRunningHere',
-  why: 'Succeeded or Failed, while its member does not answer and no voter names it leader; and the claim of its data stays',
+  description:
+    'Succeeded or Failed, while its member does not answer and no voter names it leader; and the claim of its data stays',
   applies: (context) =>
     isFinishedMemberPod(context) && evaluateAfterQuery(context, isSilentAndNotLeader),
   outcome: () => allow('NotRunningHere', { reserve: 'ifPossible' }),
@@ -35,7 +36,7 @@ function isSilentAndNotLeader({ situation, view, answer, candidateIds }: RuleCon
   const namedLeaders = [...(situation.answers ?? [])].flatMap(([, podAnswer]) =>
     podAnswer.kind === 'status' && podAnswer.leader !== null ? [podAnswer.leader] : [],
   );
-  if (view.list !== 'agreed') return namedLeaders.length === 0;
+  if (view.memberListState !== 'agreed') return namedLeaders.length === 0;
   return !candidateIds.some((id) => id !== null && namedLeaders.includes(id));
 }
 

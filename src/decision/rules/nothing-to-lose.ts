@@ -11,7 +11,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'nothing-to-lose',
   reason: 'NothingToLose',
-  why: 'it does not answer or is not healthy, and enough others are',
+  description: 'it does not answer or is not healthy, and enough others are',
   applies: (context) => context.member?.health !== 'Healthy' && !hasTooFewVoters(context),
   outcome: () => allow('NothingToLose', { reserve: 'required' }),
 };

@@ -5,7 +5,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'precondition-stale',
   reason: 'PreconditionStale',
-  why: 'the request asks for another pod of that name; the API server refuses it itself',
+  description: 'the request asks for another pod of that name; the API server refuses it itself',
   applies: ({ situation: { request, target } }) =>
     request.preconditionUid !== null &&
     target.uid !== null &&

@@ -32,7 +32,8 @@ import { allow, deny, type Rule, type RuleMessages } from './rule.ts';
 export const onlyVoterWarned: Rule = {
   id: 'only-voter-warned',
   reason: 'QuorumAtRisk',
-  why: 'it is the only voter, so that no other could lead or prove anything, and the policy is to warn',
+  description:
+    'it is the only voter, so that no other could lead or prove anything, and the policy is to warn',
   applies: (context) => isOnlyVoter(context) && acceptsDowntime(context),
   outcome: () => allow('QuorumAtRisk', { reserve: 'ifPossible' }),
 };
@@ -40,7 +41,8 @@ export const onlyVoterWarned: Rule = {
 export const lagUnproven: Rule = {
   id: 'lag-unproven',
   reason: 'QuorumAtRisk',
-  why: 'only lag keeps the quorum from being spared; a linearizable read tells whether it is real',
+  description:
+    'only lag keeps the quorum from being spared; a linearizable read tells whether it is real',
   applies: (context) => (dependsOnLaggingVoters(context) ? buildProofStep(context) : false),
   outcome: () => deny('QuorumAtRisk'),
 };
@@ -48,7 +50,7 @@ export const lagUnproven: Rule = {
 export const tooFewVoters: Rule = {
   id: 'quorum-at-risk',
   reason: 'QuorumAtRisk',
-  why: 'without it, fewer healthy voters than the quorum would be left',
+  description: 'without it, fewer healthy voters than the quorum would be left',
   applies: (context) => hasTooFewVoters(context) && !acceptsDowntime(context),
   outcome: () => deny('QuorumAtRisk'),
 };
@@ -56,7 +58,7 @@ export const tooFewVoters: Rule = {
 export const reservationUnused: Rule = {
   id: 'reservation-unused',
   reason: 'QuorumAtRisk',
-  why: 'it was allowed more than a minute ago and has not gone; the slot has to come free',
+  description: 'it was allowed more than a minute ago and has not gone; the slot has to come free',
   applies: hasStaleReservation,
   outcome: () => deny('QuorumAtRisk'),
 };
@@ -64,7 +66,7 @@ export const reservationUnused: Rule = {
 export const tooFewVotersWarned: Rule = {
   id: 'quorum-at-risk-warned',
   reason: 'QuorumAtRisk',
-  why: 'fewer healthy voters than the quorum would be left, and the policy is to warn',
+  description: 'fewer healthy voters than the quorum would be left, and the policy is to warn',
   applies: hasTooFewVoters,
   outcome: () => allow('QuorumAtRisk', { reserve: 'required' }),
 };
@@ -73,8 +75,8 @@ export const messages: RuleMessages = {
   message: (context) =>
     formatPodDenial(
       context,
-      context.ownReservation !== null && !hasTooFewVoters(context)
-        ? describeUnusedReservation(context, context.ownReservation)
+      context.targetReservation !== null && !hasTooFewVoters(context)
+        ? describeUnusedReservation(context, context.targetReservation)
         : describeRequiredVoter(context),
     ),
   policyMessage: (context) =>

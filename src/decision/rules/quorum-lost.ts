@@ -13,7 +13,7 @@ import { deny, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'quorum-lost',
   reason: 'QuorumLost',
-  why: 'some voter answers, and all that answer name no leader',
+  description: 'some voter answers, and all that answer name no leader',
   applies: ({ view }) => view?.leader.kind === 'leaderless',
   outcome: () => deny('QuorumLost'),
 };
@@ -48,7 +48,7 @@ function groupPodsByAnswer({ situation: { answers, pods } }: RuleContext) {
   const answering = podNames.filter((name) => answers?.get(name)?.kind === 'status');
   const missing = podNames.filter((name) => !answering.includes(name));
   const listedVoters = [...(answers?.values() ?? [])].flatMap((answer) =>
-    answer.kind === 'status' ? (answer.list ?? []).filter(({ learner }) => !learner) : [],
+    answer.kind === 'status' ? (answer.memberList ?? []).filter(({ learner }) => !learner) : [],
   );
   const voterCount = new Set(listedVoters.map(({ id }) => id)).size;
   if (voterCount > podNames.length) missing.push('the members without a pod');

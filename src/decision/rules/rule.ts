@@ -8,7 +8,7 @@ export interface Rule {
   readonly id: string;
   readonly reason: Reason;
   /** The rule's condition in words. */
-  readonly why: string;
+  readonly description: string;
   /** Returns whether the rule matches, or the step that is needed to find out. */
   readonly applies: (context: RuleContext) => boolean | QueryStep | ProofStep;
   readonly outcome: (context: RuleContext) => RuleResult | HandOffStep | ProofStep;

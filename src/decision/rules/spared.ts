@@ -12,7 +12,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'spared',
   reason: 'Spared',
-  why: 'a healthy follower that the quorum can spare',
+  description: 'a healthy follower that the quorum can spare',
   applies: () => true,
   outcome: () => allow('Spared', { reserve: 'required' }),
 };

@@ -5,17 +5,19 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'suspended',
   reason: 'Suspended',
-  why: 'each EtcdGuard that selects the pod has `spec.suspend`: its etcd is being shut down',
+  description:
+    'each EtcdGuard that selects the pod has `spec.suspend`: its etcd is being shut down',
   applies: ({ situation: { guards } }) => guards.every((guard) => guard.suspended === true),
   // The whole cluster is shutting down, so a reservation would only block other deletions.
   outcome: () => allow('Suspended', { reserve: 'no' }),
 };
 
 /** Allows the deletion of a pod whose whole StatefulSet is shutting down, if the policy permits that. */
-export const withStatefulSet: Rule = {
+export const statefulSetShutdown: Rule = {
   id: 'shut-down',
   reason: 'Suspended',
-  why: 'its StatefulSet is deleted, scaled to 0 or recreates its pods, and each EtcdGuard that selects the pod has `shutdown: Allow`',
+  description:
+    'its StatefulSet is deleted, scaled to 0 or recreates its pods, and each EtcdGuard that selects the pod has `shutdown: Allow`',
   applies: ({ situation: { guards, target } }) =>
     target.shutDown === true && guards.every(({ policy }) => policy.shutdown === 'Allow'),
   // Try to write a reservation, because the StatefulSet may be scaled up again before this pod is removed.

@@ -37,7 +37,7 @@ import {
 export const notQueried: Rule = {
   id: 'not-asked',
   reason: 'Unverifiable',
-  why: 'out of time, or no ledger, before etcd could be asked',
+  description: 'out of time, or no ledger, before etcd could be asked',
   applies: ({ situation, view }) => situation.obstacle !== null && view === null,
   outcome: applyUnknownPolicy,
 };
@@ -45,7 +45,8 @@ export const notQueried: Rule = {
 export const lastCopy: Rule = {
   id: 'last-copy',
   reason: 'Unverifiable',
-  why: 'its data is lost with it, and the other voters have another cluster id or a lower raft index, or a CORRUPT alarm names no member; denied under every policy',
+  description:
+    'its data is lost with it, and the other voters have another cluster id or a lower raft index, or a CORRUPT alarm names no member; denied under every policy',
   applies: (context) => evaluateAfterQuery(context, () => findLastCopyRisk(context) !== null),
   outcome: () => deny('Unverifiable'),
 };
@@ -53,7 +54,8 @@ export const lastCopy: Rule = {
 export const onlyVoterHangs: Rule = {
   id: 'only-voter-hangs',
   reason: 'Unverifiable',
-  why: 'it is the only pod of an etcd of one voter and shows no quorum, its data outlives it, and the policy is to warn',
+  description:
+    'it is the only pod of an etcd of one voter and shows no quorum, its data outlives it, and the policy is to warn',
   applies: isHangingOnlyVoter,
   outcome: () => allow('Unverifiable', { reserve: 'ifPossible' }),
 };
@@ -65,7 +67,7 @@ export const onlyVoterHangs: Rule = {
 function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): boolean {
   if (guard?.policy.quorum !== 'Warn' || view === null || hasQuorum(view)) return false;
   const { target, pods, obstacle: currentObstacle, handOff } = situation;
-  const list = answer?.kind === 'status' ? answer.list : null;
+  const list = answer?.kind === 'status' ? answer.memberList : null;
   return [
     guard.hadOneVoter === true,
     (guard.voters ?? 1) === 1,
@@ -77,14 +79,14 @@ function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): bo
   ].every(Boolean);
 }
 
-export const noList: Rule = {
+export const noAgreedMemberList: Rule = {
   id: 'no-list',
   reason: 'Unverifiable',
-  why: 'no member list, or more than one, is given by a quorum of its own voters',
+  description: 'no member list, or more than one, is given by a quorum of its own voters',
   applies: (context) =>
     evaluateAfterQuery(
       context,
-      ({ view }) => view.list !== 'agreed' && view.leader.kind !== 'leaderless',
+      ({ view }) => view.memberListState !== 'agreed' && view.leader.kind !== 'leaderless',
     ),
   outcome: applyUnknownPolicy,
 };
@@ -92,7 +94,7 @@ export const noList: Rule = {
 export const foreignCluster: Rule = {
   id: 'foreign-cluster',
   reason: 'Unverifiable',
-  why: 'the pod answers for another cluster',
+  description: 'the pod answers for another cluster',
   applies: (context) => evaluateAfterQuery(context, answersForAnotherCluster),
   outcome: applyUnknownPolicy,
 };
@@ -100,7 +102,7 @@ export const foreignCluster: Rule = {
 export const leaderUnclear: Rule = {
   id: 'leader-unclear',
   reason: 'Unverifiable',
-  why: 'voters answer, but no quorum of them names one leader',
+  description: 'voters answer, but no quorum of them names one leader',
   applies: ({ view }) => view?.leader.kind === 'unclear',
   outcome: applyUnknownPolicy,
 };
@@ -108,7 +110,7 @@ export const leaderUnclear: Rule = {
 export const obstacle: Rule = {
   id: 'obstacle',
   reason: 'Unverifiable',
-  why: 'out of time, or no ledger, where an allow needs both',
+  description: 'out of time, or no ledger, where an allow needs both',
   applies: ({ situation }) => situation.obstacle !== null,
   outcome: applyUnknownPolicy,
 };
@@ -116,7 +118,7 @@ export const obstacle: Rule = {
 export const unproven: Rule = {
   id: 'unproven',
   reason: 'Unverifiable',
-  why: 'an allow of a voter needs proof, and there is none',
+  description: 'an allow of a voter needs proof, and there is none',
   applies: (context) => {
     const hasVoterToProve =
       context.remainingHealthyVoters.length + context.laggingVoters.length > 0;
@@ -208,7 +210,8 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
 
 /** Replaces the advice if there is no member list because members reject etcd-guard's certificate or login. */
 function withCredentialsAdvice(denial: PodDenial, context: RuleContext): PodDenial {
-  const isListMissing = context.view?.list === 'none' && context.situation.obstacle === null;
+  const isListMissing =
+    context.view?.memberListState === 'no-quorum' && context.situation.obstacle === null;
   const change = isListMissing ? describeChangedCredentials(context) : null;
   return change === null
     ? denial
@@ -242,12 +245,12 @@ function describeObstacle(context: RuleContext): string | null {
 }
 
 function describeUnclearCluster(context: RuleContext): string | null {
-  if (context.view?.list === 'several')
+  if (context.view?.memberListState === 'conflicting')
     return describeSeveralClusters(context.situation.answers).cause;
   const noAgreedList =
     context.view === null
       ? null
-      : describeMissingMemberList(context.view.list, formatSilentPodsSuffix(context));
+      : describeMissingMemberList(context.view.memberListState, formatSilentPodsSuffix(context));
   if (noAgreedList !== null) return noAgreedList;
   if (answersForAnotherCluster(context)) return 'the pod answers for another cluster';
   if (context.view?.leader.kind === 'confirmed') return null;
@@ -257,7 +260,7 @@ function describeUnclearCluster(context: RuleContext): string | null {
 const OBSTACLE_ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
   OutOfTime: 'retry',
   LedgerUnavailable: 'retry once that works',
-  Unread: 'retry',
+  ReadFailed: 'retry',
   Misconfigured: 'fix that, then retry',
 };
 
@@ -265,7 +268,7 @@ const OBSTACLE_ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
 function suggestNextStep(context: RuleContext): string {
   const { obstacle: currentObstacle } = context.situation;
   if (currentObstacle !== null) return OBSTACLE_ADVICE[currentObstacle.kind];
-  if (context.view?.list === 'several')
+  if (context.view?.memberListState === 'conflicting')
     return describeSeveralClusters(context.situation.answers).advice;
   if (answersForAnotherCluster(context))
     return `check what it runs, and which cluster it has joined: see ${formatRepairLink('a-member-has-founded-its-own-cluster')}`;

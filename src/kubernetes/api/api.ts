@@ -40,10 +40,10 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
   /** Reads only the first page, of at most this many objects. For lists that are not `cached`. */
   readonly limit?: number;
   /** A size limit: a larger list fails with `too-large` before it is fully read. For lists only. */
-  readonly bound?: ListBound;
+  readonly sizeLimit?: ListSizeLimit;
 }
 
-export interface ListBound {
+export interface ListSizeLimit {
   readonly maxObjects: number;
   /** The maximum size of the JSON of all objects after `transform`. It also limits each page that the API server sends. */
   readonly maxBytes: number;

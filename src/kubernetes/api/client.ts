@@ -3,7 +3,7 @@ import { reviewAccess, type AccessReviews } from './access-review.ts';
 import { buildResponseError, isObjectNotFound, type ApiReply } from './api-failure.ts';
 import type { KubernetesApi, KubernetesObject, WriteParameters } from './api.ts';
 import { CredentialSource } from './credentials.ts';
-import { discover, type ResourceDiscovery } from './discovery.ts';
+import { discoverResources, type ResourceDiscovery } from './discovery.ts';
 import { dryRun, getDryRunAction, type DryRunAnswer, type DryRunRequest } from './dry-run.ts';
 import type { ClusterAccess } from './kube-config.ts';
 import { listAll, parseObjectResponse, type TypedCall } from './objects.ts';
@@ -38,7 +38,7 @@ export async function connectKubernetes(
   const credentials = await CredentialSource.open(access);
   const transport = new Transport(credentials);
   const exchange = (call: Call, timeoutMs: number): Promise<ApiReply> =>
-    transport.withDeadline(call, timeoutMs, (deadline) => transport.exchange(call, deadline));
+    transport.withDeadline(call, timeoutMs, (deadline) => transport.sendWithRetry(call, deadline));
   const write = async <T extends KubernetesObject>(
     call: TypedCall<T>,
     timeoutMs: number,
@@ -91,8 +91,8 @@ export async function connectKubernetes(
       const prefix = group === '' ? '/api/v1' : `/apis/${group}`;
       const call: Call = { verb: 'get', resource: untypedResource(prefix, 'API', null) };
       return transport.withDeadline(call, timeoutMs, (deadline) =>
-        discover(group, async (path) => {
-          const response = await transport.exchange({ ...call, path }, deadline);
+        discoverResources(group, async (path) => {
+          const response = await transport.sendWithRetry({ ...call, path }, deadline);
           if (response.status >= 300 && response.status !== 404)
             throw buildResponseError(call, response);
           return parseJson(response.text);

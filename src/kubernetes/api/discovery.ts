@@ -26,7 +26,7 @@ const resourcesSchema = z.object({
 });
 
 /** Implements `ResourceDiscovery.listResources`. `fetchJson` returns the unchecked JSON at a path, or rejects with an ApiError. */
-export async function discover(
+export async function discoverResources(
   group: string,
   fetchJson: (path: string) => Promise<unknown>,
 ): Promise<ReadonlyMap<string, ServedResource> | null> {

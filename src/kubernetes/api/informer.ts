@@ -74,7 +74,7 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   }
 
   /** True once the first list has arrived. Until then the cache may be missing objects. */
-  get complete(): boolean {
+  get hasSynced(): boolean {
     return this.#hasSynced;
   }
 

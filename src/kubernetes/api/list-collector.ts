@@ -19,17 +19,17 @@ export class ListCollector<T extends KubernetesObject> {
    * limits in `bound`.
    */
   add(page: readonly T[], remainingCount = 0): void {
-    const { filter = () => true, transform = (object) => object, bound } = this.#options;
+    const { filter = () => true, transform = (object) => object, sizeLimit } = this.#options;
     for (const object of page.filter(filter).map(transform)) {
       this.objects.push(object);
-      if (bound !== undefined) this.#keptBytes += Buffer.byteLength(JSON.stringify(object));
+      if (sizeLimit !== undefined) this.#keptBytes += Buffer.byteLength(JSON.stringify(object));
     }
     this.#listedCount += page.length;
-    if (bound === undefined) return;
+    if (sizeLimit === undefined) return;
     const action = { verb: 'list', resource: this.#resource } as const;
-    if (this.#listedCount + remainingCount > bound.maxObjects)
-      throw buildTooLargeError(action, { maxObjects: bound.maxObjects });
-    if (this.#keptBytes > bound.maxBytes)
-      throw buildTooLargeError(action, { maxBytes: bound.maxBytes });
+    if (this.#listedCount + remainingCount > sizeLimit.maxObjects)
+      throw buildTooLargeError(action, { maxObjects: sizeLimit.maxObjects });
+    if (this.#keptBytes > sizeLimit.maxBytes)
+      throw buildTooLargeError(action, { maxBytes: sizeLimit.maxBytes });
   }
 }

@@ -80,13 +80,13 @@ export async function listAll<T extends KubernetesObject>(
   deadline: CallDeadline,
 ): Promise<ListResult<T>> {
   let collector = new ListCollector(call.resource, options);
-  const { labelSelector, fieldSelector, bound } = options;
+  const { labelSelector, fieldSelector, sizeLimit } = options;
   const selectors = { labelSelector, fieldSelector };
   const accept = options.metadataOnly === true ? METADATA_ONLY : undefined;
-  const pageCall = { ...call, accept, maxResponseBytes: bound?.maxBytes };
+  const pageCall = { ...call, accept, maxResponseBytes: sizeLimit?.maxBytes };
   let query: Query = { ...selectors, ...buildFirstPageQuery(options) };
   for (;;) {
-    const response = await transport.exchange({ ...pageCall, query }, deadline);
+    const response = await transport.sendWithRetry({ ...pageCall, query }, deadline);
     if (response.status === 410 && query['continue'] !== undefined) {
       // The continue token has expired. Start again with one unpaged request, which needs no token.
       collector = new ListCollector(call.resource, options);
@@ -103,12 +103,12 @@ export async function listAll<T extends KubernetesObject>(
 
 function buildFirstPageQuery({
   cached,
-  bound,
+  sizeLimit,
   limit,
-}: Pick<ListOptions, 'cached' | 'bound' | 'limit'>): Query {
+}: Pick<ListOptions, 'cached' | 'sizeLimit' | 'limit'>): Query {
   if (cached === true) return { resourceVersion: '0' };
   if (limit !== undefined) return { limit: String(limit) };
-  return { limit: bound === undefined ? PAGE_SIZE : BOUNDED_PAGE_SIZE };
+  return { limit: sizeLimit === undefined ? PAGE_SIZE : BOUNDED_PAGE_SIZE };
 }
 
 /** Parses one page of a list. `next` is the continue token, which is empty on the last page. */

@@ -84,7 +84,7 @@ export class Transport {
   }
 
   /** Aborts on `close`, with an ApiError as its reason. */
-  get closing(): AbortSignal {
+  get closeSignal(): AbortSignal {
     return this.#closed.signal;
   }
 
@@ -93,11 +93,11 @@ export class Transport {
     action: ApiAction,
     timeoutMs: number,
     work: (deadline: CallDeadline) => Promise<T>,
-    stop: AbortSignal = this.closing,
+    stop: AbortSignal = this.closeSignal,
   ): Promise<T> {
     const ms = Math.max(0, Math.round(timeoutMs));
     const controller = new AbortController();
-    const removeListener = onAbort([this.closing, stop], (reason) => controller.abort(reason));
+    const removeListener = onAbort([this.closeSignal, stop], (reason) => controller.abort(reason));
     const timer = setTimeout(() => controller.abort(buildTimeoutError(action, ms)), ms);
     // A nearby server could answer before a timer of 0 ms fires.
     if (ms === 0) controller.abort(buildTimeoutError(action, ms));
@@ -113,7 +113,7 @@ export class Transport {
    * Sends a request and reads the whole response. Retries once if that is safe and may help: after Retry-After,
    * after a transient failure of a GET, or with refreshed credentials.
    */
-  async exchange(call: Call, deadline: CallDeadline): Promise<ApiReply> {
+  async sendWithRetry(call: Call, deadline: CallDeadline): Promise<ApiReply> {
     const firstReply = await this.#attempt(call, deadline).catch((error: unknown) => {
       if (!isStaleConnection(call, error)) throw error;
       this.#credentials.dropIdle();

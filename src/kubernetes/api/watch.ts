@@ -74,7 +74,7 @@ export class Watch<T extends KubernetesObject> {
     this.#transport = transport;
     this.#config = config;
     this.#events = events;
-    this.#stopped = AbortSignal.any([this.#stopping.signal, transport.closing]);
+    this.#stopped = AbortSignal.any([this.#stopping.signal, transport.closeSignal]);
   }
 
   stop(): void {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ConnectionSettings, EtcdCluster, TlsSettings } from '../../etcd/port.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../guards/guard-name.ts';
-import { findLineProblem, findTlsProblem, decodeLine } from './credentials.ts';
+import { findCredentialProblem, findTlsProblem, decodeCredential } from './credentials.ts';
 import type { ApiGetter } from '../api/api.ts';
 import {
   readSources,
@@ -185,8 +185,8 @@ function buildSettings(
   const { username, password } = references;
   const requireCredential = (source: Source): string => {
     const content = sources.require(source);
-    const problem = findLineProblem(content);
-    if (problem === null) return decodeLine(content);
+    const problem = findCredentialProblem(content);
+    if (problem === null) return decodeCredential(content);
     throw new SettingsError(`${source.title} has a ${source.key} that ${problem}`);
   };
   return {

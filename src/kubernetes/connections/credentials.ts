@@ -35,13 +35,13 @@ function checkKey(cert: Buffer, key: Buffer): void {
 }
 
 /** Decodes a user name or password, and strips the trailing newline that editors and `echo` leave in a file. */
-export function decodeLine(content: Buffer): string {
+export function decodeCredential(content: Buffer): string {
   return content.toString('utf8').replace(/\r?\n$/, '');
 }
 
 /** Returns why the content is not a valid user name or password, such as "is empty", or null if it is valid. */
-export function findLineProblem(content: Buffer): string | null {
+export function findCredentialProblem(content: Buffer): string | null {
   // In another encoding it would be a different password, and etcd's error would not explain why.
   if (!isUtf8(content)) return 'is not in UTF-8: save it so';
-  return decodeLine(content) === '' ? 'is empty' : null;
+  return decodeCredential(content) === '' ? 'is empty' : null;
 }

@@ -76,7 +76,7 @@ export class Events {
   }
 
   recordEvent(newEvent: NewEvent): void {
-    for (const involvedObject of newEvent.about) {
+    for (const involvedObject of newEvent.involvedObjects) {
       if (this.#closing || !this.#enqueue(involvedObject, newEvent)) this.#drop(newEvent);
     }
   }

@@ -24,7 +24,7 @@ import {
   getActiveEntries,
   toReservations,
   ResourceLedger,
-  type LedgerReading,
+  type LedgerSnapshot,
   type LoadedGuard,
   type ReservationTarget,
 } from './resource-ledger.ts';
@@ -67,7 +67,7 @@ export interface ClusterReaderContext {
 const NODE_TIMEOUT_MS = 1_000;
 
 /** A guard, with its pods and connection settings. The guard was read first. */
-export interface ClusterReading extends LedgerReading {
+export interface ClusterSnapshot extends LedgerSnapshot {
   readonly livePods: readonly LivePod[];
   /** True if the pods were read by name instead of listed, so that some might be missing. */
   readonly mayLackPods: boolean;
@@ -75,7 +75,7 @@ export interface ClusterReading extends LedgerReading {
   /** Why deleting a pod would lose its data, by pod name. Pods whose data is not at risk are absent. */
   readonly dataAtRiskByPod: ReadonlyMap<string, string>;
   /** An API reader that reuses the claims already read with the pods. */
-  readonly reads: ApiGetter;
+  readonly api: ApiGetter;
 }
 
 /** Stands for the target when no pod is under review. */
@@ -84,26 +84,26 @@ const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 /** A guard and its cluster, read without a target pod. */
 export interface ResolvedGuard extends GuardCandidate {
   /** The stored status. */
-  readonly recorded: EtcdGuard['status'];
+  readonly storedStatus: EtcdGuard['status'];
   /** The etcd cluster. If etcd-guard can't query its members, its `failure` says why. */
   readonly cluster: GuardedCluster;
   /** The guard's pods and connection. Null if the guard is invalid or its pods can't be read. */
-  readonly reading: ClusterReading | null;
+  readonly snapshot: ClusterSnapshot | null;
 }
 
 /** Reads a guard's pods, claims and Secrets from the API server, and writes its ledger. */
 export class ClusterReader {
   /** The reader for everything that a review depends on. */
-  readonly reads: ApiReader;
+  readonly api: ApiReader;
   readonly #context: ClusterReaderContext;
   readonly #connections: Connections;
   readonly #ledger: ResourceLedger;
 
   constructor(context: ClusterReaderContext) {
     this.#context = context;
-    this.reads = context.api;
+    this.api = context.api;
     this.#connections = new Connections(
-      this.reads,
+      this.api,
       context.connect,
       context.nodeFiles,
       context.readsAllSecrets,
@@ -127,13 +127,18 @@ export class ClusterReader {
   async resolve(object: KubernetesObject, remainingMs: TimeBudget): Promise<ResolvedGuard> {
     const readAtMs = this.#context.nowMs();
     const { guard = null, problem = '' } = parseGuard(object);
-    const parsed = { object, guard, problem, recorded: guard?.status ?? parseGuardStatus(object) };
-    if (guard === null) return { ...parsed, cluster: buildUnreadCluster(parsed), reading: null };
+    const parsed = {
+      object,
+      guard,
+      problem,
+      storedStatus: guard?.status ?? parseGuardStatus(object),
+    };
+    if (guard === null) return { ...parsed, cluster: buildEmptyCluster(parsed), snapshot: null };
     const loadedGuard = { object, guard, readAtMs };
-    const reading = await this.read(loadedGuard, remainingMs);
-    return reading instanceof ApiError
-      ? { ...parsed, cluster: buildClusterWithoutPods(loadedGuard, reading), reading: null }
-      : { ...parsed, cluster: this.buildCluster(reading), reading };
+    const snapshot = await this.read(loadedGuard, remainingMs);
+    return snapshot instanceof ApiError
+      ? { ...parsed, cluster: buildClusterWithoutPods(loadedGuard, snapshot), snapshot: null }
+      : { ...parsed, cluster: this.buildCluster(snapshot), snapshot };
   }
 
   /**
@@ -146,9 +151,9 @@ export class ClusterReader {
     remainingMs: TimeBudget,
     target: LivePod | null = null,
     names: ReadonlySet<string> | null = null,
-  ): Promise<ClusterReading | ApiError> {
+  ): Promise<ClusterSnapshot | ApiError> {
     const { namespace, spec } = loadedGuard.guard;
-    const claims = new ClaimCache(this.reads, namespace, spec.selector);
+    const claims = new ClaimCache(this.api, namespace, spec.selector);
     const [fetchedPods, connection] = await Promise.all([
       orApiError(this.#readPods(loadedGuard.guard, names, remainingMs())),
       this.#connections.connectTo(loadedGuard.guard, remainingMs()),
@@ -169,7 +174,7 @@ export class ClusterReader {
       pods,
       livePods,
       dataAtRiskByPod,
-      reads: claims,
+      api: claims,
       connection,
       mayLackPods: names !== null,
     };
@@ -177,20 +182,20 @@ export class ClusterReader {
 
   /** Reads a Node. Returns null if it does not exist or the read fails or times out. */
   async readNode(name: string, timeoutMs: number): Promise<Node | null> {
-    return this.reads.get(NODES, name, Math.min(NODE_TIMEOUT_MS, timeoutMs)).catch(() => null);
+    return this.api.get(NODES, name, Math.min(NODE_TIMEOUT_MS, timeoutMs)).catch(() => null);
   }
 
   /** Builds the cluster that a review works with. Without a target, `reserve` rejects. */
-  buildCluster(reading: ClusterReading, target: ReservationTarget = NO_TARGET): GuardedCluster {
-    const { guard, livePods, connection, readAtMs } = reading;
+  buildCluster(snapshot: ClusterSnapshot, target: ReservationTarget = NO_TARGET): GuardedCluster {
+    const { guard, livePods, connection, readAtMs } = snapshot;
     const decisionGuard = toDecisionGuard(guard);
     const podsWithUsableIps = withoutReusedIps(
-      hideHostNetworkIps(reading.object, livePods),
+      hideHostNetworkIps(snapshot.object, livePods),
       decisionGuard.membersRunOnNodes,
     );
-    const records = parseVolumeRecords(reading.object);
+    const records = parseVolumeRecords(snapshot.object);
     const pods = podsWithUsableIps.map((pod) => {
-      const dataAtRisk = reading.dataAtRiskByPod.get(pod.name);
+      const dataAtRisk = snapshot.dataAtRiskByPod.get(pod.name);
       const recorded = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
       return {
         ...getPodFacts(pod, guard.spec),
@@ -201,15 +206,15 @@ export class ClusterReader {
     return {
       guard: decisionGuard,
       uid: guard.uid,
-      mayLackPods: reading.mayLackPods,
+      mayLackPods: snapshot.mayLackPods,
       pods,
       withSuccessorFacts: async (timeoutMs) => {
         const otherPods = livePods.filter(({ name }) => name !== target.name);
-        const facts = await readSuccessorFacts(otherPods, this.reads, timeoutMs);
+        const facts = await readSuccessorFacts(otherPods, this.api, timeoutMs);
         return pods.map((pod) => ({ ...pod, ...facts.get(pod.name) }));
       },
-      ...getFormerVoters(guard, livePods, this.reads),
-      readStatefulSets: (timeoutMs) => readStatefulSetStates(livePods, this.reads, timeoutMs),
+      ...getFormerVoters(guard, livePods, this.api),
+      readStatefulSets: (timeoutMs) => readStatefulSetStates(livePods, this.api, timeoutMs),
       endpoints: pods.map(({ name, address }, index) => ({
         pod: name,
         address,
@@ -228,14 +233,14 @@ export class ClusterReader {
             isTransient: connection.isTransient,
           }),
       reservations: toReservations(
-        getActiveEntries(guard.ledger, reading.pods, readAtMs),
+        getActiveEntries(guard.ledger, snapshot.pods, readAtMs),
         target.uid,
         readAtMs,
       ),
       reserve: (entry) =>
-        target === NO_TARGET ? rejectWrite() : this.#ledger.reserve(reading, target, entry),
-      confirmReservation: () => this.#ledger.confirm(reading, target.uid),
-      ...(!guard.hasSeenQuorum && { recordQuorum: () => this.#ledger.recordQuorum(reading) }),
+        target === NO_TARGET ? rejectWrite() : this.#ledger.reserve(snapshot, target, entry),
+      confirmReservation: () => this.#ledger.confirm(snapshot, target.uid),
+      ...(!guard.hasSeenQuorum && { recordQuorum: () => this.#ledger.recordQuorum(snapshot) }),
       endReservations: (_answers, view) => {
         this.#context.onView(decisionGuard, view);
         // A ledger entry ends when it expires or its pod is deleted, never because of etcd's answers.
@@ -253,8 +258,8 @@ export class ClusterReader {
     const pods = podsIn(namespace);
     const objects =
       names === null
-        ? await this.reads.list(pods, { labelSelector: formatSelector(spec.selector) }, timeoutMs)
-        : await Promise.all([...names].map((name) => this.reads.get(pods, name, timeoutMs)));
+        ? await this.api.list(pods, { labelSelector: formatSelector(spec.selector) }, timeoutMs)
+        : await Promise.all([...names].map((name) => this.api.get(pods, name, timeoutMs)));
     return objects.flatMap((object) => (object === null ? [] : (toLivePod(object) ?? [])));
   }
 }
@@ -286,7 +291,7 @@ export interface GuardCandidate {
 /**
  * Builds a cluster without pods or a connection, for a guard that is invalid or overlaps another.
  */
-export function buildUnreadCluster({ object, guard, problem }: GuardCandidate): GuardedCluster {
+export function buildEmptyCluster({ object, guard, problem }: GuardCandidate): GuardedCluster {
   const { namespace = '', name, uid } = object.metadata;
   return {
     uid,
@@ -309,7 +314,7 @@ export function buildClusterWithoutPods(
 ): GuardedCluster {
   const failure = `its pods can't be read: ${error.message}`;
   return {
-    ...buildUnreadCluster({ object, guard, problem: failure }),
+    ...buildEmptyCluster({ object, guard, problem: failure }),
     isTransient: isTransient(error),
   };
 }

@@ -1,16 +1,16 @@
 /** Uniquely identifies an EtcdGuard. */
-export interface GuardName {
+export interface NamespacedName {
   readonly namespace: string;
   readonly name: string;
 }
 
 /** Returns `namespace/name`. Neither part can contain a slash. */
-export function toObjectKey({ namespace, name }: GuardName): string {
+export function toObjectKey({ namespace, name }: NamespacedName): string {
   return `${namespace}/${name}`;
 }
 
 /** The inverse of `toObjectKey`. */
-export function parseObjectKey(key: string): GuardName {
+export function parseObjectKey(key: string): NamespacedName {
   const [namespace = '', name = ''] = key.split('/');
   return { namespace, name };
 }

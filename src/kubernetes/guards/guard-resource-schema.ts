@@ -228,7 +228,7 @@ export const STATUS_COLUMNS: readonly {
 ];
 
 /** `status.disruptedPods`. Any CamelCase reason is valid, since another version of etcd-guard may have written the entry. */
-export const ledger = z.record(
+export const ledgerSchema = z.record(
   z.string(),
   // A loose object, so that fields added by a newer version are written back.
   z.looseObject({
@@ -248,7 +248,7 @@ export const ledger = z.record(
  * `status.volumes`: the last recorded state of each member's data. The key is the uid of the claim, or of the pod if its
  * data is not on a claim.
  */
-export const volumes = z.record(
+export const volumeRecordsSchema = z.record(
   z.string(),
   z.object({
     pod: z.string(),

@@ -3,7 +3,7 @@ import { toRecord, toText, type Json } from '../../text/json.ts';
 import { listSpecProblems, type SpecProblem } from './spec-problems.ts';
 import type { LabelSelector } from './label-selector.ts';
 import type { KubernetesObject, Resource } from '../api/api.ts';
-import { guardSpec, ledger, statusSchema } from './guard-resource-schema.ts';
+import { guardSpec, ledgerSchema, statusSchema } from './guard-resource-schema.ts';
 import { untypedResource } from '../api/resources.ts';
 
 export const API_VERSION = 'etcd-guard.io/v1alpha1';
@@ -24,7 +24,7 @@ export type GuardStatus = z.output<typeof statusSchema> & { disruptedPods?: Ledg
 export type Ledger = Readonly<Record<string, LedgerEntry>>;
 
 /** A reservation. `time` is RFC 3339 with fractional seconds. `reason` may be a value that only another etcd-guard version knows. */
-export type LedgerEntry = Readonly<z.output<typeof ledger.valueType>>;
+export type LedgerEntry = Readonly<z.output<typeof ledgerSchema.valueType>>;
 
 /** A row of `status.members`. */
 export type MemberStatus = NonNullable<GuardStatus['members']>[number];
@@ -81,7 +81,7 @@ const guardSchema = z.object({
   spec: guardSpec,
   status: z
     .object({
-      disruptedPods: ledger.default({}),
+      disruptedPods: ledgerSchema.default({}),
       // Any value counts: an invalid time must not end the protection of a cluster.
       quorumSeenTime: z.unknown().optional(),
       voters: z.unknown().optional(),

@@ -3,14 +3,14 @@ import {
   GuardSourceError,
   type GuardedTarget,
   type GuardSource,
-  type ReadBy,
+  type GuardLookup,
 } from '../../webhook/admission/guard-source.ts';
 import type { TargetPod } from '../../webhook/admission/request.ts';
 import type { DownCause, TargetFacts } from '../../decision/situation.ts';
 import { getFactsByName, getTargetFacts, isJobPod } from '../members/pod-facts.ts';
 import { ApiError, type KubernetesObject, type ApiGetter, API_TIMEOUT_MS } from '../api/api.ts';
 import {
-  buildUnreadCluster,
+  buildEmptyCluster,
   buildClusterWithoutPods,
   type ClusterReader,
   type GuardCandidate,
@@ -48,7 +48,7 @@ interface ReadParams {
   /** The pod from the request or, for an eviction, from the API server. */
   readonly pod: LivePod;
   readonly remainingMs: TimeBudget;
-  readonly readBy: ReadBy;
+  readonly readBy: GuardLookup;
 }
 
 /**
@@ -58,15 +58,15 @@ interface ReadParams {
  */
 export class KubernetesSource implements GuardSource {
   readonly #reader: ClusterReader;
-  readonly #readBy: ReadBy;
+  readonly #readBy: GuardLookup;
 
-  constructor(reader: ClusterReader, readBy: ReadBy = 'list') {
+  constructor(reader: ClusterReader, readBy: GuardLookup = 'list') {
     this.#reader = reader;
     this.#readBy = readBy;
   }
 
   read(requestTarget: TargetPod, timeoutMs: number, readBy = this.#readBy): Promise<GuardedTarget> {
-    return denyOnApiError(
+    return wrapApiError(
       this.#read(
         requestTarget,
         createTimeBudget(timeoutMs * READ_TIMEOUT_SHARE, API_TIMEOUT_MS),
@@ -78,7 +78,7 @@ export class KubernetesSource implements GuardSource {
   async #read(
     requestTarget: TargetPod,
     remainingMs: TimeBudget,
-    readBy: ReadBy,
+    readBy: GuardLookup,
   ): Promise<GuardedTarget> {
     const useCache = readBy === 'name';
     const objects = await this.#listGuards(requestTarget, useCache, remainingMs);
@@ -102,7 +102,7 @@ export class KubernetesSource implements GuardSource {
    */
   async #listGuards({ namespace, pod }: TargetPod, useCache: boolean, remainingMs: TimeBudget) {
     try {
-      return await this.#reader.reads.list(
+      return await this.#reader.api.list(
         guardsIn(namespace),
         useCache ? { cached: true } : {},
         remainingMs(),
@@ -127,7 +127,7 @@ export class KubernetesSource implements GuardSource {
       return null;
     const { namespace, name } = cached.guard;
     const [liveGuard, result] = await Promise.all([
-      this.#reader.reads.get(guardsIn(namespace), name, params.remainingMs()),
+      this.#reader.api.get(guardsIn(namespace), name, params.remainingMs()),
       this.#readGuarded([cached], params),
     ]);
     if (liveGuard === null || !hasSameSpec(liveGuard, cached.object)) return null;
@@ -148,19 +148,19 @@ export class KubernetesSource implements GuardSource {
     const [first, second] = selectingGuards;
     const resultWithoutPods = {
       target: getTargetFacts(pod, null),
-      clusters: selectingGuards.map(buildUnreadCluster),
+      clusters: selectingGuards.map(buildEmptyCluster),
     };
     // These deletions are always allowed, so make no further reads, whose failure could block the deletion.
     if (first === undefined || pod.terminating || selectingGuards.every(isSuspended))
       return resultWithoutPods;
     const { object, guard } = first;
-    const { reads } = this.#reader;
+    const { api } = this.#reader;
     const mayShutDown = selectingGuards.some(
       (candidate) => candidate.guard?.spec.policy.shutdown === 'Allow',
     );
     const [namespaceIsTerminating, shutdown, result] = await Promise.all([
-      isNamespaceTerminating(reads, pod.namespace, remainingMs()),
-      mayShutDown ? readShutdown(pod, params.requestTarget.user, reads, remainingMs()) : null,
+      isNamespaceTerminating(api, pod.namespace, remainingMs()),
+      mayShutDown ? readShutdown(pod, params.requestTarget.user, api, remainingMs()) : null,
       second !== undefined || guard === null
         ? resultWithoutPods
         : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, params),
@@ -182,7 +182,7 @@ export class KubernetesSource implements GuardSource {
     if (pod !== null) {
       return { ...pod, podIps: [], dnsNames: [], namedPort: null, status: undefined };
     }
-    const object = await this.#reader.reads.get(podsIn(namespace), name, remainingMs());
+    const object = await this.#reader.api.get(podsIn(namespace), name, remainingMs());
     return object === null ? null : toLivePod(object);
   }
 
@@ -191,27 +191,27 @@ export class KubernetesSource implements GuardSource {
     const { name } = pod;
     const names = readBy === 'name' ? getKnownPodNames(loadedGuard.guard, name) : null;
     const { spec } = loadedGuard.guard;
-    const reading = await this.#reader.read(loadedGuard, remainingMs, pod, names);
-    if (reading instanceof ApiError) {
+    const snapshot = await this.#reader.read(loadedGuard, remainingMs, pod, names);
+    if (snapshot instanceof ApiError) {
       // Still read the claims: no policy allows an unverified deletion that also deletes the pod's data.
-      const state = { spec, port: getMemberPort(spec, pod), down: null };
-      const target = await readTargetFacts(pod, state, this.#reader.reads, remainingMs);
-      return { target, clusters: [buildClusterWithoutPods(loadedGuard, reading)] };
+      const state = { spec, port: getMemberPort(spec, pod), downCause: null };
+      const target = await readTargetFacts(pod, state, this.#reader.api, remainingMs);
+      return { target, clusters: [buildClusterWithoutPods(loadedGuard, snapshot)] };
     }
-    const currentPod = reading.livePods.find((candidate) => candidate.name === name) ?? pod;
+    const currentPod = snapshot.livePods.find((candidate) => candidate.name === name) ?? pod;
     // A DELETE applies to the pod in the request; if that pod has changed, the API server sends a new review. An
     // eviction removes the current pod of that name.
     const target = requestTarget.pod === null ? currentPod : pod;
     const port = getMemberPort(spec, currentPod);
     // If the pod was replaced, the new pod's status must not justify deleting the old one.
-    const down =
+    const downCause =
       target.uid === currentPod.uid
         ? await this.#readDownCause(currentPod, port, remainingMs)
         : null;
     return {
-      target: await readTargetFacts(target, { spec, port, down }, reading.reads, remainingMs),
+      target: await readTargetFacts(target, { spec, port, downCause }, snapshot.api, remainingMs),
       clusters: [
-        this.#reader.buildCluster(reading, { uid: target.uid ?? currentPod.uid ?? '', name }),
+        this.#reader.buildCluster(snapshot, { uid: target.uid ?? currentPod.uid ?? '', name }),
       ],
     };
   }
@@ -250,12 +250,12 @@ function withShutdown(result: GuardedTarget, shutdown: 'stop' | 'recreate' | nul
 async function readTargetFacts(
   pod: LivePod,
   state: PodState,
-  reads: ApiGetter,
+  api: ApiGetter,
   remainingMs: TimeBudget,
 ): Promise<TargetFacts> {
-  const claimStates = await readClaimStates(reads, pod, state.port, remainingMs);
-  const data = await readCurrentDataRetention(pod, { ...state, claimStates }, reads, remainingMs);
-  return { ...getTargetFacts(pod, state.port), down: state.down, data };
+  const claimStates = await readClaimStates(api, pod, state.port, remainingMs);
+  const data = await readCurrentDataRetention(pod, { ...state, claimStates }, api, remainingMs);
+  return { ...getTargetFacts(pod, state.port), downCause: state.downCause, data };
 }
 
 /**
@@ -286,7 +286,7 @@ const DEFAULT_ADVICE: AdviceByCode = {
  * Awaits the read. Converts an ApiError into a GuardSourceError that tells the user what could not
  * be read and what to do next.
  */
-export async function denyOnApiError<T>(
+export async function wrapApiError<T>(
   request: Promise<T>,
   whatWasRead = 'what is guarded',
   adviceByCode: AdviceByCode = DEFAULT_ADVICE,

@@ -100,14 +100,14 @@ function buildAssumedWebhook(endpoint: keyof typeof PATHS): Webhook {
     namespaceSelector: PROTECTED_NAMESPACE_SELECTOR,
     matchConditions: [{ name: LOOKS_LIKE_ETCD }],
   };
-  return webhook.parse({ rules: [MATCH_ALL_RULE], ...(endpoint === 'reviews' && podFilters) });
+  return webhook.parse({ rules: [MATCH_ALL_RULE], ...(endpoint === 'pods' && podFilters) });
 }
 
 /** Parses the scope from a webhook configuration, which is null if it does not exist. */
 export function parseWebhookScope(
   object: KubernetesObject | null,
   configuration: string,
-  endpoint: keyof typeof PATHS = 'reviews',
+  endpoint: keyof typeof PATHS = 'pods',
 ): WebhookScope {
   if (object === null) return { configuration, webhooks: [] };
   const { webhooks } = webhookConfiguration.safeParse(object).data ?? {};
@@ -124,7 +124,7 @@ export function parseWebhookScope(
 export async function readWebhookScope(
   api: ApiGetter,
   configuration: string,
-  endpoint: keyof typeof PATHS = 'reviews',
+  endpoint: keyof typeof PATHS = 'pods',
   fallback: WebhookScope['webhooks'] = [buildAssumedWebhook(endpoint)],
 ): Promise<WebhookScope> {
   return api
@@ -141,7 +141,7 @@ export async function discoverWebhookScope(api: ApiReader): Promise<WebhookScope
   const configuration = 'etcd-guard';
   const configurations = await orApiError(api.list(VALIDATING_WEBHOOKS, {}, API_TIMEOUT_MS));
   if (configurations instanceof ApiError) {
-    const fallback = { configuration, webhooks: [buildAssumedWebhook('reviews')] };
+    const fallback = { configuration, webhooks: [buildAssumedWebhook('pods')] };
     // CLI commands that run in etcd-guard's pod use its service account, which is allowed to read
     // only etcd-guard's own configuration.
     return configurations.code === 'forbidden'
@@ -261,10 +261,10 @@ function isPositive({ operator }: LabelRequirement): boolean {
  * before its EtcdGuards are.
  */
 export async function isNamespaceTerminating(
-  reads: ApiGetter,
+  api: ApiGetter,
   namespace: string,
   timeoutMs: number,
 ): Promise<boolean> {
-  const object = await reads.get(NAMESPACES, namespace, timeoutMs).catch(onApiError(null));
+  const object = await api.get(NAMESPACES, namespace, timeoutMs).catch(onApiError(null));
   return object?.metadata.deletionTimestamp !== undefined;
 }

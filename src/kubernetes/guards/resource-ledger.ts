@@ -32,7 +32,7 @@ export interface LoadedGuard {
 }
 
 /** The snapshot that a reservation is based on: the EtcdGuard, and its pods, which were read after the EtcdGuard. */
-export interface LedgerReading extends LoadedGuard {
+export interface LedgerSnapshot extends LoadedGuard {
   readonly pods: readonly LedgerPod[];
 }
 
@@ -76,7 +76,7 @@ export class ResourceLedger {
    * changed or was deleted. Rejects with an ApiError on other failures.
    */
   async reserve(
-    { object, guard, pods, readAtMs }: LedgerReading,
+    { object, guard, pods, readAtMs }: LedgerSnapshot,
     target: ReservationTarget,
     { reason, by, handOffTo }: NewReservation,
   ): Promise<OwnReservation | 'conflict'> {
@@ -105,7 +105,7 @@ export class ResourceLedger {
    * Checks that the entry is unchanged since it was read. A hand-off entry is also rewritten, so
    * that its original writer can't release it if the leadership transfer fails.
    */
-  async confirm({ guard }: LedgerReading, uid: string): Promise<'persisted' | 'conflict'> {
+  async confirm({ guard }: LedgerSnapshot, uid: string): Promise<'persisted' | 'conflict'> {
     const object = await this.#readGuard(guard);
     const ledger = object === null ? undefined : parseGuard(object).guard?.ledger;
     const entry = ledger?.[uid];
@@ -117,7 +117,7 @@ export class ResourceLedger {
   }
 
   /** Records in the status that a quorum of the cluster has been seen. */
-  async recordQuorum({ object, guard }: LedgerReading): Promise<'recorded' | 'conflict'> {
+  async recordQuorum({ object, guard }: LedgerSnapshot): Promise<'recorded' | 'conflict'> {
     const quorumSeenTime = new Date(this.#nowMs()).toISOString();
     const result = await this.#compareAndSwap(object, guard.ledger, { quorumSeenTime });
     return result === 'persisted' ? 'recorded' : result;
@@ -239,7 +239,7 @@ export function toReservations(
   const podEntries = Object.entries(ledger).filter(([, { claim }]) => claim === undefined);
   return podEntries.map(([uid, entry]) => ({
     pod: entry.pod,
-    own: uid === targetUid,
+    isForTarget: uid === targetUid,
     ageMs: getAgeMs(entry, readAtMs),
     expiresInMs: Math.max(0, ENTRY_TTL_MS - getAgeMs(entry, readAtMs)),
     reason: parseReason(entry.reason),

@@ -45,12 +45,12 @@ export function findProtectionGap(
  * they are reviewed or a read fails.
  */
 export async function readProtectionGap(
-  reads: ApiGetter,
+  api: ApiGetter,
   name: string,
   scope: Promise<WebhookScope>,
   pods: readonly PodSnapshot[],
 ): Promise<ProtectionGap | null> {
-  const requests = Promise.all([scope, reads.get(NAMESPACES, name, API_TIMEOUT_MS)]);
+  const requests = Promise.all([scope, api.get(NAMESPACES, name, API_TIMEOUT_MS)]);
   const [webhookScope, namespace] = await requests.catch(onApiError([null, null]));
   if (namespace === null) return null;
   return findProtectionGap(webhookScope, { name, labels: namespace.metadata.labels ?? {} }, pods);

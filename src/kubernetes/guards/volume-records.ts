@@ -7,13 +7,13 @@ import { getClaimNames } from '../members/claims.ts';
 import { getMemberPort, type LivePod } from '../members/live-pod.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 import type { EtcdGuard } from './guard-resource.ts';
-import { volumes } from './guard-resource-schema.ts';
+import { volumeRecordsSchema } from './guard-resource-schema.ts';
 
 /**
  * An entry of `status.volumes`: the member id, cluster id and raft index last reported by the member that uses the
  * volume.
  */
-export type VolumeRecord = Readonly<z.output<typeof volumes.valueType>>;
+export type VolumeRecord = Readonly<z.output<typeof volumeRecordsSchema.valueType>>;
 
 /** `status.volumes`, by the uid of the claim or the pod. */
 export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
@@ -30,7 +30,7 @@ export function parseVolumeRecords(guard: unknown): VolumeRecords {
   const entries = Object.entries(guardWithVolumes.safeParse(guard).data?.status.volumes ?? {});
   return Object.fromEntries(
     entries.flatMap(([uid, entry]) => {
-      const record = volumes.valueType.safeParse(entry).data;
+      const record = volumeRecordsSchema.valueType.safeParse(entry).data;
       return record === undefined ? [] : [[uid, record]];
     }),
   );
@@ -57,7 +57,7 @@ export function findPodRecord(
 interface GuardWithPods {
   readonly guard: EtcdGuard;
   readonly livePods: readonly LivePod[];
-  readonly reads: ApiGetter;
+  readonly api: ApiGetter;
 }
 
 /**
@@ -66,14 +66,14 @@ interface GuardWithPods {
  */
 export async function updateVolumeRecords(
   records: VolumeRecords,
-  { guard: { namespace, spec }, livePods, reads }: GuardWithPods,
+  { guard: { namespace, spec }, livePods, api }: GuardWithPods,
   answers: ReadonlyMap<string, Answer>,
   remainingMs: TimeBudget,
 ): Promise<VolumeRecords> {
   // Stand-in pods hold no etcd data.
   if (spec.members.runOn === 'Nodes') return {};
   const readClaim = (name: string) =>
-    reads.get(claimsIn(namespace), name, remainingMs()).catch(onApiError('unreadable'));
+    api.get(claimsIn(namespace), name, remainingMs()).catch(onApiError('unreadable'));
   const keptRecords = Object.entries(records).map(async ([uid, record]): Promise<VolumeRecords> => {
     const volume = record.claim === undefined ? null : await readClaim(record.claim);
     const exists =

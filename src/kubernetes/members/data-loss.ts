@@ -23,7 +23,7 @@ export interface PodState {
   /** The member's client port. */
   readonly port: number;
   /** Why the member is certainly down, or null if it may be running. */
-  readonly down: DownCause | null;
+  readonly downCause: DownCause | null;
 }
 
 /** Returns what happens to a pod's data when the pod is deleted, given its volumes and the state of their claims. */
@@ -32,7 +32,7 @@ export async function readCurrentDataRetention(
   {
     spec: { members, policy },
     port,
-    down,
+    downCause,
     claimStates,
   }: PodState & { readonly claimStates: ClaimStates },
   api: ApiGetter,
@@ -51,7 +51,7 @@ export async function readCurrentDataRetention(
   }
   // For a running pod, etcd's config file is needed only for the warning about a single-voter cluster, which requires
   // `policy.quorum: Warn`. Under any other policy, don't read the file.
-  if (down === null && policy.quorum !== 'Warn') return getDataRetention(pod, port);
+  if (downCause === null && policy.quorum !== 'Warn') return getDataRetention(pod, port);
   return readDataRetention(pod, port, readConfigMap);
 }
 
@@ -98,7 +98,7 @@ export async function readDataAtRisk(
     if (allOutlivePod(claimStates)) return [];
     const data = await readCurrentDataRetention(
       pod,
-      { spec, port, down: null, claimStates },
+      { spec, port, downCause: null, claimStates },
       claimCache,
       remainingMs,
     );

@@ -5,7 +5,7 @@ import { findContainingMount, type Mount } from '../../pods/volumes.ts';
 import type { DataRetention } from '../../decision/situation.ts';
 
 /** The data retention of a pod of which only the name is known. */
-export const UNKNOWN_DATA_LOCATION: DataRetention = {
+export const UNKNOWN_DATA_RETENTION: DataRetention = {
   kind: 'unknown',
   why: 'its pod does not show it',
 };
@@ -179,7 +179,7 @@ function getWorstRetention(retentions: readonly DataRetention[]): DataRetention 
     retentions.find(({ kind }) => kind === 'lost') ??
     retentions.find(({ kind }) => kind === 'unknown') ??
     retentions[0] ??
-    UNKNOWN_DATA_LOCATION
+    UNKNOWN_DATA_RETENTION
   );
 }
 

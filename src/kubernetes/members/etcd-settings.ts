@@ -33,9 +33,9 @@ export function getEtcdSettings(
   const inlined = withConfigMaps(container, pod, configMaps);
   const isPartial = (inlined.envFrom ?? []).length > 0;
   const settings = { ...getEtcdOptions(inlined, pod), unreadableConfigFile: null, isPartial };
-  const path = settings.text('config-file');
+  const path = settings.getValue('config-file');
   const hasMemberOptions = ['listen-client-urls', 'initial-cluster'].some(
-    (name) => settings.text(name) !== null,
+    (name) => settings.getValue(name) !== null,
   );
   if (path === null && hasMemberOptions) return settings;
   const file = findConfigFile(path, { container, pod, configMaps });
@@ -91,7 +91,7 @@ const CLIENT_TLS_SECTION = 'client-transport-security';
 function toSettings(file: Json): EtcdSettings {
   const options = { ...file, ...toRecord(file[CLIENT_TLS_SECTION]) };
   return {
-    text: (name) => nonEmpty(flattenStrings(options[name]).join(',')),
+    getValue: (name) => nonEmpty(flattenStrings(options[name]).join(',')),
     isOn: (name) => options[name] === true,
     unreadableConfigFile: null,
     isPartial: false,

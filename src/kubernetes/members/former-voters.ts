@@ -16,13 +16,13 @@ const STATEFUL_SET_TIMEOUT_MS = 1_000;
 export function getFormerVoters(
   { namespace, spec, status }: EtcdGuard,
   pods: readonly LivePod[],
-  reads: ApiGetter,
+  api: ApiGetter,
 ): Pick<GuardedCluster, 'formerVoters'> {
   const { voters = 0, expectedVoters: count = voters } = status;
   if (spec.members.voters !== undefined || count === 0) return {};
   const readReplicas = (timeoutMs: number) =>
     readOwnerReplicas(pods, (name) =>
-      reads.get(statefulSetsIn(namespace), name, Math.min(STATEFUL_SET_TIMEOUT_MS, timeoutMs)),
+      api.get(statefulSetsIn(namespace), name, Math.min(STATEFUL_SET_TIMEOUT_MS, timeoutMs)),
     ).catch(() => null);
   return { formerVoters: { count, readReplicas } };
 }

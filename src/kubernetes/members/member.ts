@@ -1,7 +1,11 @@
 import type { AnyObject } from '../../objects/metadata.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 import { toStringMap } from '../../text/json.ts';
-import { getCommandLine, getLongRunningContainers, startsEtcd } from '../../pods/containers.ts';
+import {
+  getCommandLine,
+  getLongRunningContainers,
+  startsEtcdDirectly,
+} from '../../pods/containers.ts';
 import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import type { Stored } from '../api/api.ts';
@@ -22,7 +26,7 @@ export interface Member {
    * True if the container has settings that only members have. False if membership was guessed from its command,
    * image, ports and labels.
    */
-  readonly certain: boolean;
+  readonly isCertainlyMember: boolean;
 }
 
 /** True if the pod shows any sign of etcd. Errs towards true. */
@@ -52,9 +56,16 @@ export function findMember(object: Pod, configMaps: ConfigMaps): Member | null {
     .filter((container) => !isProxy(container))
     .map((container) => {
       const settings = getEtcdSettings(container, object, configMaps);
-      return { pod, object, container, settings, owner, certain: isServer(container, settings) };
+      return {
+        pod,
+        object,
+        container,
+        settings,
+        owner,
+        isCertainlyMember: isServer(container, settings),
+      };
     });
-  const certainMember = candidates.find((candidate) => candidate.certain);
+  const certainMember = candidates.find((candidate) => candidate.isCertainlyMember);
   if (certainMember !== undefined || !restartsAlways(object)) return certainMember ?? null;
   return candidates.find(({ container }) => hasMemberSigns(container, pod)) ?? null;
 }
@@ -86,10 +97,10 @@ const SERVER_OPTIONS = [
   'initial-cluster',
 ];
 
-function isServer(container: Container, { text, unreadableConfigFile }: EtcdSettings): boolean {
+function isServer(container: Container, { getValue, unreadableConfigFile }: EtcdSettings): boolean {
   return (
-    SERVER_OPTIONS.some((name) => text(name) !== null) ||
-    (unreadableConfigFile !== null && startsEtcd(container))
+    SERVER_OPTIONS.some((name) => getValue(name) !== null) ||
+    (unreadableConfigFile !== null && startsEtcdDirectly(container))
   );
 }
 
@@ -101,6 +112,11 @@ function isProxy(container: Container): boolean {
 /** True if there are at least two signs of a member. One is not enough: clients and backups also use etcd's image, ports or labels. */
 function hasMemberSigns(container: Container, { labels }: PodSnapshot): boolean {
   const ports = new Set(container.ports?.map(({ containerPort }) => containerPort));
-  const signs = [startsEtcd(container), ports.has(2379), ports.has(2380), isLabelledAsEtcd(labels)];
+  const signs = [
+    startsEtcdDirectly(container),
+    ports.has(2379),
+    ports.has(2380),
+    isLabelledAsEtcd(labels),
+  ];
   return signs.filter(Boolean).length >= 2;
 }

@@ -27,11 +27,11 @@ async function readCallerKind(
   api: AccessReviews & ResourceDiscovery,
   { caller, namespace, owner }: OperatorQuery,
   timeoutMs: number,
-): Promise<'operator' | 'administrator' | 'other'> {
+): Promise<'operator' | 'administrator' | 'not-operator'> {
   const remainingMs = createTimeBudget(timeoutMs, API_TIMEOUT_MS);
   const resources = (await api.listResources(owner.group, remainingMs())) ?? [];
   const entry = [...resources].find(([, { kind }]) => kind === owner.kind);
-  if (entry === undefined) return 'other';
+  if (entry === undefined) return 'not-operator';
   const [resource, { clusterScoped }] = entry;
   const action = {
     verb: 'update',
@@ -48,6 +48,6 @@ async function readCallerKind(
       ),
     ),
   );
-  if (mayUpdateOwner !== true) return 'other';
+  if (mayUpdateOwner !== true) return 'not-operator';
   return mayUpdateAnything === true ? 'administrator' : 'operator';
 }

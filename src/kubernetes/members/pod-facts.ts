@@ -6,7 +6,7 @@ import {
 import type { BreakGlass, TargetFacts } from '../../decision/situation.ts';
 import { toCustomOwner } from './custom-owner.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
-import { getDataRetention, UNKNOWN_DATA_LOCATION } from './data-retention.ts';
+import { getDataRetention, UNKNOWN_DATA_RETENTION } from './data-retention.ts';
 
 /** Returns the facts about a pod under review of which only the name is known. All other facts are false, null or unknown. */
 export function getFactsByName(namespace: string, name: string): TargetFacts {
@@ -19,8 +19,8 @@ export function getFactsByName(namespace: string, name: string): TargetFacts {
     unscheduled: false,
     finished: false,
     breakGlass: null,
-    down: null,
-    data: UNKNOWN_DATA_LOCATION,
+    downCause: null,
+    data: UNKNOWN_DATA_RETENTION,
     looksLikeEtcd: false,
   };
 }

@@ -20,13 +20,13 @@ import {
 export async function readShutdown(
   pod: PodSnapshot,
   caller: Caller | undefined,
-  reads: ApiGetter,
+  api: ApiGetter,
   timeoutMs: number,
 ): Promise<'stop' | 'recreate' | null> {
   const { namespace, owner } = pod;
   if (owner === null || !isStatefulSet(owner)) return null;
   try {
-    const set = await reads.get(statefulSetsIn(namespace), owner.name, timeoutMs);
+    const set = await api.get(statefulSetsIn(namespace), owner.name, timeoutMs);
     if (set?.metadata.uid !== owner.uid || isStopped(set)) return 'stop';
     return set.metadata.deletionTimestamp === undefined && isRecreated(pod, set, caller)
       ? 'recreate'

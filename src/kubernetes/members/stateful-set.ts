@@ -11,7 +11,7 @@ const READ_TIMEOUT_MS = 1_000;
 /** Reads the StatefulSets that own these pods, and leaves out those that can't be read. Never rejects. */
 export async function readStatefulSetStates(
   pods: readonly PodSnapshot[],
-  reads: ApiGetter,
+  api: ApiGetter,
   timeoutMs: number,
 ): Promise<readonly StatefulSetState[]> {
   const resource = statefulSetsIn(pods[0]?.namespace ?? '');
@@ -20,7 +20,7 @@ export async function readStatefulSetStates(
   );
   const states = [...podsByOwner].map(async ([name, ownedPods]) => {
     if (name === null) return [];
-    return reads.get(resource, name, Math.min(READ_TIMEOUT_MS, timeoutMs)).then(
+    return api.get(resource, name, Math.min(READ_TIMEOUT_MS, timeoutMs)).then(
       (set) => [toState(name, set, ownedPods)],
       () => [],
     );

@@ -8,7 +8,7 @@ const STUCK_AFTER_MS = 180_000;
 const STUCK_AFTER_RESTARTS = 5;
 
 /** Why a member does not answer, according to its pod's status. */
-export type Explanation = Pick<SilentAnswer, 'cause' | 'ended'>;
+export type Explanation = Pick<SilentAnswer, 'cause' | 'terminatedContainer'>;
 
 /**
  * Explains why a member does not answer. Returns null if the pod is scheduled and none of the named containers is
@@ -52,7 +52,7 @@ function explainStoppedContainer(container: ContainerStatus, unreadyMs: number):
   const isLasting = unreadyMs >= STUCK_AFTER_MS || restarts >= STUCK_AFTER_RESTARTS;
   return {
     cause: `its container has ended with ${describeExit(terminated)}${describeRestarts(restarts)}`,
-    ended: { container: name, isLasting },
+    terminatedContainer: { container: name, isLasting },
   };
 }
 

@@ -25,13 +25,13 @@ const DRAIN_TAINTS: ReadonlySet<string> = new Set([
  */
 export async function readSuccessorFacts(
   pods: readonly LivePod[],
-  reads: ApiGetter,
+  api: ApiGetter,
   timeoutMs: number,
 ): Promise<ReadonlyMap<string, SuccessorFacts>> {
   const read = <T extends KubernetesObject>(resource: Resource<T>, names: readonly string[]) =>
     Promise.all(
       [...new Set(names)].map((name) =>
-        reads.get(resource, name, Math.min(READ_TIMEOUT_MS, timeoutMs)).catch(() => null),
+        api.get(resource, name, Math.min(READ_TIMEOUT_MS, timeoutMs)).catch(() => null),
       ),
     );
   const nodeNames = pods.flatMap(({ nodeName }) => nodeName ?? []);

@@ -9,10 +9,10 @@ const REFILL_MS = 2_000;
 /** Lists the webhook configurations that must trust our certificate. The first is the one for pods. */
 export function listWebhookConfigurations({
   configuration: name,
-  others = [],
+  addOnConfigurations = [],
 }: CertificateLocation): readonly [WebhookConfigurationRef, ...WebhookConfigurationRef[]] {
   const kind = 'ValidatingWebhookConfiguration';
-  return [{ kind, name, ifMissing: 'nothing is guarded' }, ...others];
+  return [{ kind, name, ifMissing: 'nothing is guarded' }, ...addOnConfigurations];
 }
 
 export function getConfigurationResource({ kind }: WebhookConfigurationRef) {

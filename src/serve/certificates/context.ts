@@ -18,7 +18,7 @@ export interface CertificateLocation {
   /** The name of the ValidatingWebhookConfiguration. */
   readonly configuration: string;
   /** The webhook configurations of add-ons. */
-  readonly others?: readonly WebhookConfigurationRef[];
+  readonly addOnConfigurations?: readonly WebhookConfigurationRef[];
 }
 
 /** The dependencies of the CertificateRotator. */

@@ -9,7 +9,7 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type * as X509 from '@peculiar/x509';
 import { checkCertificate, type ServingCertificate } from '../../webhook/server/certificate.ts';
-import { AUTHORITY_NAME } from './pem.ts';
+import { CA_NAME_PREFIX } from './pem.ts';
 import { buildNextValidity, type Validity } from './validity.ts';
 
 /** A certificate and its private key, in PEM. */
@@ -24,7 +24,7 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
 /** Creates a CA. Its name has a random suffix, so that an old and a new CA can be told apart. */
 export function createAuthority(validity: Validity): Promise<PemKeyPair> {
-  const name = `CN=${AUTHORITY_NAME} ${randomBytes(4).toString('hex')}`;
+  const name = `CN=${CA_NAME_PREFIX} ${randomBytes(4).toString('hex')}`;
   return createCertificate(name, validity, async (x509, publicKey) => [
     new x509.BasicConstraintsExtension(true, 0, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),

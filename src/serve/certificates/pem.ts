@@ -4,7 +4,7 @@ import { getSubject } from '../../webhook/server/certificate.ts';
 const PEM_BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /** The prefix of the common name of every CA that etcd-guard creates. */
-export const AUTHORITY_NAME = 'etcd-guard CA';
+export const CA_NAME_PREFIX = 'etcd-guard CA';
 
 /** Parses the distinct certificates in a PEM text. `clean` is false if the text contains anything else. */
 export function parseCertificates(pem: string) {
@@ -45,7 +45,7 @@ export function hasSigned(authority: X509Certificate, certificate: X509Certifica
 
 /** True if the CA's name says that etcd-guard created it. */
 export function isOwnAuthority(authority: X509Certificate): boolean {
-  return getSubject(authority).startsWith(`CN=${AUTHORITY_NAME} `);
+  return getSubject(authority).startsWith(`CN=${CA_NAME_PREFIX} `);
 }
 
 /** True if the key belongs to the CA and is ECDSA P-256, the only algorithm that we sign with. */

@@ -59,13 +59,13 @@ export class CertificateRotator {
     await this.#caBundles.read();
     const snapshot = await this.#secret.read();
     if (snapshot === null) return 'stop';
-    const { stored } = snapshot;
-    if (stored !== null) {
-      this.#switchTo(stored);
-      const outcome = await this.#updateSecret(snapshot, stored);
+    const { content } = snapshot;
+    if (content !== null) {
+      this.#switchTo(content);
+      const outcome = await this.#updateSecret(snapshot, content);
       if (outcome !== 'continue') return outcome;
     }
-    const authorities = (stored ?? this.#lastSecretWithKey)?.authorities ?? [];
+    const authorities = (content ?? this.#lastSecretWithKey)?.authorities ?? [];
     return (await this.#caBundles.publish(authorities)) ? 'repeat' : 'stop';
   }
 

@@ -124,7 +124,7 @@ function toBase64(text: string): string {
 export interface SecretSnapshot {
   /** The Secret from the API server. Null if it does not exist. */
   readonly object: Stored<Secret> | null;
-  readonly stored: SecretContent | null;
+  readonly content: SecretContent | null;
 }
 
 /**
@@ -150,7 +150,7 @@ export class SecretStore {
   async read(): Promise<SecretSnapshot | null> {
     const { api, location, problems } = this.#context;
     const object = await orApiError(api.get(this.#resource, location.secret, REQUEST_TIMEOUT_MS));
-    if (!(object instanceof ApiError)) return { object, stored: this.#parse(object) };
+    if (!(object instanceof ApiError)) return { object, content: this.#parse(object) };
     problems.report('secret', object.message);
     return null;
   }

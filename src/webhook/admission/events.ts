@@ -8,7 +8,7 @@ import type { GuardedRequest } from './request.ts';
 
 /** A Kubernetes Event to record on each object in `about`. */
 export interface NewEvent {
-  readonly about: readonly ObjectReference[];
+  readonly involvedObjects: readonly ObjectReference[];
   readonly type: 'Normal' | 'Warning';
   /** A CamelCase word from a fixed set. Events with the same object, type and reason count as repeats. */
   readonly reason: string;
@@ -78,7 +78,7 @@ export function buildPodEvents(
   handOff: HandOffOutcome | null,
 ): readonly NewEvent[] {
   if (request.dryRun || result.guard === null) return [];
-  const { about, verdict } = result;
+  const { involvedObjects, verdict } = result;
   const events: NewEvent[] = [];
   if (handOff === 'moved') events.push(buildLeadershipMovedEvent(request, result, result.guard));
   const reason =
@@ -88,7 +88,13 @@ export function buildPodEvents(
   if (reason !== undefined) {
     const action = verdict.kind === 'deny' ? 'Refused' : 'Allowed';
     const message = `${describeRequest(request)} ${action.toLowerCase()}: ${verdict.message}`;
-    events.push({ about, type: EVENT_TYPES[reason] ?? 'Warning', reason, action, message });
+    events.push({
+      involvedObjects,
+      type: EVENT_TYPES[reason] ?? 'Warning',
+      reason,
+      action,
+      message,
+    });
   }
   return events;
 }
@@ -99,7 +105,7 @@ export function buildFailureEvents(request: GuardedRequest, message: string): re
   const { namespace, name, pod } = request;
   return [
     {
-      about: [{ kind: 'Pod', namespace, name, uid: pod?.uid ?? null }],
+      involvedObjects: [{ kind: 'Pod', namespace, name, uid: pod?.uid ?? null }],
       type: 'Warning',
       reason: 'InternalError',
       action: 'Refused',
@@ -119,14 +125,14 @@ function getDenialEventReason(
 
 function buildLeadershipMovedEvent(
   request: GuardedRequest,
-  { about, view }: ReviewResult,
+  { involvedObjects, view }: ReviewResult,
   guard: Guard,
 ): NewEvent {
   const newLeader = view?.members.find(({ id }) => isLeader(view, id));
   const toSuffix =
     newLeader === undefined ? '' : ` to ${newLeader.pods[0] ?? `member ${newLeader.id}`}`;
   return {
-    about,
+    involvedObjects,
     type: 'Normal',
     reason: 'LeadershipMoved',
     action: 'MovedLeadership',

@@ -4,7 +4,7 @@ import type { GuardedCluster } from './guard-source.ts';
 
 /** True if the cluster once had more voters than its member list has now. */
 export function hasLostVoters({ formerVoters }: GuardedCluster, view: ClusterView | null): boolean {
-  return view?.list === 'agreed' && view.voters < (formerVoters?.count ?? 0);
+  return view?.memberListState === 'agreed' && view.voters < (formerVoters?.count ?? 0);
 }
 
 /**

@@ -14,7 +14,7 @@ import type { EtcdCluster, MemberEndpoint } from '../../etcd/port.ts';
 import type { TargetPod } from './request.ts';
 
 /** How guards and pods are read from the API server: a GET by name might miss some of them, a LIST misses none. */
-export type ReadBy = 'name' | 'list';
+export type GuardLookup = 'name' | 'list';
 
 /** Provides guards, their pods and their ledgers, from files or from the Kubernetes API. */
 export interface GuardSource {
@@ -22,7 +22,7 @@ export interface GuardSource {
    * Reads everything about the pod that does not come from etcd. Nothing is cached between calls, and the ledger is read
    * before the pods. Rejects with a GuardSourceError.
    */
-  read(target: TargetPod, timeoutMs: number, readBy?: ReadBy): Promise<GuardedTarget>;
+  read(target: TargetPod, timeoutMs: number, readBy?: GuardLookup): Promise<GuardedTarget>;
 }
 
 /** Guards or pods could not be read. The message is shown to the caller in the denial. */
@@ -58,7 +58,7 @@ export function getObstacle({
   isTransient = false,
 }: Pick<GuardedCluster, 'failure' | 'isTransient'>): Obstacle | null {
   if (failure === undefined) return null;
-  return { kind: isTransient ? 'Unread' : 'Misconfigured', cause: failure };
+  return { kind: isTransient ? 'ReadFailed' : 'Misconfigured', cause: failure };
 }
 
 /** One etcd cluster as it was read for the review of one target: its EtcdGuard, pods and ledger, and a client for etcd. */

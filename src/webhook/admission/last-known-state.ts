@@ -1,7 +1,10 @@
 import { decide, getClusterView } from '../../decision/decide.ts';
 import type { Obstacle, Situation } from '../../decision/situation.ts';
 
-const STOPPED_ANSWERING: Obstacle = { kind: 'Unread', cause: 'its members have stopped answering' };
+const STOPPED_ANSWERING: Obstacle = {
+  kind: 'ReadFailed',
+  cause: 'its members have stopped answering',
+};
 
 /**
  * Remembers, during one review, the last Situation (the input of a decision) in which etcd had a confirmed leader or was

@@ -126,8 +126,8 @@ export class LeadershipTransfer {
 }
 
 /** True if another review is making a hand-off for the pod under review. An abandoned hand-off does not count. */
-function isHandOffInProgress({ own, handOffTo, ageMs }: Reservation): boolean {
-  return own && handOffTo !== null && ageMs < ABANDONED_AFTER_MS;
+function isHandOffInProgress({ isForTarget, handOffTo, ageMs }: Reservation): boolean {
+  return isForTarget && handOffTo !== null && ageMs < ABANDONED_AFTER_MS;
 }
 
 function createUnconfirmedError(): EtcdRequestError {

@@ -53,7 +53,7 @@ export function reportVerdict(
   if (!dryRun && (decision === 'deny' || eventType !== undefined)) {
     const action = decision === 'deny' ? 'Refused' : 'Allowed';
     recordEvent({
-      about: [{ ...object, namespace, name }, ...clusters.map(toGuardReference)],
+      involvedObjects: [{ ...object, namespace, name }, ...clusters.map(toGuardReference)],
       type: eventType ?? 'Warning',
       reason,
       action,

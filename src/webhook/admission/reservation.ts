@@ -50,5 +50,5 @@ function reliesOnEarlierReservation({
   obstacle,
 }: Situation): boolean {
   const wasEvaluated = answers !== null && obstacle === null;
-  return !request.dryRun && wasEvaluated && reservations.some(({ own }) => own);
+  return !request.dryRun && wasEvaluated && reservations.some(({ isForTarget }) => isForTarget);
 }

@@ -77,7 +77,7 @@ function toReply(body: ReviewResponse): Reply {
 
 /** The URL path of each webhook. `reviews` is the main webhook, which reviews deletions and evictions of pods. */
 export const PATHS = {
-  reviews: '/validate',
+  pods: '/validate',
   locks: '/lock',
   injection: '/mutate',
   statefulSets: '/statefulsets',

@@ -225,5 +225,5 @@ function toObstacle(error: unknown): Obstacle {
   if (error instanceof OutOfTimeError) return OUT_OF_TIME;
   if (!(error instanceof GuardSourceError)) throw error;
   // Prefer the cause, because the message of a GuardSourceError is the complete text of a denial, including advice.
-  return { kind: 'Unread', cause: getErrorMessage(error.cause ?? error) };
+  return { kind: 'ReadFailed', cause: getErrorMessage(error.cause ?? error) };
 }

@@ -43,8 +43,8 @@ export class ReviewRounds {
       const answer = newAnswers.get(endpoint.pod);
       if (answer?.kind !== 'silent' || !answer.timedOut) continue;
       this.#isCutShort = timeoutMs < this.#deadline.memberTimeoutMs;
-      // A shortened timeout does not show that the member is silent, so record the timeout as an error ('refused') instead.
-      const inconclusiveAnswer = { kind: 'refused', cause: answer.cause } as const;
+      // A shortened timeout does not show that the member is silent, so record the timeout as an error instead.
+      const inconclusiveAnswer = { kind: 'error', cause: answer.cause } as const;
       this.#timedOut.set(getEndpointKey(endpoint), this.#isCutShort ? inconclusiveAnswer : answer);
     }
     if (this.queriesAllMembers) return newAnswers;

@@ -17,7 +17,7 @@ import {
   type GuardedCluster,
   type GuardSource,
   type ObjectReference,
-  type ReadBy,
+  type GuardLookup,
 } from './guard-source.ts';
 import { LastKnownState } from './last-known-state.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
@@ -36,7 +36,7 @@ export interface ReviewResult {
   readonly view: ClusterView | null;
   readonly handOff: HandOffState;
   /** The objects to record Events on: the pod, then the guards that select it. */
-  readonly about: readonly ObjectReference[];
+  readonly involvedObjects: readonly ObjectReference[];
 }
 
 /** The dependencies of a pod review. */
@@ -81,7 +81,7 @@ class PodReview implements PodReviewKind {
   readonly #operator: OperatorLookup<Situation>;
   readonly #lastKnownState = new LastKnownState();
   /** Set to `list` once reading the pods by name has proved insufficient. */
-  #readBy?: ReadBy;
+  #readBy?: GuardLookup;
 
   constructor(request: GuardedRequest, context: PodReviewContext, deadline: Deadline) {
     this.dryRun = request.dryRun;
@@ -211,13 +211,16 @@ class PodReview implements PodReviewKind {
   #buildResult(verdict: Verdict, situation: Situation, { clusters }: GuardedTarget): ReviewResult {
     const guard = situation.guards[0] ?? null;
     const { namespace, name, uid } = situation.target;
-    const about = [{ kind: 'Pod', namespace, name, uid }, ...clusters.map(toGuardReference)];
+    const involvedObjects = [
+      { kind: 'Pod', namespace, name, uid },
+      ...clusters.map(toGuardReference),
+    ];
     return {
       verdict,
       guard,
       view: getClusterView(situation),
       handOff: this.#transfer.state,
-      about,
+      involvedObjects,
     };
   }
 }

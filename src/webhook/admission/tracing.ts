@@ -103,8 +103,8 @@ export function traceEtcdRequests(
   tracing: Tracing,
 ): EtcdRequestObserver {
   return {
-    etcdRequest(method, outcome, seconds, address) {
-      observer.etcdRequest(method, outcome, seconds, address);
+    observeEtcdRequest(method, outcome, seconds, address) {
+      observer.observeEtcdRequest(method, outcome, seconds, address);
       const attributes = {
         'rpc.system': 'grpc',
         'rpc.method': method,

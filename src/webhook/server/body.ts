@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
 import type { HttpRejection } from './rejection.ts';
 
-/** The complete body, the reason why it is rejected, or 'gone' if the client aborted the request. */
-export type Body = Buffer | HttpRejection | 'gone';
+/** The complete body, the reason why it is rejected, or 'disconnected' if the client aborted the request. */
+export type Body = Buffer | HttpRejection | 'disconnected';
 
 const OVER_BUDGET: HttpRejection = {
   kind: 'TooBusy',
@@ -75,8 +75,8 @@ export function readBody(
     budget.reserve(finish, buffer.length);
   });
   request.on('end', () => buffer && finish(buffer.subarray(0, size)));
-  request.on('error', () => finish('gone'));
-  request.on('close', () => finish('gone'));
+  request.on('error', () => finish('disconnected'));
+  request.on('close', () => finish('disconnected'));
 }
 
 /**
@@ -99,7 +99,7 @@ function freeBuffer(buffer: Buffer<ArrayBuffer>): void {
  * The most JSON values that a request body may have. That is enough for a pod of 3 MiB with one value in every six bytes.
  * Without a limit, parsing 8 MiB of only keys or brackets would take 300 MiB of heap and crash the process.
  */
-export const MAX_VALUES = 500_000;
+export const MAX_JSON_VALUES = 500_000;
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -107,9 +107,9 @@ const BACKSLASH = 0x5c;
 const SEPARATORS = new Uint8Array(256);
 for (const separator of ',:[{') SEPARATORS[separator.charCodeAt(0)] = 1;
 
-/** True if the JSON has more than MAX_VALUES values. Counts them without parsing. */
+/** True if the JSON has more than MAX_JSON_VALUES values. Counts them without parsing. */
 export function hasTooManyValues(bytes: Buffer): boolean {
-  if (bytes.length <= MAX_VALUES) return false;
+  if (bytes.length <= MAX_JSON_VALUES) return false;
   let values = 0;
   let inString = false;
   for (let index = 0; index < bytes.length; index += 1) {
@@ -118,5 +118,5 @@ export function hasTooManyValues(bytes: Buffer): boolean {
     else if (!inString) values += SEPARATORS[byte] ?? 0;
     else if (byte === BACKSLASH) index += 1;
   }
-  return values > MAX_VALUES;
+  return values > MAX_JSON_VALUES;
 }

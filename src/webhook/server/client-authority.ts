@@ -31,7 +31,7 @@ interface ClientCheck {
 }
 
 /** Authenticates clients. A certificate is verified once per connection, and its expiry is checked on every request. */
-export class ClientGate {
+export class ClientAuthenticator {
   readonly #names: readonly string[];
   readonly #nowMs: () => number;
   readonly #checks = new WeakMap<TLSSocket, ClientCheck>();

@@ -10,7 +10,7 @@ export interface ServerSetup {
   readonly webhook: WebhookServer;
   readonly listen: ListenAddress;
   /** The server for metrics and probes. */
-  readonly observability: Server | TlsServer;
+  readonly metricsServer: Server | TlsServer;
   readonly metricsListen: ListenAddress;
 }
 
@@ -28,10 +28,10 @@ const UNUSED_GRACE_MS = 1_000;
 
 /** Binds both ports or neither. Throws a ServerError that names the address that failed. */
 export async function startServers(setup: ServerSetup) {
-  const { webhook, observability } = setup;
-  const metricsConnections = trackConnections(observability);
+  const { webhook, metricsServer } = setup;
+  const metricsConnections = trackConnections(metricsServer);
   const https = await listenOn(webhook.server, setup.listen);
-  const http = await listenOn(observability, setup.metricsListen).catch((error: unknown) => {
+  const http = await listenOn(metricsServer, setup.metricsListen).catch((error: unknown) => {
     webhook.server.close();
     throw error;
   });
@@ -57,7 +57,7 @@ export async function startServers(setup: ServerSetup) {
       if (delayMs > 0) await sleep(delayMs);
       await closeWebhook(webhook, listeners, timeoutMs);
       // The metrics server closes last, so that probes and Prometheus get answers while reviews finish.
-      const closed = close(observability);
+      const closed = close(metricsServer);
       // Includes connections still in the TLS handshake, which Node's own list lacks.
       metricsConnections.closeAll();
       await closed;

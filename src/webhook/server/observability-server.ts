@@ -10,10 +10,12 @@ import { createExpressApp } from './express-app.ts';
 interface ObservabilityOptions {
   /** Renders the metrics in the format that the Accept header asks for. */
   readonly metrics: {
-    exposition(accept: string): Promise<{ readonly contentType: string; readonly body: string }>;
+    renderExposition(
+      accept: string,
+    ): Promise<{ readonly contentType: string; readonly body: string }>;
   };
   /** Returns why the webhook is not ready, or null if it is. */
-  readonly unready: () => string | null;
+  readonly getUnreadyReason: () => string | null;
   readonly version: string;
   /** The routes of the status page. Without them, `/` only lists the other endpoints. */
   readonly page?: express.Handler | undefined;
@@ -58,7 +60,7 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
     response.type('text').send('ok\n');
   });
   app.get('/readyz', (_request, response) => {
-    const reason = options.unready();
+    const reason = options.getUnreadyReason();
     if (reason === null) response.type('text').send('ok\n');
     else response.status(503).type('text').send(`not ready: ${reason}\n`);
   });
@@ -72,14 +74,16 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
         .json({ error: 'a bearer token is needed here (--metrics-token-file)' });
   });
   app.get('/metrics', async (request, response) => {
-    const { contentType, body } = await options.metrics.exposition(request.get('accept') ?? '');
+    const { contentType, body } = await options.metrics.renderExposition(
+      request.get('accept') ?? '',
+    );
     response.setHeader('Content-Type', contentType);
     response.end(body);
   });
   if (options.page) app.use(options.page);
   app.get('/', (_request, response) => {
     response.setHeader('Content-Security-Policy', CONTENT_SECURITY_POLICY);
-    response.type('html').send(renderIndexPage(options.version, options.unready()));
+    response.type('html').send(renderIndexPage(options.version, options.getUnreadyReason()));
   });
   app.use((_request, response) => {
     response.status(404).json({ error: 'not found' });

@@ -7,9 +7,9 @@ import type { ReviewHandler } from '../admission/review-handler.ts';
 import type { Reply } from '../admission/response.ts';
 import type { ReviewTiming } from '../admission/request.ts';
 import { parseJson } from '../../text/json.ts';
-import { ByteBudget, MAX_VALUES, hasTooManyValues, readBody, type Body } from './body.ts';
+import { ByteBudget, MAX_JSON_VALUES, hasTooManyValues, readBody, type Body } from './body.ts';
 import { buildSecureContextOptions, type ServingCertificate } from './certificate.ts';
-import { ClientGate } from './client-authority.ts';
+import { ClientAuthenticator } from './client-authority.ts';
 import { isUnused, trackConnections, type ClientSockets } from './connections.ts';
 import { createExpressApp } from './express-app.ts';
 import {
@@ -84,12 +84,12 @@ const COMPRESSED: HttpRejection = {
 };
 const TOO_MANY_VALUES: HttpRejection = {
   kind: 'TooLarge',
-  error: `the body holds more than ${MAX_VALUES} values`,
+  error: `the body holds more than ${MAX_JSON_VALUES} values`,
 };
 const NOT_JSON: HttpRejection = { kind: 'NotJson', error: 'the body is not valid JSON' };
 
-/** 'gone' means that the client disconnected. */
-type RequestResult = Reply | HttpRejection | 'gone';
+/** 'disconnected' means that the client disconnected. */
+type RequestResult = Reply | HttpRejection | 'disconnected';
 
 /** The webhook's HTTPS server. It accepts only reviews by POST. Handshakes fail until it has a certificate. */
 export class WebhookServer {
@@ -99,7 +99,7 @@ export class WebhookServer {
   readonly #limits: typeof LIMITS;
   readonly #budget = new ByteBudget(BODY_BUDGET_BYTES);
   /** Checks client certificates. Null if all clients are accepted. */
-  readonly #gate: ClientGate | null;
+  readonly #gate: ClientAuthenticator | null;
   #clientCa: string | null;
   #certificate: ServingCertificate | null = null;
   #draining = false;
@@ -107,7 +107,7 @@ export class WebhookServer {
   constructor(options: WebhookOptions) {
     this.#events = options.events ?? {};
     this.#limits = { ...LIMITS, ...options.limits };
-    this.#gate = options.clients ? new ClientGate(options.clients.names) : null;
+    this.#gate = options.clients ? new ClientAuthenticator(options.clients.names) : null;
     this.#clientCa = options.clients?.ca ?? null;
     this.server = this.#createServer(this.#createApp(options.handlers));
     this.connections = trackConnections(this.server, this.#limits.connections);
@@ -148,7 +148,7 @@ export class WebhookServer {
     const server = createServer(
       {
         ...this.#buildSecureContextOptions(),
-        // ClientGate reports a bad certificate in an HTTP response instead of failing the handshake.
+        // ClientAuthenticator reports a bad certificate in an HTTP response instead of failing the handshake.
         requestCert: this.#gate !== null,
         rejectUnauthorized: false,
         handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
@@ -218,7 +218,7 @@ export class WebhookServer {
           );
         });
       });
-      if (result === 'gone') return;
+      if (result === 'disconnected') return;
       if ('error' in result) this.#reject(request, response, result);
       else sendJson(response, result.status, result.body, this.#shouldClose(request));
     };

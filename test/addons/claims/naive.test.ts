@@ -34,7 +34,7 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
     // Stand-ins have no data.
     guards: rest.guards.filter(({ membersRunOnNodes }) => membersRunOnNodes !== true),
     pods: pods.filter(({ pending }) => pending !== true),
-    reservations: rest.reservations.filter(({ own }) => !own),
+    reservations: rest.reservations.filter(({ isForTarget }) => !isForTarget),
     claim: {
       namespace,
       name: `data-${name}`,

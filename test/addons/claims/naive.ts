@@ -139,7 +139,7 @@ function judgeVoters(
 
 /** Rows 8 and 9, where no quorum is seen now. */
 function unseen(s: ClaimSituation, { neverSawQuorum, policy }: Guard): Core | null {
-  const passes = ['OutOfTime', 'LedgerUnavailable', 'Unread'].includes(s.obstacle?.kind ?? '');
+  const passes = ['OutOfTime', 'LedgerUnavailable', 'ReadFailed'].includes(s.obstacle?.kind ?? '');
   if (neverSawQuorum !== true || passes) return null;
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
   if (s.claim.noSignOfEtcd && !isHeard) return may('NotAMember', !s.request.dryRun);
@@ -160,7 +160,7 @@ function asPods(s: ClaimSituation, name: string): Situation {
       uid: null,
       ...none,
       breakGlass,
-      down: null,
+      downCause: null,
       data,
       looksLikeEtcd: true,
     },

@@ -8,7 +8,9 @@ function found(...pods: Pods): Readonly<Record<string, string>> {
   return Object.fromEntries(
     findClusters(pods, new Map()).map(({ name, members }) => [
       name,
-      members.map(({ pod, certain }) => `${pod.name}${certain ? '' : '?'}`).join(' '),
+      members
+        .map(({ pod, isCertainlyMember }) => `${pod.name}${isCertainlyMember ? '' : '?'}`)
+        .join(' '),
     ]),
   );
 }

@@ -26,7 +26,7 @@ it.each([
   ['8 RESOURCE_EXHAUSTED: too many gRPC requests of this user', 'inconclusive'],
 ])('a member that answers "%s" is %s', (message, kind) => {
   const answers = new Map([['etcd-0', refusedWith(message)]]);
-  const view = { list: 'none', voters: 0, healthyVoters: 0, members: [] } as const;
+  const view = { memberListState: 'no-quorum', voters: 0, healthyVoters: 0, members: [] } as const;
   expect(classifyAnswers(view, answers, [{ pod: 'etcd-0', address: '10.0.0.1:2379' }]).kind).toBe(
     kind,
   );
@@ -64,6 +64,6 @@ it.each([
     listMember('10.0.0.1', { pods: ['etcd-1'] }),
     listMember(host, fields),
   ];
-  const view = { list: 'agreed', voters: 3, healthyVoters: 2, members } as const;
+  const view = { memberListState: 'agreed', voters: 3, healthyVoters: 2, members } as const;
   expect(classifyAnswers(view, new Map(), [])).toMatchObject({ absentVoters });
 });

@@ -165,7 +165,9 @@ describe('a new version of the files', () => {
     const { etcd, endpoints, guard, reservations } = clusterOf('etcd-1');
     await etcd.ask(endpoints, 1_000);
     expect(guard.policy.quorum).toBe('Warn');
-    expect(reservations.map(({ pod, own }) => [pod, own])).toEqual([['etcd-1', true]]);
+    expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([
+      ['etcd-1', true],
+    ]);
     expect(connected.map(({ closed }) => closed)).toEqual([0]);
   });
 
@@ -175,7 +177,9 @@ describe('a new version of the files', () => {
     );
     const { etcd, endpoints, reservations } = clusterOf('etcd-2');
     await etcd.ask(endpoints, 1_000);
-    expect(reservations.map(({ pod, own }) => [pod, own])).toEqual([['etcd-1', false]]);
+    expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([
+      ['etcd-1', false],
+    ]);
     expect(connected.map(({ closed }) => closed)).toEqual([1, 0]);
   });
 

@@ -32,7 +32,7 @@ function ledgerAt() {
 }
 
 function seen(state: 'silent' | 'healthy') {
-  return (pod: string) => (pod === 'etcd-1' ? state : 'other');
+  return (pod: string) => (pod === 'etcd-1' ? state : 'inconclusive');
 }
 
 describe('a reservation', () => {
@@ -48,8 +48,8 @@ describe('a reservation', () => {
       reason: 'NothingToLose',
       handOffTo,
     };
-    expect(ledger.read('etcd-1').reservations).toEqual([{ ...entry, own: true }]);
-    expect(ledger.read('etcd-2').reservations).toEqual([{ ...entry, own: false }]);
+    expect(ledger.read('etcd-1').reservations).toEqual([{ ...entry, isForTarget: true }]);
+    expect(ledger.read('etcd-2').reservations).toEqual([{ ...entry, isForTarget: false }]);
   });
 
   it.each([
@@ -144,7 +144,7 @@ describe('taking back', () => {
     pass(10);
     reserve('etcd-1', { handOffTo: parseMemberId('a2') })();
     expect(ledger.read('etcd-1').reservations).toMatchObject([
-      { pod: 'etcd-1', own: true, ageMs: 10_000, reason: 'NothingToLose', handOffTo: null },
+      { pod: 'etcd-1', isForTarget: true, ageMs: 10_000, reason: 'NothingToLose', handOffTo: null },
     ]);
     const release = reserve('etcd-1', { gracePeriodSeconds: 600 });
     pass(145);
@@ -195,7 +195,7 @@ describe('a member that is back', () => {
     reserve('etcd-2');
     expect(ledger.observe(ledger.read('').readAt, seen('healthy'))).toBe(false);
     expect(ledger.observe(ledger.read('').readAt, seen('silent'))).toBe(false);
-    expect(ledger.observe(ledger.read('').readAt, () => 'other')).toBe(false);
+    expect(ledger.observe(ledger.read('').readAt, () => 'inconclusive')).toBe(false);
     expect(pods()).toEqual(['etcd-1', 'etcd-2']);
     expect(ledger.observe(ledger.read('').readAt, seen('healthy'))).toBe(true);
     expect(pods()).toEqual(['etcd-2']);

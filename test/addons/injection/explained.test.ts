@@ -1,11 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { GATE_STATES } from '../../../src/cli/explain/states.ts';
+import { READINESS_GATE_REASONS } from '../../../src/cli/explain/states.ts';
 
 it('explain knows every reason that the condition of the readiness gate can have, and no other', async () => {
   const code = new URL('../../../src/addons/injection/cluster/readiness-gates.ts', import.meta.url);
   const found = (await readFile(code, 'utf8')).matchAll(
     /(?:build(?:True|False|Unknown)Condition\(\s*|\? |: )'(?!True|False)([A-Z]\w+)'/g,
   );
-  expect(new Set(Array.from(found, ([, word]) => word))).toEqual(new Set(Object.keys(GATE_STATES)));
+  expect(new Set(Array.from(found, ([, word]) => word))).toEqual(
+    new Set(Object.keys(READINESS_GATE_REASONS)),
+  );
 });

@@ -27,8 +27,8 @@ describe('a change', () => {
         namespace: 'default',
         name: 'my-pod',
       },
-      before: { labels: { aura: 'red' }, terminating: false, owned: false },
-      after: { labels: { aura: 'blue' }, terminating: false, owned: false },
+      before: { labels: { aura: 'red' }, terminating: false, hasOwner: false },
+      after: { labels: { aura: 'blue' }, terminating: false, hasOwner: false },
       user: { name: 'alice', groups: ['ops'] },
       dryRun: false,
     });
@@ -48,7 +48,7 @@ describe('a change', () => {
     expect(decoded({ oldObject: { metadata } }).before).toEqual({
       labels: {},
       terminating: true,
-      owned: true,
+      hasOwner: true,
     });
   });
 

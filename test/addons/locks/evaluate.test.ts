@@ -179,7 +179,7 @@ describe('several locks', () => {
 
 const KUBELET = { by: 'system:node:node-1', groups: ['system:nodes'] };
 const GOING = facts({ aura: 'red' }, { terminating: true });
-const OWNED = facts({ aura: 'red' }, { owned: true });
+const OWNED = facts({ aura: 'red' }, { hasOwner: true });
 
 function controller(name: string) {
   return { by: `system:serviceaccount:kube-system:${name}` };

@@ -36,7 +36,7 @@ const OTHERS = [
 describe('the locks that status shows', () => {
   test('are those of the namespace, with whether they hold', async () => {
     const locks = await listObjects(new FakeKubernetes(HELD, ...OTHERS), 'default', NOW);
-    expect(formatStatus({ guards: [], others: locks }, 'table')).toBe(
+    expect(formatStatus({ guards: [], addOnObjects: locks }, 'table')).toBe(
       `LOCK                SELECTOR  EXCLUSIVE                        MATCHED  UNTIL                 IN FORCE
 default/lockred     aura=red  ServiceAccount default/jonny-op  3                              yes (Enforced)
 default/over        aura=red  ServiceAccount default/jonny-op  3        2026-05-01T12:00:00Z  no (Expired)
@@ -50,12 +50,14 @@ default/void        ?         nobody                           ?                
 
   test('stand beside the items for programs, and are not there if there are none', async () => {
     const locks = await listObjects(new FakeKubernetes(HELD), 'default', NOW);
-    expect(JSON.parse(formatStatus({ guards: [], others: locks }, 'json'))).toMatchObject({
+    expect(JSON.parse(formatStatus({ guards: [], addOnObjects: locks }, 'json'))).toMatchObject({
       items: [],
       locks: [{ kind: 'ExclusiveLock', metadata: { name: 'lockred' }, status: { matched: 3 } }],
     });
-    expect(JSON.parse(formatStatus({ guards: [], others: [] }, 'json'))).toEqual({ items: [] });
-    expect(formatStatus({ guards: [], others: locks }, 'name')).toBe(
+    expect(JSON.parse(formatStatus({ guards: [], addOnObjects: [] }, 'json'))).toEqual({
+      items: [],
+    });
+    expect(formatStatus({ guards: [], addOnObjects: locks }, 'name')).toBe(
       'exclusivelock.etcd-guard.io/lockred\n',
     );
   });

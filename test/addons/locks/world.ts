@@ -1,5 +1,5 @@
 import type { Change, ObjectFacts } from '../../../src/addons/locks/change.ts';
-import type { KnownChange } from '../../../src/addons/locks/essential.ts';
+import type { ChangeWithOldObject } from '../../../src/addons/locks/essential.ts';
 import type { Lock } from '../../../src/addons/locks/evaluate.ts';
 
 /** The lock of the documentation: what is red, for jonny-op alone. */
@@ -25,7 +25,7 @@ export function facts(
   labels: Readonly<Record<string, string>>,
   changes: Partial<ObjectFacts> = {},
 ): ObjectFacts {
-  return { labels, terminating: false, owned: false, ...changes };
+  return { labels, terminating: false, hasOwner: false, ...changes };
 }
 
 export const RED = facts({ aura: 'red' });
@@ -51,12 +51,12 @@ export function request(changes: Readonly<Record<string, unknown>> = {}) {
 
 /** The same as it is judged. */
 export function change(
-  changes: Partial<Omit<KnownChange, 'user'>> & {
+  changes: Partial<Omit<ChangeWithOldObject, 'user'>> & {
     readonly by?: string;
     readonly groups?: readonly string[];
     readonly resource?: string;
   } = {},
-): KnownChange {
+): ChangeWithOldObject {
   const { by = 'kubernetes-admin', groups = [], resource = 'pods', ...rest } = changes;
   const [plural = '', ...group] = resource.split('.');
   const place: Change['location'] = {

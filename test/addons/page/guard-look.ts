@@ -67,7 +67,7 @@ export function guardLook(options: LookOptions = {}): Observation {
   const answers = answersOf(given);
   const reservations = given.reserved.map((number) => ({
     pod: `${given.prefix}${number}`,
-    own: false,
+    isForTarget: false,
     ageMs: 7_000,
     reason: 'Spared' as const,
     handOffTo: null,
@@ -87,7 +87,7 @@ export function guardLook(options: LookOptions = {}): Observation {
     },
     accepted: buildGuardingCondition(pods.length),
     failure: fault,
-    unprotected:
+    protectionGap:
       unasked === undefined ? null : { reason: 'NamespaceNotLabelled', message: unasked },
     status: buildClusterStatus(
       fault === null ? { view, pods, answers } : { failure: fault },
@@ -111,7 +111,7 @@ function idOf(number: number): MemberId {
 }
 
 function answersOf(given: Given): ReadonlyMap<string, Answer> {
-  const list = namesOf(given).map((name, number) => ({
+  const memberList = namesOf(given).map((name, number) => ({
     id: idOf(number),
     name,
     learner: number >= given.voters,
@@ -119,7 +119,7 @@ function answersOf(given: Given): ReadonlyMap<string, Answer> {
     hosts: [name],
   }));
   return new Map(
-    list.map(({ id, name }, number): [string, Answer] => {
+    memberList.map(({ id, name }, number): [string, Answer] => {
       if (given.silent.includes(number))
         return [name, { kind: 'silent', cause: 'connection refused' }];
       return [
@@ -128,7 +128,7 @@ function answersOf(given: Given): ReadonlyMap<string, Answer> {
           kind: 'status',
           id,
           clusterId: 'c1',
-          list,
+          memberList,
           leader: given.leaderless ? null : idOf(0),
           term: 7n,
           raftIndex: 9_000n,

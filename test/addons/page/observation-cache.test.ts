@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type GuardName } from '../../../src/kubernetes/guards/guard-name.ts';
+import { type NamespacedName } from '../../../src/kubernetes/guards/guard-name.ts';
 import type { Observation } from '../../../src/status/observation.ts';
 import { ObservationCache } from '../../../src/addons/page/observation-cache.ts';
 import { guardLook } from './guard-look.ts';
 
-const named = (name: string): GuardName => ({ namespace: 'default', name });
-const names = (count: number): readonly GuardName[] =>
+const named = (name: string): NamespacedName => ({ namespace: 'default', name });
+const names = (count: number): readonly NamespacedName[] =>
   Array.from({ length: count }, (_, n) => named(`etcd-${n}`));
 
 /** Answers as soon as it is told to, or at once. */
@@ -24,7 +24,7 @@ class Source {
 
   listGuards = () => [];
 
-  async observe({ name }: GuardName): Promise<Observation | null> {
+  async observe({ name }: NamespacedName): Promise<Observation | null> {
     this.asked.push(name);
     this.running += 1;
     this.most = Math.max(this.most, this.running);

@@ -1,7 +1,7 @@
 import { get as httpGet, type IncomingMessage, type Server } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { toObjectKey, type GuardName } from '../../../src/kubernetes/guards/guard-name.ts';
+import { toObjectKey, type NamespacedName } from '../../../src/kubernetes/guards/guard-name.ts';
 import type { Observation, ListedGuard } from '../../../src/status/observation.ts';
 import { getOverallHealth } from '../../../src/status/weaknesses.ts';
 import { servePage } from '../../../src/addons/page/status-page.ts';
@@ -33,18 +33,18 @@ beforeEach(async () => {
           name: guard.name,
           overallHealth: getOverallHealth(view),
         })),
-      async observe(guard: GuardName) {
+      async observe(guard: NamespacedName) {
         looked.push(toObjectKey(guard));
         return guards.get(toObjectKey(guard)) ?? null;
       },
     },
     version: '1.2.3',
     replica: 'etcd-guard-x',
-    unready: () => null,
+    getUnreadyReason: () => null,
   });
   server = createObservabilityServer({
-    metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-    unready: () => null,
+    metrics: { renderExposition: async () => ({ contentType: 'text/plain', body: '' }) },
+    getUnreadyReason: () => null,
     version: '1.2.3',
     page: page.routes,
   });

@@ -109,7 +109,7 @@ const deleting = (options: object = {}, object: object = setOf({})) => ({
 });
 
 async function counted(): Promise<readonly string[]> {
-  const { body } = await metrics.exposition('');
+  const { body } = await metrics.renderExposition('');
   return body.split('\n').filter((line) => line.startsWith('etcdguard_statefulset_reviews_total{'));
 }
 
@@ -134,7 +134,7 @@ it.each([
   expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
   expect(told).toMatchObject([
     {
-      about: [
+      involvedObjects: [
         { kind: 'StatefulSet', name: 'etcd' },
         { kind: 'EtcdGuard', name: 'etcd' },
       ],

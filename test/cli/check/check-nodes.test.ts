@@ -19,13 +19,13 @@ function setUp(count: number) {
     recordEvent: async () => null,
     close: () => source.close(),
   };
-  const context = { guards, via: 'direct', note: () => undefined } as const;
+  const context = { guards, via: 'direct', printNote: () => undefined } as const;
   const check = (node: string, ...names: readonly string[]) => {
     const found = names.map((name): EtcdPod => ({
       pod: buildPodFromName('default', name),
       guard: 'etcd',
       standIn: false,
-      recordedLeader: false,
+      isRecordedLeader: false,
     }));
     return checkNode(node, { pods: found, hasHiddenMember: false }, context);
   };

@@ -4,7 +4,11 @@ import { AUTO_PROTECT_REASONS } from '../../../src/cli/explain/auto-protect.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { DENIALS } from '../../../src/cli/explain/denials.ts';
 import { REPLACEMENT_STEPS, STEPS_BELOW } from '../../../src/cli/explain/replacement.ts';
-import { GATE_STATES, LOCK_STATES, FAILURE_STATES } from '../../../src/cli/explain/states.ts';
+import {
+  READINESS_GATE_REASONS,
+  LOCK_STATES,
+  FAILURE_STATES,
+} from '../../../src/cli/explain/states.ts';
 
 const DOCS = new URL('../../../docs/', import.meta.url);
 
@@ -109,7 +113,7 @@ it('docs/repair.md replaces a member by the same commands, in the same order', a
 
 it.each([
   ['locks.md', LOCK_STATES],
-  ['injection.md', GATE_STATES],
+  ['injection.md', READINESS_GATE_REASONS],
 ])('docs/%s links to each reason of its conditions, and to no other', async (page, states) => {
   const links = (await read(page)).match(/\w+(?=\]\(reasons\.md#)/g);
   expect(new Set(links)).toEqual(new Set(Object.keys(states)));

@@ -4,7 +4,7 @@ import { EVENT_TYPES } from '../../../src/webhook/admission/events.ts';
 import { explain } from '../../../src/cli/explain/explain.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { DENIALS } from '../../../src/cli/explain/denials.ts';
-import { STATES } from '../../../src/cli/explain/states.ts';
+import { GUARD_CONDITION_REASONS } from '../../../src/cli/explain/states.ts';
 import { REASONS } from '../../../src/decision/situation.ts';
 import { said } from '../said.ts';
 
@@ -49,7 +49,7 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
       /(?:reason: (?:whole \? )?|build(?:True|False|Unknown)Condition\(\s*|reason \?\? |reason = |[/)]i?, )'(?<reason>[A-Z]\w+)'(?!,\s+action:)/g,
     );
   const reasons = new Set(Array.from(found, ({ groups }) => groups?.['reason']));
-  expect(reasons).toEqual(new Set(Object.keys(STATES)));
+  expect(reasons).toEqual(new Set(Object.keys(GUARD_CONDITION_REASONS)));
 });
 
 describe('every reason', () => {

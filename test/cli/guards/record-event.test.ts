@@ -8,7 +8,7 @@ import type { GuardAccess } from '../../../src/cli/guards/access.ts';
 import { answers, FakeApiServer, object, status } from '../../kubernetes/api/fake-api-server.ts';
 
 const MOVED: NewEvent = {
-  about: [
+  involvedObjects: [
     { kind: 'Pod', namespace: 'here', name: 'etcd-0', uid: 'u1' },
     { kind: 'EtcdGuard', namespace: 'here', name: 'etcd', uid: null },
   ],

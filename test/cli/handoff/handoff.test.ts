@@ -109,7 +109,7 @@ describe('a hand-off', () => {
     expect(world.source.guards.map(({ ledger }) => ledger.size)).toEqual([0]);
     expect(world.announced).toEqual([
       {
-        about: [
+        involvedObjects: [
           { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: null },
           { kind: 'EtcdGuard', namespace: 'default', name: 'etcd', uid: null },
         ],

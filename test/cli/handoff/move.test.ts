@@ -181,7 +181,7 @@ describe('a move', () => {
     expect(world.etcd.moves).toEqual(['etcd-1']);
     const handOffTo = world.etcd.members[1]?.id;
     // A delete of the pod that comes meanwhile may be allowed by this reason.
-    const entry = { pod: 'etcd-0', own: true, reason: 'Spared', handOffTo };
+    const entry = { pod: 'etcd-0', isForTarget: true, reason: 'Spared', handOffTo };
     expect(seen).toMatchObject([[entry]]);
     expect(world.ledger.size).toBe(0);
   });

@@ -30,7 +30,7 @@ function shown(leader: string | null, more: Partial<GuardReport> = {}): GuardRep
 }
 
 function all(guards: readonly GuardReport[], locks: readonly ObjectReport[] = []): StatusReport {
-  return { guards, others: locks };
+  return { guards, addOnObjects: locks };
 }
 
 describe('changes', () => {
@@ -63,7 +63,7 @@ describe('changes', () => {
     const held = shownLock({ title: 'default/etcd' });
     const over = shownLock({
       title: 'default/etcd',
-      facts: { matched: '3', until: '2026-05-01T12:00:00Z', 'in force': 'no (Expired)' },
+      cells: { matched: '3', until: '2026-05-01T12:00:00Z', 'in force': 'no (Expired)' },
     });
     expect(describeChanges(all(guards, [held]), all(guards, [held]))).toEqual([]);
     expect(describeChanges(all(guards, [held]), all(guards, [over]))).toEqual([
@@ -74,7 +74,7 @@ describe('changes', () => {
     expect(
       describeChanges(
         all(guards, [over]),
-        all(guards, [{ ...over, facts: { ...over.facts, until: '' } }]),
+        all(guards, [{ ...over, cells: { ...over.cells, until: '' } }]),
       ),
     ).toEqual(['lock default/etcd: until gone']);
     expect(describeChanges(all([]), all([], [held]))).toEqual([

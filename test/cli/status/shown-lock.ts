@@ -11,22 +11,22 @@ const KIND = {
 /** A lock in force that lets nobody pass, and that nobody has counted yet. */
 export function shownLock({
   title = 'default/lockred',
-  facts = {},
+  cells = {},
   item,
 }: Partial<Pick<ObjectReport, 'title' | 'item'>> & {
-  readonly facts?: ObjectReport['facts'];
+  readonly cells?: ObjectReport['cells'];
 } = {}): ObjectReport {
   const [namespace = '', name = ''] = title.split('/');
   return {
     kind: KIND,
     title,
-    facts: {
+    cells: {
       selector: 'aura=red',
       exclusive: 'nobody',
       matched: '?',
       until: '',
       'in force': 'yes (Enforced)',
-      ...facts,
+      ...cells,
     },
     item: item ?? {
       apiVersion: 'etcd-guard.io/v1alpha1',

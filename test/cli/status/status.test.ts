@@ -35,7 +35,8 @@ function guardsWith(locks?: GuardAccess['listAddOnObjects']) {
 it('looks at the locks beside the guards, each time anew', async () => {
   const found = [[], [shownLock()]];
   const { guards } = guardsWith(async () => found.shift() ?? []);
-  const titles = async () => (await readStatusReport(guards, ALL)).others.map(({ title }) => title);
+  const titles = async () =>
+    (await readStatusReport(guards, ALL)).addOnObjects.map(({ title }) => title);
   expect(await titles()).toEqual([]);
   expect(await titles()).toEqual(['default/lockred']);
 });
@@ -50,12 +51,14 @@ it('gives members the time of a review that takes as long', async () => {
 });
 
 it('has no locks beside guards from files', async () => {
-  expect(await readStatusReport(guardsWith().guards, ALL)).toMatchObject({ others: [] });
+  expect(await readStatusReport(guardsWith().guards, ALL)).toMatchObject({ addOnObjects: [] });
 });
 
 it('asks for no locks where one guard is wanted', async () => {
   const { guards } = guardsWith(() => Promise.reject(new Error('asked for locks')));
-  expect(await readStatusReport(guards, { ...ALL, name: 'etcd' })).toMatchObject({ others: [] });
+  expect(await readStatusReport(guards, { ...ALL, name: 'etcd' })).toMatchObject({
+    addOnObjects: [],
+  });
 });
 
 it('fails where the locks can’t be read', async () => {

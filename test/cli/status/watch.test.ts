@@ -6,7 +6,7 @@ import { said } from '../said.ts';
 import { shownLock } from './shown-lock.ts';
 
 function withLocks(...locks: readonly ObjectReport[]): StatusReport {
-  return { guards: [], others: locks };
+  return { guards: [], addOnObjects: locks };
 }
 
 /** Looks that find each of these in turn, and the last of them ever after. */
@@ -129,7 +129,7 @@ describe('a pipe that is not read', () => {
 describe('locks', () => {
   const HELD = shownLock();
   const OVER = shownLock({
-    facts: { 'in force': 'no (Expired)' },
+    cells: { 'in force': 'no (Expired)' },
     item: { ...HELD.item, spec: { until: 'now' } },
   });
 

@@ -150,7 +150,7 @@ describe('requests', () => {
   });
 
   describe('a list with a bound', () => {
-    const bound = { maxObjects: 4, maxBytes: 2 ** 20 };
+    const sizeLimit = { maxObjects: 4, maxBytes: 2 ** 20 };
     const pair = [object('a', 5), object('b', 6)];
 
     it.each([
@@ -164,7 +164,7 @@ describe('requests', () => {
       ['too many bytes', page([big('a')]), 3, 'they take more than 1 MiB'],
     ])('ends at %s', async (_, handler, requests, why) => {
       server.handle = handler;
-      expect(await failureOf((await open()).list(MAPS, { bound }, MS))).toMatchObject({
+      expect(await failureOf((await open()).list(MAPS, { sizeLimit }, MS))).toMatchObject({
         code: 'too-large',
         message: `can't list configmaps in namespace default: ${why}`,
       });
@@ -173,7 +173,9 @@ describe('requests', () => {
 
     it('does not wait for the end of a page that is too long', async () => {
       server.handle = (_request, response) => void response.write(' '.repeat(2 ** 20 + 1));
-      expect((await failureOf((await open()).list(MAPS, { bound }, MS))).code).toBe('too-large');
+      expect((await failureOf((await open()).list(MAPS, { sizeLimit }, MS))).code).toBe(
+        'too-large',
+      );
     });
 
     it('counts the bytes that are kept, and may reach the bound', async () => {
@@ -181,7 +183,7 @@ describe('requests', () => {
       const api = await open();
       const found = await api.list(
         MAPS,
-        { bound, transform: ({ metadata }) => ({ metadata }) },
+        { sizeLimit, transform: ({ metadata }) => ({ metadata }) },
         MS,
       );
       expect(found).toHaveLength(4);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { discover } from '../../../src/kubernetes/api/discovery.ts';
+import { discoverResources } from '../../../src/kubernetes/api/discovery.ts';
 
 const CONTENT: Readonly<Record<string, unknown>> = {
   '/api/v1': {
@@ -33,13 +33,13 @@ async function nonsense(): Promise<unknown> {
 }
 
 test('lists resources without their subresources, each in the version that is preferred', async () => {
-  expect(await discover('', ask)).toEqual(
+  expect(await discoverResources('', ask)).toEqual(
     new Map([
       ['pods', { version: 'v1', kind: 'Pod' }],
       ['nodes', { version: 'v1', kind: 'Node', clusterScoped: true }],
     ]),
   );
-  expect(await discover('policy', ask)).toEqual(
+  expect(await discoverResources('policy', ask)).toEqual(
     new Map([
       ['poddisruptionbudgets', { version: 'v1', kind: 'PodDisruptionBudget' }],
       ['podoldies', { version: 'v1beta1', kind: 'PodOldie' }],
@@ -48,7 +48,7 @@ test('lists resources without their subresources, each in the version that is pr
 });
 
 test('a group that is not there, or that makes no sense, is none', async () => {
-  expect(await discover('example.com', ask)).toBeNull();
-  expect(await discover('apps', nonsense)).toBeNull();
-  expect(await discover('', nonsense)).toEqual(new Map());
+  expect(await discoverResources('example.com', ask)).toBeNull();
+  expect(await discoverResources('apps', nonsense)).toBeNull();
+  expect(await discoverResources('', nonsense)).toEqual(new Map());
 });

@@ -11,7 +11,7 @@ const SERIES: EventSeries = {
   name: 'etcd-0.1',
   involvedObject: { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'uid-of-etcd-0' },
   newEvent: {
-    about: [],
+    involvedObjects: [],
     type: 'Warning',
     reason: 'LeaderProtected',
     action: 'Refused',

@@ -39,8 +39,14 @@ function replica(instance: string): Events {
   return new Events(api, observer, instance);
 }
 
-function newEvent(about: readonly ObjectReference[], message = 'words'): NewEvent {
-  return { about, type: 'Warning', reason: 'LeaderProtected', action: 'Refused', message };
+function newEvent(involvedObjects: readonly ObjectReference[], message = 'words'): NewEvent {
+  return {
+    involvedObjects,
+    type: 'Warning',
+    reason: 'LeaderProtected',
+    action: 'Refused',
+    message,
+  };
 }
 
 async function stored(): Promise<readonly Readonly<Record<string, unknown>>[]> {

@@ -60,7 +60,9 @@ test.each([
   [30_000, 31_000],
 ])('to a replica whose clock is %i ms off an entry of a second ago is %i ms old', (offMs, age) => {
   const ledger = { a: entry(NOW_MS - 1_000) };
-  expect(toReservations(ledger, 'a', NOW_MS + offMs)).toMatchObject([{ own: true, ageMs: age }]);
+  expect(toReservations(ledger, 'a', NOW_MS + offMs)).toMatchObject([
+    { isForTarget: true, ageMs: age },
+  ]);
 });
 
 test('a decision sees pod, age, reason and candidate; its own is told by uid', () => {
@@ -70,10 +72,17 @@ test('a decision sees pod, age, reason and candidate; its own is told by uid', (
     b: entry(NOW_MS + 30_000, { reason: 'FromTheFuture' }),
   };
   expect(toReservations(ledger, 'a', NOW_MS)).toEqual([
-    { pod: 'etcd-1', own: true, ageMs: 75_000, expiresInMs: 45_000, reason: 'Spared', handOffTo },
     {
       pod: 'etcd-1',
-      own: false,
+      isForTarget: true,
+      ageMs: 75_000,
+      expiresInMs: 45_000,
+      reason: 'Spared',
+      handOffTo,
+    },
+    {
+      pod: 'etcd-1',
+      isForTarget: false,
       ageMs: 0,
       expiresInMs: 120_000,
       reason: 'Spared',

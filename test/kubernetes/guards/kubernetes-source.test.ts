@@ -333,9 +333,11 @@ describe('a deletion', () => {
   test('knows its own entry by uid, not by name', async () => {
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
     const { reservations } = only((await read(deleting('etcd-1', { uid: 'older' }))).clusters);
-    expect(reservations.map(({ pod, own }) => [pod, own])).toEqual([['etcd-1', false]]);
+    expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([
+      ['etcd-1', false],
+    ]);
     const again = only((await read(deleting('etcd-1'))).clusters);
-    expect(again.reservations.map(({ own }) => own)).toEqual([true]);
+    expect(again.reservations.map(({ isForTarget }) => isForTarget)).toEqual([true]);
   });
 
   test('of a pod that left the list already still has it among the pods', async () => {
@@ -385,21 +387,21 @@ describe('KnownDown', () => {
     etcd.start('etcd-1');
     expect(await verdictOn(deleting('etcd-2'))).toBe('allow KnownDown');
     api.put(podObject('etcd-2'));
-    expect((await target({ status: waiting })).down).toBeNull();
+    expect((await target({ status: waiting })).downCause).toBeNull();
   });
 
   test('not on a node that is not Ready, missing, slow or not ours to see', async () => {
     api.put(nodeObject('node-of-etcd-2', { ready: false }));
-    expect((await target()).down).toBeNull();
+    expect((await target()).downCause).toBeNull();
     api.remove('Node', 'node-of-etcd-2');
-    expect((await target()).down).toBeNull();
+    expect((await target()).downCause).toBeNull();
     api.put(nodeObject('node-of-etcd-2'));
     failing('nodes', 'get', forbidden);
-    expect((await target()).down).toBeNull();
+    expect((await target()).downCause).toBeNull();
     failing('nodes', 'get', 'hangs');
     const reading = target();
     await vi.advanceTimersByTimeAsync(1_000);
-    expect((await reading).down).toBeNull();
+    expect((await reading).downCause).toBeNull();
   });
 
   test('on a node that is out of service, whose pods still seem to run', async () => {
@@ -423,7 +425,7 @@ describe('KnownDown', () => {
   });
 
   test('not by the status of another pod of that name', async () => {
-    expect((await target({ uid: 'older' })).down).toBeNull();
+    expect((await target({ uid: 'older' })).downCause).toBeNull();
   });
 });
 

@@ -8,7 +8,7 @@ import { getQuorumSize } from '../../../src/decision/cluster-view.ts';
 import type { EtcdCluster } from '../../../src/etcd/port.ts';
 import type { KubernetesApi } from '../../../src/kubernetes/api/api.ts';
 import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
-import type { ReadBy } from '../../../src/webhook/admission/guard-source.ts';
+import type { GuardLookup } from '../../../src/webhook/admission/guard-source.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
@@ -59,7 +59,7 @@ class Replica {
   constructor(
     api: KubernetesApi,
     etcd: EtcdCluster,
-    { skewMs, readBy }: { readonly skewMs: number; readonly readBy: ReadBy },
+    { skewMs, readBy }: { readonly skewMs: number; readonly readBy: GuardLookup },
   ) {
     const { promise, resolve } = Promise.withResolvers<'crashed'>();
     this.skewMs = skewMs;
@@ -107,7 +107,7 @@ class World {
   readonly #pods: readonly string[];
   /** Uids of pods that were let go and may be deleted at any moment. */
   readonly #going = new Map<string, number>();
-  readonly #readBy: ReadBy;
+  readonly #readBy: GuardLookup;
   #incarnation = 0;
   #losing = 0;
 

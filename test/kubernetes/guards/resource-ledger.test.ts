@@ -5,7 +5,7 @@ import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import {
   type LedgerPod,
   ResourceLedger,
-  type LedgerReading,
+  type LedgerSnapshot,
 } from '../../../src/kubernetes/guards/resource-ledger.ts';
 import { parseGuard, type Ledger } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
@@ -34,7 +34,7 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
-function read(pods: readonly LedgerPod[] = PODS): LedgerReading {
+function read(pods: readonly LedgerPod[] = PODS): LedgerSnapshot {
   const object = api.at('EtcdGuard', 'etcd');
   const { guard } = parseGuard(object);
   if (guard === undefined) throw new Error('the guard is not valid');

@@ -47,10 +47,10 @@ beforeEach(() => {
 afterEach(() => reader.close());
 
 async function renew(records: VolumeRecords = {}): Promise<VolumeRecords> {
-  const { cluster, reading } = await reader.resolve(api.at('EtcdGuard', 'etcd'), timeLeft);
-  if (reading === null) throw new Error('the pods were not read');
+  const { cluster, snapshot } = await reader.resolve(api.at('EtcdGuard', 'etcd'), timeLeft);
+  if (snapshot === null) throw new Error('the pods were not read');
   const answers = await cluster.etcd.ask(cluster.endpoints, timeLeft());
-  return updateVolumeRecords(records, reading, answers, timeLeft);
+  return updateVolumeRecords(records, snapshot, answers, timeLeft);
 }
 
 describe('the records of volumes', () => {

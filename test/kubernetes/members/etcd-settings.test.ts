@@ -8,12 +8,12 @@ it('variables that double each other end as unknown', () => {
     value: `$(V${at})$(V${at})`,
   }));
   const env = [{ name: 'V0', value: 'x' }, ...doubling];
-  const { text } = getEtcdSettings(
+  const { getValue } = getEtcdSettings(
     { name: 'etcd', env, args: ['--data-dir=$(V20)', '--name=a'] },
     {},
     new Map(),
   );
-  expect([text('data-dir') === UNKNOWN_VALUE, text('name')]).toEqual([true, 'a']);
+  expect([getValue('data-dir') === UNKNOWN_VALUE, getValue('name')]).toEqual([true, 'a']);
 });
 
 it('a config file that is too long to be one is not read', () => {

@@ -63,6 +63,6 @@ describe('what a pod tells', () => {
 
   it('never is that its container is down: nobody says whether its node is Ready', () => {
     const status = { containerStatuses: [{ name: 'etcd', state: { waiting: {} } }] };
-    expect(facts({ status }).down).toBeNull();
+    expect(facts({ status }).downCause).toBeNull();
   });
 });

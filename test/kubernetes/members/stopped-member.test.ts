@@ -67,13 +67,13 @@ test.each([
 ])('a container %s', (_, container, cause, ended) => {
   const containerStatuses = [{ name: 'etcd', ...container }];
   const found = explained({ containerStatuses, conditions: unready('2026-03-04T05:09:00Z') });
-  expect(found).toEqual({ cause, ...(ended && { ended }) });
+  expect(found).toEqual({ cause, ...(ended && { terminatedContainer: ended }) });
 });
 
 test('for minutes is for longer than a start takes', () => {
   const containerStatuses = [{ name: 'etcd', state: crashed }];
   const conditions = unready('2026-03-04T05:07:00Z');
-  expect(explained({ containerStatuses, conditions })?.ended?.isLasting).toBe(true);
+  expect(explained({ containerStatuses, conditions })?.terminatedContainer?.isLasting).toBe(true);
 });
 
 test('a pod that no node takes', () => {

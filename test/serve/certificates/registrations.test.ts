@@ -17,7 +17,7 @@ import {
 
 const LOCKS = 'etcd-guard-locks';
 const place: Partial<CertificateLocation> = {
-  others: [
+  addOnConfigurations: [
     { kind: 'ValidatingWebhookConfiguration', name: LOCKS, ifMissing: 'no lock is asked about' },
   ],
 };
@@ -76,7 +76,7 @@ describe('a second webhook configuration', () => {
     const world = new World(OURS, OF_LOCKS);
     await world.replica().live(SETTLE_MS);
     expect(world.api.calls.filter(({ name }) => name === LOCKS)).toEqual([]);
-    expect(PLACE.others).toBeUndefined();
+    expect(PLACE.addOnConfigurations).toBeUndefined();
   });
 });
 

@@ -77,7 +77,7 @@ describe('of a review is announced', () => {
     const { told } = await announced(source, deleteReview('etcd-0'));
     expect(told).toStrictEqual([
       {
-        about: [POD, GUARD],
+        involvedObjects: [POD, GUARD],
         type: 'Warning',
         reason: 'LeaderProtected',
         action: 'Refused',
@@ -94,7 +94,7 @@ describe('of a review is announced', () => {
     const source = sourceOf(new FakeEtcd(PODS), one, two);
     const { told } = await announced(source, deleteReview('etcd-0'));
     expect(told).toMatchObject([{ reason: 'AmbiguousGuard', action: 'Refused' }]);
-    expect(told[0]?.about).toStrictEqual([
+    expect(told[0]?.involvedObjects).toStrictEqual([
       POD,
       { ...GUARD, name: 'one' },
       { ...GUARD, name: 'two' },
@@ -106,7 +106,7 @@ describe('of a review is announced', () => {
     const { told } = await announced(source, evictionReview('etcd-0'));
     expect(told).toStrictEqual([
       {
-        about: [{ ...POD, uid: null }, GUARD],
+        involvedObjects: [{ ...POD, uid: null }, GUARD],
         type: 'Normal',
         reason: 'LeadershipMoved',
         action: 'MovedLeadership',
@@ -137,7 +137,7 @@ describe('of a review is announced', () => {
     const { source } = cluster();
     expect((await announced(source, brokenGlass())).told).toMatchObject([
       {
-        about: [POD, GUARD],
+        involvedObjects: [POD, GUARD],
         type: 'Warning',
         reason: 'BreakGlass',
         action: 'Allowed',
@@ -150,7 +150,7 @@ describe('of a review is announced', () => {
   it('an exempt caller', async () => {
     const { source } = cluster({ exempt: ['alice'] });
     expect((await announced(source, deleteReview('etcd-0'))).told).toMatchObject([
-      { about: [POD, GUARD], type: 'Normal', reason: 'ExemptCaller', action: 'Allowed' },
+      { involvedObjects: [POD, GUARD], type: 'Normal', reason: 'ExemptCaller', action: 'Allowed' },
     ]);
   });
 
@@ -168,7 +168,7 @@ describe('of a review is announced', () => {
   it('a pod of an etcd that is being shut down', async () => {
     const source = sourceOf(new FakeEtcd(PODS), loadedGuard({ pods: PODS, suspend: true }));
     expect((await announced(source, deleteReview('etcd-0'))).told).toMatchObject([
-      { about: [POD, GUARD], type: 'Normal', reason: 'Suspended', action: 'Allowed' },
+      { involvedObjects: [POD, GUARD], type: 'Normal', reason: 'Suspended', action: 'Allowed' },
     ]);
   });
 
@@ -189,7 +189,7 @@ describe('of a review is announced', () => {
     const source = broken(new GuardSourceError('Refused, since the API server is away.'));
     expect((await announced(source, deleteReview('etcd-0'))).told).toStrictEqual([
       {
-        about: [POD],
+        involvedObjects: [POD],
         type: 'Warning',
         reason: 'InternalError',
         action: 'Refused',
@@ -213,7 +213,7 @@ describe('of a review is announced', () => {
 });
 
 it('a member that is known to be down is announced as nothing to worry about', () => {
-  const about: readonly ObjectReference[] = [{ ...POD, kind: 'Pod' }];
+  const involvedObjects: readonly ObjectReference[] = [{ ...POD, kind: 'Pod' }];
   const { policy } = loadedGuard({ pods: PODS }).guard;
   const verdict = { kind: 'allow', reason: 'KnownDown', message: 'It is down.' } as const;
   const result: ReviewResult = {
@@ -221,11 +221,11 @@ it('a member that is known to be down is announced as nothing to worry about', (
     guard: { namespace: 'default', name: 'etcd', policy },
     view: null,
     handOff: { kind: 'none' },
-    about,
+    involvedObjects,
   };
   expect(buildPodEvents(deletion('etcd-0'), result, null)).toStrictEqual([
     {
-      about,
+      involvedObjects,
       type: 'Normal',
       reason: 'KnownDown',
       action: 'Allowed',

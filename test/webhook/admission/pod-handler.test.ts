@@ -44,7 +44,7 @@ function handlerOf(guards: GuardSource, ports: Partial<PodHandlerContext> = {}) 
 
 /** Of all series of that name. */
 async function sumOf(metrics: Metrics, name: string): Promise<number> {
-  const { body } = await metrics.exposition('');
+  const { body } = await metrics.renderExposition('');
   const lines = body.matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\S+)$`, 'gm'));
   return Array.from(lines, ([, value]) => Number(value)).reduce((sum, value) => sum + value, 0);
 }

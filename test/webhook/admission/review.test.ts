@@ -603,22 +603,22 @@ describe('beside members that hang, a review', () => {
 });
 
 describe('a review whose time runs out while it waits for a round', () => {
-  it.each([{ finished: true }, { down: 'ContainersEnded', data: { kind: 'retained' } }] as const)(
-    'does not take that for the silence of a pod with %o',
-    async (facts) => {
-      const { etcd, source } = clusterOf(3);
-      etcd.member('etcd-1').reach = 'hangs';
-      const readIn = (ms: number): GuardSource => ({
-        async read(subject) {
-          await passing(ms);
-          const found = await source.read(subject, 1_000);
-          return { ...found, target: { ...found.target, ...facts } };
-        },
-      });
-      expect(await outcomeOf(readIn(8_500), deletion('etcd-1'))).toBe('deny Unverifiable');
-      expect(await outcomeOf(readIn(0), deletion('etcd-1'))).toMatch(/KnownDown|NotRunningHere/);
-    },
-  );
+  it.each([
+    { finished: true },
+    { downCause: 'ContainersEnded', data: { kind: 'retained' } },
+  ] as const)('does not take that for the silence of a pod with %o', async (facts) => {
+    const { etcd, source } = clusterOf(3);
+    etcd.member('etcd-1').reach = 'hangs';
+    const readIn = (ms: number): GuardSource => ({
+      async read(subject) {
+        await passing(ms);
+        const found = await source.read(subject, 1_000);
+        return { ...found, target: { ...found.target, ...facts } };
+      },
+    });
+    expect(await outcomeOf(readIn(8_500), deletion('etcd-1'))).toBe('deny Unverifiable');
+    expect(await outcomeOf(readIn(0), deletion('etcd-1'))).toMatch(/KnownDown|NotRunningHere/);
+  });
 
   it('refuses by the answers that did come, whatever the policy', async () => {
     const { etcd, source } = clusterOf(3, { unknown: 'Allow' });

@@ -79,8 +79,8 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
     await writeFile(file, TOKEN);
     const { value: isAuthorized } = await loadBearerToken(file);
     server = createObservabilityServer({
-      metrics: { exposition: async () => ({ contentType: 'text/plain', body: 'up 1\n' }) },
-      unready: () => null,
+      metrics: { renderExposition: async () => ({ contentType: 'text/plain', body: 'up 1\n' }) },
+      getUnreadyReason: () => null,
       version: '1',
       isAuthorized,
       ...(protocol === 'https' && { certificate: await createSelfSignedCertificate(new Date()) }),

@@ -17,7 +17,7 @@ const ROOM = 64 * KIB;
 const LIMIT = 48 * KIB;
 
 function told(body: Body): string {
-  if (body === 'gone') return body;
+  if (body === 'disconnected') return body;
   return Buffer.isBuffer(body) ? `complete ${body.length}` : body.kind;
 }
 
@@ -67,7 +67,7 @@ describe('bodies that are received at the same time', () => {
     for (let nth = 0; nth < 20; nth += 1) {
       const cut = await begin(`/cut${nth}`, 30 * KIB);
       cut.destroy();
-      await expect.poll(() => outcomes.get(`/cut${nth}`)).toMatch(/gone|complete|TooBusy/);
+      await expect.poll(() => outcomes.get(`/cut${nth}`)).toMatch(/disconnected|complete|TooBusy/);
       const over = await begin(`/over${nth}`, LIMIT + 1);
       await expect.poll(() => outcomes.get(`/over${nth}`)).toBe('TooLarge');
       over.destroy();

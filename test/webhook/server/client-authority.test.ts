@@ -5,7 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { ClientGate, loadClientAuthority } from '../../../src/webhook/server/client-authority.ts';
+import {
+  ClientAuthenticator,
+  loadClientAuthority,
+} from '../../../src/webhook/server/client-authority.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
 import type { BadRequestKind } from '../../../src/webhook/server/rejection.ts';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
@@ -253,7 +256,7 @@ describe('the gate', () => {
     async (_what, names, kind) => {
       const [socket, close] = await connected(apiserver);
       const looks = vi.spyOn(socket, 'getPeerX509Certificate');
-      const gate = new ClientGate(names);
+      const gate = new ClientAuthenticator(names);
       const found = [1, 2, 3].map(() => gate.checkClient(socket)?.kind ?? null);
       expect(found).toEqual([kind, kind, kind]);
       expect(looks).toHaveBeenCalledTimes(1);
@@ -264,7 +267,7 @@ describe('the gate', () => {
   it('mistakes no connection for another, and no other thing for one', async () => {
     const [good, closeGood] = await connected(apiserver);
     const [bare, closeBare] = await connected();
-    const gate = new ClientGate([]);
+    const gate = new ClientAuthenticator([]);
     const kinds = [good, bare, good, {}, null].map((one) => gate.checkClient(one)?.kind ?? null);
     expect(kinds).toEqual([null, 'Unauthenticated', null, 'Unauthenticated', 'Unauthenticated']);
     closeGood();
@@ -276,7 +279,7 @@ describe('the gate', () => {
       await other.issue({ commonName: 'system:kube-apiserver' }),
     );
     let nowMs = Date.now();
-    const gate = new ClientGate([], () => nowMs);
+    const gate = new ClientAuthenticator([], () => nowMs);
     const before = gate.checkClient(socket);
     nowMs = Number.MAX_SAFE_INTEGER;
     expect(gate.checkClient(socket)).toEqual(before);

@@ -49,7 +49,7 @@ interface Webhook extends Partial<WebhookOptions> {
 
 /** A webhook that listens nowhere yet. */
 export async function createWebhook({ certificate, handle, ...options }: Webhook = {}) {
-  const handlers = new Map([[PATHS.reviews, handle ?? answerUnguarded]]);
+  const handlers = new Map([[PATHS.pods, handle ?? answerUnguarded]]);
   const webhook = new WebhookServer({ handlers, ...options });
   webhook.useCertificate(certificate ?? (await createSelfSignedCertificate(new Date())));
   return webhook;

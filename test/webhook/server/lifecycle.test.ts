@@ -23,12 +23,12 @@ interface Started {
 
 async function start(handle: () => Promise<Reply> = async () => OK): Promise<Started> {
   const webhook = await createWebhook({ handle });
-  const observability = createObservabilityServer({
-    metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-    unready: () => webhook.unreadyReason,
+  const metricsServer = createObservabilityServer({
+    metrics: { renderExposition: async () => ({ contentType: 'text/plain', body: '' }) },
+    getUnreadyReason: () => webhook.unreadyReason,
     version: '0',
   });
-  const running = await startServers({ webhook, observability, listen: ANY, metricsListen: ANY });
+  const running = await startServers({ webhook, metricsServer, listen: ANY, metricsListen: ANY });
   const port = portOf(running.https);
   return { running, webhook, port, httpPort: portOf(running.http) };
 }
@@ -79,14 +79,14 @@ describe('startServers', () => {
   it('leaves nothing bound when the second address is taken', async () => {
     const taken = await start();
     const webhook = await createWebhook();
-    const observability = createObservabilityServer({
-      metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-      unready: () => webhook.unreadyReason,
+    const metricsServer = createObservabilityServer({
+      metrics: { renderExposition: async () => ({ contentType: 'text/plain', body: '' }) },
+      getUnreadyReason: () => webhook.unreadyReason,
       version: '0',
     });
     const metricsListen = { host: '127.0.0.1', port: taken.httpPort };
     await expect(
-      startServers({ webhook, observability, listen: ANY, metricsListen }),
+      startServers({ webhook, metricsServer, listen: ANY, metricsListen }),
     ).rejects.toMatchObject({
       code: 'address-in-use',
       message: `127.0.0.1:${taken.httpPort} is already in use by another process`,
@@ -173,14 +173,14 @@ describe('shutdown', () => {
   it('does not wait for a handshake on the metrics port', async () => {
     const certificate = await createSelfSignedCertificate(new Date());
     const webhook = await createWebhook();
-    const observability = createObservabilityServer({
-      metrics: { exposition: async () => ({ contentType: 'text/plain', body: '' }) },
-      unready: () => webhook.unreadyReason,
+    const metricsServer = createObservabilityServer({
+      metrics: { renderExposition: async () => ({ contentType: 'text/plain', body: '' }) },
+      getUnreadyReason: () => webhook.unreadyReason,
       version: '0',
       certificate,
     });
-    const running = await startServers({ webhook, observability, listen: ANY, metricsListen: ANY });
-    const accepted = once(observability, 'connection');
+    const running = await startServers({ webhook, metricsServer, listen: ANY, metricsListen: ANY });
+    const accepted = once(metricsServer, 'connection');
     const silent = connectTcp(portOf(running.http), '127.0.0.1');
     silent.on('error', () => undefined).resume();
     await accepted;

@@ -22,12 +22,12 @@ describe('the plain HTTP side', () => {
   beforeAll(async () => {
     server = createObservabilityServer({
       metrics: {
-        async exposition(accept) {
+        async renderExposition(accept) {
           if (metrics instanceof Error) throw metrics;
           return { contentType: 'text/plain; version=0.0.4', body: `${metrics}# ${accept}` };
         },
       },
-      unready: () => unready,
+      getUnreadyReason: () => unready,
       version: '1.2.3',
       onFailed: (error) => failures.push(error),
     });

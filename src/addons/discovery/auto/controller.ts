@@ -20,7 +20,7 @@ const RESYNC_MS = 600_000;
 const NO_RETRY_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'AutoProtected',
   'NotReplaced',
-  'Asleep',
+  'ScaledToZeroOrPaused',
   'OptedOut',
   'Pending',
 ]);
@@ -71,7 +71,9 @@ export class AutoProtectController {
       return Math.min(
         RESYNC_MS,
         ...findings.map((finding) => this.#getRequeueDelayMs(finding, retryMs)),
-        ...findings.map(({ about }) => this.#context.quorumPolicy.getRemainingMs(about.uid ?? '')),
+        ...findings.map(({ involvedObject }) =>
+          this.#context.quorumPolicy.getRemainingMs(involvedObject.uid ?? ''),
+        ),
       );
     } catch (error) {
       this.#logFailure(error);
@@ -79,8 +81,12 @@ export class AutoProtectController {
     }
   }
 
-  #getRequeueDelayMs({ reason, about, error, hasNoLeader }: Finding, retryMs: number): number {
-    if (reason === 'GuardDeleted') return this.#context.backoff.getRemainingMs(about.uid ?? '');
+  #getRequeueDelayMs(
+    { reason, involvedObject, error, hasNoLeader }: Finding,
+    retryMs: number,
+  ): number {
+    if (reason === 'GuardDeleted')
+      return this.#context.backoff.getRemainingMs(involvedObject.uid ?? '');
     return NO_RETRY_REASONS.has(reason) && error === undefined && !hasNoLeader
       ? RESYNC_MS
       : retryMs;
@@ -89,16 +95,16 @@ export class AutoProtectController {
   /** Stores the findings of a namespace, and records an Event for each etcd whose reason has changed. */
   #recordFindings(namespace: string, findings: readonly Finding[]): void {
     const previousFindings = new Map(
-      this.#findings.get(namespace)?.map((old) => [old.about.uid, old]),
+      this.#findings.get(namespace)?.map((old) => [old.involvedObject.uid, old]),
     );
     for (const finding of findings) {
-      const { about } = finding;
-      const previous = previousFindings.get(about.uid);
+      const { involvedObject } = finding;
+      const previous = previousFindings.get(involvedObject.uid);
       const newEvent = buildFindingEvent(finding);
       const isRepeat =
         previous !== undefined && buildFindingEvent(previous)?.reason === finding.reason;
       if (newEvent !== null && !isRepeat) this.#context.recordEvent(newEvent);
-      previousFindings.delete(about.uid);
+      previousFindings.delete(involvedObject.uid);
     }
     for (const uid of previousFindings.keys()) this.#forgetEtcd(uid ?? '');
     if (findings.length === 0) this.#findings.delete(namespace);

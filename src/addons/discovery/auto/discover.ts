@@ -17,10 +17,10 @@ import { getPodPorts, type FoundEtcd } from './found-etcd.ts';
 
 /** The sources that discovery uses in one namespace. */
 export interface DiscoverySources {
-  readonly reads: OptionalReader;
+  readonly reader: OptionalReader;
   readonly testConnection: ConnectionTest;
   /** Reads the Secrets of the namespace. Returns null without the right to list them. */
-  readonly secrets: () => Promise<NamespaceData['secrets']>;
+  readonly readSecrets: () => Promise<NamespaceData['secrets']>;
   /** All etcds that were found in the namespace. */
   readonly neighbours: readonly FoundEtcd[];
 }
@@ -46,10 +46,12 @@ export async function discover(
   sources: DiscoverySources,
 ): Promise<ChosenConnection | ReconcileResult> {
   const { name, namespace = '' } = etcd.object.metadata;
-  const configMaps = await readConfigMaps(sources.reads, namespace, pods);
+  const configMaps = await readConfigMaps(sources.reader, namespace, pods);
   // The members with only those settings that can be found without reading Secrets.
   const membersWithoutSecrets = findMembers(pods, configMaps);
-  const secrets = membersWithoutSecrets.some(needsSecrets) ? await sources.secrets() : new Map();
+  const secrets = membersWithoutSecrets.some(needsSecrets)
+    ? await sources.readSecrets()
+    : new Map();
   const namespaceData = { configMaps, secrets };
   const [first, ...rest] = findMembers(pods, getConfigSources(namespaceData));
   if (first === undefined) return { reason: 'UnknownConnection', why: CONNECTION_UNKNOWN_MESSAGE };
@@ -99,13 +101,13 @@ function hasNeighbourNamed(
 async function lacksSecrets(
   { connection, testResult, obstacle }: DiscoveredConnection,
   membersWithoutSecrets: readonly Member[],
-  { secrets }: DiscoverySources,
+  { readSecrets }: DiscoverySources,
 ): Promise<boolean> {
-  if (testResult.kind === 'reached' || testResult.kind === 'separate') return false;
+  if (testResult.kind === 'reached' || testResult.kind === 'separate-clusters') return false;
   const needsSecret = listReferencedObjects(connection.spec).secrets.length > 0;
   return (
     (needsSecret || (obstacle !== null && membersWithoutSecrets.some(needsSecrets))) &&
-    (await secrets()) === null
+    (await readSecrets()) === null
   );
 }
 
@@ -119,14 +121,16 @@ function describeWithoutSecrets(
   members: readonly Member[],
 ): string {
   const isFreeOfSecrets =
-    membersWithoutSecrets.every(({ settings }) => settings.text('listen-client-urls') !== null) &&
+    membersWithoutSecrets.every(
+      ({ settings }) => settings.getValue('listen-client-urls') !== null,
+    ) &&
     isDeepStrictEqual(membersWithoutSecrets.map(getQuotedSettings), members.map(getQuotedSettings));
   return isFreeOfSecrets ? `${problem}.` : CONNECTION_UNKNOWN_MESSAGE;
 }
 
 /** Returns the settings that a problem may quote. */
 function getQuotedSettings({ settings }: Member) {
-  return [settings.unreadableConfigFile, settings.text('client-cert-allowed-hostname')];
+  return [settings.unreadableConfigFile, settings.getValue('client-cert-allowed-hostname')];
 }
 
 /**
@@ -135,7 +139,7 @@ function getQuotedSettings({ settings }: Member) {
  */
 function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): boolean {
   return (
-    kind === 'Service' && testResult.kind === 'reached' && (testResult.pods ?? 0) > pods.length
+    kind === 'Service' && testResult.kind === 'reached' && (testResult.podCount ?? 0) > pods.length
   );
 }
 

@@ -1,5 +1,5 @@
 import type { ApiError } from '../../../kubernetes/api/api.ts';
-import type { GuardName } from '../../../kubernetes/guards/guard-name.ts';
+import type { NamespacedName } from '../../../kubernetes/guards/guard-name.ts';
 import { formatGuardCommand } from '../../../decision/messages/guard-command.ts';
 import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
@@ -7,7 +7,7 @@ import type { ObjectReference } from '../../../webhook/admission/guard-source.ts
 /** The label that turns protection on for a namespace. With `disabled`, a namespace, StatefulSet or Service opts out. */
 export const PROTECT_LABEL = 'etcd-guard.io/protect';
 
-const formatInitCommand = ({ namespace, name }: GuardName): string =>
+const formatInitCommand = ({ namespace, name }: NamespacedName): string =>
   `${formatGuardCommand(`init ${name} -n ${namespace}`)} | kubectl apply -f -`;
 const formatOptOutCommand = ({ kind, namespace, name }: ObjectReference): string =>
   `kubectl label ${kind.toLowerCase()} ${name} -n ${namespace} ${PROTECT_LABEL}=disabled`;
@@ -49,11 +49,15 @@ export const UNPROTECTED_MESSAGES = {
 /** The state of one etcd after a reconcile. */
 export interface ReconcileResult {
   /**
-   * `Asleep`: the etcd is scaled to 0 or paused. `Pending`: its guard has no status yet. `NotReplaced`: an EtcdGuard
+   * `ScaledToZeroOrPaused`: the etcd is scaled to 0 or paused. `Pending`: its guard has no status yet. `NotReplaced`: an EtcdGuard
    * written by a user selects its pods too, but can't replace the EtcdGuard that auto-protect created.
    */
   readonly reason:
-    keyof typeof UNPROTECTED_MESSAGES | 'AutoProtected' | 'NotReplaced' | 'Asleep' | 'Pending';
+    | keyof typeof UNPROTECTED_MESSAGES
+    | 'AutoProtected'
+    | 'NotReplaced'
+    | 'ScaledToZeroOrPaused'
+    | 'Pending';
   /** Details for the message of the Event. */
   readonly why?: string;
   /** The error of a failed write, or of a list that exceeds its size limit. It is logged, and the reconcile retried. */
@@ -65,9 +69,9 @@ export interface ReconcileResult {
 /** What auto-protect found out about one etcd: whether it is protected, and if not, why. */
 export interface Finding extends ReconcileResult {
   /** The etcd's StatefulSet or Service, or one of its pods if it has neither. */
-  readonly about: ObjectReference;
+  readonly involvedObject: ObjectReference;
   /** The number of the etcd's pods. */
-  readonly pods: number;
+  readonly podCount: number;
 }
 
 export function isUnprotected(
@@ -77,20 +81,25 @@ export function isUnprotected(
 }
 
 /** Builds the Event for a finding. Returns null if the finding gets none. */
-export function buildFindingEvent({ about, reason, why = '', error }: Finding): NewEvent | null {
+export function buildFindingEvent({
+  involvedObject,
+  reason,
+  why = '',
+  error,
+}: Finding): NewEvent | null {
   // A transient failure of the API server is only logged.
   if (reason === 'GuardRefused' && error !== undefined) return null;
-  const event = { about: [about], reason, action: 'Discovered' } as const;
+  const event = { involvedObjects: [involvedObject], reason, action: 'Discovered' } as const;
   if (reason === 'AutoProtected') {
-    const message = `EtcdGuard ${about.name} protects this etcd. To do without: ${formatOptOutCommand(about)}`;
+    const message = `EtcdGuard ${involvedObject.name} protects this etcd. To do without: ${formatOptOutCommand(involvedObject)}`;
     return { ...event, type: 'Normal', message };
   }
   if (reason === 'NotReplaced') {
-    const message = `The auto-made EtcdGuard ${about.name} stays, and protects this etcd: ${why}`;
+    const message = `The auto-made EtcdGuard ${involvedObject.name} stays, and protects this etcd: ${why}`;
     return { ...event, type: 'Warning', message };
   }
   const explanation = isUnprotected(reason)
-    ? UNPROTECTED_MESSAGES[reason]?.(about, why)
+    ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why)
     : undefined;
   if (explanation === undefined) return null;
   return { ...event, type: 'Warning', message: `This etcd is not protected: ${explanation}` };
@@ -100,7 +109,7 @@ export function buildFindingEvent({ about, reason, why = '', error }: Finding): 
 export function buildQuorumNotEnforcedEvent(about: ObjectReference): NewEvent {
   const message = `EtcdGuard ${about.name} now has policy.quorum: Warn, since this etcd has shrunk below three members and can spare none: a deletion that stops it is allowed with a warning. Enforce returns once three voters are healthy.`;
   return {
-    about: [about],
+    involvedObjects: [about],
     type: 'Warning',
     reason: 'QuorumNotEnforced',
     action: 'Discovered',
@@ -111,5 +120,11 @@ export function buildQuorumNotEnforcedEvent(about: ObjectReference): NewEvent {
 /** Builds the Event for a guard that auto-protect has deleted. */
 export function buildGuardRemovedEvent(about: ObjectReference, cause: string): NewEvent {
   const message = `The auto-made EtcdGuard ${about.name} was deleted: ${cause}.`;
-  return { about: [about], type: 'Normal', reason: 'GuardRemoved', action: 'Discovered', message };
+  return {
+    involvedObjects: [about],
+    type: 'Normal',
+    reason: 'GuardRemoved',
+    action: 'Discovered',
+    message,
+  };
 }

@@ -23,7 +23,7 @@ export interface FoundEtcd {
   /** Changes whenever the settings of its pods may have changed. */
   readonly revision: string;
   /** Returns the other pods of the namespace, and the templates of other StatefulSets, that a selector matches. */
-  readonly selectOthers: (selector: LabelSelector) => readonly Pod[];
+  readonly selectOtherPods: (selector: LabelSelector) => readonly Pod[];
 }
 
 export function isOwnedBy({ metadata }: KubernetesObject, uid: string): boolean {
@@ -51,7 +51,9 @@ export function getPodsOrTemplate({ pods, template }: FoundEtcd): readonly Pod[]
 /** True if the selector matches the etcd's pods and template, and no other pods. */
 export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolean {
   const selects = (labels: Readonly<Record<string, string>>) => matchesLabels(selector, labels);
-  return getPodAndTemplateLabels(etcd).every(selects) && etcd.selectOthers(selector).length === 0;
+  return (
+    getPodAndTemplateLabels(etcd).every(selects) && etcd.selectOtherPods(selector).length === 0
+  );
 }
 
 /**
@@ -60,7 +62,7 @@ export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolea
  */
 export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
   const { matchLabels, matchExpressions = [] } = etcd.selector;
-  const overlappingLabels = etcd.selectOthers(etcd.selector).map(getLabels);
+  const overlappingLabels = etcd.selectOtherPods(etcd.selector).map(getLabels);
   // Without a template it is unknown which labels the next member will have.
   const narrowing =
     etcd.template === null ? null : buildSelector(getPodAndTemplateLabels(etcd), overlappingLabels);

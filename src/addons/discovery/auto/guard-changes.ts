@@ -45,10 +45,15 @@ export async function discoverChanges(
 }
 
 /** True if the guard selects members that their Service no longer selects. The guard then keeps its selector, to protect them. */
-function wouldDropMembers({ kind, object, selectOthers }: FoundEtcd, { spec }: EtcdGuard): boolean {
+function wouldDropMembers(
+  { kind, object, selectOtherPods }: FoundEtcd,
+  { spec }: EtcdGuard,
+): boolean {
   return (
     kind === 'Service' &&
-    selectOthers(spec.selector).some((pod) => getOperatorServiceName(pod) === object.metadata.name)
+    selectOtherPods(spec.selector).some(
+      (pod) => getOperatorServiceName(pod) === object.metadata.name,
+    )
   );
 }
 
@@ -92,13 +97,13 @@ async function referencesMissingObject(
   sources: DiscoverySources,
 ): Promise<boolean> {
   const { secrets, configmaps } = listReferencedObjects(spec.members);
-  const existingSecrets = secrets.length > 0 ? await sources.secrets() : null;
+  const existingSecrets = secrets.length > 0 ? await sources.readSecrets() : null;
   if (existingSecrets !== null && secrets.some((name) => !existingSecrets.has(name))) return true;
-  const { reads } = sources;
+  const { reader } = sources;
   const objects = await Promise.all(
-    configmaps.map((name) => reads.get(configMapsIn(namespace), name)),
+    configmaps.map((name) => reader.get(configMapsIn(namespace), name)),
   );
-  return objects.includes(null) && !reads.forbidden.has('configmaps');
+  return objects.includes(null) && !reader.forbidden.has('configmaps');
 }
 
 /**

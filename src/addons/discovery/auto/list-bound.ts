@@ -1,4 +1,4 @@
-import { ApiError, type ListBound } from '../../../kubernetes/api/api.ts';
+import { ApiError, type ListSizeLimit } from '../../../kubernetes/api/api.ts';
 import { readSecrets, type NamespaceData } from '../namespace-data.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 
@@ -6,7 +6,7 @@ import type { OptionalReader } from '../optional-reader.ts';
  * The size limit for each list that auto-protect reads from a namespace. Tenants control the number of objects, and
  * must not be able to get etcd-guard OOM-killed.
  */
-export const LIST_BOUND: ListBound = { maxObjects: 10_000, maxBytes: 16 * 2 ** 20 };
+export const LIST_SIZE_LIMIT: ListSizeLimit = { maxObjects: 10_000, maxBytes: 16 * 2 ** 20 };
 
 /** Certificates need their own limit, because a parsed one takes 7 KB of memory, up to ten times its size in a Secret. */
 const MAX_CERTIFICATES = 5_000;
@@ -16,7 +16,7 @@ export async function readBoundedSecrets(
   reader: OptionalReader,
   namespace: string,
 ): Promise<NamespaceData['secrets']> {
-  const secrets = await readSecrets(reader, namespace, LIST_BOUND);
+  const secrets = await readSecrets(reader, namespace, LIST_SIZE_LIMIT);
   const count = [...(secrets?.values() ?? [])]
     .flatMap((data) => Object.values(data))
     .reduce((sum, text) => sum + (text.match(/-----BEGIN CERTIFICATE-----/g)?.length ?? 0), 0);

@@ -24,12 +24,12 @@ import type { Pod } from '../../../objects/pod.ts';
 import { getOperatorServiceName } from '../operators.ts';
 import type { FoundEtcd } from './found-etcd.ts';
 import { findServiceEtcds, stripService } from './service-etcd.ts';
-import { isTooLarge, LIST_BOUND } from './list-bound.ts';
+import { isTooLarge, LIST_SIZE_LIMIT } from './list-bound.ts';
 import { findStatefulEtcds, stripSetUnlessEtcd } from './stateful-etcd.ts';
 
 /** The timeout of each request that auto-protect sends to the API server. */
 export const REQUEST_TIMEOUT_MS = 10_000;
-/** Long enough to read all pages of the largest list that `LIST_BOUND` allows. */
+/** Long enough to read all pages of the largest list that `LIST_SIZE_LIMIT` allows. */
 const LIST_TIMEOUT_MS = 60_000;
 
 export type StoredGuard = ParsedGuard & { readonly object: KubernetesObject };
@@ -43,7 +43,7 @@ export interface NamespaceState {
   readonly services: readonly Stored<Service>[] | null;
   readonly etcds: readonly FoundEtcd[];
   readonly pods: readonly Stored<Pod>[];
-  /** The error if the pod list exceeds `LIST_BOUND`, else null. `pods` is then empty although pods exist. */
+  /** The error if the pod list exceeds `LIST_SIZE_LIMIT`, else null. `pods` is then empty although pods exist. */
   readonly podsError: ApiError | null;
   readonly autoGuards: readonly StoredGuard[];
   readonly userGuards: readonly StoredGuard[];
@@ -62,7 +62,7 @@ export async function readNamespaceState(
   ]);
   const statefulSets = await api.list(
     statefulSetsIn(name),
-    { transform: stripSetUnlessEtcd, bound: LIST_BOUND },
+    { transform: stripSetUnlessEtcd, sizeLimit: LIST_SIZE_LIMIT },
     LIST_TIMEOUT_MS,
   );
   const guards = guardObjects.map((object) => ({ object, ...parseGuard(object) }));
@@ -102,7 +102,11 @@ function getNames(items: readonly { readonly object: KubernetesObject }[]): Read
 /** Returns null if the list is forbidden or too large, so that the namespace's StatefulSets are still reconciled. */
 function listServices(api: ApiReader, namespace: string) {
   return api
-    .list(servicesIn(namespace), { transform: stripService, bound: LIST_BOUND }, LIST_TIMEOUT_MS)
+    .list(
+      servicesIn(namespace),
+      { transform: stripService, sizeLimit: LIST_SIZE_LIMIT },
+      LIST_TIMEOUT_MS,
+    )
     .catch(onApiError(null, 'forbidden', 'too-large'));
 }
 
@@ -110,7 +114,7 @@ async function listPods(
   api: ApiReader,
   namespace: string,
 ): Promise<Pick<NamespaceState, 'pods' | 'podsError'>> {
-  const options = { transform: stripUnlessEtcd, bound: LIST_BOUND };
+  const options = { transform: stripUnlessEtcd, sizeLimit: LIST_SIZE_LIMIT };
   try {
     return { pods: await api.list(podsIn(namespace), options, LIST_TIMEOUT_MS), podsError: null };
   } catch (error) {

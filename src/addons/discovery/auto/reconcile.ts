@@ -72,13 +72,13 @@ class Reconciliation {
     this.#state = state;
     this.#context = context;
     this.#writer = new GuardWriter(state.namespace, context);
-    let secrets: ReturnType<DiscoverySources['secrets']> | undefined;
-    const reads = new OptionalReader(context.api);
+    let secrets: ReturnType<DiscoverySources['readSecrets']> | undefined;
+    const reader = new OptionalReader(context.api);
     this.#sources = {
-      reads,
+      reader,
       testConnection: context.testConnection,
-      secrets: async () =>
-        context.readsAllSecrets ? (secrets ??= readBoundedSecrets(reads, state.name)) : null,
+      readSecrets: async () =>
+        context.readsAllSecrets ? (secrets ??= readBoundedSecrets(reader, state.name)) : null,
       neighbours: state.etcds,
     };
   }
@@ -96,7 +96,7 @@ class Reconciliation {
         });
         if (result === null) continue;
         const pods = podsError === null ? etcd.pods.length : etcd.replicas;
-        findings.push({ ...result, about: toReference(etcd), pods });
+        findings.push({ ...result, involvedObject: toReference(etcd), podCount: pods });
       } catch (error) {
         errors.push(error);
       }
@@ -166,7 +166,7 @@ class Reconciliation {
     const isScaledToZero = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
     const result =
       findLabelProblem(this.#state) ??
-      getGuardState(isScaledToZero, stored.guard, { kind: 'none' });
+      getGuardState(isScaledToZero, stored.guard, { kind: 'incomplete' });
     return { ...result, error };
   }
 
@@ -181,7 +181,7 @@ class Reconciliation {
     const { name, userGuards } = this.#state;
     if (replicas === 0 || pods.every((pod) => isSelected(pod, userGuards))) return false;
     const samplePods = pods.slice(0, 1);
-    const configMaps = await readConfigMaps(this.#sources.reads, name, samplePods);
+    const configMaps = await readConfigMaps(this.#sources.reader, name, samplePods);
     return findMembers(samplePods, configMaps).length > 0;
   }
 
@@ -263,7 +263,7 @@ function getGuardState(
   guard: EtcdGuard,
   takeover: Takeover,
 ): ReconcileResult {
-  if (isScaledToZero) return { reason: 'Asleep' };
+  if (isScaledToZero) return { reason: 'ScaledToZeroOrPaused' };
   const hasNoLeader = reportsNoLeader(guard);
   if (!guard.hasSeenQuorum) return { reason: hasNoLeader ? 'NotReached' : 'Pending' };
   if (takeover.kind === 'blocked')

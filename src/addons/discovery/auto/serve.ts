@@ -14,7 +14,7 @@ const CONNECTION_TEST_TIMEOUT_MS = 1_700;
 const IDLE_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
   'NotReached',
-  'Asleep',
+  'ScaledToZeroOrPaused',
   'LabelRemoved',
 ]);
 
@@ -28,15 +28,18 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
   const { idleGuards } = metrics.add(metricDescriptions);
   metrics.onScrape(() => {
     idleGuards.reset();
-    for (const { about, reason } of getFindings()) {
+    for (const { involvedObject, reason } of getFindings()) {
       if (IDLE_REASONS.has(reason))
-        idleGuards.set({ namespace: about.namespace, guard: about.name }, 1);
+        idleGuards.set({ namespace: involvedObject.namespace, guard: involvedObject.name }, 1);
     }
   });
   metrics.collectUnguardedPods(() =>
     getFindings()
       .filter(({ reason }) => isUnprotected(reason))
-      .map(({ about, pods, reason }) => [about.namespace, pods, reason] as const),
+      .map(
+        ({ involvedObject, podCount: pods, reason }) =>
+          [involvedObject.namespace, pods, reason] as const,
+      ),
   );
   // A connection test uses the labels of an auto-made EtcdGuard, so that it does not connect to pods on the host network
   // either.

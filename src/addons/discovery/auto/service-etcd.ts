@@ -42,7 +42,7 @@ export function findServiceEtcds(
       pods,
       // A pod's settings are immutable, so the pods' uids change whenever the settings do.
       revision: hash('sha256', pods.map(({ metadata }) => metadata.uid).join()).slice(0, 16),
-      selectOthers: (other) => index.select(other).filter((pod) => !memberPods.has(pod)),
+      selectOtherPods: (other) => index.select(other).filter((pod) => !memberPods.has(pod)),
     };
     return [etcd];
   });

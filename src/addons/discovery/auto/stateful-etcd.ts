@@ -21,7 +21,7 @@ export function findStatefulEtcds(
   return etcdTemplates.map(([object, template]) => {
     const { name, uid, generation } = object.metadata;
     const pods = (podsBySetName.get(name) ?? []).filter((pod) => isOwnedBy(pod, uid)).toReversed();
-    const ownPods = new Set([template, ...pods]);
+    const setPods = new Set([template, ...pods]);
     return {
       kind: 'StatefulSet',
       object,
@@ -31,7 +31,7 @@ export function findStatefulEtcds(
       template,
       pods,
       revision: `${uid}/${generation}`,
-      selectOthers: (selector) => index.select(selector).filter((pod) => !ownPods.has(pod)),
+      selectOtherPods: (selector) => index.select(selector).filter((pod) => !setPods.has(pod)),
     };
   });
 }

@@ -24,8 +24,8 @@ export function findStrayPods(state: NamespaceState): readonly Finding[] {
   return [...Map.groupBy(members, ({ owner }) => owner).values()].flatMap((group) =>
     group.slice(0, 1).map(({ object, pod: { namespace, name, uid } }) => ({
       reason: findExclusion(state, [object]) ?? 'NoStatefulSet',
-      about: { kind: 'Pod', namespace, name, uid },
-      pods: group.length,
+      involvedObject: { kind: 'Pod', namespace, name, uid },
+      podCount: group.length,
     })),
   );
 }
@@ -37,7 +37,8 @@ function awaitsGarbageCollection(
 ): boolean {
   const service = getOperatorServiceName(object);
   if (service !== null && services !== null) {
-    const isInUrl = settings.text('initial-advertise-peer-urls')?.includes(`.${service}`) === true;
+    const isInUrl =
+      settings.getValue('initial-advertise-peer-urls')?.includes(`.${service}`) === true;
     return isInUrl && !services.some(({ metadata }) => metadata.name === service);
   }
   if (owner === null || !isStatefulSet(owner)) return false;

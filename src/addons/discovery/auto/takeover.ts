@@ -5,7 +5,7 @@ import { getPodsOrTemplate, type FoundEtcd } from './found-etcd.ts';
 /** How far EtcdGuards that users wrote (user guards) have replaced the guard that auto-protect made for an etcd. */
 export type Takeover =
   /** No user guard selects the etcd's pods, or it is too early to tell whether the takeover is complete. */
-  | { readonly kind: 'none' }
+  | { readonly kind: 'incomplete' }
   /** `problem` says what is wrong with the user guards, and the next step. */
   | { readonly kind: 'blocked'; readonly problem: string }
   | { readonly kind: 'complete'; readonly guardNames: string };
@@ -18,7 +18,7 @@ export function getTakeover(
 ): Takeover {
   const pods = getPodsOrTemplate(etcd);
   const guards = allUserGuards.filter((guard) => pods.some((pod) => selectsPod(guard, pod)));
-  if (guards.length === 0) return { kind: 'none' };
+  if (guards.length === 0) return { kind: 'incomplete' };
   const guardNames = guards.map(({ object }) => object.metadata.name).join(', ');
   const omittedPods = etcd.pods.filter((pod) => !isSelected(pod, guards));
   if (omittedPods.length > 0) {
@@ -37,7 +37,7 @@ export function getTakeover(
   // Wait until all pods exist, because the user guards might not select a pod that is absent now.
   const isComplete =
     etcd.pods.length >= countWantedPods(etcd, autoGuard) && guards.every(seesLeader);
-  return isComplete ? { kind: 'complete', guardNames } : { kind: 'none' };
+  return isComplete ? { kind: 'complete', guardNames } : { kind: 'incomplete' };
 }
 
 /** Returns the desired number of pods. A Service has no replica count, so the number of voters is used. */

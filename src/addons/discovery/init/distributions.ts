@@ -52,7 +52,7 @@ const RANCHER_SETTINGS = {
   key: 'client.key',
 };
 
-export const SETTINGS: Readonly<Record<Distribution, NodeEtcdSettings>> = {
+export const SETTINGS_BY_DISTRIBUTION: Readonly<Record<Distribution, NodeEtcdSettings>> = {
   kubeadm: {
     nodeLabel: CONTROL_PLANE_LABEL,
     directory: '/etc/kubernetes/pki/etcd',
@@ -83,7 +83,7 @@ export function detectControlPlane(
   const staticPods = members.filter(({ pod }) => pod.mirror && pod.nodeName !== null);
   const distribution = detectDistribution(nodes, staticPods[0]);
   if (distribution === null) return null;
-  const settings = SETTINGS[distribution];
+  const settings = SETTINGS_BY_DISTRIBUTION[distribution];
   const etcdNodes = findEtcdNodes(staticPods, nodes, settings).toSorted((a, b) =>
     a.name < b.name ? -1 : 1,
   );

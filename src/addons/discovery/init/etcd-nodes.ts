@@ -53,7 +53,7 @@ function getClientUrls({ node, member }: EtcdNode): readonly ClientUrl[] {
     node,
     (program) => `etcd.${program}.cattle.io/node-address`,
   );
-  const listenUrls = parseUrls(member?.settings.text('listen-client-urls'));
+  const listenUrls = parseUrls(member?.settings.getValue('listen-client-urls'));
   return listenUrls.length > 0 || annotatedAddress === null
     ? listenUrls
     : parseUrls(`https://${formatUrlHost(annotatedAddress)}`);
@@ -77,7 +77,7 @@ function formatUrlHost(ip: string): string {
  */
 export function findCertDirectory({ node, member }: EtcdNode): string | null {
   // kubeadm's certificate directory is configurable.
-  const certificate = member?.settings.text('cert-file') ?? null;
+  const certificate = member?.settings.getValue('cert-file') ?? null;
   if (certificate !== null) return posix.dirname(certificate);
   const [, fromConfigPath] =
     /^(\/.*)\/server\/db\/etcd\/config$/.exec(member?.settings.unreadableConfigFile ?? '') ?? [];

@@ -151,7 +151,7 @@ function formatReport(title: string, notes: readonly string[]): string {
 
 /** Formats a report's title: `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP`. */
 function formatTitle({ namespace, name, members }: DiscoveredCluster): string {
-  const isCertain = members.some(({ certain }) => certain);
+  const isCertain = members.some(({ isCertainlyMember }) => isCertainlyMember);
   const kind = isCertain ? 'etcd' : 'probably etcd, by image, ports and labels';
   const pods = members.map(({ pod }) => pod.name).join(', ');
   return `${namespace}/${name}: ${kind} (${pods}), ${describeTransport(members)}`;

@@ -17,7 +17,7 @@ import { findCondition, type LivePod } from '../../../kubernetes/members/live-po
 import type { WriteContext, ReconcileHook } from '../../../status/reconcile-hook.ts';
 import { toSingleLine } from '../../../text/sanitize.ts';
 import { capitalize } from '../../../text/sentence.ts';
-import { IN_SYNC } from '../inject.ts';
+import { IN_SYNC_CONDITION } from '../inject.ts';
 import { podsIn } from '../../../kubernetes/api/resources.ts';
 
 /**
@@ -52,12 +52,12 @@ export class ReadinessGates implements ReconcileHook {
    */
   async onReconciled(
     guard: string,
-    { cluster, reading }: ResolvedGuard,
+    { cluster, snapshot }: ResolvedGuard,
     answers: ReadonlyMap<string, Answer>,
   ): Promise<boolean> {
     const previous = this.#unhealthySince.get(guard);
     this.forget(guard);
-    const gatedPods = (reading?.livePods ?? []).filter(hasReadinessGate);
+    const gatedPods = (snapshot?.livePods ?? []).filter(hasReadinessGate);
     if (gatedPods.length === 0) return false;
     // Ignore reservations: they are etcd-guard's bookkeeping and do not affect a member's health.
     const view = buildClusterView({ ...cluster, reservations: [] }, answers);
@@ -90,12 +90,12 @@ export class ReadinessGates implements ReconcileHook {
     if (!mayWrite()) return;
     const status = toPodConditionStatus(state);
     const condition = {
-      type: IN_SYNC,
+      type: IN_SYNC_CONDITION,
       status,
       reason: state.reason,
       message: toSingleLine(state.message),
       // If the status is unchanged, omit the time so that the patch keeps the stored one.
-      ...(findCondition(pod, IN_SYNC)?.status !== status && {
+      ...(findCondition(pod, IN_SYNC_CONDITION)?.status !== status && {
         lastTransitionTime: new Date().toISOString(),
       }),
     };
@@ -113,12 +113,12 @@ function needsUpdate(pod: LivePod, state: ConditionState, unhealthyMs: number): 
   // A failure to reach etcd is no reason to take a pod out of service. The state is then Unknown, for which `unhealthyMs`
   // stays 0.
   if (isGateTrue(pod) && state.status !== 'True') return unhealthyMs >= UNHEALTHY_GRACE_MS;
-  const stored = findCondition(pod, IN_SYNC);
+  const stored = findCondition(pod, IN_SYNC_CONDITION);
   return stored?.status !== toPodConditionStatus(state) || stored.reason !== state.reason;
 }
 
 function hasReadinessGate({ readinessGates = [], terminating }: LivePod): boolean {
-  return readinessGates.includes(IN_SYNC) && !terminating;
+  return readinessGates.includes(IN_SYNC_CONDITION) && !terminating;
 }
 
 function toPodConditionStatus({ status }: ConditionState): 'True' | 'False' {
@@ -127,7 +127,7 @@ function toPodConditionStatus({ status }: ConditionState): 'True' | 'False' {
 
 /** True if the pod's readiness gate condition is True. */
 function isGateTrue(pod: LivePod): boolean {
-  return findCondition(pod, IN_SYNC)?.status === 'True';
+  return findCondition(pod, IN_SYNC_CONDITION)?.status === 'True';
 }
 
 /**
@@ -140,7 +140,7 @@ function getSyncState(answer: Answer | undefined, view: ClusterView): ConditionS
     const cause = answer === undefined ? 'it has no address yet' : answer.cause;
     return buildUnknownCondition('NoAnswer', `Its member does not answer: ${cause}.`);
   }
-  const missingListReason = describeMissingMemberList(view.list);
+  const missingListReason = describeMissingMemberList(view.memberListState);
   if (missingListReason !== null)
     return buildUnknownCondition('NoMemberList', `${capitalize(missingListReason)}.`);
   const member = view.members.find(({ id }) => id === answer.id);

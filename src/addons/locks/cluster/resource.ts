@@ -33,7 +33,7 @@ export type LockStatus = z.output<typeof lockStatus>;
 /** A parsed ExclusiveLock object. */
 export interface ParsedLock {
   /** The lock to enforce, or null if the spec is too invalid to have any effect. */
-  readonly lock: Lock | null;
+  readonly enforced: Lock | null;
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
@@ -71,7 +71,7 @@ export function parseLock(object: KubernetesObject): ParsedLock {
     ...identity,
     generation,
     terminating: deletionTimestamp !== undefined,
-    lock: buildLock(identity, spec, problems),
+    enforced: buildLock(identity, spec, problems),
     problems,
     status: parseValidFields(lockStatus, object['status']),
   };
@@ -101,9 +101,12 @@ function buildLock(
 }
 
 /** Describes a problem and its effect on the lock. */
-export function describeProblem(problem: SpecProblem, { lock }: Pick<ParsedLock, 'lock'>): string {
+export function describeProblem(
+  problem: SpecProblem,
+  { enforced }: Pick<ParsedLock, 'enforced'>,
+): string {
   const effect =
-    lock === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
+    enforced === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
   return `${formatSpecProblem(problem)}; ${effect}`;
 }
 
@@ -117,7 +120,7 @@ export function listLockWarnings(object: AnyObject): readonly string[] {
     metadata: { name, namespace, uid: '', resourceVersion: '' },
   });
   const warnings = parsed.problems.map((problem) => describeProblem(problem, parsed));
-  if (parsed.lock === null || isInForce(parsed.lock, Date.now())) return warnings;
+  if (parsed.enforced === null || isInForce(parsed.enforced, Date.now())) return warnings;
   return [...warnings, 'spec.until has passed: the lock has no effect'];
 }
 

@@ -1,8 +1,8 @@
 import type { ApiReader, KubernetesObject } from '../../../kubernetes/api/api.ts';
 import { toObjectKey } from '../../../kubernetes/guards/guard-name.ts';
-import { denyOnApiError } from '../../../kubernetes/guards/kubernetes-source.ts';
+import { wrapApiError } from '../../../kubernetes/guards/kubernetes-source.ts';
 import { toObjectFacts, getIdentity, type Change } from '../change.ts';
-import { isEssential, type KnownChange } from '../essential.ts';
+import { isEssential, type ChangeWithOldObject } from '../essential.ts';
 import { allow, mayApply, evaluateChange, type Lock, type LockVerdict } from '../evaluate.ts';
 import { parseLock, getLockResource, toResource } from './resource.ts';
 
@@ -35,7 +35,7 @@ export async function reviewChange(
   const timeoutMs = Math.min(API_TIMEOUT_MS, readTimeoutMs);
   const { namespace } = change.location;
   const listing = api.list(getLockResource(namespace), { cached: true }, timeoutMs);
-  const cachedLocks = await denyOnApiError(
+  const cachedLocks = await wrapApiError(
     listing,
     `which ExclusiveLocks there are in ${namespace}`,
     ADVICE_BY_ERROR_CODE,
@@ -50,7 +50,7 @@ export async function reviewChange(
   // Read each matching lock again, uncached: it may have been deleted or list other actors by now.
   const lockRequests = evaluateChange(knownChange, candidates, Date.now()).locks.map((lock) => {
     const request = api.get(getLockResource(namespace), lock.name, timeoutMs);
-    return denyOnApiError(
+    return wrapApiError(
       request,
       `what ExclusiveLock ${toObjectKey(lock)} says`,
       ADVICE_BY_ERROR_CODE,
@@ -65,8 +65,8 @@ export async function reviewChange(
 
 /** Returns the lock as a list of one, or an empty list if it is unusable or terminating. */
 function toActiveLocks(object: KubernetesObject): readonly Lock[] {
-  const { lock, terminating } = parseLock(object);
-  return lock === null || terminating ? [] : [lock];
+  const { enforced, terminating } = parseLock(object);
+  return enforced === null || terminating ? [] : [enforced];
 }
 
 /** Reads the object if the review does not include it. Returns null if the object does not exist. */
@@ -74,11 +74,11 @@ async function readMissingObject(
   change: Change,
   api: ApiReader,
   timeoutMs: number,
-): Promise<KnownChange | null> {
+): Promise<ChangeWithOldObject | null> {
   if (isOldObjectKnown(change)) return change;
   const { resource, namespace, name } = change.location;
   const request = api.get(toResource(change.location), name, timeoutMs);
-  const object = await denyOnApiError(
+  const object = await wrapApiError(
     request,
     `what labels ${resource} ${namespace}/${name} has`,
     ADVICE_BY_ERROR_CODE,
@@ -87,6 +87,6 @@ async function readMissingObject(
 }
 
 /** True if the object as it was before the change does not have to be read from the API server. */
-function isOldObjectKnown(change: Change): change is KnownChange {
+function isOldObjectKnown(change: Change): change is ChangeWithOldObject {
   return change.before !== 'unread';
 }

@@ -167,8 +167,8 @@ export class LockStatusReconciler {
 
   async #gatherFindings(parsedLock: ParsedLock): Promise<LockFindings> {
     const { api, configurationRef, isEnabled } = this.#context;
-    const { lock } = parsedLock;
-    if (lock === null) {
+    const { enforced } = parsedLock;
+    if (enforced === null) {
       return {
         parsedLock,
         matched: 0,
@@ -179,12 +179,12 @@ export class LockStatusReconciler {
     }
     const [scope, namespace] = await Promise.all([
       readWebhookScope(api, configurationRef.name, 'locks', isEnabled ? undefined : []),
-      api.get(NAMESPACES, lock.namespace, API_TIMEOUT_MS),
+      api.get(NAMESPACES, enforced.namespace, API_TIMEOUT_MS),
     ]);
-    const matchCount = await this.#counter.count(lock, (name) =>
-      isCoveredByWebhook(scope, lock, name),
+    const matchCount = await this.#counter.count(enforced, (name) =>
+      isCoveredByWebhook(scope, enforced, name),
     );
-    const enforcementGap = findEnforcementGap(scope, lock, namespace?.metadata.labels ?? {});
+    const enforcementGap = findEnforcementGap(scope, enforced, namespace?.metadata.labels ?? {});
     return { parsedLock, ...matchCount, enforcementGap };
   }
 }
@@ -211,7 +211,7 @@ function buildStatusUpdate(
   return { ...object, status: { ...rest, ...status, lastCheckTime } };
 }
 
-function getMsUntilExpiry({ lock }: ParsedLock): number {
-  const remainingMs = (lock?.untilMs ?? Infinity) - Date.now();
+function getMsUntilExpiry({ enforced }: ParsedLock): number {
+  const remainingMs = (enforced?.untilMs ?? Infinity) - Date.now();
   return remainingMs > 0 ? remainingMs : Infinity;
 }

@@ -43,7 +43,7 @@ export function buildLockStatus(findings: LockFindings): LockStatus {
     observedGeneration: parsedLock.generation,
     ...(firstFailing !== undefined && { reason: firstFailing.reason }),
     matched,
-    exclusive: toSingleLine(formatActors(parsedLock.lock?.exclusive ?? [])),
+    exclusive: toSingleLine(formatActors(parsedLock.enforced?.exclusive ?? [])),
     ...(denials !== undefined && { denials }),
     ...(lastDenied !== undefined && { lastDenied }),
     conditions: Object.entries(states).map(([type, state]) => {
@@ -81,12 +81,13 @@ function buildAcceptedCondition(findings: LockFindings): ConditionState {
 }
 
 function buildInForceCondition({
-  parsedLock: { lock, terminating },
+  parsedLock: { enforced, terminating },
   enforcementGap,
 }: LockFindings): ConditionState {
-  if (lock === null) return buildFalseCondition('InvalidSpec', 'it is not known what it covers');
+  if (enforced === null)
+    return buildFalseCondition('InvalidSpec', 'it is not known what it covers');
   if (terminating) return buildFalseCondition('Terminating', 'the lock is being deleted');
-  const { untilMs, enforcement } = lock;
+  const { untilMs, enforcement } = enforced;
   if (untilMs !== null && Date.now() >= untilMs) {
     const end = new Date(untilMs).toISOString();
     return buildFalseCondition('Expired', `it ended at ${end}: delete it, or move spec.until`);

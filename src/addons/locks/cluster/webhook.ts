@@ -109,7 +109,7 @@ export function buildEvents(change: Change, verdict: LockVerdict): readonly NewE
   if (change.dryRun || lock === null || !needsEvent) return [];
   const { operation, location, user } = change;
   const summary = `${operation} of ${formatResourceWithSubresource(change)} ${location.name} by ${formatUserName(user.name)}`;
-  const common = { about: listEventObjects(change, lock), type: 'Warning' } as const;
+  const common = { involvedObjects: listEventObjects(change, lock), type: 'Warning' } as const;
   if (message !== null) {
     const deniedMessage = `${summary} refused: ${message}`;
     return [{ ...common, reason: 'Locked', action: 'Refused', message: deniedMessage }];

@@ -207,7 +207,9 @@ describe('a new etcd', () => {
     install(options);
     await pass(3_600);
     expect(writes()).toEqual([]);
-    expect(events).toMatchObject([{ reason, type: 'Warning', about: [{ kind: 'StatefulSet' }] }]);
+    expect(events).toMatchObject([
+      { reason, type: 'Warning', involvedObjects: [{ kind: 'StatefulSet' }] },
+    ]);
     expect(api.calls.filter(({ plural }) => plural === 'secrets')).toEqual([]);
     expect(api.calls.filter(({ plural }) => plural === 'pods').length).toBeLessThan(15);
   });
@@ -258,7 +260,10 @@ describe('a new etcd', () => {
       api.put(podObject(name, { owner: 'vcluster', ownerKind: 'Service' }));
     await pass();
     expect(reasons()).toEqual(['SeveralStatefulSets', 'SeveralStatefulSets', 'NoStatefulSet']);
-    expect(controller.findings.at(-1)).toMatchObject({ pods: 2, about: { name: 'synced-0' } });
+    expect(controller.findings.at(-1)).toMatchObject({
+      podCount: 2,
+      involvedObject: { name: 'synced-0' },
+    });
   });
 
   it('without a StatefulSet in kube-system is not told to run init, which refuses that', async () => {
@@ -783,7 +788,7 @@ describe('a namespace beyond the bound', () => {
     await pass(3);
     expect([guard(), guard('other')?.metadata.name]).toEqual([null, 'other']);
     expect(controller.findings).toContainEqual(
-      expect.objectContaining({ reason: 'NamespaceTooLarge', pods: 3 }),
+      expect.objectContaining({ reason: 'NamespaceTooLarge', podCount: 3 }),
     );
     const cause = "can't list pods in namespace default: they take more than 16 MiB";
     expect(events).toMatchObject([{ type: 'Warning', message: expect.stringContaining(cause) }]);
@@ -810,7 +815,7 @@ describe('a namespace beyond the bound', () => {
     install({ replicas: 0 });
     putUserGuard(HEALTHY);
     await pass(3);
-    expect([guard(), reasons()]).toEqual([before, ['Asleep']]);
+    expect([guard(), reasons()]).toEqual([before, ['ScaledToZeroOrPaused']]);
     expect(log).toContain('more than 16 MiB');
     await relabel('disabled');
     expect(guard()).toBeNull();

@@ -107,7 +107,7 @@ describe("an operator's etcd", () => {
     expect(events).toMatchObject([
       {
         reason: 'AutoProtected',
-        about: [{ apiVersion: 'v1', kind: 'Service', name: 'kv', uid: 'service-kv' }],
+        involvedObjects: [{ apiVersion: 'v1', kind: 'Service', name: 'kv', uid: 'service-kv' }],
         message: expect.stringContaining('kubectl label service kv -n default'),
       },
     ]);
@@ -177,7 +177,7 @@ describe("an operator's etcd", () => {
   });
 
   it('is not ready if a member joins between the list of pods and the connection test', async () => {
-    testConnection = async () => ({ kind: 'reached', voters: 3, pods: 3, message: '' });
+    testConnection = async () => ({ kind: 'reached', voters: 3, podCount: 3, message: '' });
     api.put(headlessService());
     putMembers({}, ['kv-a', 'kv-b']);
     await pass();
@@ -228,7 +228,9 @@ describe("an operator's etcd", () => {
     expect(api.calls.filter(({ verb }) => verb === 'create').map(({ name }) => name)).not.toContain(
       'kv',
     );
-    expect(events.filter(({ about }) => about[0]?.name === 'kv')).toMatchObject([{ reason }]);
+    expect(events.filter(({ involvedObjects }) => involvedObjects[0]?.name === 'kv')).toMatchObject(
+      [{ reason }],
+    );
   });
 
   it.each<[string, MemberPodOptions, object]>([
@@ -348,7 +350,7 @@ describe("the guard of an operator's etcd", () => {
     for (const name of MEMBERS) api.remove('Pod', name);
     await seeVoters(1, { leader: null });
     await pass(3_600);
-    expect([reasons(), events]).toEqual([['Asleep'], []]);
+    expect([reasons(), events]).toEqual([['ScaledToZeroOrPaused'], []]);
     putMembers({}, ['kv-a']);
     await seeVoters(1);
     expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');

@@ -221,7 +221,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
       [
         'its pods say that they are several',
         PLAIN_FLAGS,
-        { kind: 'separate', message: 'its pods answer as several etcds' },
+        { kind: 'separate-clusters', message: 'its pods answer as several etcds' },
         'its pods answer as several etcds: none of them can stand in for another',
       ],
       ['its config file is hidden', HIDDEN, INCONCLUSIVE, '/node/etcd.conf has its settings, and'],

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SETTINGS } from '../../../../src/addons/discovery/init/distributions.ts';
+import { SETTINGS_BY_DISTRIBUTION } from '../../../../src/addons/discovery/init/distributions.ts';
 import { buildStandInObjects } from '../../../../src/addons/discovery/init/stand-ins.ts';
 import { kustomization, ownObjects } from '../../../deploy/manifests.ts';
 
@@ -7,7 +7,7 @@ it('deploy/control-plane is what init prints for kubeadm', () => {
   const plane = {
     distribution: 'kubeadm',
     nodes: ['a', 'b', 'c'],
-    settings: SETTINGS.kubeadm,
+    settings: SETTINGS_BY_DISTRIBUTION.kubeadm,
     addresses: {},
     obstacles: [],
   } as const;

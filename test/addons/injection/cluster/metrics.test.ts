@@ -6,7 +6,7 @@ test('has every outcome from the start, so that the first failure is an increase
   const metrics = new Metrics('test');
   const counted = createInjectionCounter(metrics);
   counted('incomplete');
-  const { body } = await metrics.exposition('');
+  const { body } = await metrics.renderExposition('');
   const outcomes = { injected: 0, unchanged: 0, incomplete: 1, failed: 0 };
   expect(body.split('\n').filter((line) => line.startsWith('etcdguard_injections'))).toEqual(
     Object.entries(outcomes).map(

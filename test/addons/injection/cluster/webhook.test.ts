@@ -64,7 +64,7 @@ async function answered(
 
 /** The outcomes that were counted, one as often as it was. */
 async function countedBy(metrics: Metrics): Promise<readonly string[]> {
-  const { body } = await metrics.exposition('');
+  const { body } = await metrics.renderExposition('');
   const series = body.matchAll(/^etcdguard_injections_total\{outcome="(\w+)"\} (\d+)$/gm);
   return [...series].flatMap(([, outcome, times]) => Array(Number(times)).fill(outcome));
 }

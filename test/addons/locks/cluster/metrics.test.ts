@@ -14,7 +14,7 @@ afterEach(() => {
 test('refusals are forgotten after a day without another', async () => {
   const metrics = new Metrics('test');
   const counted = async (): Promise<readonly string[]> => {
-    const { body } = await metrics.exposition('');
+    const { body } = await metrics.renderExposition('');
     return body.split('\n').filter((line) => line.startsWith('etcdguard_lock'));
   };
   const denied = createDenialCounter(metrics);

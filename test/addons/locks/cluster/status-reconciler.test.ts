@@ -42,9 +42,9 @@ async function count(
   spec: Readonly<Record<string, unknown>>,
   { api = new FakeKubernetes(POD), unheld = '' } = {},
 ) {
-  const { lock } = parseLock(lockObject(spec));
-  if (lock === null) throw new Error('a lock that holds is needed');
-  return new MatchCounter({ api, discovery }).count(lock, (name) => name !== unheld);
+  const { enforced } = parseLock(lockObject(spec));
+  if (enforced === null) throw new Error('a lock that holds is needed');
+  return new MatchCounter({ api, discovery }).count(enforced, (name) => name !== unheld);
 }
 
 describe('counting', () => {

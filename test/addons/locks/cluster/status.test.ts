@@ -60,9 +60,9 @@ function reasonFor(
   labels: Readonly<Record<string, string>> = LABELLED,
   scope = shipped,
 ): string | null {
-  const { lock } = parseLock(lockObject(spec));
-  if (lock === null) throw new Error('a lock that holds is needed');
-  const found = findEnforcementGap(scope, lock, labels);
+  const { enforced } = parseLock(lockObject(spec));
+  if (enforced === null) throw new Error('a lock that holds is needed');
+  const found = findEnforcementGap(scope, enforced, labels);
   return found === null ? null : `${found.reason}: ${found.message}`;
 }
 
