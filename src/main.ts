@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import packageJson from '../package.json' with { type: 'json' };
 import type { Streams, Terminal } from './cli/streams.ts';
 import { parseConfig, type Config, type ConfigOf } from './cli/options.ts';
-import { checkNodejsVersion } from './cli/node-release.ts';
+import { checkNodejsVersion } from './cli/nodejs-version.ts';
 import { stripControlCharacters } from './text/sanitize.ts';
 import { ADD_ONS } from './addons/registry.ts';
 import { getErrorMessage } from './text/error.ts';

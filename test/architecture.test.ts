@@ -18,13 +18,14 @@ const LAYERS = [
   'decision',
   'pods',
   'objects',
+  'tls',
   'concurrency',
   'text',
 ];
 
 /** Of folders that do I/O, upper layers may use only these files: ports, and what is as pure as they are. */
 const PORTS_ONLY: Readonly<Record<string, RegExp>> = {
-  etcd: /^etcd\/(port|connect)\.ts$/,
+  etcd: /^etcd\/(types|connect)\.ts$/,
 };
 
 /** Tests of add-ons that stand with those on a real API server. */

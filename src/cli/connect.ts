@@ -1,5 +1,5 @@
 import { connectEtcd } from '../etcd/connect.ts';
-import type { ConnectionSettings, EtcdCluster } from '../etcd/port.ts';
+import type { ConnectionSettings, EtcdCluster } from '../etcd/types.ts';
 import { getProcessActiveMs, type ActiveMs } from '../concurrency/clock.ts';
 
 /** Creates an etcd client for a command. Its requests are not recorded in metrics. */

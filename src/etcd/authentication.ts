@@ -8,7 +8,7 @@ import {
   type MemberRequest,
   type RequestWindow,
 } from './member-connection.ts';
-import type { ConnectionSettings } from './port.ts';
+import type { ConnectionSettings } from './types.ts';
 
 type Credentials = NonNullable<ConnectionSettings['auth']>;
 

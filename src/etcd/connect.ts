@@ -13,7 +13,7 @@ import {
   type EtcdRequestObserver,
   type MemberEndpoint,
   type RoundOptions,
-} from './port.ts';
+} from './types.ts';
 import { askProof, askStatus, type MemberQuery } from './queries.ts';
 import { SingleFlight } from './single-flight.ts';
 

@@ -9,7 +9,7 @@ import {
   type Failure,
   type Outcome,
 } from './failure.ts';
-import type { EtcdMethod, EtcdRequestObserver, TlsSettings } from './port.ts';
+import type { EtcdMethod, EtcdRequestObserver, TlsSettings } from './types.ts';
 import { buildClientOptions, parseHost, Session, type MemberTarget } from './session.ts';
 import { getErrorMessage } from '../text/error.ts';
 

@@ -1,5 +1,5 @@
 import { MemberConnection, type ConnectionContext } from './member-connection.ts';
-import type { MemberEndpoint } from './port.ts';
+import type { MemberEndpoint } from './types.ts';
 import type { MemberTarget } from './session.ts';
 
 interface PoolEntry {

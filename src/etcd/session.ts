@@ -11,9 +11,9 @@ import {
 } from '@grpc/grpc-js';
 import { noop } from 'cockatiel';
 import { Etcd3, type IOptions } from 'etcd3';
-import { checkIdentities } from '../concurrency/server-identity.ts';
+import { checkIdentities } from '../tls/certificate-checks.ts';
 import type { Clock } from '../concurrency/clock.ts';
-import type { TlsSettings } from './port.ts';
+import type { TlsSettings } from './types.ts';
 
 /*
  * Removes the listeners from closed HTTP/2 streams, for all clients in this process. That is safe, because a stream

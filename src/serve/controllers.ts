@@ -4,7 +4,7 @@ import { StatusReconciler } from '../status/status-reconciler.ts';
 import { watchGuards } from '../status/watched-guards.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
-import { toObjectKey } from '../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../kubernetes/guards/names.ts';
 import type { ApiError } from '../kubernetes/api/api.ts';
 import { Lease, type LeaseConfig } from '../kubernetes/api/lease.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';

@@ -1,6 +1,6 @@
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import { connectEtcd } from '../etcd/connect.ts';
-import type { ConnectionSettings, EtcdCluster, EtcdRequestObserver } from '../etcd/port.ts';
+import type { ConnectionSettings, EtcdCluster, EtcdRequestObserver } from '../etcd/types.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { traceEtcd, traceEtcdRequests, traceReviews } from '../webhook/admission/tracing.ts';
 import { parseTraceSettings } from '../telemetry/tracing/settings.ts';

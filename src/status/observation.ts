@@ -1,13 +1,13 @@
 import { createDeadline } from '../webhook/admission/deadline.ts';
 import { readCurrentView } from '../webhook/admission/expected-voters.ts';
-import type { RoundOptions } from '../etcd/port.ts';
+import type { RoundOptions } from '../etcd/types.ts';
 import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Answer, Guard, Operation, Reason } from '../decision/situation.ts';
 import type { ObjectMeta } from '../kubernetes/api/api.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
-import type { NamespacedName } from '../kubernetes/guards/guard-name.ts';
+import type { NamespacedName } from '../kubernetes/guards/names.ts';
 import type { RoundResult, ClusterStatus } from './cluster-status.ts';
 import { isSkippedByDrain } from './drain.ts';
 import {

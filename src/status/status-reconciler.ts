@@ -2,12 +2,8 @@ import { createTimeBudget, OutOfTimeError } from '../webhook/admission/deadline.
 import { GuardSourceError } from '../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
-import { UNTIL_NEXT_POLL_MS } from '../etcd/port.ts';
-import {
-  toObjectKey,
-  parseObjectKey,
-  type NamespacedName,
-} from '../kubernetes/guards/guard-name.ts';
+import { UNTIL_NEXT_POLL_MS } from '../etcd/types.ts';
+import { toObjectKey, parseObjectKey, type NamespacedName } from '../kubernetes/guards/names.ts';
 import { matchesLabels, mayOverlap } from '../kubernetes/guards/label-selector.ts';
 import {
   onApiError,

@@ -1,6 +1,6 @@
 import { describeProblems } from './problems.ts';
 import type { OverallHealth } from './weaknesses.ts';
-import type { NamespacedName } from '../kubernetes/guards/guard-name.ts';
+import type { NamespacedName } from '../kubernetes/guards/names.ts';
 import { isAutoMade, isEstablished } from '../kubernetes/guards/auto-made.ts';
 import { type LabelSelector, matchesLabels } from '../kubernetes/guards/label-selector.ts';
 import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';

@@ -1,5 +1,5 @@
 import { REASONS, type Operation, type Reason } from '../decision/situation.ts';
-import type { EtcdMethod } from '../etcd/port.ts';
+import type { EtcdMethod } from '../etcd/types.ts';
 
 export interface MetricDescription {
   readonly name: string;

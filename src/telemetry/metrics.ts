@@ -1,7 +1,7 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { countAllowedDisruptions, listAlarms, type ClusterView } from '../decision/cluster-view.ts';
 import { REASONS, type Guard, type Operation, type Reason } from '../decision/situation.ts';
-import type { EtcdMethod, EtcdRequestObserver } from '../etcd/port.ts';
+import type { EtcdMethod, EtcdRequestObserver } from '../etcd/types.ts';
 import { measureEventLoopLag } from './event-loop-lag.ts';
 import { buildExposition, type Exposition } from './exposition.ts';
 import {

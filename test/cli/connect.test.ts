@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { withRetryWhenBusy } from '../../src/cli/connect.ts';
-import type { MemberEndpoint } from '../../src/etcd/port.ts';
+import type { MemberEndpoint } from '../../src/etcd/types.ts';
 import { addressOf, FakeEtcd, type FakeCall } from '../fakes/etcd.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];

@@ -3,7 +3,7 @@ import { connect, createServer } from 'node:net';
 import type { Socket } from 'node:net';
 
 import type { Answer, StatusAnswer } from '../../src/decision/situation.ts';
-import type { EtcdMethod, EtcdRequestObserver, MemberEndpoint } from '../../src/etcd/port.ts';
+import type { EtcdMethod, EtcdRequestObserver, MemberEndpoint } from '../../src/etcd/types.ts';
 
 /** Remembers what it is told. */
 export class Observations implements EtcdRequestObserver {

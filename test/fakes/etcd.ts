@@ -6,7 +6,7 @@ import type {
   ProofAnswer,
   StatusAnswer,
 } from '../../src/decision/situation.ts';
-import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/port.ts';
+import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/types.ts';
 
 /** One call of the port, as far as a test may want to look at it or hold it back. */
 export type FakeCall = 'ask' | 'prove' | 'moveLeader';

@@ -2,7 +2,7 @@ import { matchesLabels, type LabelSelector } from '../../src/kubernetes/guards/l
 import { policy as policySchema } from '../../src/kubernetes/guards/schema.ts';
 import { getFactsByName, getTargetFacts } from '../../src/kubernetes/members/pod-facts.ts';
 import type { Guard, PodFacts, Policy } from '../../src/decision/situation.ts';
-import type { EtcdCluster } from '../../src/etcd/port.ts';
+import type { EtcdCluster } from '../../src/etcd/types.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';
 import { buildPodFromName } from '../../src/status/dry-run.ts';
 import type { GuardSnapshot } from '../../src/status/observation.ts';

@@ -9,7 +9,7 @@ import {
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { classifyError, type Outcome } from '../../src/etcd/failure.ts';
 import { createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
-import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/port.ts';
+import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/types.ts';
 import { systemClock } from '../../src/concurrency/clock.ts';
 import { addressOf } from '../fakes/etcd.ts';
 import type { Random } from './random.ts';

@@ -7,7 +7,7 @@ import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
 import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import { MemberConnections } from '../../src/etcd/member-connections.ts';
-import type { ConnectionSettings } from '../../src/etcd/port.ts';
+import type { ConnectionSettings } from '../../src/etcd/types.ts';
 import { LINEARIZABLE_READ } from '../../src/etcd/queries.ts';
 import { endpointsOf, kindsOf, Observations } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';

@@ -9,7 +9,7 @@ import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
 import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
-import type { ConnectionSettings, TlsSettings } from '../../src/etcd/port.ts';
+import type { ConnectionSettings, TlsSettings } from '../../src/etcd/types.ts';
 import { systemClock } from '../../src/concurrency/clock.ts';
 import { endpointsOf, Observations } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';

@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { ConnectOptions } from '../../src/etcd/connect.ts';
-import { UNTIL_NEXT_POLL_MS, type EtcdCluster as EtcdPort } from '../../src/etcd/port.ts';
+import { UNTIL_NEXT_POLL_MS, type EtcdCluster as EtcdPort } from '../../src/etcd/types.ts';
 import { endpointsOf, Forwarder, kindsOf, Observations, statusOf, timed } from '../etcd/asking.ts';
 import { FakeClock } from '../concurrency/fake-clock.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { connectEtcd } from '../../src/etcd/connect.ts';
-import type { TlsSettings } from '../../src/etcd/port.ts';
+import type { TlsSettings } from '../../src/etcd/types.ts';
 import { endpointsOf, kindsOf, Observations, statusOf } from '../etcd/asking.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { ConnectOptions } from '../../src/etcd/connect.ts';
-import type { EtcdCluster as EtcdPort } from '../../src/etcd/port.ts';
+import type { EtcdCluster as EtcdPort } from '../../src/etcd/types.ts';
 import { endpointsOf, Forwarder, kindsOf, Observations, timed } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';

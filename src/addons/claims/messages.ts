@@ -11,7 +11,7 @@ import {
   describeMissingMemberList,
 } from '../../decision/messages/format.ts';
 import { describeOperatorCheck, formatOperatorWarning } from '../../decision/operator.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDenial, type Advice, type DenialParts } from '../../text/denial.ts';
 import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation } from './table.ts';

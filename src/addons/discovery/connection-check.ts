@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { MemberEndpoint } from '../../etcd/port.ts';
+import type { MemberEndpoint } from '../../etcd/types.ts';
 import type { ClusterView, MemberView } from '../../decision/cluster-view.ts';
 import type { Answer, StatusAnswer } from '../../decision/situation.ts';
 import type { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';

@@ -4,7 +4,7 @@ import {
   findTlsProblem,
   decodeCredential,
 } from '../../kubernetes/connections/credentials.ts';
-import type { ConnectionSettings } from '../../etcd/port.ts';
+import type { ConnectionSettings } from '../../etcd/types.ts';
 import { toUtf8 } from '../../text/decode.ts';
 import { getErrorCode } from '../../text/error.ts';
 import type { GuardDocument, Problem } from './document.ts';

@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import type { ConnectionSettings } from '../../etcd/port.ts';
+import type { ConnectionSettings } from '../../etcd/types.ts';
 import { startPolling, type Poller } from '../../concurrency/poll.ts';
 import { readText } from '../../text/decode.ts';
 import { getErrorCode } from '../../text/error.ts';
@@ -10,7 +10,7 @@ import {
   type GuardDocument,
   type Problem,
 } from './document.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 
 /** A guard from a file, with the certificates and credentials that it references loaded. */
 export interface LoadedGuard {

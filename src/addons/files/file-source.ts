@@ -8,11 +8,11 @@ import type {
 import type { TargetPod } from '../../webhook/admission/request.ts';
 import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, Guard, PodFacts } from '../../decision/situation.ts';
-import type { ConnectionSettings, EtcdCluster } from '../../etcd/port.ts';
+import type { ConnectionSettings, EtcdCluster } from '../../etcd/types.ts';
 import type { ActiveMs } from '../../concurrency/clock.ts';
 import { parseHost } from '../../kubernetes/connections/address.ts';
 import type { LoadedGuard } from './file-guards.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
 import { getFactsByName, getTargetFacts, isJobPod } from '../../kubernetes/members/pod-facts.ts';

@@ -1,5 +1,5 @@
 import { buildClusterView } from '../../decision/cluster-view.ts';
-import { UNTIL_NEXT_POLL_MS } from '../../etcd/port.ts';
+import { UNTIL_NEXT_POLL_MS } from '../../etcd/types.ts';
 import { URGENT_RECONCILES_PER_SECOND, getIdleIntervalMs } from '../../status/intervals.ts';
 import type { FileGuard, FileSource } from './file-source.ts';
 

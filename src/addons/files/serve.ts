@@ -2,7 +2,7 @@ import type { Guard } from '../../decision/situation.ts';
 import { formatProblem } from './document.ts';
 import { watchGuardFiles, type Fingerprints } from './file-guards.ts';
 import { FileSource } from './file-source.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { refreshClusters } from './refresh.ts';
 import { buildFileSnapshot } from './file-snapshot.ts';
 import { observe, type StatusSource } from '../../status/observation.ts';

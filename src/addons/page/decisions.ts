@@ -1,5 +1,5 @@
 import type { DecisionRecord } from '../../webhook/admission/events.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { renderVerdictBadge } from './guard-card.ts';
 import { html, renderTable, type Html } from './html.ts';
 import { matchesQuery, formatGuardQuery, type PageQuery } from './query.ts';

@@ -1,4 +1,4 @@
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import type { BriefVerdict, Observation } from '../../status/observation.ts';
 import { compareNames } from '../../text/compare-names.ts';

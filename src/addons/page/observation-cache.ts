@@ -1,4 +1,4 @@
-import { toObjectKey, type NamespacedName } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey, type NamespacedName } from '../../kubernetes/guards/names.ts';
 import { withTransitionTimes, type ConditionTransition } from '../../status/cluster-status.ts';
 import type { Observation, StatusSource } from '../../status/observation.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';

@@ -1,6 +1,6 @@
 import { compareNames } from '../../text/compare-names.ts';
 import { REASONS } from '../../decision/situation.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import type { OverallHealth } from '../../status/weaknesses.ts';
 import type { ListedGuard } from '../../status/observation.ts';
 import { DECISIONS } from '../../telemetry/metric-definitions.ts';

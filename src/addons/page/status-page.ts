@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Router, type Request } from 'express';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { toRecord } from '../../text/json.ts';
 import { escapeJsonControls } from '../../text/sanitize.ts';
 import type { ListedGuard } from '../../status/observation.ts';

@@ -17,7 +17,7 @@ import {
   SINGLE_GUARD_ADVICE,
   describeMissingMemberList,
 } from '../../decision/messages/format.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 
 const REMOVAL_LINK = formatRepairLink('a-member-will-never-come-back');
 

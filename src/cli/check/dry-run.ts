@@ -3,7 +3,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Via } from '../options.ts';
 import type { Guard, Operation } from '../../decision/situation.ts';
 import { formatNames } from '../../decision/messages/format.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
 import { readProtectionGap } from '../../kubernetes/guards/unprotected-pods.ts';
 import {

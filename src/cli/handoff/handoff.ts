@@ -3,7 +3,7 @@ import { toGuardReference, type ObjectReference } from '../../webhook/admission/
 import type { ConfigOf } from '../options.ts';
 import { isAutoMade } from '../../kubernetes/guards/auto-made.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { defineCommand, CommandError, describeError } from '../command.ts';
 import {

@@ -12,7 +12,7 @@ import type { LeaderRef } from '../../decision/verdict.ts';
 import type { Answer } from '../../decision/situation.ts';
 import { formatEtcdctl } from '../../decision/messages/etcdctl.ts';
 import { describeMissingMemberList } from '../../decision/messages/format.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { hasNoAnswers } from '../../status/dry-run.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';

@@ -1,7 +1,7 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ConfigOf } from '../options.ts';
 import { ApiError } from '../../kubernetes/api/api.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { hasNoAnswers, overrideIfUnprotected } from '../../status/dry-run.ts';
 import {

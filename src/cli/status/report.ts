@@ -2,7 +2,7 @@ import { describeSeveralClusters } from '../../decision/messages/several-cluster
 import { getMemberName, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Reason } from '../../decision/situation.ts';
 import { describeMissingMemberList } from '../../decision/messages/format.ts';
-import { toObjectKey } from '../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import type { DisplayedStatus } from '../../status/cluster-status.ts';
 import { type StoredObject, describeAnswer, type Observation } from '../../status/observation.ts';
 import { findWeaknesses } from '../../status/weaknesses.ts';

@@ -2,7 +2,7 @@ import { Agent, type OutgoingHttpHeaders } from 'node:http';
 import { Agent as TlsAgent, type AgentOptions, type RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
 import { KubeConfig } from '@kubernetes/client-node';
-import { checkIdentity } from '../../concurrency/server-identity.ts';
+import { checkIdentity } from '../../tls/certificate-checks.ts';
 import { readText, toUtf8 } from '../../text/decode.ts';
 import { redactSecrets } from './api-failure.ts';
 import { ApiError } from './api.ts';

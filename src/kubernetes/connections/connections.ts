@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ConnectionSettings, EtcdCluster, TlsSettings } from '../../etcd/port.ts';
-import { CONTROL_PLANE_NAMESPACE } from '../guards/guard-name.ts';
+import type { ConnectionSettings, EtcdCluster, TlsSettings } from '../../etcd/types.ts';
+import { CONTROL_PLANE_NAMESPACE } from '../guards/names.ts';
 import { findCredentialProblem, findTlsProblem, decodeCredential } from './credentials.ts';
 import type { ApiGetter } from '../api/api.ts';
 import {

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { createSecureContext } from 'node:tls';
-import type { TlsSettings } from '../../etcd/port.ts';
-import { validateCaBundle } from '../../concurrency/server-identity.ts';
+import type { TlsSettings } from '../../etcd/types.ts';
+import { validateCaBundle } from '../../tls/certificate-checks.ts';
 import { getErrorMessage } from '../../text/error.ts';
 
 /**

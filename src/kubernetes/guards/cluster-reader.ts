@@ -2,7 +2,7 @@ import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { GuardSourceError } from '../../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { Guard, Policy } from '../../decision/situation.ts';
-import type { ConnectionSettings, EtcdCluster } from '../../etcd/port.ts';
+import type { ConnectionSettings, EtcdCluster } from '../../etcd/types.ts';
 import { matchesLabels, formatSelector } from './label-selector.ts';
 import { isJobPod } from '../members/pod-facts.ts';
 import { policy } from './schema.ts';

@@ -1,7 +1,7 @@
 import type { ContainerStatus, PodStatus } from '../../objects/pod.ts';
 import { listContainerStatuses } from '../../pods/containers.ts';
 import { NODE_CORDONED, type SilentAnswer } from '../../decision/situation.ts';
-import type { EtcdCluster } from '../../etcd/port.ts';
+import type { EtcdCluster } from '../../etcd/types.ts';
 
 /** After this long, or this many restarts, a member is unlikely to recover by itself. */
 const STUCK_AFTER_MS = 180_000;

@@ -10,7 +10,7 @@ import type {
   StatefulSetState,
   TargetFacts,
 } from '../../decision/situation.ts';
-import type { EtcdCluster, MemberEndpoint } from '../../etcd/port.ts';
+import type { EtcdCluster, MemberEndpoint } from '../../etcd/types.ts';
 import type { TargetPod } from './request.ts';
 
 /** How guards and pods are read from the API server: a GET by name might miss some of them, a LIST misses none. */

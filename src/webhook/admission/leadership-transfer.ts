@@ -1,7 +1,7 @@
 import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { HandOffState, Reservation, Situation } from '../../decision/situation.ts';
 import type { HandOffStep } from '../../decision/verdict.ts';
-import { EtcdRequestError } from '../../etcd/port.ts';
+import { EtcdRequestError } from '../../etcd/types.ts';
 import { withDeadline, sleep, type Deadline } from './deadline.ts';
 import type { GuardedCluster, NewReservation, OwnReservation } from './guard-source.ts';
 import { getErrorMessage } from '../../text/error.ts';

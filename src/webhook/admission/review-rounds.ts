@@ -1,5 +1,5 @@
 import type { Answer, ProofAnswer } from '../../decision/situation.ts';
-import type { MemberEndpoint } from '../../etcd/port.ts';
+import type { MemberEndpoint } from '../../etcd/types.ts';
 import { withDeadline, OutOfTimeError, type Deadline } from './deadline.ts';
 import type { GuardedCluster } from './guard-source.ts';
 

@@ -1,7 +1,7 @@
 import { getField, toText, type Json } from '../../text/json.ts';
 import { isReviewResponse, type Reply } from './response.ts';
 import type { ReviewHandler } from './review-handler.ts';
-import type { EtcdCluster, EtcdRequestObserver } from '../../etcd/port.ts';
+import type { EtcdCluster, EtcdRequestObserver } from '../../etcd/types.ts';
 import type { Attributes, SpanResult, Tracing } from '../../telemetry/tracing/open-telemetry.ts';
 
 /** Wraps a handler so that each review is a trace, named after its operation and annotated with its outcome. */

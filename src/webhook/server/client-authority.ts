@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import { TLSSocket } from 'node:tls';
-import { validateCaBundle } from '../../concurrency/server-identity.ts';
+import { validateCaBundle } from '../../tls/certificate-checks.ts';
 import { wrapCertificateError, getSubject } from './certificate.ts';
 import { loadFiles, type ReloadableFiles } from './reloadable-files.ts';
 import type { HttpRejection } from './rejection.ts';

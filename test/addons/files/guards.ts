@@ -2,7 +2,7 @@ import { FileSource } from '../../../src/addons/files/file-source.ts';
 import type { LoadedGuard } from '../../../src/addons/files/file-guards.ts';
 import { parseGuards, type GuardDocument } from '../../../src/addons/files/document.ts';
 import type { Policy } from '../../../src/decision/situation.ts';
-import type { ConnectionSettings, EtcdCluster } from '../../../src/etcd/port.ts';
+import type { ConnectionSettings, EtcdCluster } from '../../../src/etcd/types.ts';
 import { addressOf } from '../../fakes/etcd.ts';
 
 /** What a guard for a test differs in. */

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type NamespacedName } from '../../../src/kubernetes/guards/guard-name.ts';
+import { type NamespacedName } from '../../../src/kubernetes/guards/names.ts';
 import type { Observation } from '../../../src/status/observation.ts';
 import { ObservationCache } from '../../../src/addons/page/observation-cache.ts';
 import { guardLook } from './guard-look.ts';

@@ -1,7 +1,7 @@
 import { get as httpGet, type IncomingMessage, type Server } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { toObjectKey, type NamespacedName } from '../../../src/kubernetes/guards/guard-name.ts';
+import { toObjectKey, type NamespacedName } from '../../../src/kubernetes/guards/names.ts';
 import type { Observation, ListedGuard } from '../../../src/status/observation.ts';
 import { getOverallHealth } from '../../../src/status/weaknesses.ts';
 import { servePage } from '../../../src/addons/page/status-page.ts';

@@ -4,7 +4,7 @@ import { CommandError } from '../../../src/cli/command.ts';
 import { executeMove, type MoveOptions } from '../../../src/cli/handoff/move.ts';
 import { planMove, type Plan, type MoveRequest } from '../../../src/cli/handoff/plan.ts';
 import type { Reservation } from '../../../src/decision/situation.ts';
-import { EtcdRequestError } from '../../../src/etcd/port.ts';
+import { EtcdRequestError } from '../../../src/etcd/types.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 

@@ -1,6 +1,6 @@
 import { createPrivateKey } from 'node:crypto';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { ConnectionSettings } from '../../../src/etcd/port.ts';
+import type { ConnectionSettings } from '../../../src/etcd/types.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { Connections } from '../../../src/kubernetes/connections/connections.ts';
 import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';

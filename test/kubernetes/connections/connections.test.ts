@@ -1,5 +1,5 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import type { ConnectionSettings } from '../../../src/etcd/port.ts';
+import type { ConnectionSettings } from '../../../src/etcd/types.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { Connections } from '../../../src/kubernetes/connections/connections.ts';
 import { parseGuard, type EtcdGuard } from '../../../src/kubernetes/guards/guard-resource.ts';

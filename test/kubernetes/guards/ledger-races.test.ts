@@ -5,7 +5,7 @@ import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
 import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { getQuorumSize } from '../../../src/decision/cluster-view.ts';
-import type { EtcdCluster } from '../../../src/etcd/port.ts';
+import type { EtcdCluster } from '../../../src/etcd/types.ts';
 import type { KubernetesApi } from '../../../src/kubernetes/api/api.ts';
 import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
 import type { GuardLookup } from '../../../src/webhook/admission/guard-source.ts';

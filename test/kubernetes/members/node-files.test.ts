@@ -2,7 +2,7 @@ import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { ConnectionSettings } from '../../../src/etcd/port.ts';
+import type { ConnectionSettings } from '../../../src/etcd/types.ts';
 import { Connections } from '../../../src/kubernetes/connections/connections.ts';
 import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { createNodeFilesReader } from '../../../src/kubernetes/connections/connection-sources.ts';

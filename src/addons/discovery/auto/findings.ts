@@ -1,5 +1,5 @@
 import type { ApiError } from '../../../kubernetes/api/api.ts';
-import type { NamespacedName } from '../../../kubernetes/guards/guard-name.ts';
+import type { NamespacedName } from '../../../kubernetes/guards/names.ts';
 import { formatGuardCommand } from '../../../decision/messages/guard-command.ts';
 import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';

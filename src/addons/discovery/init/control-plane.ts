@@ -1,5 +1,5 @@
 import { deploymentsIn, NAMESPACES } from '../../../kubernetes/api/resources.ts';
-import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/guard-name.ts';
+import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/names.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import { readBudgets } from './budget.ts';

@@ -3,7 +3,7 @@
  * each of their nodes gets a stand-in: an idle pod whose eviction tells etcd-guard that the node is being drained.
  */
 import type { Json } from '../../../text/json.ts';
-import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/guard-name.ts';
+import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/names.ts';
 import { extendLastApplied } from '../last-applied.ts';
 import type { ControlPlane, NodeEtcdSettings } from './distributions.ts';
 import { buildNamespace, PROTECTED_NAMESPACE_LABELS } from './guard-objects.ts';

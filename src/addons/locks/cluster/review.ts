@@ -1,5 +1,5 @@
 import type { ApiReader, KubernetesObject } from '../../../kubernetes/api/api.ts';
-import { toObjectKey } from '../../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../../kubernetes/guards/names.ts';
 import { wrapApiError } from '../../../kubernetes/guards/kubernetes-source.ts';
 import { toObjectFacts, getIdentity, type Change } from '../change.ts';
 import { isEssential, type ChangeWithOldObject } from '../essential.ts';

@@ -8,7 +8,7 @@ import {
 } from '../../../kubernetes/api/api.ts';
 import type { ResourceDiscovery } from '../../../kubernetes/api/discovery.ts';
 import { Informer } from '../../../kubernetes/api/informer.ts';
-import { toObjectKey, parseObjectKey } from '../../../kubernetes/guards/guard-name.ts';
+import { toObjectKey, parseObjectKey } from '../../../kubernetes/guards/names.ts';
 import { readWebhookScope, type NamespaceLabels } from '../../../kubernetes/guards/protection.ts';
 import { WorkQueue, type QueueTiming } from '../../../concurrency/work-queue.ts';
 import { needsStatusRefresh, getStatusMaxAgeMs } from '../../../status/intervals.ts';

@@ -4,7 +4,7 @@ import type { ObjectReference } from '../../../webhook/admission/guard-source.ts
 import { allowed, denied, errored } from '../../../webhook/admission/response.ts';
 import { PATHS, createReviewHandler } from '../../../webhook/admission/review-handler.ts';
 import type { KubernetesApi } from '../../../kubernetes/api/api.ts';
-import { toObjectKey } from '../../../kubernetes/guards/guard-name.ts';
+import { toObjectKey } from '../../../kubernetes/guards/names.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import type { Json } from '../../../text/json.ts';
 import {

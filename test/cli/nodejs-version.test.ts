@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import lock from '../../package-lock.json' with { type: 'json' };
 import packageJson from '../../package.json' with { type: 'json' };
-import { checkNodejsVersion } from '../../src/cli/node-release.ts';
+import { checkNodejsVersion } from '../../src/cli/nodejs-version.ts';
 
 const NEEDED = packageJson.engines.node;
 
