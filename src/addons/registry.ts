@@ -1,8 +1,8 @@
 import type { AddOn } from '../serve/add-on.ts';
 
 /**
- * The list of add-ons. No other file imports an add-on, so one can be removed by deleting its line
- * and its folder.
+ * The add-ons, one per line. Each maps the hooks that it implements to a lazy import of their module. No other file
+ * imports an add-on, so an add-on can be removed by deleting its line and its folder.
  */
 // prettier-ignore
 export const ADD_ONS: readonly AddOn[] = [

@@ -26,7 +26,7 @@ export function reportCommandError(error: unknown, { err }: Pick<Streams, 'err'>
 }
 
 /**
- * Builds a command for `main.ts` that opens its resources, runs, and closes them. The command
+ * Builds a command for `main.ts`. The command calls `open`, passes the opened resources to `run`, closes them, and
  * resolves with its exit code.
  */
 export function defineCommand<Config, Resources extends { close(): void }>(
@@ -43,7 +43,7 @@ export function defineCommand<Config, Resources extends { close(): void }>(
         resources.close();
       }
     } catch (error) {
-      // Exit code 3 means "can't be judged".
+      // Exit code 3 means that the state of etcd could not be determined.
       const failure = isKubernetesError(error)
         ? new CommandError([describeError(error)], 3)
         : error;
@@ -81,9 +81,7 @@ export function describeError(error: unknown): string {
   return getErrorMessage(error);
 }
 
-/**
- * True if the error comes from the API server or the guard source, not from a bug in this program.
- */
+/** True if the error comes from the API server or from reading guards and pods, not from a bug in this program. */
 export function isKubernetesError(error: unknown): error is ApiError | GuardSourceError {
   return error instanceof ApiError || error instanceof GuardSourceError;
 }

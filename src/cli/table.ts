@@ -1,7 +1,4 @@
-/**
- * A table column. In a narrow terminal, `short` replaces the title, and cells wrap if `wraps` is
- * set.
- */
+/** A table column. In a narrow terminal, `shortTitle` replaces the title, and cells wrap if `wraps` is set. */
 export interface Column {
   readonly title: string;
   readonly shortTitle?: string;

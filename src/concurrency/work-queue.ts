@@ -15,9 +15,11 @@ export interface QueueTiming {
 interface WorkItem {
   readonly key: string;
   timer?: NodeJS.Timeout;
-  /** The time of the next run. May be set while the item is running. */
+  /** The time of the next run, or Infinity if none is scheduled. May be set while the item is running. */
   dueAt: number;
+  /** When the last run started, or -Infinity before the first run. */
   startedAt: number;
+  /** An item is `waiting` until it is due, and then `queued` until the concurrency limit lets it run. */
   state: 'waiting' | 'queued' | 'running';
   /** True if the key was removed while running. The item is kept until the run ends, to prevent a second run. */
   isForgotten?: boolean;

@@ -40,8 +40,8 @@ function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   const { reason, reserve } = outcome;
   const { message, policyMessage = message } = MESSAGES[reason];
   // Don't reuse the target's reservation if it might expire before this deletion happens, or if the request is
-  // allowed only because no quorum was ever seen. In that case the compare-and-swap that writes a new reservation has
-  // to confirm that still no quorum has been seen.
+  // allowed only because no quorum was ever seen. In the second case, the compare-and-swap that writes the new
+  // reservation confirms that no other review has seen a quorum in the meantime.
   const needsNewReservation =
     hasStaleReservation(context) || (reserve === 'required' && hasNeverSeenQuorum(context));
   const reusedReservation = needsNewReservation ? null : context.targetReservation;

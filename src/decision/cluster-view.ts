@@ -30,7 +30,10 @@ export interface MemberView {
   readonly isOnlyLagging: boolean;
   /** A short explanation if the member's pod is terminating or reserved; otherwise null. */
   readonly disruptionReason: string | null;
-  /** Where the member's data is, if it is known to be lost when the pod is next deleted; otherwise null. */
+  /**
+   * If the member's data is known to be lost when its pod is next deleted, a phrase that says where the data is stored;
+   * otherwise null.
+   */
   readonly dataAtRisk: string | null;
   readonly namesItselfLeader: boolean;
 }
@@ -44,7 +47,10 @@ export function getMemberName({
   return pods[0] ?? (name || id);
 }
 
-/** What is known about the cluster's leader. */
+/**
+ * What is known about the cluster's leader. `confirmed`: a quorum of voters names this member. `leaderless`: all voters
+ * that answer report no leader. `unclear`: anything else, for example if no voter answers or the voters disagree.
+ */
 export type LeaderView =
   | { readonly kind: 'confirmed'; readonly id: MemberId }
   | { readonly kind: 'leaderless' }
@@ -115,9 +121,9 @@ export function listAlarms(view: ClusterView): readonly ('NOSPACE' | 'CORRUPT')[
 }
 
 /**
- * True if the target (the pod to be deleted) answers as a listed member and all other members answer too. Pods that were
- * not read from the API server then can't change the view. Finding a silent pod for a member is not enough, because the
- * member might really run in a pod that was not read.
+ * True if the target (the pod to be deleted) answers as a listed member and all other members answer too. In that case,
+ * reading more pods from the API server could not change the view. Every member has to answer: a member that was only
+ * matched to a silent pod might really run in a pod that was not read.
  */
 export function allMembersAnswer({ members }: ClusterView, target: Answer | undefined): boolean {
   const isListed = target?.kind === 'status' && members.some(({ id }) => id === target.id);

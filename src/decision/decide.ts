@@ -7,9 +7,9 @@ import type { Decision } from './verdict.ts';
 import { buildVerdict } from './build-verdict.ts';
 
 /**
- * Evaluates the decision table in `table.ts`. Deterministic, free of I/O, and defined for every
- * input. If the pod could be one of several members, it is evaluated as each of them and as a
- * non-member, and the request is allowed only if every evaluation allows it.
+ * Evaluates the decision table in `table.ts`. Deterministic, free of I/O, and defined for every input. If it is unclear
+ * which member the pod runs, the table is evaluated once for each candidate member and once for a pod that runs no
+ * member. The request is allowed only if every evaluation allows it.
  */
 export function decide(situation: Situation): Decision {
   return combineDecisions(buildRuleContexts(situation).map(evaluateRules));
@@ -72,6 +72,7 @@ function buildRuleContexts(situation: Situation): readonly RuleContext[] {
     answer: answers && (answers.get(target.name) ?? noAnswer),
     targetReservation: situation.reservations.find(({ isForTarget }) => isForTarget) ?? null,
   };
+  // A member id of null stands for a pod that runs no known member.
   const ids = candidateIds.length === 0 ? [null] : candidateIds;
   return ids.map((memberId) => {
     // Members whose volume is being deleted don't count towards the quorum.
@@ -92,6 +93,7 @@ function evaluateRules(context: RuleContext): Decision {
   for (const rule of RULES) {
     const applies = rule.applies(context);
     if (applies === false) continue;
+    // If `applies` is not a boolean, it is the step that is needed to find out whether the rule applies.
     const result = applies === true ? rule.outcome(context) : applies;
     return result.kind === 'allow' || result.kind === 'deny'
       ? buildVerdict(context, result)
@@ -101,8 +103,9 @@ function evaluateRules(context: RuleContext): Decision {
 }
 
 /**
- * The precedence among the decisions for the members that a pod could be. A denial comes first. Then come the steps that
- * are needed before a verdict: asking etcd, a hand-off, a proof. Allows come last, ordered by their `reserve` value.
+ * Which decision wins when a pod was evaluated as several candidate members. A denial comes first. Then come the steps
+ * that are needed before a verdict: asking etcd, a hand-off, a proof. Allows come last, ordered by their `reserve`
+ * value, which says whether a reservation has to be written.
  */
 const STRICTEST_FIRST = [
   'deny',

@@ -1,9 +1,9 @@
 import type { MemberId } from './member-id.ts';
 import type { Answer, ListedMember, PodFacts } from './situation.ts';
 
-/** Maps pods to members and back. A `null` candidate means that the pod might not be a member at all. */
+/** Maps pods to members and back. */
 export interface Identities {
-  /** Returns the ids of all members that the pod might be running. */
+  /** Returns the ids of all members that the pod might be running, plus null if the pod might run no member at all. */
   candidateMemberIds(pod: string): readonly (MemberId | null)[];
   /** Returns the pods that report this member id, and the silent pods whose address or name matches the member. */
   getPods(id: MemberId): readonly string[];
@@ -19,7 +19,7 @@ interface PodIdentity {
 /**
  * Matches pods to members. A pod that answers is identified by the id it reports. A silent pod is
  * matched by the addresses in the member list and by member name. If the match is ambiguous, the
- * pod's candidates are every member it could be, plus null.
+ * pod's candidates are every member it could be, plus null for "not a member".
  */
 export function identifyPods(
   list: readonly ListedMember[],

@@ -19,9 +19,10 @@ export interface LastCopyRisk {
 }
 
 /**
- * Returns a risk if the voters that answer have another cluster id or a lower raft index than the
- * volume had. Members that restarted with empty data directories can form a quorum under their old
- * ids, so a quorum alone does not prove that the data still exists.
+ * Checks whether the volume may hold data that the other voters lack. Returns a risk if the voters that answer have
+ * another cluster id or a lower raft index than the volume's data, and null otherwise. Members that restarted with
+ * empty data directories can form a quorum under their old ids, so a quorum alone does not prove that the data still
+ * exists.
  */
 export function findNewerData(
   volume: Volume,
@@ -48,9 +49,10 @@ export function findNewerData(
 }
 
 /**
- * Returns the latest known state of the volume's data: its pod's answer if there is one, otherwise the record.
- * Returns undefined if there is neither, or if the member has the same cluster id and leader as the other members. Its
- * raft index can then be higher than theirs only because it answered a moment later.
+ * Returns the latest known state of the volume's data: the status that its member has just reported, or else the
+ * recorded state. Returns undefined if there is neither. Also returns undefined if the member has the same cluster id
+ * and leader as the other members, because its raft index can then be higher than theirs only if it answered a moment
+ * later.
  */
 function getLatestRecord(
   { pods, recorded }: Volume,

@@ -5,9 +5,9 @@
 export interface MemberSetup {
   /** The name of the container that runs etcd. */
   readonly container: string;
-  /** The StatefulSet that owns its pod, or null. */
+  /** The StatefulSet that owns the member's pod, or null. */
   readonly statefulSet: string | null;
-  /** The claims that hold its data and WAL. Empty unless each of them is known to be on a claim. */
+  /** The claims that hold the member's data directory and WAL. Empty unless both are known to be on a claim. */
   readonly claims: readonly string[];
   /** What etcdctl needs to reach the member from inside its container. */
   readonly etcdctl: {
@@ -18,7 +18,7 @@ export interface MemberSetup {
   };
   /** The steps that let the member rejoin with an empty data directory. Null if they are unknown or not enough. */
   readonly rejoin: {
-    /** False if the start script of its image runs `member add`. */
+    /** False if the image's start script runs `member add` itself. */
     readonly needsMemberAdd: boolean;
     /** True if `ETCD_INITIAL_CLUSTER_STATE=existing` has to be set, and has an effect. */
     readonly needsStateVariable: boolean;

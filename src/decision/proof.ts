@@ -3,7 +3,7 @@ import { hasTooFewVoters, countRequiredVoters, type RuleContext } from './rule-c
 import type { ProofAnswer } from './situation.ts';
 import type { ProofStep } from './verdict.ts';
 
-/** Whether the remaining members have shown that they can keep working without the target. */
+/** Whether the remaining members have shown that they can keep working without the target, the pod under review. */
 export interface Proof {
   readonly holds: boolean;
   /** A short explanation if the proof fails; otherwise empty. */
@@ -19,8 +19,8 @@ export function evaluateProof(context: RuleContext): Proof {
   const { view, remainingHealthyVoters } = context;
   if (view === null || view.leader.kind !== 'confirmed') return { holds: false, why: 'no leader' };
   const leader = view.members.find(({ id }) => isLeader(view, id));
-  // `disruptionReason` is set if the leader's pod is terminating or reserved. The reservation of the target (the pod
-  // under review) does not count, so a target that leads and is reserved passes this check.
+  // `disruptionReason` is set if the leader's pod is terminating or reserved. The target's own reservation does not
+  // count, so a target that leads and is reserved passes this check.
   if (leader?.disruptionReason !== null) {
     return { holds: false, why: 'the leader is itself about to go' };
   }
@@ -47,7 +47,10 @@ export function buildProofStep(context: RuleContext): ProofStep {
   return { kind: 'prove', pods: members.flatMap((member) => getAnsweringPods(member, context)) };
 }
 
-/** True if no proof has been requested yet, no obstacle prevents the request, and enough voters could give a proof. */
+/**
+ * True if no proof has been requested yet, nothing (such as the deadline) prevents the request, and enough voters could
+ * give a proof.
+ */
 export function canRequestProof(context: RuleContext): boolean {
   const { proof, obstacle } = context.situation;
   const possibleVoters = context.remainingHealthyVoters.length + context.laggingVoters.length;
@@ -60,8 +63,8 @@ export function dependsOnLaggingVoters(context: RuleContext): boolean {
 }
 
 /**
- * Returns the member's pods that answered Status. A silent pod, matched to the member by name or address, can't serve
- * a read.
+ * Returns the member's pods that answered the Status request. `pods` may also hold a silent pod, which was matched to
+ * the member by name or address, but such a pod can't serve a read.
  */
 function getAnsweringPods({ pods }: MemberView, { situation }: RuleContext): readonly string[] {
   return pods.filter((pod) => situation.answers?.get(pod)?.kind === 'status');

@@ -19,12 +19,12 @@ export interface RuleContext {
   readonly guard: Guard | null;
   /** The state of the etcd cluster, or null if etcd has not been queried. */
   readonly view: ClusterView | null;
-  /** The target's answer, or null if etcd has not been queried. */
+  /** The target's answer to etcd's Status request, or null if etcd has not been queried. */
   readonly answer: Answer | null;
-  /** The member that the pod is assumed to be, or null if it is not a member or that is unknown. */
+  /** The member that the target is assumed to run, or null if it runs none or that is unknown. */
   readonly member: MemberView | null;
   readonly memberId: MemberId | null;
-  /** The ids of all members that the pod could be. A null entry means that the pod may run no member. */
+  /** The ids of all members that the target could be running. A null entry means that it may run no member. */
   readonly candidateIds: readonly (MemberId | null)[];
   /** The healthy voters other than the target. */
   readonly remainingHealthyVoters: readonly MemberView[];
@@ -55,11 +55,10 @@ export function isConfirmedLeader({ view, memberId }: RuleContext): boolean {
 }
 
 /**
- * True if no quorum of the EtcdGuard's cluster has ever been seen, and there is none in the current answers.
- *
- * Only the compare-and-swap on the ledger can confirm that no other review has seen a quorum in the
- * meantime. The result is therefore false after a transient failure that may prevent this write, such as a timeout or an
- * unavailable ledger.
+ * True if no quorum of the EtcdGuard's cluster has ever been seen, and there is none in the current answers. Another
+ * review may have seen a quorum since the EtcdGuard was read, and only the compare-and-swap that writes the reservation
+ * can rule that out. The result is therefore false after a transient failure (`obstacle`) that may prevent this write,
+ * such as a timeout or an unavailable ledger.
  */
 export function hasNeverSeenQuorum({ guard, view, situation: { obstacle } }: RuleContext): boolean {
   if (guard?.neverSawQuorum !== true || (view !== null && hasQuorum(view))) return false;
@@ -76,7 +75,10 @@ export function hasTooFewVoters(context: RuleContext): boolean {
   return context.remainingHealthyVoters.length < countRequiredVoters(context);
 }
 
-/** True if etcd would keep its quorum without the target, but not a quorum of the expected voters. */
+/**
+ * True if etcd would keep its quorum without the target, but not a quorum of the expected voters: the number of voters
+ * that the cluster should have, which is higher than the member list's if voters have been lost.
+ */
 export function isBelowExpectedQuorum(context: RuleContext): boolean {
   return (
     hasTooFewVoters(context) && context.remainingHealthyVoters.length >= (context.view?.quorum ?? 0)

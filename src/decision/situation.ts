@@ -33,6 +33,7 @@ export interface RequestFacts {
   readonly operation: Operation;
   readonly dryRun: boolean;
   readonly user: Caller;
+  /** `preconditions.uid` of the request's DeleteOptions, or null if it is not set. */
   readonly preconditionUid: string | null;
   /** Set if the request only restarts the pod's containers and keeps the pod. */
   readonly restart?: true;
@@ -67,7 +68,7 @@ export interface SecretKey {
 
 /** A StatefulSet that owns pods of an EtcdGuard. A deleted StatefulSet is reported with 0 replicas. */
 export interface StatefulSetState extends OrdinalRange {
-  /** Set if it has `updateStrategy: Recreate` and outdated pods, so that it creates no pod. */
+  /** Set if it has `updateStrategy: Recreate` and outdated pods. It creates no pod until those pods are gone. */
   readonly isRecreating?: true;
 }
 
@@ -303,7 +304,7 @@ export type Obstacle =
   | { readonly kind: 'ReadFailed'; readonly cause: string }
   | { readonly kind: 'Misconfigured'; readonly cause: string };
 
-/** The progress of the hand-off for this request's target. */
+/** The progress of the hand-off for this request's target. `none` means that no hand-off has been attempted. */
 export type HandOffState =
   | { readonly kind: 'none' }
   | { readonly kind: 'moved' }

@@ -12,25 +12,27 @@ import type { ConnectionSettings } from './types.ts';
 
 type Credentials = NonNullable<ConnectionSettings['auth']>;
 
+/** The part of a connection to one member that authentication needs. */
 export type Requester = Pick<MemberConnection, 'request'>;
 
 // A login costs etcd 0.1 s of CPU time and a write, which needs a quorum.
 const LOGIN_TIMEOUT_MS = 5000;
-// A request is sent first with the cached token, then with a newer one, then with one that this member issued itself.
+// The attempts use the cached token, then a newer token, then a token issued by the member that is being asked.
 const MAX_ATTEMPTS = 3;
 // Learners accept the tokens that voters issue, but reject logins.
 const LEARNER_ERROR = 'rpc not supported for learner';
 
 /**
- * Sends requests for which some versions of etcd require a user. It logs in only after a member has rejected a
- * request, because a login is a write, which needs a quorum, and many versions answer Status without a login. The login
- * of the etcd3 library is not used, because it opens a gRPC channel without our options.
+ * Sends the requests that some versions of etcd serve only to a logged-in user. It logs in only after a member has
+ * rejected a request, because a login is a write, which needs a quorum, and many versions answer Status without a
+ * login. The login of the etcd3 library is not used, because it opens a gRPC channel without our options.
  *
  * A token is stored as the gRPC interceptor that adds it to a request.
  */
 export class Authentication {
   readonly #credentials: Credentials | null;
   readonly #clock: Clock;
+  /** The login in flight at each member. */
   readonly #logins = new Map<Requester, Promise<Outcome<Interceptor>>>();
   /** The connection of each request in flight. To get a token for a learner, we log in over these connections. */
   readonly #activeConnections: Requester[] = [];

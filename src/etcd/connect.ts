@@ -27,8 +27,8 @@ export interface ConnectOptions {
 }
 
 const IDLE_TIMEOUT_MS = 5 * 60_000;
-// All clusters share the pool and the semaphore, which limit this process's memory and CPU use. A connection takes
-// about 100 KB, and hundreds of concurrent rounds would all time out.
+// All clusters share the pool and the semaphore. The pool limits memory use, since a connection takes about 100 KB. The
+// semaphore limits CPU use, since hundreds of concurrent rounds would all time out.
 const SHARED_POOL: IdlePool = { idle: new Set(), maxIdle: 256 };
 const ROUND_SEMAPHORE = new Semaphore(32);
 // etcd's error for a MoveLeader that timed out. The leader enforces the deadline too, and may report the timeout before we notice it.
@@ -42,11 +42,12 @@ export function connectEtcd(
   observer: EtcdRequestObserver,
   { clock = systemClock, lookup = lookUpName, keepAllConnections }: ConnectOptions = {},
 ): EtcdCluster {
-  const lookUps = new Map<string, Promise<unknown>>();
+  const pendingLookups = new Map<string, Promise<unknown>>();
   /** Shares concurrent look-ups of a host, because each hung look-up occupies one of libuv's few threads. */
   const lookUpOnce = (host: string): Promise<unknown> => {
-    const running = lookUps.get(host) ?? lookup(host).finally(() => lookUps.delete(host));
-    lookUps.set(host, running);
+    const running =
+      pendingLookups.get(host) ?? lookup(host).finally(() => pendingLookups.delete(host));
+    pendingLookups.set(host, running);
     return running;
   };
   const context = { tls, clock, observer, lookup: lookUpOnce };

@@ -33,7 +33,7 @@ export const TIMED_OUT: Failure = {
 
 const GRPC_ERROR = /^(?<code>\d+) [A-Z_]+: (?<details>.*)$/s;
 
-// grpc-js gives most causes as text only.
+// grpc-js reports most causes only in its error text. In the messages for users, "it" is the member.
 const UNREACHABLE_CAUSES: readonly (readonly [pattern: RegExp, message: string])[] = [
   [/ECONNREFUSED/, CONNECTION_REFUSED],
   [/ECONNRESET|EPIPE|ECONNABORTED/, 'connection reset'],

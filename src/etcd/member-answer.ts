@@ -21,7 +21,7 @@ const MAX_ID = 2n ** 64n - 1n;
 const UNNAMED_CORRUPT_ALARM = /^(?:memberID:0)?\s*alarm:CORRUPT\b/;
 
 /**
- * Parses a Status response. `list` (the member list) is left null, because Status does not include it. Returns null if the
+ * Parses a Status response. `memberList` is left null, because Status does not include it. Returns null if the
  * member id or cluster id is missing.
  */
 export function parseStatus(status: IStatusResponse): StatusAnswer | null {

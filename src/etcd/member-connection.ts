@@ -27,6 +27,7 @@ export interface MemberRequest<T> {
 export interface RequestWindow {
   /** When the request began. If it fails on a connection that was opened later, it is not retried. */
   readonly sinceMs: number;
+  /** The deadline. Like `sinceMs`, it is a time on the monotonic clock. */
   readonly untilMs: number;
   /** `untilMs` as wall-clock time, which grpc-js requires. */
   readonly wallClockDeadlineMs: number;
@@ -57,6 +58,7 @@ const INVALID_TOKEN = 'invalid auth token';
 export class MemberConnection {
   readonly #target: MemberTarget;
   readonly #context: ConnectionContext;
+  /** The current gRPC connection, or null if the next request has to open one. */
   #session: Session | null = null;
   #opening: Promise<Session | Failure> | null = null;
   #closed = false;
@@ -145,13 +147,15 @@ export class MemberConnection {
   }
 
   /**
-   * Opens a session. It resolves the host name before grpc-js does, so that a failure has an error code, and so that a
-   * hung look-up occupies only one libuv thread instead of another one in each round.
+   * Opens a session. The host name is resolved here before grpc-js resolves it, so that a failure has an error code,
+   * and so that a hung look-up occupies only one libuv thread instead of another thread in each round.
    */
   #open(): Promise<Session | Failure> {
     const host = parseHost(this.#target.address);
     if (host === null) {
-      return Promise.resolve(buildRefusedFailure(`'${this.#target.address}' is not host:port`));
+      return Promise.resolve(
+        buildInvalidSettingsFailure(`'${this.#target.address}' is not host:port`),
+      );
     }
     if (isIP(host) !== 0) return Promise.resolve(this.#connect());
     this.#opening ??= this.#lookUp(host).finally(() => {
@@ -175,7 +179,9 @@ export class MemberConnection {
       this.#session = new Session(buildClientOptions(this.#target, tls), clock);
       return this.#session;
     } catch (error) {
-      return buildRefusedFailure(`TLS settings that cannot be used: ${getErrorMessage(error)}`);
+      return buildInvalidSettingsFailure(
+        `TLS settings that cannot be used: ${getErrorMessage(error)}`,
+      );
     }
   }
 }
@@ -209,6 +215,6 @@ function toOutcomeLabel(outcome: Outcome<unknown>): 'ok' | 'error' | 'timeout' {
   return outcome.failure.kind === 'timeout' ? 'timeout' : 'error';
 }
 
-function buildRefusedFailure(message: string): Failure {
+function buildInvalidSettingsFailure(message: string): Failure {
   return { kind: 'error', message, connection: 'intact' };
 }

@@ -37,6 +37,7 @@ type Connection = Pick<MemberConnection, 'request' | 'resolving' | 'discard'>;
 /** The state that all requests of one round share. */
 export interface RoundContext {
   readonly authentication: Authentication;
+  /** The start time and the deadline of the requests. */
   readonly window: RequestWindow;
   /** The timeout for each member. `timeUp` resolves when it has expired. */
   readonly timeoutMs: number;
@@ -55,7 +56,7 @@ function timesOut(requests: Promise<unknown>, { timeUp }: RoundContext): Promise
 
 /** The responses of a member so far. */
 interface Responses {
-  /** The Status response. Its `list` is still null, and is filled in from the MemberList response below. */
+  /** The Status response. Its `memberList` is still null, and is filled in from the MemberList response below. */
   status?: Outcome<StatusAnswer>;
   list?: Outcome<readonly ListedMember[] | null>;
   /** Set if the member rejected a request that is now being retried. */
@@ -132,7 +133,7 @@ function buildSilentAnswer(
   return { kind: 'silent', cause, timedOut: true };
 }
 
-/** Asks the member to serve a linearizable read itself, then asks for its Status, which is returned as `after`. */
+/** Asks the member to serve a linearizable read itself, then asks for its Status (`statusAfterRead`). */
 export const askProof: MemberQuery<ProofAnswer> = async (connection, context) => {
   if (connection === null) return { served: false, statusAfterRead: null, cause: NO_ADDRESS };
   const { authentication, window, timeoutMs } = context;

@@ -46,8 +46,8 @@ subscribe('net.client.socket', (message) => {
   if (!(socket instanceof Socket)) return;
   sockets.open.add(socket);
   socket.once('close', () => sockets.open.delete(socket));
-  // A slow client may connect after it was closed. Wait one tick: connect() is called right after this event, and
-  // would revive a destroyed socket.
+  // A slow client may open a socket after its session was closed. Destroy the socket in the next tick, because
+  // connect() is called right after this event and would revive a destroyed socket.
   if (sockets.closed) process.nextTick(() => socket.destroy());
 });
 

@@ -49,8 +49,7 @@ export const UNTIL_NEXT_POLL_MS = 3_500;
 export interface EtcdCluster {
   /**
    * Sends Status and MemberList to all endpoints concurrently. Concurrent calls for the same endpoints may share
-   * one round, but a call never gets the result of a round that began before the call.
-   * A member that has not answered
+   * one round, but a call never gets the result of a round that began before the call. A member that has not answered
    * `timeoutMs` after the round began is silent. The round may first have to wait for other rounds, so callers must
    * enforce their own deadlines.
    */

@@ -41,7 +41,7 @@ type FieldShape<T> = unknown extends T
     : WireShape<NonNullable<T>>;
 
 /**
- * A client-node type, reduced to the fields that a shape lists: a field that is not checked can't be read.
+ * A client-node type, reduced to the fields that a shape lists, so that code can't read a field that was not checked.
  * Only `string!` fields are always present.
  */
 export type Checked<T, S> = WireChecked<Wire<T>, S>;

@@ -41,14 +41,14 @@ interface EtcdOption {
 
 /** True if a boolean option is enabled. Its flag needs no value and never consumes the next argument. */
 function isSwitchedOn(
-  words: string,
+  commandLine: string,
   { name, variable }: EtcdOption,
   environment: ContainerVariables,
 ): boolean {
   const flag = `(?<![\\w-])--?${name}(?![\\w-])(?:=["']?(?<value>\\w*))?`;
-  const match = [...words.matchAll(new RegExp(flag, 'g'))].at(-1);
+  const match = [...commandLine.matchAll(new RegExp(flag, 'g'))].at(-1);
   if (match !== undefined) return parseBoolean(match.groups?.['value'] ?? 'true');
-  const exported = new RegExp(`\\b${variable}=["']?(?<value>\\w*)`).exec(words);
+  const exported = new RegExp(`\\b${variable}=["']?(?<value>\\w*)`).exec(commandLine);
   return parseBoolean(exported?.groups?.['value'] ?? environment.value(variable) ?? '');
 }
 

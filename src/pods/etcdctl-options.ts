@@ -1,7 +1,7 @@
 import type { Container } from '../objects/pod.ts';
 import { UNKNOWN_VALUE, type OptionLookup } from './etcd-options.ts';
 
-/** Matches a URL that accepts connections on loopback. */
+/** Matches a listen URL on which etcd accepts connections from the loopback interface. */
 const LOOPBACK_URL = /^(https?):\/\/(?:0\.0\.0\.0|127\.0\.0\.1|localhost|\[::\]):(\d+)\/?$/;
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:2379';
@@ -23,6 +23,7 @@ export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup) {
   return { flags: areFlagsKnown ? flags : fallback, hasUser: isSetInEnvironment('--user') };
 }
 
+/** Returns null if the pod spec does not show how to reach the member. */
 function buildFlags(etcd: OptionLookup): readonly string[] | null {
   const listenUrls = etcd.getValue('listen-client-urls')?.split(',');
   if (listenUrls === undefined || etcd.getValue('config-file') !== null) return null;

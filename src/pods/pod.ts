@@ -46,6 +46,7 @@ export interface PodSnapshot {
   /** The pod's controller, or null if it has none. */
   readonly owner: Readonly<Record<'apiVersion' | 'kind' | 'name' | 'uid', string>> | null;
   readonly terminating: boolean;
+  /** True if this is the mirror pod of a static pod. */
   readonly mirror: boolean;
   readonly nodeName: string | null;
   /** True if the pod has a spec that names no node. False for a pod without a spec. */

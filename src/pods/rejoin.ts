@@ -24,7 +24,7 @@ export function getRejoinRequirements(container: Container, { getValue }: Option
     runsEtcdDirectly(container) &&
     !commandLine.includes('etcdctl') &&
     getValue('config-file') === null;
-  // If the variable has to be set, the command line must not set the state at all.
+  // A state on the command line would conflict with ETCD_INITIAL_CLUSTER_STATE, if that variable has to be set.
   if (!isPlainEtcd || stateSettingCount > (needsStateVariable ? 0 : 1)) return null;
   return { needsMemberAdd: true, needsStateVariable };
 }
@@ -39,5 +39,6 @@ function hasBitnamiScript(container: Container): boolean {
 /** True if the command starts etcd, or if there are only flags for the entrypoint of etcd's image. */
 function runsEtcdDirectly(container: Container): boolean {
   const [first = ''] = getCommandLine(container);
+  // Without the flags, `startsEtcdDirectly` goes by the name of the image.
   return startsEtcdDirectly(first.startsWith('-') ? { ...container, args: [] } : container);
 }

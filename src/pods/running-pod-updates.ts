@@ -3,8 +3,8 @@ import { getOwn } from '../text/json.ts';
 import { getLongRunningContainers, runsEtcd } from './containers.ts';
 
 /*
- * The effects of a pod update on a running etcd. The API server allows few updates: images, resources,
- * `activeDeadlineSeconds`, and added tolerations, which stop nothing by themselves.
+ * The effects of a pod update on a running etcd. The API server allows only a few changes to a pod's spec: images,
+ * resources, `activeDeadlineSeconds` and added tolerations. Tolerations are ignored here, since they stop no container.
  */
 
 /**
@@ -24,7 +24,8 @@ export function restartsEtcd(before: Pod, after: Pod): boolean {
       container.image !== changed.image ||
       listRestartingResources(container).some(
         (name) =>
-          formatAmounts(name, container, before.spec) !== formatAmounts(name, changed, after.spec),
+          formatRequestAndLimit(name, container, before.spec) !==
+          formatRequestAndLimit(name, changed, after.spec),
       )
     );
   });
@@ -38,7 +39,11 @@ function listRestartingResources({ resizePolicy = [] }: Container): readonly str
 }
 
 /** Formats a container's request and limit of a resource for comparison. The limit defaults to the pod's. */
-function formatAmounts(name: string, { resources }: Container, spec: PodSpec | undefined): string {
+function formatRequestAndLimit(
+  name: string,
+  { resources }: Container,
+  spec: PodSpec | undefined,
+): string {
   const limit = getOwn(resources?.limits, name) ?? getOwn(spec?.resources?.limits, name);
   return JSON.stringify([getOwn(resources?.requests, name), limit]);
 }

@@ -2,18 +2,18 @@ import type { Container } from '../objects/pod.ts';
 import { getCommandLine } from './containers.ts';
 
 /*
- * The signs that a pod may run an etcd member. They err towards false positives, so some etcd clients match too.
- * From Kubernetes 1.30 on, the API server checks them before it calls the webhook: the etcd-only component has the
- * same rules in CEL, and a test compares the two.
+ * Heuristics for whether a pod may run an etcd member. They err towards false positives, so some etcd clients match
+ * too. From Kubernetes 1.30 on, the API server can apply them before it calls the webhook: the `etcd-only` install
+ * component has the same rules in CEL, and a test compares the CEL rules with these.
  */
 
 /** etcd's default client and peer ports. */
 const PORTS: ReadonlySet<number | undefined> = new Set([2379, 2380]);
 
 /**
- * Substrings of a command or script that indicate a member: the program, its variables and its flags. Plain `etcd` would
- * also match the API server's `--etcd-servers`. They are not a regular expression because the CEL version of the rule
- * would then exceed the API server's cost limit on a long script.
+ * Substrings of a command or script that indicate a member: the program, its variables and its flags. Plain `etcd`
+ * would also match the API server's `--etcd-servers`. These are plain substrings because, with a regular expression,
+ * the CEL version of the rule would exceed the API server's cost limit on a long script.
  */
 const COMMAND_SIGNS: readonly string[] = ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'];
 

@@ -24,7 +24,7 @@ export async function loadAccess(
   const token = metricsTokenFile === null ? null : await loadBearerToken(metricsTokenFile);
   let isAuthorized = token?.value;
   return {
-    /** The CA and the names that the webhook's clients must have. Null if all clients are accepted. */
+    /** The CA and the accepted names for the certificates of the webhook's clients. Null accepts all clients. */
     clients: clients && authority && { ca: authority.value, names: clients.names },
     /** Options for the metrics server. By default it uses plain HTTP and accepts all clients. */
     metricsPort: {

@@ -58,6 +58,7 @@ export interface RunningAddOn {
   readonly handle?: ReviewHandler;
   /** The add-on's own webhook configuration, whose caBundle must trust the serving certificate. */
   readonly configurationRef?: WebhookConfigurationRef;
+  /** Returns a warning about settings that have no effect, when one of etcd-guard's custom resources is written. */
   readonly advise?: Adviser;
   /** Creates a listener that acts on the result each time a guard's status is reconciled. */
   createReconcileHook?(context: WriteContext): ReconcileHook;

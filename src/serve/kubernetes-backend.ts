@@ -143,7 +143,7 @@ function createStatusSource(
 ): StatusSource & { close(): void } {
   const reader = createReader(withSharedReads(api, READ_CACHE_MS));
   const source = new KubernetesSource(reader);
-  // For objects that rarely change.
+  // The webhook configuration rarely changes, so it is cached for longer.
   const configurationReads = withSharedReads(api, CONFIGURATION_CACHE_MS);
   return {
     // Lower than when guards come from files, since each observation costs about ten API reads.

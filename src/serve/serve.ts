@@ -62,11 +62,14 @@ type ServeContext = Telemetry & Omit<ServeDependencies, 'stdout'>;
 
 async function run(config: ServeConfig, backend: Backend, context: ServeContext): Promise<void> {
   const { streams, version, environment, metrics, log } = context;
-  const access = await loadAccess(config, context);
+  const accessControl = await loadAccess(config, context);
   const [servePage] = config.statusPage ? await loadHooks(context.addOns, 'servePage') : [];
   const rejectionLog = new RejectionLog(log);
   const onDecided = (record: DecisionRecord): void => page?.onDecided(record);
-  const webhook = createWebhookServer(backend, onDecided, rejectionLog, { ...context, ...access });
+  const webhook = createWebhookServer(backend, onDecided, rejectionLog, {
+    ...context,
+    ...accessControl,
+  });
   const certificate = await manageCertificate(config, backend.certificates ?? null, {
     ...context,
     webhook,
@@ -80,13 +83,13 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
     metrics,
     getUnreadyReason,
     version,
-    ...access.metricsPort,
+    ...accessControl.metricsPort,
     onFailed: (error) => log.error({ err: error }, 'could not answer on the metrics port'),
   });
   const { listen, metricsListen } = config;
   const servers = await startServers({ webhook, metricsServer, listen, metricsListen });
   await listenForService(servers, config, context);
-  const fileWatch = access.watch({ webhook, metricsServer });
+  const fileWatch = accessControl.watch({ webhook, metricsServer });
   backend.start();
   const stopped = streams.stop.aborted ? null : once(streams.stop, 'abort');
   await Promise.race([certificate.served, stopped]);

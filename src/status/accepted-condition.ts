@@ -44,6 +44,11 @@ export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCond
   return checkOverlap(resolved) ?? checkSpecWarnings(guard, snapshot);
 }
 
+/**
+ * Returns the condition of a guard that shares pods with other guards, or null if it shares none. An auto-made guard is
+ * an EtcdGuard that auto-protect created; all others are user guards. User guards take precedence, so they ignore
+ * overlaps with auto-made guards.
+ */
 function checkOverlap({
   object,
   snapshot,
@@ -52,12 +57,11 @@ function checkOverlap({
   const { namespace, name: ownName } = object.metadata;
   const pods = snapshot?.livePods ?? [];
   const isAutoGuard = isAutoMade(object.metadata);
-  // An auto-made guard is one that auto-protect created; all others are user guards. A guard is established if it has
-  // seen a quorum or is suspended.
   const overlappingGuards = namespaceGuards
     .filter((other) => other.namespace === namespace && other.name !== ownName)
     .filter(({ autoMade }) => isAutoGuard || !autoMade)
-    // As in `applyPrecedence`, an established auto-made guard yields only to established user guards.
+    // A guard is established if it has seen a quorum or is suspended. As in `applyPrecedence`, an established auto-made
+    // guard yields only to established user guards.
     .filter(
       (other) =>
         !isAutoGuard ||

@@ -239,7 +239,7 @@ const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'Leader
   'Resilient',
   'Injects',
 ];
-/** The order for a guard that has never seen a quorum, which might be used only for injection. */
+/** A guard that has never seen a quorum might be used only for injection, so Injects moves up to follow InForce. */
 const SEVERITY_ORDER_BEFORE_QUORUM = SEVERITY_ORDER.toSpliced(3, 0, 'Injects');
 
 function findMostSevereReason(

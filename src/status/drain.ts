@@ -7,7 +7,10 @@ export function isSkippedByDrain({ mirror, owner }: PodSnapshot): boolean {
   return mirror || owner?.kind === 'DaemonSet';
 }
 
-/** Wraps a guard source so that it behaves as if these pods' deletion had just been allowed. */
+/**
+ * Wraps the source from which a review reads its data. The result has a reservation for each of `deletedPods` other
+ * than the pod under review, as if their deletions had just been allowed.
+ */
 export function withAssumedDeletions(
   source: GuardSource,
   deletedPods: readonly Pick<PodSnapshot, 'namespace' | 'name'>[],

@@ -18,6 +18,7 @@ export interface DryRunResult {
   readonly guard: Guard | null;
   /** The cluster as its members report it. Null if this process did not query them. */
   readonly view: ClusterView | null;
+  /** `direct` if this process ran the review itself, `webhook` if it sent a dry run to the API server. */
   readonly via: 'direct' | 'webhook';
   /**
    * The pod that leadership would be moved to first. Absent if unknown or no hand-off is needed.
@@ -29,9 +30,9 @@ const WEBHOOK_NOT_CALLED_HINT =
   'its webhook is not registered, does not run and is registered to fail open, or is older than this program.';
 
 /**
- * Converts the API server's answer to a dry run into a result. `mustBeReviewed` means that an EtcdGuard
- * selects the pod or might, so an allow without a reason from etcd-guard is reported as
- * Unverifiable.
+ * Converts the API server's answer to a dry run into a result. `mustBeReviewed` means that an EtcdGuard selects the pod
+ * or might select it. If the request is then allowed without a reason from etcd-guard, the webhook did not review it,
+ * and the result has the reason Unverifiable.
  */
 export function toDryRunResult(
   answer: Exclude<DryRunAnswer, { kind: 'gone' }>,
@@ -73,14 +74,14 @@ function appendAdvice(message: string): string {
 }
 
 /**
- * True if the result can be relied on. A result for which no member answered can't, because the members may only be
- * unreachable from this process.
+ * True if the result can be relied on. False if it is Unverifiable or if no member answered, because the members may
+ * only be unreachable from this process.
  */
 export function isConclusive({ reason, view }: DryRunResult): boolean {
   return reason !== 'Unverifiable' && !(view !== null && hasNoAnswers(view));
 }
 
-/** True if no voter answered. */
+/** True if no voter answered, in which case the view has no term. */
 export function hasNoAnswers(view: ClusterView): boolean {
   return view.term === null;
 }

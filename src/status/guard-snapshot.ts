@@ -18,7 +18,10 @@ import type { GuardSnapshot } from './observation.ts';
 import type { RoundResult } from './cluster-status.ts';
 import { buildAcceptedCondition, type GuardWithContext } from './accepted-condition.ts';
 
-/** Builds the snapshot of an EtcdGuard. Its status is computed as the reconciler computes it. */
+/**
+ * Builds the snapshot of an EtcdGuard: the object, its pods, and a function that computes its status from etcd's
+ * answers in the same way as the status reconciler does.
+ */
 export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
   const { object, cluster, snapshot, protectionGap } = resolved;
   return {
@@ -74,8 +77,8 @@ export function getStoredWorkloadConditions({ storedStatus }: ResolvedGuard): Wo
 }
 
 /**
- * Returns when a quorum of the cluster was first seen, or null if none ever was. Earlier versions
- * stored no such time, only the number of voters.
+ * Returns when a quorum of the cluster was first seen, or null if none ever was. Earlier versions of etcd-guard did not
+ * store that time, so a stored number of voters also shows that a quorum was seen.
  */
 function getQuorumSeenTime(
   { guard, storedStatus }: ResolvedGuard,
@@ -119,7 +122,7 @@ function wereMembersQueried(
   return hasPods && !conditions.some(({ reason }) => reason === 'NotAsked');
 }
 
-/** False if the selector has been changed to other pods, so that the stored voters don't apply. */
+/** False if the selector has been changed to select other pods, so that the stored voters belong to another cluster. */
 function isSameCluster({ object, storedStatus, snapshot }: GuardWithContext): boolean {
   const { observedGeneration, members = [] } = storedStatus;
   if (observedGeneration === (object.metadata.generation ?? 0) || snapshot === null) return true;

@@ -12,7 +12,7 @@ import type { GuardSource, ObjectReference } from '../webhook/admission/guard-so
 import { isUnprotected, reviewLocally, type DryRunResult } from './dry-run.ts';
 import { findNextDeletion } from './next-deletion.ts';
 
-/** How long the same pod must be next for deletion before the rollout counts as held up. */
+/** How long the StatefulSet controller must be waiting to delete the same pod before the rollout counts as held up. */
 const HELD_AFTER_MS = 30_000;
 /** The size limit for the message of an Event or a condition. */
 const MAX_MESSAGE_BYTES = 1_024;
@@ -37,9 +37,9 @@ interface PendingDeletion {
 }
 
 /**
- * Finds the rollouts of one guard's StatefulSets that etcd-guard holds up. Any replica may have denied
- * the StatefulSet controller, whose retries can be minutes apart, so counting denials would not work. Instead, the
- * monitor works out which pod the controller wants to delete, and repeats that request as a dry run.
+ * Detects when etcd-guard holds up a rollout of one guard's StatefulSets. Counting denials would not work: another
+ * replica of etcd-guard may have denied the StatefulSet controller, and the controller's retries can be minutes apart.
+ * Instead, the monitor works out which pod the controller wants to delete, and evaluates that request as a dry run.
  */
 export class RolloutMonitor {
   readonly #context: RolloutContext;
@@ -95,7 +95,8 @@ export class RolloutMonitor {
         nullIfUnreadable(this.#context.api.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
       ),
     );
-    // If the first check finds the condition in the stored status, the previous Lease holder has already waited HELD_AFTER_MS.
+    // If the first check finds the condition in the stored status, the replica that wrote the status before has already
+    // waited for HELD_AFTER_MS.
     const isAlreadyOverdue = this.#pending === null && wasHeld;
     return sets.flatMap((set) => {
       const pod = set && findNextDeletion(set, livePods);
@@ -130,9 +131,9 @@ const HELD_REASONS: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason
 };
 
 /**
- * Builds the Progressing=False condition. Returns null if etcd-guard allows the deletion and has not held
- * it up before, since the cause is then elsewhere. `result` is null if the API server does not call the
- * webhook for the pod.
+ * Builds the Progressing=False condition. Returns null if etcd-guard allows the deletion and has not held it up before,
+ * since something else must then be delaying the rollout. `result` is null if the API server does not call the webhook
+ * for the pod.
  */
 function buildProgressingCondition(
   { statefulSet, pod }: PendingDeletion,
@@ -149,7 +150,8 @@ function buildProgressingCondition(
     const reasonOverride = HELD_REASONS[result.reason];
     return { ...buildFalseCondition('RolloutHeldUnverifiable', message), ...reasonOverride };
   }
-  // A dry run does not move leadership, so it can't tell whether that works.
+  // The pod leads, and may go after a hand-off. A dry run does not move leadership, so it can't tell whether the
+  // hand-off would succeed.
   if (result?.successor !== undefined) {
     const message = `${subject}, which still leads. If a hand-off has failed, \`kubectl describe pod ${pod.name} -n ${pod.namespace}\` has the cause. Then ${retry}`;
     return buildFalseCondition('RolloutHeldLeaderProtected', message);

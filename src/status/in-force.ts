@@ -14,7 +14,7 @@ const NO_ANSWER_PATTERN = /^no answer|timed out|no route|does not resolve/;
 
 type FailedAnswer = Exclude<Answer, { readonly kind: 'status' }>;
 
-/** Maps the members' failed answers to a condition reason. The first match wins. */
+/** Maps the members' failed answers to the reason of the InForce condition. The first match wins. */
 const REASONS: readonly (readonly [(answer: FailedAnswer) => boolean, reason: string])[] = [
   [(answer) => isSettingRejected(answer, 'tls'), 'NotInForceTLS'],
   [(answer) => isSettingRejected(answer, 'login'), 'NotInForceLogin'],

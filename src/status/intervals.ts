@@ -69,9 +69,9 @@ const MIN_RENEW_INTERVAL_MS = 60_000;
 const RENEWALS_PER_SECOND = 4;
 
 /**
- * Returns the age at which `lastCheckTime` must be renewed, given the number of objects. Returns Infinity (do not renew) if
- * the last write is recent. With an older CRD the API server prunes the field, and the missing field would otherwise cause a
- * write on every reconcile.
+ * Returns the age at which `lastCheckTime` must be renewed, given the number of objects. Returns Infinity (do not
+ * renew) if the status was written recently. This matters with an older CRD: the API server then prunes
+ * `lastCheckTime`, and the missing field would cause a write on every reconcile.
  */
 export function getStatusMaxAgeMs(objectCount: number, sinceWrittenMs: number): number {
   const renewMs = Math.max(MIN_RENEW_INTERVAL_MS, (objectCount * 1_000) / RENEWALS_PER_SECOND);

@@ -37,8 +37,8 @@ function splitByOrdinal(pods: readonly LivePod[], set: StatefulSet) {
   const start = getFirstOrdinal(set);
   const count = set.spec?.replicas ?? 1;
   const byOrdinal = new Map(pods.map((pod) => [getOrdinal(pod), pod]));
-  // The replica count may be huge, so the lowest ordinals are skipped. A list with one entry more than there are pods
-  // is long enough to show that a pod is missing.
+  // `spec.replicas` may be huge, so the list is limited to the number of pods plus one by skipping the lowest ordinals.
+  // If any ordinal is skipped, the list still has an undefined entry, which shows that a pod is missing.
   const skipped = Math.max(0, count - pods.length - 1);
   const replicas = Array.from({ length: count - skipped }, (_, index) =>
     byOrdinal.get(start + count - 1 - index),

@@ -107,8 +107,8 @@ export async function askMembers(
 ): Promise<RoundResult> {
   const { memberTimeoutMs } = createDeadline(timeoutMs, 0, () => 0);
   const answers = await cluster.etcd.ask(cluster.endpoints, memberTimeoutMs, options);
-  // If the StatefulSet's replicas can't be read, keep expecting the former number of voters. Only the status stores that
-  // number, so a status built after one failed read must not erase it.
+  // If the StatefulSet's replicas can't be read, keep expecting as many voters as the cluster had before. That number
+  // is stored only in the EtcdGuard's status, so a status built after one failed read must not erase it.
   const view = await readCurrentView(
     cluster,
     answers,
@@ -118,6 +118,7 @@ export async function askMembers(
   return { answers, view };
 }
 
+/** Dry-runs the deletion of the pod, and also its eviction if that might get a different verdict. */
 async function dryRunVerdicts(
   pod: PodSnapshot,
   { cluster: { reservations }, protectionGap }: GuardSnapshot,
@@ -126,7 +127,7 @@ async function dryRunVerdicts(
   const { name, nodeName, terminating } = pod;
   const dryRun = async (operation: Operation) => {
     const result = await reviewLocally(pod, operation, dryRunOptions);
-    // If the protection gap lists individual pods, the webhook still reviews their evictions.
+    // If `protectionGap` lists individual pods, only their deletes bypass the webhook; their evictions are reviewed.
     const isReviewed = operation === 'eviction' && protectionGap?.pods !== undefined;
     const { decision, reason, message } = isReviewed
       ? result

@@ -1,8 +1,8 @@
 import { toSentence } from '../text/sentence.ts';
 
 /**
- * The EtcdGuard conditions that are present only while they are False. The problems that they report show neither in a
- * status column nor in a member's health.
+ * The types of the EtcdGuard conditions that report a problem. Each is present in the status only while it is False.
+ * These problems are not visible in the columns of the status table or in a member's health.
  */
 const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set([
   'DataKept',

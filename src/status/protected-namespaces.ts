@@ -41,6 +41,7 @@ export class ProtectedNamespaces {
   readonly #events: NamespaceEvents;
   readonly #namespaces: Informer<CachedNamespace>;
   readonly #queue = new WorkQueue(() => this.#pollScope());
+  /** The selectors of the webhook configuration. Null until the configuration has been read. */
   #scope: WebhookScope | null = null;
   #synced = Promise.withResolvers<void>();
 
@@ -85,7 +86,10 @@ export class ProtectedNamespaces {
     if (this.#isConfigurationMissing) await this.#pollScope();
   }
 
-  /** Returns why deletions of these pods are not reviewed, or null if they are reviewed or that is not known yet. */
+  /**
+   * Returns why deletions of these pods in the namespace `name` are not reviewed. Returns null if they are reviewed, or
+   * if the initial reads have not finished.
+   */
   findProtectionGap(name: string, pods: readonly PodSnapshot[]): ProtectionGap | null {
     if (this.#scope === null || !this.#namespaces.hasSynced) return null;
     const namespace = this.#namespaces.get({ name }) ?? { name, labels: {} };

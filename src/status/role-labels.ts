@@ -21,8 +21,8 @@ export async function syncRoleLabels(
   observedView: ClusterView,
   context: WriteContext,
 ): Promise<void> {
-  // A null view removes all labels. That is needed if the guard is suspended, or else the admission policy that reads
-  // the labels (docs/fallback-policy.md) would still protect the leader.
+  // If the guard is suspended, `view` is null and all labels are removed. Otherwise the admission policy that reads the
+  // labels (docs/fallback-policy.md) would still protect the leader.
   const view = cluster.guard.suspended === true ? null : observedView;
   if (view !== null && (view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed'))
     return;

@@ -85,8 +85,8 @@ const LABEL_CLEANUP_DELAY_MS = 1_000;
 const PENDING_HOOK_INTERVAL_MS = 3_000;
 
 /**
- * A status write makes concurrent reviews conflict. So write at most once a second, and wait
- * briefly after a change, because another reservation may follow.
+ * Reviews write their reservations to the status too, so a status write makes their compare-and-swap fail. So write at
+ * most once a second, and wait briefly after a change, because another reservation may follow.
  */
 const QUEUE_TIMING: QueueTiming = { debounceMs: 100, minIntervalMs: 1_000, concurrency: 8 };
 
@@ -136,7 +136,7 @@ export class StatusReconciler {
 
   /**
    * The number of unprotected pods in each protected namespace: running pods that look like etcd
-   * but have no guard, and guarded pods that don't look like etcd.
+   * but have no guard, and guarded pods that don't look like etcd, for whose deletion the webhook is not called.
    */
   get unguardedPods(): ReadonlyMap<string, number> {
     const counts = new Map(countUnguardedPods(this.#context.guards, this.#pods, this.#namespaces));
@@ -325,18 +325,21 @@ export class StatusReconciler {
   /** Checks the pods' StatefulSets and Services. A failed read leaves the stored condition as it is. */
   async #readWorkloadConditions(
     resolved: ResolvedGuard,
-    unprotected: ProtectionGap | null,
+    protectionGap: ProtectionGap | null,
     { rollouts }: GuardState,
   ): Promise<WorkloadConditions> {
     const stored = getStoredWorkloadConditions(resolved);
     const { snapshot } = resolved;
     if (snapshot === null) return stored;
     const [Progressing, ServiceFound] = await Promise.all([
-      rollouts.check(snapshot, unprotected, stored.Progressing !== null).catch((error: unknown) => {
-        // `rollouts.check` runs a review as a dry run, which reports a failed read as one of these errors, not as an ApiError.
-        const isFailedRead = error instanceof GuardSourceError || error instanceof OutOfTimeError;
-        return isFailedRead ? stored.Progressing : onApiError(stored.Progressing)(error);
-      }),
+      rollouts
+        .check(snapshot, protectionGap, stored.Progressing !== null)
+        .catch((error: unknown) => {
+          // `rollouts.check` runs a review as a dry run, which reports a failed read as one of these errors, not as an
+          // ApiError.
+          const isFailedRead = error instanceof GuardSourceError || error instanceof OutOfTimeError;
+          return isFailedRead ? stored.Progressing : onApiError(stored.Progressing)(error);
+        }),
       readServiceFoundCondition(snapshot, this.#context.reader.api).catch(
         onApiError(stored.ServiceFound),
       ),

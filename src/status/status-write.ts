@@ -38,13 +38,15 @@ interface StatusWrite {
   readonly hasChanges: boolean;
 }
 
-/** A stored lag is updated only if it changes tenfold and the larger value is at least this. */
+/**
+ * A member's stored lag is updated only if it changes tenfold, and the larger of the two values reaches this minimum.
+ */
 const MIN_SIGNIFICANT_LAG = 1_000;
 
 /**
- * Returns the object to write, or null if nothing significant has changed. Lags and ages differ on
- * every reconcile, so they keep their stored values. `lastCheckTime` causes a write only when the
- * stored one needs renewing.
+ * Returns the EtcdGuard with its new status, or null if nothing significant has changed. Members' lags and the
+ * durations in condition messages differ on every reconcile, so they keep their stored values. A new `lastCheckTime`
+ * causes a write only when the stored time is older than `maxStatusAgeMs`.
  */
 export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
   const { object, storedStatus: previous } = update;

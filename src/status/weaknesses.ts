@@ -62,7 +62,7 @@ function toLearnerWeakness(learner: MemberView): Weakness {
 /**
  * The overall health of a cluster when it was last observed. `fine` means that a leader is
  * confirmed, all voters are healthy, the cluster would survive the loss of one voter, and no alarm is active.
- * `unknown` means that the cluster has not been observed yet.
+ * `unknown` means that the cluster has not been observed yet, and `trouble` is any other state.
  */
 export type OverallHealth = 'trouble' | 'unknown' | 'fine';
 

@@ -17,8 +17,8 @@ interface LogOutputOptions {
 const MAX_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /**
- * Writes log lines to a stream that may stall, for example when a node's disk hangs. It buffers up to a limit
- * and then drops the oldest lines; the stream's own buffer would grow until the heap is full.
+ * Writes log lines to a stream that may stall, for example when a node's disk hangs. It buffers up to a limit and then
+ * drops the oldest lines. Without this class, the stream's own buffer would grow until the heap is full.
  */
 export class LogOutput {
   readonly #stream: LogStream;
@@ -51,13 +51,13 @@ export class LogOutput {
   write(line: string): void {
     const bytes = Buffer.from(line);
     // A line larger than the buffer would evict all others and then be dropped itself.
-    if (this.#blocked && bytes.length > this.#maxBufferBytes) return this.#drop();
+    if (this.#blocked && bytes.length > this.#maxBufferBytes) return this.#recordDroppedLine();
     this.#buffer.push(bytes);
     this.#bytes += bytes.length;
     this.#flush();
     while (this.#bytes > this.#maxBufferBytes) {
       this.#takeOldest();
-      this.#drop();
+      this.#recordDroppedLine();
     }
   }
 
@@ -75,7 +75,7 @@ export class LogOutput {
     if (!this.#blocked && this.#droppedLines > 0) this.#writeNotice();
     while (!this.#blocked && this.#buffer.length > 0) {
       this.#blocked = !this.#stream.write(this.#takeOldest(), (error) => {
-        if (error) this.#drop();
+        if (error) this.#recordDroppedLine();
       });
     }
     if (this.#buffer.length > 0) return;
@@ -97,7 +97,7 @@ export class LogOutput {
     return bytes;
   }
 
-  #drop(): void {
+  #recordDroppedLine(): void {
     this.#droppedLines += 1;
     this.#options.onDropped(1);
   }

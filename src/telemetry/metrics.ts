@@ -16,6 +16,9 @@ import {
 /** The namespace and name of a guard. */
 type GuardRef = Pick<Guard, 'namespace' | 'name'>;
 
+/** The metric labels that identify a guard. */
+type GuardLabels = typeof NO_GUARD;
+
 /** One answered review. */
 interface AdmissionRecord {
   readonly operation: Operation;
@@ -51,9 +54,12 @@ export interface GuardGauges extends GuardRef {
 
 /** The last observed state of an etcd cluster. */
 interface ClusterGauges extends Pick<ClusterView, 'members'> {
-  readonly labels: typeof NO_GUARD;
-  /** The number of voters to report with health `unknown`: all of the last agreed member list while no list is agreed on, otherwise 0. */
-  readonly formerVoters: number;
+  readonly labels: GuardLabels;
+  /**
+   * The number of voters to report with health `unknown`. It is 0 while a quorum agrees on a member list, and otherwise
+   * the number of voters in the last list that a quorum agreed on.
+   */
+  readonly unknownVoters: number;
   readonly disruptionsAllowed: number;
   readonly hasLeader: boolean;
   /** The active alarms, or null if they are unknown because no member list is agreed on. */
@@ -241,7 +247,7 @@ export class Metrics implements EtcdRequestObserver {
     this.#clusters.set(getGuardKey(guard), {
       labels,
       members: view.members,
-      formerVoters: isAgreed
+      unknownVoters: isAgreed
         ? 0
         : ((lastKnownVoters === undefined ? lastAgreedVoters : lastKnownVoters) ?? 0),
       disruptionsAllowed: countAllowedDisruptions(view),
@@ -255,9 +261,9 @@ export class Metrics implements EtcdRequestObserver {
   #updateClusterGauges(): void {
     const { voters, learnerInSync, hasLeader, disruptionsAllowed } = this.#metrics;
     for (const gauge of [voters, learnerInSync, hasLeader, disruptionsAllowed]) gauge.reset();
-    for (const { labels, members, formerVoters, ...gauges } of this.#clusters.values()) {
+    for (const { labels, members, unknownVoters, ...gauges } of this.#clusters.values()) {
       for (const health of METRICS.voters.labels.health) {
-        voters.set({ ...labels, health }, health === 'unknown' ? formerVoters : 0);
+        voters.set({ ...labels, health }, health === 'unknown' ? unknownVoters : 0);
       }
       for (const { pods, id, learner, health } of members) {
         const member = pods[0] ?? id;
@@ -349,7 +355,7 @@ const BAD_REQUEST = {
 };
 
 /** Returns the label values that identify a guard. */
-export function getGuardLabels(guard: GuardRef | null): typeof NO_GUARD {
+export function getGuardLabels(guard: GuardRef | null): GuardLabels {
   return guard === null ? NO_GUARD : { namespace: guard.namespace, guard: guard.name };
 }
 

@@ -59,7 +59,7 @@ export function escapeJsonControls(json: string): string {
   );
 }
 
-/** Escapes control characters in a YAML text. They must occur only inside double-quoted strings. */
+/** Escapes control characters in a YAML text. The text may contain them only inside double-quoted strings. */
 export function escapeYamlControls(yaml: string): string {
   return yaml.replaceAll(CONTROLS_WITHIN_LINES, (controls) =>
     // YAML escapes are code points, not surrogate pairs.

@@ -85,9 +85,9 @@ export async function keepsDataOn(
 }
 
 /**
- * True if the pod is already certain to lose its data because one of its claims is deleted. A loss that is only possible
- * is enough to leave the member out of the remaining voters (`PodFacts.dataAtRisk`), but is no reason to allow deleting
- * its data.
+ * True if the pod is already certain to lose its data because one of its claims is being deleted. A possible loss
+ * returns false: it is enough to leave the member out of the remaining voters (`PodFacts.dataAtRisk`), but is no reason
+ * to allow deleting the member's data.
  */
 export async function isAlreadyLosingData({
   pod,
@@ -96,8 +96,8 @@ export async function isAlreadyLosingData({
   remainingMs,
 }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
-  // A claim that would only be garbage-collected with its owner is not lost yet, because this review decides whether it
-  // may be deleted.
+  // Ignore claims that would only be garbage-collected with their owner. Such a claim is not lost yet, because this
+  // review decides whether it may be deleted.
   const states = [...(await readClaimStates(api, pod, port, remainingMs))];
   const claimStates = new Map(states.filter(([, state]) => state?.isDeletedWithOwner !== true));
   const data = await readCurrentDataRetention(

@@ -21,7 +21,8 @@ import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation 
  * what to do next. An allowed deletion of a claim that holds data gets a warning about the loss.
  */
 export function formatVerdict({ kind, reason, evaluation, overriddenReason }: ClaimDecision) {
-  // etcd's operator is allowed a deletion that other callers are denied, and gets the denial as a warning.
+  // `overriddenReason` is set if the deletion is allowed only because the caller is etcd's operator. The operator gets
+  // the text of the denial as a warning.
   if (overriddenReason !== undefined) {
     const warning = formatOperatorWarning(
       formatContent(MESSAGES[overriddenReason](evaluation), evaluation),
@@ -45,6 +46,7 @@ function formatContent(content: string | DenialParts, { situation }: ClaimEvalua
 
 const NOT_IN_FORCE = 'its EtcdGuard has never reached a quorum of this etcd';
 
+/** A deletion that is allowed for one of these reasons destroys a member's data, so the caller gets a warning. */
 const DATA_LOSS_REASONS: ReadonlySet<ClaimReason> = new Set([
   'Unverifiable',
   'Suspended',
@@ -190,6 +192,7 @@ function describeLastCopy(evaluation: ClaimEvaluation): DenialParts | null {
 /** Explains why a member that reports no status still counts as in use. Returns an empty string for other members. */
 function describeUnreachable(evaluation: ClaimEvaluation): string {
   const [member] = evaluation.members;
+  // `lag` is null if the member did not answer.
   if (member?.lag !== null || !isPodReady(evaluation)) return '';
   return `etcd-guard can't talk to it (${member.why}), but its pod is Ready, so it may be serving clients.`;
 }

@@ -85,7 +85,7 @@ export async function readClaim(
     !isJobPod(pod) && findSelectingGuards(guardObjects, pod).length > 0;
   const pods = await listMountingPods(request, { selectors, isGuarded }, reader.api, remainingMs);
   if (pods.length > 0) return readUsedClaim(pods, context);
-  // While a StatefulSet replaces a pod, its claim is as much in use as before.
+  // A claim still counts as in use while its StatefulSet is replacing the pod.
   const nextPod = await readPodFromTemplate(namespace, name, reader.api, remainingMs);
   return nextPod === null ? readUnusedClaim(context) : readUsedClaim([nextPod], context);
 }
@@ -95,9 +95,11 @@ async function readUsedClaim(
   context: ReadContext,
 ): Promise<ClaimSnapshot> {
   const { request, reader } = context;
-  const uses = (await Promise.all(mountingPods.map((pod) => findDataUses(pod, context)))).flat();
-  const guards = [...new Map(uses.map(({ guard }) => [guard.object, guard])).values()];
-  const pods = [...new Set(uses.map(({ pod }) => pod))];
+  const pairs = (
+    await Promise.all(mountingPods.map((pod) => findGuardsWithDataOnClaim(pod, context)))
+  ).flat();
+  const guards = [...new Map(pairs.map(({ guard }) => [guard.object, guard])).values()];
+  const pods = [...new Set(pairs.map(({ pod }) => pod))];
   const [guard] = guards;
   const [pod] = pods;
   if (guard === undefined || pod === undefined) return NOT_GUARDED;
@@ -156,22 +158,22 @@ async function readTemplateUpdate(
 }
 
 /**
- * Returns a pair of guard and pod for each guard that selects the pod and according to whose spec the pod keeps etcd data
- * on the claim.
+ * Checks, for each guard that selects the pod, whether the pod keeps etcd data on the claim according to that guard's
+ * spec. Returns a `{ guard, pod }` pair for each guard for which it does.
  */
-async function findDataUses(
+async function findGuardsWithDataOnClaim(
   pod: LivePod,
   { request, reader, guardObjects, remainingMs }: ReadContext,
 ) {
   const guards = findSelectingGuards(guardObjects, pod);
-  const uses = guards.map(async (guard) => {
+  const pairs = guards.map(async (guard) => {
     // An invalid guard has no port to find etcd's container by, so the defaults are used.
     const spec = guard.guard?.spec ?? DEFAULT_SPEC;
     return (await keepsDataOn(request.name, { pod, spec, api: reader.api, remainingMs }))
       ? [{ guard, pod }]
       : [];
   });
-  return (await Promise.all(uses)).flat();
+  return (await Promise.all(pairs)).flat();
 }
 
 /** Reads a claim that no guarded pod uses. The claim still holds a member's data if an EtcdGuard lists it in `status.volumes`. */
@@ -213,7 +215,9 @@ async function isNoLongerGuarded(
   return pod !== null && findSelectingGuards(guardObjects, pod).length === 0;
 }
 
-/** Reads the guard's pods, and returns its cluster with the claim as the target of a reservation. */
+/**
+ * Reads the guard's pods and returns its cluster. A reservation made through that cluster is recorded for the claim.
+ */
 async function resolveGuard(
   { object }: GuardCandidate,
   pod: string,

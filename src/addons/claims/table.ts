@@ -72,7 +72,7 @@ export interface ClaimEvaluation {
   readonly members: readonly MemberView[];
   /** Healthy voters that would keep their data. */
   readonly remainingHealthyVoters: readonly MemberView[];
-  /** Why the remaining voters could not prove that they have all data. Empty if they did, or did not have to. */
+  /** Why the remaining voters could not prove that they have all data. Empty if they proved it, or did not have to. */
   readonly proofFailure: string;
   /** Why the claim may hold the last good copy although a quorum answers; null if nothing suggests that. */
   readonly lastCopyRisk: LastCopyRisk | null;
@@ -99,6 +99,7 @@ interface Row {
   readonly applies: (evaluation: ClaimEvaluation) => boolean | QueryStep | ProofStep;
 }
 
+/** Tells the caller to query etcd's members and then to call `decideClaim` again. */
 const QUERY_STEP: QueryStep = { kind: 'ask' };
 
 /**
@@ -205,7 +206,7 @@ export const ROWS: readonly Row[] = [
     kind: 'deny',
     applies: (evaluation) =>
       isPodReady(evaluation) ||
-      evaluation.members.some((member) => !member.learner && isInUse(member, evaluation.view)),
+      evaluation.members.some((member) => !member.learner && isServing(member, evaluation.view)),
   },
   {
     reason: 'Unverifiable',
@@ -241,7 +242,10 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
   throw new Error('the last row applies to everything');
 }
 
-/** True if etcd's operator might still need the claim, because the pods of that etcd might be absent only for a moment. */
+/**
+ * True if a custom resource owns the claim and the caller is not the garbage collector under `shutdown: Allow`. etcd's
+ * operator might then still need the claim, because the etcd's pods might be absent only for a moment.
+ */
 function isKeptForOperator(situation: ClaimSituation): boolean {
   return situation.claim.customOwner !== undefined && !isGarbageCollectionAllowed(situation);
 }
@@ -335,8 +339,8 @@ function isUnverifiable({ situation, view }: ClaimEvaluation): boolean | QuerySt
 }
 
 /**
- * True if too few healthy voters would keep their data. Lag alone causes a denial only after a linearizable read has
- * confirmed it.
+ * True if too few healthy voters would keep their data. If the lagging voters would make up the difference, asks for a
+ * proof first: a voter that serves the linearizable read no longer counts as lagging.
  */
 function hasTooFewVoters(evaluation: ClaimEvaluation): boolean | ProofStep {
   const { situation, view, remainingHealthyVoters } = evaluation;
@@ -363,7 +367,7 @@ function getLaggingVoters({ view, members }: ClaimEvaluation): readonly MemberVi
  * True if the member is serving. That includes a member whose pod is about to be deleted: it works until then, and the
  * writes that it acknowledges would be lost.
  */
-function isInUse(member: MemberView, view: ClusterView | null): boolean {
+function isServing(member: MemberView, view: ClusterView | null): boolean {
   const { health, isOnlyLagging, disruptionReason, why, lag } = member;
   // The member answers (it has a lag), and counts as unhealthy only because its pod is terminating or reserved.
   const servesUntilDeleted = lag !== null && disruptionReason !== null && why === disruptionReason;

@@ -63,8 +63,13 @@ export function serveCluster(
       reportFailure(toObjectRequest(request), error, reporter);
       const explanation = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${message ?? INTERNAL_ERROR_MESSAGE}`;
       // Deny only if the claim appears to be etcd's: a failure of etcd-guard must not block other workloads' claims.
-      const isRecorded = context.isRecordedVolume(request.namespace, request.claimUid ?? '');
-      return isRecorded || isLabelledAsEtcd(request.labels) || ETCD_CLAIM_NAME.test(request.name)
+      const isListedInGuardStatus = context.isRecordedVolume(
+        request.namespace,
+        request.claimUid ?? '',
+      );
+      return isListedInGuardStatus ||
+        isLabelledAsEtcd(request.labels) ||
+        ETCD_CLAIM_NAME.test(request.name)
         ? denied(reviewId, { operation: 'delete', message: toSingleLine(explanation) })
         : allowed(reviewId, { warnings: [explanation] });
     },

@@ -42,7 +42,10 @@ function parseCertificates(text: string): Certificates {
   return blocks.flatMap((block) => tryParse(() => new X509Certificate(block)) ?? []);
 }
 
-/** Parses the certificates of a namespace in steps, so that a search of them does not hold up reviews. */
+/**
+ * Parses and caches the certificates of a namespace, yielding to the event loop regularly, so that a later search for a
+ * certificate does not block reviews.
+ */
 export async function preloadCertificates(namespaceData: NamespaceData): Promise<void> {
   let stepStartMs = performance.now();
   for (const source of listAllKeys(namespaceData)) {
@@ -108,7 +111,9 @@ export function isSignedBy([first, ...others]: Certificates, authorities: Certif
 
 /** A certificate and its private key, both in one Secret. */
 export interface KeyPair {
+  /** Where the certificate is stored: the Secret and the data key. */
   readonly cert: KeySource;
+  /** Where the private key is stored. */
   readonly key: KeySource;
   readonly certificate: X509Certificate;
 }

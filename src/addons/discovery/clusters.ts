@@ -21,7 +21,10 @@ export interface DiscoveredCluster {
   readonly selector: LabelSelector | null;
 }
 
-/** Finds the etcd clusters among all pods of one namespace, sorted by name. `services` are the Services of operators' pods. */
+/**
+ * Finds the etcd clusters among all pods of one namespace, sorted by name. `services` are the headless Services of the
+ * etcd pods that an operator manages.
+ */
 export function findClusters(
   pods: readonly Pod[],
   configMaps: ConfigMaps,
@@ -129,8 +132,8 @@ function hasNoWorkloadOwner({ pod, owner }: Member): boolean {
 }
 
 /**
- * Compares only stable labels. The role label that etcd-guard sets differs between members of one
- * cluster.
+ * True if the second pod has the labels of the first. Labels that differ between the members of one cluster, such as
+ * the role label that etcd-guard sets, are ignored.
  */
 function haveSameLabels({ pod }: Member, { pod: other }: Member): boolean {
   return getStableKeys([pod.labels]).every((key) => other.labels[key] === pod.labels[key]);
@@ -222,10 +225,12 @@ function listRequirements(memberLabels: readonly Labels[], otherPodLabels: reado
   const sharedKeys = getStableKeys(memberLabels).filter(
     (key) => getValues(key).length === memberLabels.length,
   );
-  const foreignKeys = getStableKeys(otherPodLabels).filter((key) => getValues(key).length === 0);
+  const otherPodsOnlyKeys = getStableKeys(otherPodLabels).filter(
+    (key) => getValues(key).length === 0,
+  );
   return [
     ...sharedKeys.map((key) => requireIn(key, getValues(key))),
-    ...foreignKeys.map(requireAbsent),
+    ...otherPodsOnlyKeys.map(requireAbsent),
   ];
 }
 

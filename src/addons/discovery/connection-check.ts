@@ -14,7 +14,10 @@ export type ConnectionTestResult =
   | {
       readonly kind: 'reached';
       readonly voters: number;
-      /** The host names of listed voters that seem to run nowhere. They may still belong to another etcd's pods. */
+      /**
+       * The host names of voters that are in the member list but seem to run nowhere. Such a voter may still run in a
+       * pod that was discovered as part of another etcd.
+       */
       readonly absentVoters?: readonly string[];
       /** The number of pods that the test queried. The test lists the pods itself, so the caller's count might be older. */
       readonly podCount?: number;
@@ -28,7 +31,7 @@ export type ConnectionTestResult =
 
 export const NOT_TESTED: ConnectionTestResult = { kind: 'inconclusive', message: '' };
 
-/** Tests the connection to a cluster as an EtcdGuard with these `spec.members` would make it. */
+/** Tries to connect to a cluster in the same way as an EtcdGuard with these `spec.members` would. */
 export type ConnectionTest = (
   etcd: DiscoveredCluster,
   members: MembersSpec,
@@ -37,8 +40,8 @@ export type ConnectionTest = (
 const READ_TIMEOUT_MS = 5_000;
 
 /**
- * Returns a connection test for an EtcdGuard with these labels. Members get the same timeout as in
- * a review that may take `timeoutMs`.
+ * Returns a connection test for an EtcdGuard with these labels. Each member has as long to answer as it would in a
+ * review whose overall timeout is `timeoutMs`.
  */
 export function createConnectionTest(
   reader: ClusterReader,
@@ -46,7 +49,8 @@ export function createConnectionTest(
   labels = {},
 ): ConnectionTest {
   return async ({ name, namespace, selector }, members) => {
-    // Connections are cached by uid. A random uid keeps concurrent tests from closing each other's connections.
+    // Connections are cached by the EtcdGuard's uid. A random uid keeps concurrent tests from closing each other's
+    // connections.
     const metadata = { name, namespace, labels, uid: randomUUID(), resourceVersion: '0' };
     const guard = { metadata, spec: { selector, members } };
     const { cluster } = await reader.resolve(guard, () => READ_TIMEOUT_MS);

@@ -4,7 +4,7 @@ import type { KeySource } from '../../pods/mounted-file.ts';
 /** `spec.members` of an EtcdGuard. */
 export type MembersSpec = GuardSpec['members'];
 
-/** A fragment of the connection settings of an EtcdGuard. */
+/** A part of an EtcdGuard's connection settings, such as those for TLS, that discovery derived from an etcd's pods. */
 export interface SpecFragment<Spec = MembersSpec> {
   readonly spec: Partial<Spec>;
   /** Notes to show to the user. */

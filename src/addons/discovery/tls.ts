@@ -77,8 +77,8 @@ export function deriveTlsFromMounts(
     authorities: parseStoredCertificates(ca, namespaceData),
   });
   return mergeFragments(
-    useCa(ca, namespaceData),
-    best === undefined ? buildFragment() : useKeyPair(best),
+    buildCaFragment(ca, namespaceData),
+    best === undefined ? buildFragment() : buildKeyPairFragment(best),
   );
 }
 
@@ -94,12 +94,14 @@ function deriveTlsFromEtcdctl(
   const [ca, cert, key] = ['cacert', 'cert', 'key'].map((option) =>
     findFileSource(option, etcdctl, namespaceData),
   );
-  const server = isOn('insecure-skip-tls-verify') ? SELF_SIGNED : ca && useCa(ca, namespaceData);
+  const server = isOn('insecure-skip-tls-verify')
+    ? SELF_SIGNED
+    : ca && buildCaFragment(ca, namespaceData);
   const file = getValue('cert');
   const note = `client certificate from Secret ${cert?.name}, which etcdctl in its pods has`;
   const client =
     cert && key?.kind === 'Secret'
-      ? useClientCert(cert, key, note)
+      ? buildClientCertFragment(cert, key, note)
       : buildUnstoredFileFragment(file);
   return mergeFragments(
     server ?? buildUnstoredFileFragment(getValue('cacert')),
@@ -132,7 +134,7 @@ function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFrag
     hostnames: names,
     memberCertificates,
   });
-  if (best !== undefined) return useKeyPair(best);
+  if (best !== undefined) return buildKeyPairFragment(best);
   const details = problems.length === 0 ? '' : ` (${problems.join(', ')})`;
   const nameClause = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
   return buildIncompleteFragment(
@@ -140,7 +142,10 @@ function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFrag
   );
 }
 
-/** Falls back to the members' server certificate, which is usually valid for clients too. */
+/**
+ * Falls back to the members' server certificate, which is usually valid for clients too. `unreadableSource` tells the
+ * user what could not be read in the search for a client certificate.
+ */
 function useServerCertAsClient(
   member: Member,
   namespaceData: NamespaceData,
@@ -154,16 +159,16 @@ function useServerCertAsClient(
     );
   }
   const note = `client certificate from Secret ${cert.name}, the members' own, since ${unreadableSource} can't be read from here: it may be for servers only`;
-  return useClientCert(cert, key, note);
+  return buildClientCertFragment(cert, key, note);
 }
 
-function useKeyPair({ cert, key, certificate }: KeyPair): TlsFragment {
+function buildKeyPairFragment({ cert, key, certificate }: KeyPair): TlsFragment {
   const subject = getSubject(certificate).replaceAll('\n', ', ') || 'without a subject';
   const note = `client certificate ${subject} from Secret ${cert.name}, valid until ${formatExpiryDate(certificate)}`;
-  return useClientCert(cert, key, note);
+  return buildClientCertFragment(cert, key, note);
 }
 
-function useClientCert(cert: KeySource, key: KeySource, note: string): TlsFragment {
+function buildClientCertFragment(cert: KeySource, key: KeySource, note: string): TlsFragment {
   return buildFragment({ cert: toReference(cert), keySecret: toKeyReference(key) }, note);
 }
 
@@ -185,12 +190,12 @@ function deriveServerTrust(member: Member, namespaceData: NamespaceData): TlsFra
   }
   const serverName = certificate && findServerName(certificate, member);
   return mergeFragments(
-    useCa(ca, namespaceData),
+    buildCaFragment(ca, namespaceData),
     buildFragment(serverName === undefined ? {} : { serverName }),
   );
 }
 
-function useCa(ca: KeySource, namespaceData: NamespaceData): TlsFragment {
+function buildCaFragment(ca: KeySource, namespaceData: NamespaceData): TlsFragment {
   const note = `Secret ${ca.name} has the private key of the CA, too, which the guard then may read: put the certificate alone into another Secret, and run init again`;
   return buildFragment(
     { ca: toReference(ca) },
@@ -199,7 +204,7 @@ function useCa(ca: KeySource, namespaceData: NamespaceData): TlsFragment {
 }
 
 /**
- * Finds the CA that signed the member's certificate, usually its trusted CA. Prefers a copy that is
+ * Finds the CA that signed the member's certificate, usually the one in `--trusted-ca-file`. Prefers a copy that is
  * stored without the CA's private key.
  */
 function findCaSource(member: Member, serverCert: KeySource | null, namespaceData: NamespaceData) {

@@ -20,8 +20,12 @@ import { getFactsByName, getTargetFacts, isJobPod } from '../../kubernetes/membe
 /** If this process was busy for this long during a round, a member's timeout may be the fault of this process. */
 const BUSY_THRESHOLD_MS = 1_000;
 
+/** The placeholder for the pod's name when no pod is under review. No pod has the empty name. */
+const NO_POD = '';
+
 export interface FileSourceContext {
   readonly connect: (settings: ConnectionSettings) => EtcdCluster;
+  /** Returns the total time for which this process has been busy. */
   readonly activeMs: ActiveMs;
   /** Called with the cluster view after each complete round. */
   readonly onView: (guard: Guard, view: ClusterView) => void;
@@ -35,7 +39,7 @@ export interface FileGuard {
   readonly etcd: EtcdCluster;
   /**
    * The names of other guards whose `addresses` list one of this guard's pods. Guards that overlap only by selector are
-   * not included, because finding them would take the pods' labels.
+   * not included, because finding them would require the pods' labels.
    */
   readonly overlappingGuards: readonly string[];
   /** Returns the guarded cluster for a review of this pod, or for no particular pod if null. */
@@ -99,6 +103,7 @@ export class FileSource implements GuardSource {
   }
 }
 
+/** Lists the guard's pods as `namespace/name`, each with the name of the guard. */
 function listPods({ document: { metadata, spec } }: LoadedGuard) {
   const pods = Object.keys(spec.members.addresses);
   return pods.map((pod) => ({ pod: `${metadata.namespace}/${pod}`, guardName: metadata.name }));
@@ -135,8 +140,7 @@ function buildFileGuard(
   );
   const endpoints = pods.map(({ name, address }) => ({ pod: name, address }));
   const buildCurrentView = (answers: ReadonlyMap<string, Answer>): ClusterView => {
-    // There is no target pod here, and no pod has the empty name.
-    const { reservations } = ledger.read('');
+    const { reservations } = ledger.read(NO_POD);
     return buildClusterView({ guard, pods, reservations }, answers);
   };
   return {
@@ -145,7 +149,7 @@ function buildFileGuard(
     loaded,
     etcd,
     getCluster(pod) {
-      const { version, readAt, reservations } = ledger.read(pod ?? '');
+      const { version, readAt, reservations } = ledger.read(pod ?? NO_POD);
       const activeMsAtStart = context.activeMs();
       const hasAddress = pod === null || Object.hasOwn(spec.members.addresses, pod);
       const podsWithoutAddress = hasAddress ? [] : [buildPodFacts(pod, null)];
@@ -156,20 +160,20 @@ function buildFileGuard(
         endpoints,
         pods: podsWithoutAddress.length === 0 ? pods : [...pods, ...podsWithoutAddress],
         reserve: async (entry: NewReservation) => {
-          const release = ledger.reserve(pod ?? '', version, entry);
+          const release = ledger.reserve(pod ?? NO_POD, version, entry);
           return release === 'conflict' ? release : { release: async () => release() };
         },
         confirmReservation: async () =>
-          ledger.confirm(pod ?? '', readAt) ? 'persisted' : 'conflict',
+          ledger.confirm(pod ?? NO_POD, readAt) ? 'persisted' : 'conflict',
         endReservations(answers, view) {
-          // A member that timed out while this process was busy may be up. Counting it as down
-          // would end its reservation too early.
+          // A reservation ends once its member has been silent and is healthy again. A member that timed out while this
+          // process was busy may have been up all along, so counting it as silent would end its reservation too early.
           const allAnswered = ![...answers.values()].some(({ kind }) => kind === 'silent');
           const isReliable =
             allAnswered || context.activeMs() - activeMsAtStart < BUSY_THRESHOLD_MS;
-          const getState =
+          const getMemberState =
             ledger.size > 0 && isReliable ? classifyMembers(answers, pods, guard) : null;
-          const ended = getState !== null && ledger.observe(readAt, getState);
+          const ended = getMemberState !== null && ledger.observe(readAt, getMemberState);
           context.onView(guard, ended ? buildCurrentView(answers) : view);
           return ended;
         },
@@ -185,8 +189,8 @@ function buildPodFacts(name: string, address: string | null): PodFacts {
 }
 
 /**
- * Returns a function that gives the state of a pod's member: silent, a healthy voter (ignoring
- * reservations), or other.
+ * Returns a function that gives the state of a pod's member: `silent`, `healthy` for a healthy voter (ignoring
+ * reservations), or else `inconclusive`.
  */
 function classifyMembers(
   answers: ReadonlyMap<string, Answer>,

@@ -20,8 +20,8 @@ interface MemoryReservation {
   /** The logical time at which the reservation was made. Logical time is a counter that orders the events of one ledger. */
   readonly createdAt: number;
   /**
-   * Logical time at which the member was first seen silent. Once it is a healthy voter again, the
-   * deletion is complete.
+   * The logical time at which the member was first seen silent, or null if it has not been. Once a silent member is a
+   * healthy voter again, it has restarted and the reservation ends.
    */
   silentAt: number | null;
   /** Logical time at which another request was last allowed under this reservation. If set, the reservation can't be released. */
@@ -67,8 +67,8 @@ export class MemoryLedger {
 
   /**
    * Adds a reservation and returns a function that releases it, or `conflict` if the version is
-   * stale. Releasing restores the entry that was replaced, because a request may have been allowed
-   * under it.
+   * stale. If the new reservation replaced an earlier one, releasing restores the earlier one, because a request may
+   * have been allowed under that reservation.
    */
   reserve(pod: string, version: number, entry: NewReservation): (() => void) | 'conflict' {
     if (version !== this.#version) return 'conflict';

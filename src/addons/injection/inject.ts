@@ -14,7 +14,7 @@ export type InjectedFile = Injection['files'][number];
 
 /** The label with which a pod opts in to injection. */
 export const OPT_IN = { label: 'etcd-guard.io/inject', value: 'enabled' } as const;
-/** The label that marks pods that were injected. */
+/** The label that marks pods into which something was injected. */
 const INJECTED_LABEL = 'etcd-guard.io/injected';
 /** The pod condition that the readiness gate waits for. */
 export const IN_SYNC_CONDITION = 'etcd-guard.io/InSync';
@@ -110,6 +110,7 @@ function injectGracePeriod(spec: PodSpec, minimum: number | undefined): FeatureR
 function addInjectedLabel({ labels }: Metadata): readonly PatchOperation[] {
   const path = '/metadata/labels';
   if (labels === undefined) return [{ op: 'add', path, value: { [INJECTED_LABEL]: 'true' } }];
+  // A JSON Pointer escapes a slash as `~1`.
   const key = INJECTED_LABEL.replace('/', '~1');
   return [{ op: 'add', path: `${path}/${key}`, value: 'true' }];
 }
@@ -152,12 +153,14 @@ function injectFiles(spec: PodSpec, files: readonly InjectedFile[]): FeatureResu
   };
 }
 
+/** Returns the volume's entry in `MountPlan.configMapsByVolume`. */
 function toVolumeEntry({ name, configMap }: Volume): [name: string, configMap: string] {
   // A volume with `items` selects or renames keys, so its content differs from the whole ConfigMap.
   const hasAllKeys = (configMap?.items ?? []).length === 0;
   return [name, hasAllKeys ? (configMap?.name ?? '') : ''];
 }
 
+/** Adds the volume and the mounts for one file to `plan`. */
 function planFile(file: InjectedFile, plan: MountPlan): Omit<FeatureResult, 'operations'> {
   const { configMap, mountPath, inInitContainers } = file;
   const name = getVolumeName(configMap);

@@ -13,7 +13,7 @@ export type Actor =
   | { readonly kind: 'User' | 'Group'; readonly name: string }
   | { readonly kind: 'ServiceAccount'; readonly namespace: string; readonly name: string };
 
-/** An ExclusiveLock: only the listed actors may change objects that match the selector. */
+/** An ExclusiveLock: only the actors listed in `exclusive` may change objects that match the selector. */
 export interface Lock {
   readonly namespace: string;
   readonly name: string;

@@ -42,6 +42,7 @@ export async function listObjects(
 function buildLockReport(object: KubernetesObject, nowMs: number): ObjectReport {
   const parsed = parseLock(object);
   const { namespace, name, enforced, status } = parsed;
+  // `enforced` is the parsed spec, or null if the spec is too invalid to enforce.
   const untilMs = enforced?.untilMs ?? null;
   return {
     kind: KIND,

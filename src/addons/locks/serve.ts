@@ -28,6 +28,7 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
   };
 }
 
+/** Returns the warning for an ExclusiveLock that is written while locks are not enforced. Null for other kinds. */
 function warnIfLock({ kind }: Json): string | null {
   return kind === 'ExclusiveLock'
     ? `the lock has no effect: ${describeInstallStep('exclusive-locks')}`

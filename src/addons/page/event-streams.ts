@@ -1,7 +1,7 @@
 import type { Request, Response } from 'express';
 import { formatQuery, type PageQuery } from './query.ts';
 
-/** The markup of the page's live parts, by element id. */
+/** The HTML of the parts of the status page that update without a reload, by element id. */
 type Parts = Readonly<Record<string, string>>;
 
 /** Updates are batched at this interval, because under load the decisions change constantly. */

@@ -27,6 +27,7 @@ export function renderGuardCard(guard: ListedGuard, lastResult: ObservationResul
 
 const HEALTH_LABELS = { fine: 'Healthy', trouble: 'Needs attention', unknown: 'Not seen yet' };
 
+/** The page's script announces changes of the attribute `data-news` to screen readers. */
 function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | null): Html {
   const key = toObjectKey(guard);
   const id = `guard-${key}`;
@@ -83,6 +84,7 @@ function buildContent(guard: ListedGuard, lastResult: ObservationResult | null):
   }
   const { observation, failure } = lastResult;
   if (observation !== null) return buildObservedContent(observation);
+  // With neither an observation nor a failure, the guard has been deleted.
   return failure === null
     ? { health: 'unknown', stateText: 'This guard has gone.' }
     : { health: 'trouble', stateText: `It can't be looked at: ${failure}` };

@@ -24,7 +24,9 @@ interface CacheEntry {
   last: ObservationResult | null;
   /** The conditions of the last successful observation. */
   conditions: readonly ConditionTransition[];
+  /** When the last observation started, by `performance.now()`; -Infinity before the first. */
   startedAt: number;
+  /** The observation that is queued or in progress, if any. */
   running: Promise<void> | null;
 }
 

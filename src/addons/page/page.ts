@@ -39,6 +39,7 @@ export const CONTENT_SECURITY_POLICY = [
 const STYLE_ELEMENT = trustMarkup(`<style>${STYLE}</style>`);
 const SCRIPT_ELEMENT = trustMarkup(`<script>${SCRIPT}</script>`);
 
+/** Renders the HTML document of the status page. */
 export function renderPage(
   { version, replica, query, unready }: PageFrame,
   { summary, guards, nodes, decisions }: LiveParts,

@@ -1,6 +1,9 @@
 /**
  * The script that the status page runs in the browser. It applies updates from the event stream and shows a warning when they stop.
  * Without the script the page is complete but static.
+ *
+ * An update maps element ids to their new HTML. When an update changes an element's `data-news` attribute, the new text
+ * is announced to screen readers. The state of the stream is `still` until the first update, then `live` or `stale`.
  */
 export const SCRIPT = `(() => {
   'use strict';

@@ -132,7 +132,7 @@ class StatusPage {
     };
   }
 
-  /** Returns the nodes from the last observations of these guards. */
+  /** Returns whether each node can be drained, according to the last observations of these guards. */
   #getNodes(guards: readonly ListedGuard[]): readonly NodeDrainVerdict[] {
     return groupByNode(guards.flatMap((guard) => this.#observations.get(guard)?.observation ?? []));
   }

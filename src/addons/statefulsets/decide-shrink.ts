@@ -120,8 +120,8 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
 }
 
 /**
- * True if the request deletes claims that might hold data. A claim holds data even while its pod does not run. False if the
- * StatefulSet already has 0 replicas, because deleting the claims directly would then only cause a warning too.
+ * True if the request deletes claims that might hold data. A claim holds data even while its pod does not run. False if
+ * the StatefulSet already has 0 replicas: etcd-guard then allows even a direct deletion of the claims, with a warning.
  */
 function mayDeleteData({ deletesClaims, from, guards }: Shrink, view: ClusterView): boolean {
   const hasSeenEtcd = guards[0].neverSawQuorum !== true || view.leader.kind === 'leaderless';
@@ -150,12 +150,12 @@ function decideByVoters(
       votersLosingData.length === 0
         ? ''
         : ` besides ${formatNames(votersLosingData)}, whose data is about to go`;
-    const numbers = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
+    const voterSummary = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
     return decideTooFewVoters(
       shrink,
       view,
       { removedCount: removedVoters.length, remainingCount },
-      numbers,
+      voterSummary,
     );
   }
   const verdict = allow('Spared', `${describeShrink(shrink)} leaves ${cluster} its quorum.`);
@@ -171,11 +171,12 @@ function decideByVoters(
   };
 }
 
-/** True if the change stops etcd on purpose. An update that would lose all data is assumed to be a mistake. */
+/** True if the change stops etcd on purpose. A Recreate update that would lose all data is assumed to be a mistake. */
 function isShutdown({ operation, to, lostDataLocation }: Shrink): boolean {
   return operation === 'recreate' ? lostDataLocation === undefined : to === 0;
 }
 
+/** Decides by the policy when etcd's health can't be determined. */
 function decideUnverifiable(
   shrink: Shrink,
   observation: ClusterObservation,
@@ -204,7 +205,8 @@ function canAllowUnverified(
   { view, isTransient }: ClusterObservation,
 ): boolean {
   if (policy.unknown === 'Allow') return !deletesClaims;
-  // Data might exist if members answer without a leader, or if etcd-guard itself failed to query them.
+  // `AllowUntilSeen` assumes that an etcd whose quorum was never seen has no data. But data might exist if members
+  // answer without a leader, or if etcd-guard itself failed to query them.
   if (deletesClaims && (isTransient === true || view.leader.kind === 'leaderless')) return false;
   return policy.unknown === 'AllowUntilSeen' && neverSawQuorum === true;
 }
@@ -233,7 +235,7 @@ function decideTooFewVoters(
   shrink: Shrink,
   view: ClusterView,
   { removedCount, remainingCount }: Readonly<Record<'removedCount' | 'remainingCount', number>>,
-  numbers: string,
+  voterSummary: string,
 ): ShrinkVerdict {
   const cluster = `etcd cluster ${toObjectKey(shrink.guards[0])}`;
   const effect =
@@ -247,11 +249,11 @@ function decideTooFewVoters(
     return allowWithWarning(
       shrink,
       'QuorumAtRisk',
-      `by policy, although it ${effect} (${numbers})`,
+      `by policy, although it ${effect} (${voterSummary})`,
     );
   }
   const why = [`${describeShrink(shrink)} ${effect}.`, describeDataLoss(shrink)];
-  return deny('QuorumAtRisk', { why, next: buildAdvice(shrink), numbers });
+  return deny('QuorumAtRisk', { why, next: buildAdvice(shrink), numbers: voterSummary });
 }
 
 function describeDataLoss({ deletesClaims, lostDataLocation }: Shrink): string {

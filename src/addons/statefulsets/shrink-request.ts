@@ -37,7 +37,7 @@ export interface ShrinkRequest extends Omit<
   readonly namespace: string;
   /** The UID of the StatefulSet; null if the request does not include it. */
   readonly objectUid: string | null;
-  /** The facts of the StatefulSet; null if the review carries only a Scale, so that the StatefulSet has to be read. */
+  /** Null if the request is for the `scale` subresource. The review then lacks the StatefulSet, which must be read. */
   readonly facts: StatefulSetFacts | null;
   readonly dryRun: boolean;
 }
@@ -81,6 +81,7 @@ function getIdentity(request: Json, { metadata = {} }: StatefulSet) {
   };
 }
 
+/** `from` and `to` are the replica counts before and after the request. */
 type ReplicaChange = Pick<
   ShrinkRequest,
   'operation' | 'from' | 'to' | 'firstOrdinals' | 'keptRevision'
@@ -110,7 +111,10 @@ function getScaleDown(
   return oldStart === newStart ? scaling : { ...scaling, firstOrdinals: [oldStart, newStart] };
 }
 
-/** Parses a new template under `updateStrategy: Recreate`, or a switch to that strategy, which deletes outdated pods. */
+/**
+ * Detects an update that makes the controller delete all outdated pods: a new template under
+ * `updateStrategy: Recreate`, or a switch to that strategy. Returns null for any other request.
+ */
 function parseRecreation(request: Json, before: StatefulSet): ReplicaChange | null {
   if (request['operation'] !== 'UPDATE' || toText(request['subResource']) !== '') return null;
   const after = parseStatefulSet(request['object']);

@@ -58,7 +58,10 @@ interface GuardedStatefulSet {
   readonly lostDataLocation?: string | undefined;
 }
 
-/** Creates the webhook that reviews changes of StatefulSets that may remove several pods at once. */
+/**
+ * Creates the webhook that reviews shrinks: changes of a StatefulSet that may remove several pods at once, such as a
+ * scale-down, a deletion or a `Recreate` update.
+ */
 export function serveCluster(
   context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
 ) {
@@ -162,17 +165,17 @@ function findRemovedPods(
 }
 
 /** The result of reading a StatefulSet. `clusters` is empty if no guard applies to it. */
-type StatefulSetReading = GuardedStatefulSet | { readonly clusters: readonly [] };
+type StatefulSetSnapshot = GuardedStatefulSet | { readonly clusters: readonly [] };
 
 /** Builds the review of one request. Its result is null if the StatefulSet runs no guarded etcd. */
 function buildShrinkReview(
   request: ShrinkRequest,
   read: () => Promise<GuardedStatefulSet | null>,
-): ReviewKind<StatefulSetReading, Evidence, ObjectVerdict | null> {
+): ReviewKind<StatefulSetSnapshot, Evidence, ObjectVerdict | null> {
   return {
     dryRun: request.dryRun,
     read: async () => (await read()) ?? { clusters: [] },
-    buildSituation: (_reading, evidence) => evidence,
+    buildSituation: (_snapshot, evidence) => evidence,
     decide(evidence, snapshot) {
       if (!('facts' in snapshot) || runsNoEtcd(snapshot)) return { kind: 'conclude', result: null };
       if (request.operation === 'recreate' && snapshot.removedPods?.size === 0)
@@ -220,6 +223,7 @@ function decideShrink(
   });
 }
 
+/** Returns why the review can't gather more information (`failure`), and whether a retry might help. */
 function describeObstacle(obstacle: Evidence['obstacle']) {
   if (obstacle === null) return { failure: null };
   const failure = obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;

@@ -190,8 +190,8 @@ export function planDrainOrder(
 
 /**
  * Returns the verdict for a pod, assuming that the allowed pods of the same cluster among `others`
- * were evicted first. A dry run through the API server cannot make that assumption, so if the pod was
- * checked that way and such pods exist, the result is a denial.
+ * were evicted first. A dry run through the API server cannot simulate earlier evictions, so a pod that was
+ * checked through the API server is denied if there are any.
  */
 async function checkAfterEvictions(
   others: readonly CheckedPod[],
@@ -237,6 +237,10 @@ function isSameCluster(etcdPod: EtcdPod, other: EtcdPod): boolean {
   );
 }
 
+/**
+ * True if the pod runs the leader: the dry run planned a hand-off, or was denied to protect the leader. If this process
+ * did not query the members, the leader in the EtcdGuard's status is used instead of the denial.
+ */
 function isLeader({ dryRun, isRecordedLeader }: CheckedPod): boolean {
   if (dryRun.view === null) return isRecordedLeader || dryRun.successor !== undefined;
   return dryRun.successor !== undefined || dryRun.reason === 'LeaderProtected';

@@ -16,7 +16,7 @@ import { formatDocument } from '../format-document.ts';
 import { defineCommand, CommandError } from '../command.ts';
 import { dryRunByName, EXIT_CODES, toCheckResult, formatDecision } from './dry-run.ts';
 
-/** `etcd-guard check` */
+/** `etcd-guard check`. Prints whether a pod may be deleted or evicted now, and why. */
 export const check = defineCommand(
   openGuards,
   async (config: ConfigOf<'check'>, guards, streams) => {
@@ -85,7 +85,7 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
   const unhealthy = voters
     .filter(({ health }) => health !== 'Healthy')
     .map((member) => `${formatMemberName(member)} (${toSingleLine(member.why)})`);
-  // As in the decision, members whose volume is being deleted don't count towards the quorum.
+  // As in the webhook's decision, members whose volume is being deleted don't count towards the quorum.
   const losingData = healthy.filter(({ dataAtRisk }) => dataAtRisk !== null);
   const losingDataNames = formatNames(losingData.map(formatMemberName), MAX_NAMES);
   return [
@@ -114,8 +114,8 @@ function describeExpectedVoters({ voters, expectedVoters }: ClusterView): string
 }
 
 /**
- * Describes the quorum without the pod. If the pod could be one of several members, uses the worst
- * case.
+ * Describes whether the quorum would hold without the pod. If it is unclear which member the pod runs, describes the
+ * worst case.
  */
 function describeRemoval(pod: string, view: ClusterView, healthy: readonly MemberView[]): string {
   const candidateIds = view.candidateMemberIds(pod);

@@ -71,12 +71,13 @@ export async function dryRunByName(
 export async function dryRunPod(request: DryRunRequest): Promise<DryRunResult | null> {
   const { guards, pod } = request;
   const { api } = guards;
+  // There is no API client if the guards come from files.
   if (api === null) {
     const result = await reviewLocally(pod, request.operation, guards);
     return explainUnlistedPod(result, pod, await guards.find(null));
   }
-  // For an eviction the API server cannot match on the pod's fields, so it always calls the
-  // webhook.
+  // For a deletion, the webhook's match conditions may filter out the pod. For an eviction the API server cannot match
+  // on the pod's fields, so it always calls the webhook.
   const podsToMatch = request.operation === 'delete' ? [pod] : [];
   const [result, protectionGap] = await Promise.all([
     dryRunInKubernetes(request, api),

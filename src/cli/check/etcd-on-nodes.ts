@@ -87,6 +87,7 @@ export function formatNamespacedName({ pod }: EtcdPod): string {
  * labels.
  */
 async function readNodeLabels(name: string, api: Pick<KubernetesApi, 'get'>): Promise<object> {
+  // `node` is null if the node does not exist, and undefined if reading it is forbidden.
   const node = await api
     .get(NODES, name, READ_TIMEOUT_MS)
     .catch(onApiError(undefined, 'forbidden'));

@@ -101,6 +101,7 @@ async function listValues(
   return readNamesWithTimeout(completes, parsedArgs, context);
 }
 
+/** The names to complete: those of EtcdGuards, of the pods they select, or of all etcd clusters, guarded or not. */
 type NameKind = 'guards' | 'pods' | 'etcds';
 
 /** Users won't wait longer for a completion. */
@@ -118,29 +119,29 @@ async function readNamesWithTimeout(
     guards: parseGuardsConfig(parsedArgs),
     namespace: parsedArgs.getValue('namespace'),
   };
-  const guards = await openGuards(query, context);
+  const guardAccess = await openGuards(query, context);
   try {
     const timeout = delay(TIMEOUT_MS, [], { ref: false });
-    return await Promise.race([readNames(kind, guards, context), timeout]);
+    return await Promise.race([readNames(kind, guardAccess, context), timeout]);
   } finally {
-    guards.close();
+    guardAccess.close();
   }
 }
 
-/** Reads the names of guards, of the pods they select, or of all etcd clusters. */
 async function readNames(
   kind: NameKind,
-  guards: GuardAccess,
+  guardAccess: GuardAccess,
   { addOns }: CommandContext,
 ): Promise<readonly string[]> {
-  const { api, namespace } = guards;
+  const { api, namespace } = guardAccess;
+  // There is no API client if the guards come from files.
   if (api === null) {
-    const snapshots = kind === 'etcds' ? [] : await guards.find(namespace);
+    const snapshots = kind === 'etcds' ? [] : await guardAccess.find(namespace);
     return snapshots.flatMap(({ cluster, pods }) =>
       kind === 'guards' ? cluster.guard.name : pods.map(({ name }) => name),
     );
   }
-  // List the objects directly: with many guards, `guards.find` is too slow for a completion.
+  // List the objects directly: with many guards, `guardAccess.find` is too slow for a completion.
   const [objects, pods] = await Promise.all([
     kind === 'etcds' ? [] : api.list(guardsIn(namespace), {}, TIMEOUT_MS),
     kind === 'guards' ? [] : api.list(podsIn(namespace), {}, TIMEOUT_MS),

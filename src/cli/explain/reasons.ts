@@ -203,6 +203,7 @@ export const EXPLANATIONS = GROUPS.flatMap(([group, source]) =>
     reason,
     outcome: source === undefined ? outcome : `${outcome} (${source})`,
     means,
+    // The kinds of denial that have this reason, each with its own cause and steps.
     cases: (source === undefined && DENIALS[reason]) || [],
     next: next.length === 0 ? ['Nothing.'] : next,
   })),

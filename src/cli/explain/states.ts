@@ -3,9 +3,10 @@ import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { Explanations } from './explanations.ts';
 import { STEPS_BELOW } from './replacement.ts';
 
-// The texts that `etcd-guard explain` prints for the reasons of conditions. Each entry is [outcome, meaning, ...steps to take].
+// The texts that `etcd-guard explain` prints for the `reason` values of status conditions. Each entry is
+// [consequence for the user, meaning of the reason, ...steps to take].
 
-/** The outcome while policy.unknown is AllowUntilSeen and no quorum has been seen yet. */
+/** The consequence while policy.unknown is AllowUntilSeen and no quorum has been seen yet. */
 const NOT_IN_FORCE =
   "not in force yet: deletions that can't be judged are allowed, with a warning, until a quorum was seen once";
 
@@ -196,7 +197,7 @@ export const FAILURE_STATES: Explanations = {
 };
 
 /** The remaining condition reasons, which are healthy states or consequences of a failure above. */
-const OTHER_STATES: Explanations = {
+const OTHER_REASONS: Explanations = {
   NotReachable: [
     'not known',
     'It is not known whether etcd is healthy, or could lose a member, because the condition Reachable is not True.',
@@ -227,11 +228,11 @@ const OTHER_STATES: Explanations = {
 };
 
 /** Every reason that a condition of an EtcdGuard can have. */
-export const GUARD_CONDITION_REASONS: Explanations = { ...FAILURE_STATES, ...OTHER_STATES };
+export const GUARD_CONDITION_REASONS: Explanations = { ...FAILURE_STATES, ...OTHER_REASONS };
 
 const POD_READY = 'the pod is Ready once its containers are';
 /**
- * The outcome when the member itself reports a failure. Unlike an unknown state, such a failure
+ * The consequence when the member itself reports a failure. Unlike an unknown state, such a failure
  * also makes a Ready pod unready.
  */
 const POD_NOT_READY = 'the pod is not Ready';

@@ -37,7 +37,7 @@ const MAX_CONCURRENT_READS = 8;
 
 /**
  * Loads the Kubernetes configuration without connecting. Throws a CommandError with a hint if there
- * is no usable configuration. Importing this file loads client-node.
+ * is no usable configuration. Importing this file loads @kubernetes/client-node.
  */
 export async function openKubernetes(
   { cluster, namespace }: { readonly cluster: KubernetesConfig; readonly namespace: string | null },

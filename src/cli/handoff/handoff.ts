@@ -24,7 +24,7 @@ import {
   type MoveRequest,
 } from './plan.ts';
 
-/** `etcd-guard handoff` */
+/** `etcd-guard handoff`. Moves etcd's leadership to another member. */
 export const handOff = defineCommand(openGuards, moveLeadership);
 
 /** Runs the hand-off. Resolves with the exit code or rejects with a CommandError. */

@@ -7,7 +7,10 @@ import type { Move } from './plan.ts';
 const POLL_INTERVAL_MS = 50;
 /** How long members have to answer. */
 export const MEMBER_TIMEOUT_MS = 2_000;
-/** How often to try to write the reservation. Each conflict means that another reservation was written, so a few tries are enough. */
+/**
+ * The number of attempts to write the reservation. A conflict means that another reservation was written, and a cluster
+ * has only a few of those, so a few attempts are enough.
+ */
 const MAX_ATTEMPTS = 10;
 
 /** The inputs of a leadership move. */
@@ -19,9 +22,9 @@ export interface MoveOptions {
 }
 
 /**
- * Moves leadership and returns the new leader's pod. Like the webhook's hand-off, it first reserves the leader and
- * names the successor in one compare-and-swap, so that the successor cannot be deleted meanwhile. It releases the
- * reservation once a quorum confirms the new leader or the move fails.
+ * Moves leadership and returns the new leader's pod. Like the webhook's hand-off, it first writes a reservation for the
+ * leader that names the successor (one compare-and-swap), so that the successor cannot be deleted meanwhile. It
+ * releases the reservation once a quorum confirms the new leader or the move fails.
  */
 export async function executeMove(options: MoveOptions): Promise<string> {
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {

@@ -42,7 +42,8 @@ export interface MoveRequest {
 export type SelectedCluster = Pick<GuardSnapshot, 'cluster' | 'object'>;
 
 /**
- * Plans the move from the members' answers. Throws a CommandError if leadership cannot be moved.
+ * Plans the move of leadership from the members' answers. Throws a CommandError if leadership cannot be moved, with
+ * exit code 1 (refused), 3 (the leader is not known) or 4 (no such pod).
  */
 export function planMove(
   { pod, to }: MoveRequest,
@@ -130,7 +131,8 @@ function findObstacle(
 }
 
 /**
- * Returns the requested successor, or the one that the webhook would choose. Throws a CommandError if it cannot lead.
+ * Returns the requested successor, or the one that the webhook would choose. Throws a CommandError if the requested
+ * member cannot lead, or no member can.
  */
 function resolveSuccessor(
   { id: leader }: LeaderRef,

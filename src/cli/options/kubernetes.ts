@@ -106,10 +106,11 @@ export function parsePodName(name: string | null = null, { problems }: Arguments
 /** Matches the prefix of `node/NAME`, as kubectl prints it. */
 export const NODE_PREFIX = /^(nodes?|no)\//;
 
-/** Returns the name in `node/NAME`. */
-export function parseNodeName(word: string, { problems }: Arguments): string {
-  const name = word.replace(NODE_PREFIX, '');
-  if (name === word) problems.push(`'${word}' is no node: write node/${word}, or check it alone`);
+/** Validates an argument of the form `node/NAME`, and returns NAME. */
+export function parseNodeName(argument: string, { problems }: Arguments): string {
+  const name = argument.replace(NODE_PREFIX, '');
+  if (name === argument)
+    problems.push(`'${argument}' is no node: write node/${argument}, or check it alone`);
   else if (!OBJECT_NAME.test(name)) problems.push(`'${name}' is not the name of a node`);
   return name;
 }
@@ -130,7 +131,8 @@ const POD_KINDS = /^(pods?|po)$/;
 const GUARD_KINDS = /^(etcdguards?(\.etcd-guard\.io)?|eg)$/;
 
 /**
- * Suggests a correction for NAMESPACE/NAME (as in tables and denials) or KIND/NAME (as in kubectl).
+ * Suggests a correction for an invalid name. Users may have typed NAMESPACE/NAME (as in tables and denials) or
+ * KIND/NAME (as in kubectl).
  */
 function suggestName(name: string, kinds: RegExp): string {
   const [, prefix = '', bareName = ''] = /^([^/]+)\/([^/]+)$/.exec(name) ?? [];

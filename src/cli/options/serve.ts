@@ -106,7 +106,7 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
   parse(args) {
     const guards = parseGuardsConfig(args);
     /** Returns whether the flag is set. These flags cannot be combined with `--guards`. */
-    const parseKubernetesFlag = (
+    const parseKubernetesOnlyFlag = (
       name: CapabilityName | 'role-labels' | 'auto-protect' | 'auto-protect-secrets',
     ): boolean => {
       if (args.has(name) && guards.kind === 'files') {
@@ -146,18 +146,18 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       logFormat: args.has('log-format') ? args.getChoice('log-format', LOG_FORMATS) : null,
       shutdownDelayMs: args.getDuration('shutdown-delay'),
       /** Whether members' pods are labelled with their role. */
-      roleLabels: parseKubernetesFlag('role-labels'),
+      roleLabels: parseKubernetesOnlyFlag('role-labels'),
       /** The settings of auto-protect. Null if it is off. */
-      autoProtect: parseAutoProtect(args, parseKubernetesFlag('auto-protect')),
+      autoProtect: parseAutoProtect(args, parseKubernetesOnlyFlag('auto-protect')),
       /**
        * Whether etcd-guard is permitted to read all Secrets. Independent of `autoProtect`, because EtcdGuards that
        * auto-protect created earlier still refer to their Secrets.
        */
-      readsAllSecrets: parseKubernetesFlag('auto-protect-secrets'),
+      readsAllSecrets: parseKubernetesOnlyFlag('auto-protect-secrets'),
       /** Whether the status page is served at `/` on the metrics port. */
       statusPage: args.getChoice('status-page', ON_OFF) === 'on',
       /** The enabled optional features. Always empty with guards from files. */
-      capabilities: CAPABILITIES.filter(parseKubernetesFlag),
+      capabilities: CAPABILITIES.filter(parseKubernetesOnlyFlag),
     };
   },
 } satisfies Command;

@@ -3,34 +3,37 @@ import { formatDeleteVerdict } from './output.ts';
 import type { StatusReport, GuardReport, ObjectReport } from './report.ts';
 
 /** The displayed values of one object. The key, such as `leader`, is printed before the value when the value changes. */
-type Facts = ReadonlyMap<string, string>;
+type DisplayedValues = ReadonlyMap<string, string>;
 
 /**
  * Describes the differences between two reports, one line each: `default/etcd: leader etcd-0 (was
  * etcd-2)`.
  */
 export function describeChanges(before: StatusReport, after: StatusReport): readonly string[] {
-  const [previous, current] = [collectFacts(before), collectFacts(after)];
-  const changed = [...current].flatMap(([title, facts]) => {
+  const [previous, current] = [collectValues(before), collectValues(after)];
+  const changed = [...current].flatMap(([title, values]) => {
     const newMarker = previous.has(title) ? [] : ['new'];
-    const lines = [...newMarker, ...diffFacts(previous.get(title) ?? new Map(), facts)];
+    const lines = [...newMarker, ...diffValues(previous.get(title) ?? new Map(), values)];
     return lines.map((line) => `${title}: ${line}`);
   });
   const removed = [...previous.keys()].filter((title) => !current.has(title));
   return [...changed, ...removed.map((title) => `${title}: gone`)];
 }
 
-function collectFacts({ guards, addOnObjects }: StatusReport): ReadonlyMap<string, Facts> {
+function collectValues({
+  guards,
+  addOnObjects,
+}: StatusReport): ReadonlyMap<string, DisplayedValues> {
   return new Map([
-    ...guards.map((entry) => [entry.title, getGuardFacts(entry)] as const),
+    ...guards.map((entry) => [entry.title, getGuardValues(entry)] as const),
     // Prefix the kind, because a guard may have the same name.
     ...addOnObjects.map(
-      (entry) => [`${entry.kind.noun} ${entry.title}`, getObjectFacts(entry)] as const,
+      (entry) => [`${entry.kind.noun} ${entry.title}`, getObjectValues(entry)] as const,
     ),
   ]);
 }
 
-function diffFacts(before: Facts, current: Facts): readonly string[] {
+function diffValues(before: DisplayedValues, current: DisplayedValues): readonly string[] {
   const changed = [...current].filter(([key, value]) => before.get(key) !== value);
   const removed = [...before.keys()].filter((key) => !current.has(key));
   return [
@@ -42,7 +45,7 @@ function diffFacts(before: Facts, current: Facts): readonly string[] {
   ];
 }
 
-function getGuardFacts({ item: { status, pods }, leaderless }: GuardReport): Facts {
+function getGuardValues({ item: { status, pods }, leaderless }: GuardReport): DisplayedValues {
   return new Map([
     ['leader', status.leader ?? (leaderless ? 'none' : '?')],
     ['healthy', formatHealthyVoters(status)],
@@ -51,7 +54,7 @@ function getGuardFacts({ item: { status, pods }, leaderless }: GuardReport): Fac
   ]);
 }
 
-function getObjectFacts({ cells }: ObjectReport): Facts {
+function getObjectValues({ cells }: ObjectReport): DisplayedValues {
   return new Map(Object.entries(cells).filter(([, value]) => value !== ''));
 }
 

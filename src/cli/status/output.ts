@@ -16,6 +16,7 @@ const MEMBER_COLUMNS: readonly Column[] = [
   { title: 'LAG' },
   DELETE_NOW,
 ];
+/** Used instead of MEMBER_COLUMNS if the members agree on no member list. MEMBER shows what each pod answered. */
 const ANSWER_COLUMNS: readonly Column[] = [POD, { title: 'MEMBER', wraps: true }, DELETE_NOW];
 
 /** Formats each guard, followed by one table per kind of add-on object. */

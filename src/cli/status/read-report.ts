@@ -38,7 +38,7 @@ import {
 /** Limits concurrent requests: queries of etcd clusters, or server-side dry runs for pods. */
 const MAX_CONCURRENCY = 8;
 
-/** Selects the guards to show. A null namespace means all namespaces. */
+/** Selects the guards to show. A null namespace means all namespaces. `via` is the value of `--via`. */
 export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
 
 /**
@@ -98,6 +98,8 @@ async function readFromEtcd(
   const observation = await observe(snapshot, { source: guards.source, timeoutMs });
   if (via !== 'auto' || !isUnreachable(observation) || !hasRecordedStatus(snapshot))
     return buildGuardReport(observation);
+  // The members may only be unreachable from this process, so hide the verdicts that depend on their answers.
+  // Keep the verdicts if deletions of these pods are not reviewed at all (`protectionGap`).
   const pods = observation.pods.map((pod) =>
     pod.conclusive || observation.protectionGap !== null
       ? toPodReport(pod)

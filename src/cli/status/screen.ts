@@ -17,17 +17,17 @@ export interface Line {
 }
 
 /**
- * Switches to the terminal's alternate screen and redraws it in place. `lines` is called on every
+ * Switches to the terminal's alternate screen and redraws it in place. `getLines` is called on every
  * draw and resize. `close`, or the stop signal, restores the original screen.
  */
 export function openScreen(
   { stop }: Pick<Streams, 'stop'>,
   terminal: Terminal,
-  lines: () => readonly Line[],
+  getLines: () => readonly Line[],
 ): { draw(): void; close(): void } {
   let isOpen = true;
   const draw = (): void => {
-    if (isOpen) terminal.draw(renderFrame(lines(), terminal));
+    if (isOpen) terminal.draw(renderFrame(getLines(), terminal));
   };
   const unsubscribe = terminal.onResized(draw);
   const close = (): void => {
@@ -57,7 +57,8 @@ function renderFrame(lines: readonly Line[], terminal: Terminal): string {
   const renderedLines = visibleLines.map(
     (line) => `${CLEAR_LINE}${terminal.color ? applyStyle(line) : line.text}`,
   );
-  // Clear from the next line, because after a full line the cursor stays on its last character.
+  // Move to the next line before clearing. After a full-width line the cursor stays on the last character, which
+  // would be erased too.
   const clearRest = visibleLines.length < rows ? `\r\n${CLEAR_BELOW}` : '';
   return `${CURSOR_HOME}${renderedLines.join('\r\n')}${clearRest}`;
 }

@@ -26,6 +26,7 @@ export const status = defineCommand(
       if (isText && initialReport.addOnObjects.length === 0) return 0;
     }
     if (config.watch) {
+      // The watch polls again anyway, so a request should fail instead of waiting out a long Retry-After.
       guards.api?.failFast();
       await watch({ poll, first: initialReport }, config.output, streams);
       return 0;

@@ -9,13 +9,11 @@ import { formatStatusTables, formatStatus } from './output.ts';
 import { openScreen, type Line } from './screen.ts';
 import type { StatusReport } from './report.ts';
 
-/** The time between polls, so that programs get at most one document per second. */
+/** The time between polls, so that at most one JSON or YAML document is printed per second. */
 const POLL_INTERVAL_MS = 1_000;
 /** On a terminal, the duration of a poll is subtracted from the sleep, down to this minimum. */
 const MIN_SCREEN_SLEEP_MS = 250;
-/**
- * The timeout of a poll. A member gets 0.75 s of it, so a hung member does not delay the display.
- */
+/** The timeout of a poll. Each member gets 0.75 s to answer, so a hung member does not delay the display. */
 const WATCH_TIMEOUT_MS = 2_500;
 /**
  * A poll that takes longer than this is reported as a failure before it ends, for example while an API server starts.
@@ -146,7 +144,7 @@ async function watchStream(
   }
 }
 
-/** Returns the timestamp prefix for table output. Documents have none. */
+/** Returns the timestamp prefix for table output. JSON and YAML output has none. */
 function formatTimePrefix(output: ConfigOf<'status'>['output']): string {
   return output === 'table' ? `${new Date().toISOString()} ` : '';
 }

@@ -36,13 +36,13 @@ export const wait = defineCommand(openGuards, async (config: ConfigOf<'wait'>, g
     const pending = poll(guards, config);
     // Resolves with null on timeout.
     const pendingOrTimeout = raceWithSignal(pending, timeoutSignal).catch(() => null);
-    const progress = await (timeoutMs === 0 ? pending : pendingOrTimeout);
-    if (progress?.reached === true) {
-      streams.out(`${progress.message}\n`);
+    const state = await (timeoutMs === 0 ? pending : pendingOrTimeout);
+    if (state?.reached === true) {
+      streams.out(`${state.message}\n`);
       return 0;
     }
-    if (progress !== null && progress.message !== lastMessage) {
-      lastMessage = progress.message;
+    if (state !== null && state.message !== lastMessage) {
+      lastMessage = state.message;
       streams.err(`etcd-guard: waiting: ${lastMessage}\n`);
     }
     const remainingMs = deadline - performance.now();
@@ -74,7 +74,7 @@ async function checkDeletable(
   guards: GuardAccess,
   { pod, via }: ConfigOf<'wait'>,
 ): Promise<WaitState> {
-  // Discard notes about falling back to the API server.
+  // `printNote` discards the note that the dry run falls back from asking etcd to asking the API server.
   const request = { guards, via, operation: 'delete', printNote: () => undefined } as const;
   const result = await dryRunByName(pod, request);
   const where = `in namespace ${guards.namespace}`;

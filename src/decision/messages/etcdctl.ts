@@ -14,7 +14,7 @@ export function formatEtcdctl(
   pod: string | undefined,
   args: string,
 ): string {
-  // A stand-in has neither etcdctl nor certificates.
+  // If the members run on the nodes, their pods are stand-ins, which have neither etcdctl nor certificates.
   if (guard === undefined || pod === undefined || guard.membersRunOnNodes === true)
     return `etcdctl ${args}`;
   const setup = pods.find(({ name }) => name === pod)?.setup;

@@ -61,8 +61,8 @@ export function formatNames(names: readonly string[], limit = MAX_NAMES_SHOWN): 
 }
 
 /**
- * Returns a clause that explains why there is no agreed member list, or null if there is one.
- * `silentSuffix` gives details, such as the silent members, and is appended if no list has a quorum.
+ * Returns a clause that explains why there is no agreed member list, or null if there is one. `silentSuffix` gives
+ * details, such as the silent members, and is appended if no quorum of voters agrees on a list.
  */
 export function describeMissingMemberList(
   memberListState: MemberListState,
@@ -101,8 +101,8 @@ export function formatExpectedVotersSuffix({ view }: RuleContext): string {
 }
 
 /**
- * Explains why the target is not healthy. The pod's own failure to answer takes precedence, because
- * another pod may report the same member id.
+ * Explains why the target is not healthy. If the target pod did not answer, that cause is preferred to the member's
+ * health, because the health may come from another pod that reports the same member id.
  */
 export function describeUnhealthyTarget({ answer, member }: RuleContext): string {
   if (answer !== null && answer.kind !== 'status') return answer.cause;

@@ -43,9 +43,10 @@ export function describeMissingVoters(context: RuleContext): MissingVoters {
       item.id !== context.memberId &&
       !context.remainingHealthyVoters.includes(item),
   );
+  // Surplus members have no pod, and their ordinal is outside the range of their StatefulSet.
   const surplus = describeSurplusMembers(members, context);
   if (surplus === null)
-    return describeRecreation(members, context) ?? describeVoters(members, context);
+    return describeStalledRecreate(members, context) ?? describeVoters(members, context);
   const others = describeVoters(
     members.filter((member) => !surplus.members.includes(member)),
     context,
@@ -58,7 +59,7 @@ export function describeMissingVoters(context: RuleContext): MissingVoters {
 }
 
 /** Describes a StatefulSet's `Recreate` update that has stopped halfway, where waiting does not help. Returns null if there is none. */
-function describeRecreation(
+function describeStalledRecreate(
   members: readonly MemberView[],
   { guard }: RuleContext,
 ): MissingVoters | null {

@@ -16,7 +16,10 @@ export function formatRepairLink(repair: (typeof REPAIR_ANCHORS)[number]): strin
   return `docs/repair.md#${repair}`;
 }
 
-/** Advice for an etcd without a leader. In a denial it follows the advice to bring back the missing members ("they"). */
+/**
+ * Advice for an etcd without a leader. A denial prints it after the advice to bring back the missing members, so "they"
+ * in the text refers to those members.
+ */
 export const RESTORE_ADVICE = [
   `only if they are lost for good, restore etcd from a survivor or a snapshot: see ${formatRepairLink('the-quorum-is-lost')}`,
 ] as const;

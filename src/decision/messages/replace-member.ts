@@ -60,7 +60,7 @@ function formatReplacement(member: MemberView, context: ReplaceContext): string 
   ].join(' && ');
 }
 
-/** Returns the arguments for the commands, or null if any of them is unknown. */
+/** Returns the values that the replacement command is built from, or null if any of them is unknown. */
 function planReplacement(member: MemberView, { situation, view, templateUpdate }: ReplaceContext) {
   const pod = situation.pods.find(({ name }) => name === member.pods[0]);
   const healthyPod = view && findPodForEtcdctl(member, view);
@@ -68,7 +68,7 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
   if (!isAddable(member) || !areClaimsRecreated(pod, situation.pods)) return null;
   const { claims, rejoin } = pod.setup;
   const templateChanges = rejoin.needsStateVariable
-    ? planStateChange(pod.setup, templateUpdate)
+    ? planInitialClusterStateChange(pod.setup, templateUpdate)
     : [];
   return templateChanges && { ...rejoin, pod: pod.name, claims, healthyPod, templateChanges };
 }
@@ -103,7 +103,7 @@ function areClaimsRecreated({ name, setup }: PodFacts, pods: readonly PodFacts[]
 }
 
 /** Returns the kubectl calls that make the next pod start with ETCD_INITIAL_CLUSTER_STATE=existing, or null if none would work. */
-function planStateChange(
+function planInitialClusterStateChange(
   { statefulSet, container }: MemberSetup,
   templateUpdate: TemplateUpdate | undefined,
 ): readonly KubectlArgs[] | null {

@@ -11,12 +11,16 @@ type GuardsAndPods = Pick<Evidence, 'guards' | 'pods'>;
 /** Voters that etcd still lists, although their StatefulSet will make no pod for them. */
 export interface SurplusMembers {
   readonly members: readonly MemberView[];
+  /** The explanation to show to the user. */
   readonly cause: string;
   /** The steps to suggest to the user. */
   readonly next: readonly Advice[];
 }
 
-/** Describes the candidates that have no pod and whose ordinal is outside their StatefulSet's range. Returns null if there are none. */
+/**
+ * Describes the members among `candidates` that have no pod and whose ordinal is outside their StatefulSet's range.
+ * Returns null if there are none.
+ */
 export function describeSurplusMembers(
   candidates: readonly MemberView[],
   { situation, view }: { readonly situation: GuardsAndPods; readonly view: ClusterView | null },
@@ -81,11 +85,11 @@ function splitPeerHost({
 function formatRemoveCommands(
   members: readonly MemberView[],
   view: ClusterView,
-  cluster: GuardsAndPods,
+  situation: GuardsAndPods,
 ): string {
   const healthyVoter = view.members.find(({ learner, health }) => !learner && health === 'Healthy');
   return members
     .slice(0, MAX_NAMES_SHOWN)
-    .map(({ id }) => formatEtcdctl(cluster, healthyVoter?.pods[0], `member remove ${id}`))
+    .map(({ id }) => formatEtcdctl(situation, healthyVoter?.pods[0], `member remove ${id}`))
     .join(' && ');
 }

@@ -16,7 +16,7 @@ export const rule: Rule = {
   description:
     'its container is down on a Ready node, or its node is out of service, and its member is silent; its data outlives it, or a quorum of healthy voters is left',
   // This rule does not apply if the pod's volume claim is deleted too. The other members may lag behind this member, so
-  // later rules must require a proof.
+  // that case is left to later rules, which require a proof that the remaining voters are up to date.
   applies: (context) =>
     isKnownDown(context) && !losesVolume(context) && evaluateAfterQuery(context, canBeReplaced),
   outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),

@@ -61,6 +61,7 @@ export const namesItselfLeader: Rule = {
   description: 'it names itself leader, and the proof does not stand for another',
   applies: (context) => {
     if (context.member?.namesItselfLeader !== true) return false;
+    // The member may have just won an election. Protect it unless a proof shows that another member leads.
     if (canRequestProof(context)) return buildProofStep(context);
     return hasTooFewVoters(context) || !evaluateProof(context).holds;
   },
@@ -105,6 +106,10 @@ function isCallerEligibleForHandOff({ guard, situation }: RuleContext): boolean 
   return isEligibleForHandOff(guard.policy, operation, user) || isAllowedAsOperator(situation);
 }
 
+/**
+ * True if the leader answers, the pod is matched to exactly one member, and leadership is not being handed to that
+ * member.
+ */
 function canTransferLeadership(context: RuleContext): boolean {
   // If a CORRUPT alarm does not say which member is damaged, the successor might be that member.
   if (context.view?.hasCorruptAlarmWithoutMember === true) return false;
@@ -122,7 +127,10 @@ export function wouldHandOff(context: RuleContext): boolean {
   );
 }
 
-/** Returns the successor if the cluster could spare the leader as a follower; otherwise null. */
+/**
+ * Returns the member that should lead next. Returns null if there is none, or if the deletion would still be denied
+ * after the hand-off because too few voters would remain.
+ */
 function findSuccessor(context: RuleContext): LeaderRef | null {
   if (hasTooFewVoters(context) && !acceptsDowntime(context)) return null;
   return chooseSuccessor(context.remainingHealthyVoters, context.situation.pods);

@@ -14,11 +14,11 @@ export const noSignOfEtcd: Rule = {
     'nothing in it hints at etcd, no pod of its guard answers, and the guard has never seen a quorum',
   applies: (context) => {
     const { target, obstacle, answers } = context.situation;
-    // Stand-in pods never show any sign of etcd.
+    // If the members run on the nodes, the guard selects stand-in pods, which never show any sign of etcd.
     const isUnrelatedPod =
       target.noSignOfEtcd === true && context.guard?.membersRunOnNodes !== true;
     if (!isUnrelatedPod || !hasNeverSeenQuorum(context)) return false;
-    // etcd has not been queried yet: query it first, unless an obstacle prevents that.
+    // etcd has not been queried yet. Query it first (`ask`), unless a misconfiguration (`obstacle`) prevents that.
     if (answers === null) return obstacle === null ? { kind: 'ask' } : true;
     return [...answers.values()].every(({ kind }) => kind === 'silent');
   },

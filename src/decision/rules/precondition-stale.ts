@@ -2,6 +2,10 @@ import { formatExcerpt } from './break-glass.ts';
 import { getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
+/**
+ * Allows a request whose UID precondition does not match the current pod of that name. The API server rejects such a
+ * request itself, so no pod is deleted and no reservation is needed.
+ */
 export const rule: Rule = {
   id: 'precondition-stale',
   reason: 'PreconditionStale',

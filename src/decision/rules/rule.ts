@@ -3,7 +3,7 @@ import type { ClusterView } from '../cluster-view.ts';
 import type { Answer, Reason } from '../situation.ts';
 import type { Allow, QueryStep, Deny, HandOffStep, ProofStep } from '../verdict.ts';
 
-/** A row of the decision table, or part of one. docs/decision.md defines the terms used in `why`. */
+/** A row of the decision table, or part of one. docs/decision.md defines the terms used in `description`. */
 export interface Rule {
   readonly id: string;
   readonly reason: Reason;

@@ -9,6 +9,7 @@ import {
 } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
+/** The last rule of the decision table. It allows the deletion of a healthy follower that the quorum does not need. */
 export const rule: Rule = {
   id: 'spared',
   reason: 'Spared',

@@ -131,8 +131,8 @@ export const unproven: Rule = {
 
 /**
  * Applies `policy.unknown`. Two cases are denied even under `Allow`: an unconfirmed hand-off, because the target was
- * the leader, and a pod whose claim would be deleted too, because it may hold the last copy. The second case does not
- * apply under `AllowUntilSeen` if no quorum of the cluster has ever been seen.
+ * the leader, and a pod whose PersistentVolumeClaim would be deleted too, because it may hold the last good copy of the
+ * data. The second case does not apply under `AllowUntilSeen` if no quorum of the cluster has ever been seen.
  */
 export function applyUnknownPolicy(context: RuleContext): RuleResult {
   const { guard, situation } = context;

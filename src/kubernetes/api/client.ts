@@ -11,6 +11,7 @@ import { untypedResource } from './resources.ts';
 import { readResponse, Transport, type Call } from './transport.ts';
 import { Watch, WATCH_TIMING } from './watch.ts';
 
+/** The client for the Kubernetes API server. */
 export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery, AccessReviews {
   /** The namespace of the context or service account, or null if there is none. */
   readonly namespace: string | null;
@@ -37,17 +38,17 @@ export async function connectKubernetes(
 ): Promise<KubernetesConnection> {
   const credentials = await CredentialSource.open(access);
   const transport = new Transport(credentials);
-  const exchange = (call: Call, timeoutMs: number): Promise<ApiReply> =>
+  const sendRequest = (call: Call, timeoutMs: number): Promise<ApiReply> =>
     transport.withDeadline(call, timeoutMs, (deadline) => transport.sendWithRetry(call, deadline));
   const write = async <T extends KubernetesObject>(
     call: TypedCall<T>,
     timeoutMs: number,
-  ): Promise<T> => parseObjectResponse(call, await exchange(call, timeoutMs));
+  ): Promise<T> => parseObjectResponse(call, await sendRequest(call, timeoutMs));
   return {
     namespace: credentials.config.namespace,
     async get(resource, name, timeoutMs) {
       const call = { verb: 'get', resource, name } as const;
-      const response = await exchange(call, timeoutMs);
+      const response = await sendRequest(call, timeoutMs);
       return isObjectNotFound(response, name) ? null : parseObjectResponse(call, response);
     },
     async list(resource, options, timeoutMs) {
@@ -74,7 +75,7 @@ export async function connectKubernetes(
       const preconditions = { uid, resourceVersion };
       const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions };
       const call: Call = { verb: 'delete', resource, name, body };
-      const response = await exchange(call, timeoutMs);
+      const response = await sendRequest(call, timeoutMs);
       if (response.status >= 300 && !isObjectNotFound(response, name))
         throw buildResponseError(call, response);
     },
@@ -99,7 +100,7 @@ export async function connectKubernetes(
         }),
       );
     },
-    isAuthorized: (query, timeoutMs) => reviewAccess(query, (call) => exchange(call, timeoutMs)),
+    isAuthorized: (query, timeoutMs) => reviewAccess(query, (call) => sendRequest(call, timeoutMs)),
     failFast: () => transport.failFast(),
     close: () => transport.close(),
   };

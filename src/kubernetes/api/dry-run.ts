@@ -76,7 +76,7 @@ const resourcesSchema = z.object({
   ),
 });
 
-/** Finds the version of evictions: policy/v1 from Kubernetes 1.22 on, policy/v1beta1 before. */
+/** Reads the apiVersion of the Eviction kind: policy/v1 from Kubernetes 1.22 on, policy/v1beta1 before. */
 async function readEvictionVersion(action: ApiAction, send: Send): Promise<string> {
   const response = await send({ ...action, path: '/api/v1' });
   const list = resourcesSchema.safeParse(parseJson(response.text)).data;
@@ -86,9 +86,9 @@ async function readEvictionVersion(action: ApiAction, send: Send): Promise<strin
 
 const WEBHOOK_DENIAL = /^admission webhook ".*?" denied the request: /s;
 const WEBHOOK_FAILURE = /failed (calling|to call) webhook/;
-/** Matches the conflict that means another pod now has the name. */
+/** Matches the error for a failed uid precondition, which means that another pod now has the name. */
 const UID_CONFLICT = /UID in (the )?precondition/i;
-/** Matches RBAC's message, to tell it from a 403 of admission. */
+/** Matches the message of a 403 from RBAC, to distinguish it from a 403 from admission control. */
 const RBAC_DENIAL = / cannot \w+ resource /;
 
 function parseDryRunResponse(

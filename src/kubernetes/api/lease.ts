@@ -47,6 +47,7 @@ export class Lease {
   readonly #config: LeaseConfig;
   readonly #events: LeaseEvents;
   readonly #resource: Resource<StoredLease>;
+  /** Serves as the retry loop: the queue has a single key, and runs one attempt at a time. */
   readonly #queue = new WorkQueue(() => (this.#attempt = this.#runAttempt()));
   #expiryTimer: NodeJS.Timeout | undefined;
   /** The attempt in progress. It never rejects. */

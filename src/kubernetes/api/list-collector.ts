@@ -1,7 +1,7 @@
 import { buildTooLargeError } from './api-failure.ts';
 import type { KubernetesObject, ListOptions, Resource } from './api.ts';
 
-/** Collects the objects of a list as its pages arrive, and applies the options `filter`, `transform` and `bound`. */
+/** Collects a list's objects as its pages arrive, and applies the options `filter`, `transform` and `sizeLimit`. */
 export class ListCollector<T extends KubernetesObject> {
   readonly objects: T[] = [];
   readonly #resource: Resource;
@@ -15,8 +15,8 @@ export class ListCollector<T extends KubernetesObject> {
   }
 
   /**
-   * Adds a page. `remainingCount` is the server's `remainingItemCount`. Throws an ApiError if the list exceeds the size
-   * limits in `bound`.
+   * Adds a page. `remainingCount` is the server's `remainingItemCount`. Throws an ApiError if the list exceeds
+   * `sizeLimit`.
    */
   add(page: readonly T[], remainingCount = 0): void {
     const { filter = () => true, transform = (object) => object, sizeLimit } = this.#options;

@@ -7,8 +7,8 @@ import { ListCollector } from './list-collector.ts';
 import type { Call, CallDeadline, Query, Transport } from './transport.ts';
 
 const PAGE_SIZE = '500';
-/** Parsing a page blocks the event loop, so background lists (those with a size limit, `bound`) use smaller pages. */
-const BOUNDED_PAGE_SIZE = '200';
+/** Parsing a page blocks the event loop, so background lists (those with a `sizeLimit`) use smaller pages. */
+const BACKGROUND_PAGE_SIZE = '200';
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
 const listSchema = z.object({
@@ -108,7 +108,7 @@ function buildFirstPageQuery({
 }: Pick<ListOptions, 'cached' | 'sizeLimit' | 'limit'>): Query {
   if (cached === true) return { resourceVersion: '0' };
   if (limit !== undefined) return { limit: String(limit) };
-  return { limit: sizeLimit === undefined ? PAGE_SIZE : BOUNDED_PAGE_SIZE };
+  return { limit: sizeLimit === undefined ? PAGE_SIZE : BACKGROUND_PAGE_SIZE };
 }
 
 /** Parses one page of a list. `next` is the continue token, which is empty on the last page. */

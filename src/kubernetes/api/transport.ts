@@ -19,7 +19,7 @@ export type Query = Readonly<Record<string, string | undefined>>;
 
 /** One HTTP request to the API server. The fields of ApiAction determine its method and path. */
 export interface Call extends ApiAction {
-  /** If set, this path is fetched with GET instead, and the action only appears in error messages. */
+  /** If set, this path is fetched with GET instead, and the fields of ApiAction are used only in error messages. */
   readonly path?: string;
   readonly query?: Query;
   readonly body?: unknown;
@@ -179,6 +179,7 @@ export class Transport {
     try {
       return await this.open(call, deadline.signal, (response) => readResponse(response, call));
     } catch (error) {
+      // A timeout may mean that the connection is dead, and then the idle connections may be dead too.
       if (deadline.signal.aborted) this.#credentials.dropIdle();
       throw error;
     } finally {

@@ -5,7 +5,10 @@ import { ApiError, isTransient, orApiError, type ApiGetter } from '../api/api.ts
 import { getErrorCode } from '../../text/error.ts';
 import { configMapsIn, secretsIn } from '../api/resources.ts';
 
-/** Where a certificate, private key or credential is stored: one key of a Secret, a ConfigMap or the node's files. */
+/**
+ * Where a certificate, private key or credential is stored: under one key of a Secret, a ConfigMap or `NodeFiles`.
+ * `NodeFiles` are etcd's certificate files on the control-plane node that etcd-guard runs on.
+ */
 export interface Source {
   readonly kind: 'Secret' | 'ConfigMap' | 'NodeFiles';
   readonly name: string;
@@ -160,7 +163,10 @@ export function rejectNodeFiles(): Promise<never> {
   return Promise.reject(new ApiError('invalid', message));
 }
 
-/** The most likely cause of each error code. `etcd-guard init` knows the paths of each distribution. */
+/**
+ * The most likely cause of each error code. The message also suggests `etcd-guard init`, which knows where each
+ * Kubernetes distribution keeps the certificates.
+ */
 const LIKELY_CAUSES: Readonly<Record<string, string>> = {
   ENOENT:
     "etcd's certificates are in another folder of the node than the guard's Deployment mounts",

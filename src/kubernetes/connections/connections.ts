@@ -36,8 +36,8 @@ export function findFromNodeProblem({
 }
 
 /**
- * Without this restriction, anyone who can write an EtcdGuard could have any Secret of its namespace sent to any
- * address.
+ * While etcd-guard may read all Secrets, it sends no password to `spec.members.addresses`. Otherwise anyone who can
+ * write an EtcdGuard could have any Secret of its namespace sent to any address.
  */
 const PASSWORD_NOT_ALLOWED =
   'no password is sent to spec.members.addresses while etcd-guard may read all Secrets (autoProtect.secrets): leave out the addresses, or use a client certificate';
@@ -148,7 +148,8 @@ function getSourceReferences(
   const toCertificateSource = (reference: Tls['ca'], field: string): Source | null =>
     toSource('Secret', reference?.secret, field) ??
     toSource('ConfigMap', reference?.configMap, field);
-  // A guard references either one Secret with the standard keys, or each key separately.
+  // A guard references either one Secret with the standard keys (`tls.crt`, `password` and so on), or each key
+  // separately.
   const toStandardKeySource = (
     name: string | undefined,
     key: string,
@@ -206,7 +207,7 @@ function buildTlsSettings(tls: Tls, references: SourceReferences, sources: Sourc
   const requireIfConfigured = (source: Source | null): Buffer | null =>
     source && sources.require(source);
   const ca = requireIfConfigured(references.ca);
-  // The Secret with the standard keys may omit the client certificate and its key, but not just one of them.
+  // The Secret named by `tls.secretName` may omit the client certificate and its key, but not just one of them.
   const hasNoClientCert =
     tls.secretName !== undefined &&
     [references.cert, references.key].every(

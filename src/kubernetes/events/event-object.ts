@@ -37,7 +37,7 @@ const API_VERSIONS: Readonly<Record<string, string>> = {
 /** Generates a unique name for an Event on this object. */
 export function generateEventName({ name }: ObjectReference): string {
   const sanitizedName = name.toLowerCase().replaceAll(/[^-.a-z0-9]+/g, '-');
-  // The part before a dot must end in a letter or digit.
+  // In a Kubernetes object name, the character before a dot must be a letter or digit.
   const head = sanitizedName.slice(0, MAX_NAME_LENGTH).replace(/[^a-z0-9]+$/, '');
   return `${head}.${randomBytes(8).toString('hex')}`;
 }

@@ -24,7 +24,7 @@ interface EventsObserver {
 /** The repeated occurrences of one Event, and the progress of writing them. */
 interface QueuedSeries {
   series: EventSeries;
-  /** The count that the API server has stored, or 0 if it does not have this Event. */
+  /** The count of occurrences that the API server has stored, or 0 if it does not have this Event. */
   storedCount: number;
   /** The number of occurrences since the series was last written or dropped. */
   pendingCount: number;
@@ -32,12 +32,13 @@ interface QueuedSeries {
   backoffMs: number;
   /** When the current backoff ends. */
   dueMs: number;
+  /** The number of consecutive failed attempts to write the series. */
   failures: number;
 }
 
 const WRITE_TIMEOUT_MS = 5_000;
 const CONCURRENCY = 2;
-const REPORT_INTERVAL_MS = 60_000;
+const FAILURE_REPORT_INTERVAL_MS = 60_000;
 const INITIAL_BACKOFF_MS = 5_000;
 const MAX_BACKOFF_MS = 60_000;
 /** The maximum number of attempts while failures are transient. */
@@ -162,10 +163,12 @@ export class Events {
     return true;
   }
 
+  /** Updates the series' Event, or creates the Event if the API server does not have it. */
   async #put(entry: QueuedSeries): Promise<void> {
     let sent = entry.series;
     if (entry.storedCount > 0 && !(await this.#patch(sent))) {
-      // Events expire after about an hour. The new one counts only the occurrences that the old one did not.
+      // The Event is gone: Events expire after about an hour. Create a new Event, which counts only the occurrences
+      // that the expired Event did not.
       const count = entry.series.count - entry.storedCount;
       sent = {
         ...entry.series,
@@ -207,7 +210,7 @@ export class Events {
 
   #recordFailure(error: unknown): void {
     const nowMs = performance.now();
-    if (this.#failing || nowMs - this.#reportedAtMs < REPORT_INTERVAL_MS) return;
+    if (this.#failing || nowMs - this.#reportedAtMs < FAILURE_REPORT_INTERVAL_MS) return;
     this.#failing = true;
     this.#reportedAtMs = nowMs;
     this.#observer.onFailing(error);

@@ -13,6 +13,7 @@ export function isAutoMade({ labels }: Pick<ObjectMeta, 'labels'>): boolean {
   return labels?.[LABEL_KEY] === LABEL_VALUE;
 }
 
+/** Any value whose `object` is an EtcdGuard. */
 interface HasGuardObject {
   readonly object: { readonly metadata: Pick<ObjectMeta, 'labels'> };
 }

@@ -66,7 +66,7 @@ export interface ClusterReaderContext {
 /** The timeout for reading a Node. It is short because no decision requires the Node. */
 const NODE_TIMEOUT_MS = 1_000;
 
-/** A guard, with its pods and connection settings. The guard was read first. */
+/** An EtcdGuard with its pods and its connection to etcd. The EtcdGuard was read before the pods. */
 export interface ClusterSnapshot extends LedgerSnapshot {
   readonly livePods: readonly LivePod[];
   /** True if the pods were read by name instead of listed, so that some might be missing. */
@@ -78,12 +78,12 @@ export interface ClusterSnapshot extends LedgerSnapshot {
   readonly api: ApiGetter;
 }
 
-/** Stands for the target when no pod is under review. */
+/** The placeholder for the target pod when no pod is under review. */
 const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 
 /** A guard and its cluster, read without a target pod. */
 export interface ResolvedGuard extends GuardCandidate {
-  /** The stored status. */
+  /** The EtcdGuard's `status` as stored in the API server. It is set even if the EtcdGuard is invalid. */
   readonly storedStatus: EtcdGuard['status'];
   /** The etcd cluster. If etcd-guard can't query its members, its `failure` says why. */
   readonly cluster: GuardedCluster;
@@ -142,9 +142,9 @@ export class ClusterReader {
   }
 
   /**
-   * Reads a guard's pods, their claims and its Secrets. Returns an ApiError if the pods can't be
-   * read. `target` is included even if the guard doesn't select it. Pods are listed if `names` is
-   * null.
+   * Reads a guard's pods, their claims and its Secrets. Returns an ApiError if the pods can't be read. `target`, the
+   * pod under review, is included even if the guard doesn't select it. If `names` is given, the pods with these names
+   * are read one by one; otherwise the pods are listed.
    */
   async read(
     loadedGuard: LoadedGuard,
@@ -167,7 +167,7 @@ export class ClusterReader {
     );
     const livePods = target === null ? selected : withTarget(selected, target);
     const dataAtRiskByPod = await readDataAtRisk(livePods, loadedGuard, claims, remainingMs);
-    // Include unselected pods: one that lost its labels may still have a reservation.
+    // Include unselected pods, because a pod that lost its labels may still have a reservation.
     const pods = [...fetchedPods, ...livePods];
     return {
       ...loadedGuard,
@@ -249,7 +249,7 @@ export class ClusterReader {
     };
   }
 
-  /** Lists the pods that the guard selects or, given `names`, reads those regardless of labels. */
+  /** Lists the pods that the guard selects. Given `names`, reads the named pods instead, whatever their labels. */
   async #readPods(
     { namespace, spec }: EtcdGuard,
     names: ReadonlySet<string> | null,
@@ -272,7 +272,7 @@ function withTarget(pods: readonly LivePod[], target: LivePod): readonly LivePod
 
 const DEFAULT_POLICY: Policy = policy.parse({});
 
-/** Used when no connection can be made. The cluster's `failure` is then set, so no decision uses it. */
+/** A stub client, for when no connection can be made. The cluster's `failure` is then set, so the stub is unused. */
 const NO_CONNECTION: EtcdCluster = {
   ask: () => Promise.resolve(new Map()),
   prove: () => Promise.resolve(new Map()),

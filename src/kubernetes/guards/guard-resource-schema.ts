@@ -227,13 +227,17 @@ export const STATUS_COLUMNS: readonly {
   },
 ];
 
-/** `status.disruptedPods`. Any CamelCase reason is valid, since another version of etcd-guard may have written the entry. */
+/**
+ * `status.disruptedPods`, the ledger of reservations. Any CamelCase reason is valid, since another version of
+ * etcd-guard may have written the entry.
+ */
 export const ledgerSchema = z.record(
   z.string(),
   // A loose object, so that fields added by a newer version are written back.
   z.looseObject({
     pod: z.string(),
     time: dateTime,
+    // The user who requested the deletion.
     by: z.string(),
     handOffTo: hexId.optional(),
     claim: objectName.optional(),

@@ -52,9 +52,9 @@ interface ReadParams {
 }
 
 /**
- * A GuardSource backed by EtcdGuard objects. Every call reads the guard with its ledger first, then
- * its pods, and keeps no state. Reading by name avoids consistent LISTs, which may wait 100 ms
- * since Kubernetes 1.31 (docs/adr/0008).
+ * A GuardSource backed by EtcdGuard objects. Every call reads the guard with its ledger first, then its pods, and keeps
+ * no state. With `readBy: 'name'`, it lists the guards from the API server's cache and GETs the guard and its pods by
+ * name. That avoids consistent LISTs, which may wait 100 ms since Kubernetes 1.31 (docs/adr/0008).
  */
 export class KubernetesSource implements GuardSource {
   readonly #reader: ClusterReader;
@@ -97,8 +97,8 @@ export class KubernetesSource implements GuardSource {
   }
 
   /**
-   * Lists the namespace's guards. On failure, returns none for a pod that is always allowed, so
-   * that the kubelet's final DELETE is not blocked.
+   * Lists the namespace's guards. If that fails and deleting the pod is always allowed, returns an empty list, so that
+   * the kubelet's final DELETE is not blocked.
    */
   async #listGuards({ namespace, pod }: TargetPod, useCache: boolean, remainingMs: TimeBudget) {
     try {

@@ -62,7 +62,7 @@ export function findUnmetRequirements(
 
 /** Returns a label key whose requirements contradict each other, or null if there is none. */
 export function findContradictoryKey(selector: LabelSelector): string | null {
-  // The schema reports an In without values separately.
+  // Skip an In requirement without values: schema validation already reports it as an error of its own.
   const requirements = toRequirements(selector).filter(
     ({ operator, values = [] }) => operator !== 'In' || values.length > 0,
   );
@@ -93,8 +93,8 @@ export function toRequirements({
 }
 
 /**
- * True if the requirements on one key can all be met. Tries no value, each listed value, and one
- * unlisted value.
+ * True if the requirements on one key can all be met. It is enough to try an absent label, each value that the
+ * requirements list, and one value that they don't list.
  */
 function canBeMet(requirements: readonly LabelRequirement[]): boolean {
   const listedValues = requirements.flatMap(({ values = [] }) => values);

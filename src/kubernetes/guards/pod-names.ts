@@ -6,9 +6,9 @@ const MAX_GETS = 12;
 const OBJECT_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
 /**
- * Returns the names of the pods to GET, sorted: the target pod, and the pods in the guard's status and ledger. Returns
- * null if the pods must be listed instead: the status is outdated or has no members, a name is
- * invalid, or there are too many.
+ * Returns the names of the pods to GET, sorted: the pod under review (`target`), and the pods in the guard's status and
+ * ledger. Returns null if the pods must be listed instead: the status is outdated or has no members, a name is
+ * invalid, or there are too many names.
  */
 export function getKnownPodNames(
   { generation, status, ledger }: EtcdGuard,

@@ -118,8 +118,8 @@ export function parseWebhookScope(
 }
 
 /**
- * Reads the scope of the named configuration. Uses `fallback` if reading is forbidden, as it is
- * when certificates are managed externally. Rejects with any other ApiError.
+ * Reads the scope of the named configuration. Uses `fallback` if reading is forbidden: etcd-guard has no right to read
+ * the configuration when its certificates are managed externally. Rejects with any other ApiError.
  */
 export async function readWebhookScope(
   api: ApiGetter,

@@ -102,8 +102,9 @@ export class ResourceLedger {
   }
 
   /**
-   * Checks that the entry is unchanged since it was read. A hand-off entry is also rewritten, so
-   * that its original writer can't release it if the leadership transfer fails.
+   * Checks that the entry for this uid is unchanged since it was read, so that this review can rely on it. Returns
+   * 'persisted' if so. A hand-off entry is also rewritten, so that its original writer can't release it if the
+   * leadership transfer fails.
    */
   async confirm({ guard }: LedgerSnapshot, uid: string): Promise<'persisted' | 'conflict'> {
     const object = await this.#readGuard(guard);
@@ -135,6 +136,7 @@ export class ResourceLedger {
     }
   }
 
+  /** Makes one attempt to remove the entry. Also returns 'persisted' if the entry is already gone or was replaced. */
   async #tryRelease(
     guard: EtcdGuard,
     uid: string,
@@ -235,7 +237,7 @@ export function toReservations(
   targetUid: string,
   readAtMs: number,
 ): readonly Reservation[] {
-  // Deleting a claim removes no pod. `readDataAtRisk` handles those entries.
+  // Skip the entries for claims, because deleting a claim removes no pod. `readDataAtRisk` handles them.
   const podEntries = Object.entries(ledger).filter(([, { claim }]) => claim === undefined);
   return podEntries.map(([uid, entry]) => ({
     pod: entry.pod,

@@ -104,8 +104,8 @@ const exemptEntry = caller.refine(
 export const policy = z.strictObject({
   leader: z.enum(['Deny', 'HandOff']).default('Deny'),
   handOff: z.array(handOffEntry).max(64).default(['Evictions', 'Controllers']),
-  // This field has no default. Otherwise every guard would have it, and older versions of etcd-guard would report it as
-  // ignored.
+  // This field has no default. Otherwise every EtcdGuard would have the field, and older versions of etcd-guard, which
+  // don't know it, would report it as ignored.
   exempt: z.array(exemptEntry).max(64).optional(),
   quorum: z.enum(['Enforce', 'Warn']).default('Enforce'),
   unknown: z.enum(['Deny', 'Allow', 'AllowUntilSeen']).default('Deny'),

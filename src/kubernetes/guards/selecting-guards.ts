@@ -9,8 +9,8 @@ import { parseGuard, parseSelector } from './guard-resource.ts';
 
 /**
  * Returns the guards that select the pod, sorted by name. If none does and the pod has an etcd
- * label, returns the guards with an invalid selector, which may be meant for it. `choose` decides
- * between auto-made and user guards, because two guards on one pod would deny every deletion.
+ * label, returns the guards with an invalid selector, which may be meant for it. `choose` decides between
+ * guards that auto-protect made and guards that users wrote, because two guards on one pod would deny every deletion.
  */
 export function findSelectingGuards(
   objects: readonly KubernetesObject[],

@@ -9,7 +9,7 @@ export interface SpecProblem {
 }
 
 /**
- * Turns zod's issues into messages for an operator, and adds the problems that the schema does not detect. `content` is
+ * Turns zod's issues into messages for the user, and adds the problems that the schema does not detect. `content` is
  * the object that was validated.
  */
 export function listSpecProblems(

@@ -46,12 +46,16 @@ export function findProtectionGap(
  */
 export async function readProtectionGap(
   api: ApiGetter,
-  name: string,
+  namespaceName: string,
   scope: Promise<WebhookScope>,
   pods: readonly PodSnapshot[],
 ): Promise<ProtectionGap | null> {
-  const requests = Promise.all([scope, api.get(NAMESPACES, name, API_TIMEOUT_MS)]);
+  const requests = Promise.all([scope, api.get(NAMESPACES, namespaceName, API_TIMEOUT_MS)]);
   const [webhookScope, namespace] = await requests.catch(onApiError([null, null]));
   if (namespace === null) return null;
-  return findProtectionGap(webhookScope, { name, labels: namespace.metadata.labels ?? {} }, pods);
+  return findProtectionGap(
+    webhookScope,
+    { name: namespaceName, labels: namespace.metadata.labels ?? {} },
+    pods,
+  );
 }

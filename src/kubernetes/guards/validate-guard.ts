@@ -14,6 +14,7 @@ export function validateGuard({ kind, metadata = {}, spec }: AnyObject): readonl
     metadata: { namespace, name, uid: '', resourceVersion: '' },
     spec,
   });
+  // `spec.members.tls.fromNode` is allowed in only one namespace, which the schema can't check.
   const fromNodeProblem = guard === undefined ? null : findFromNodeProblem(guard);
   return fromNodeProblem === null
     ? problems.map(({ path, message }) => `${path}: ${message}`)

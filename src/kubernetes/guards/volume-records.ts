@@ -15,7 +15,7 @@ import { volumeRecordsSchema } from './guard-resource-schema.ts';
  */
 export type VolumeRecord = Readonly<z.output<typeof volumeRecordsSchema.valueType>>;
 
-/** `status.volumes`, by the uid of the claim or the pod. */
+/** An EtcdGuard's `status.volumes`, by the uid of the claim, or of the pod if its data may not be on a claim. */
 export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
 
 const guardWithVolumes = z.object({
@@ -94,7 +94,8 @@ export async function updateVolumeRecords(
       if (volume === null || volume === 'unreadable') return {};
       return { [volume.metadata.uid]: { ...record, claim } };
     });
-    // A claim that is not known to hold the data might be shared by all pods, so the pod also gets its own record.
+    // A claim that is not known to hold the data might be shared by all pods, which would overwrite each other's
+    // record. So unless the data is known to be on a claim, the pod also gets a record under its own uid.
     const isOnClaim = claims.length > 0 && getDataRetention(pod, port).kind === 'retained';
     return isOnClaim ? claimRecords : [...claimRecords, Promise.resolve({ [pod.uid]: record })];
   });

@@ -80,7 +80,8 @@ export class ClaimCache {
 
   /**
    * Prefetches the claims of the named pods, guessing the claim names from those of the `target` pod by the
-   * StatefulSet convention (`data-etcd-0`, `data-etcd-1`). Lists claims if `pods` is null. Never rejects.
+   * StatefulSet convention (`data-etcd-0`, `data-etcd-1`). If `pods` is null, the pod names are not known, and the
+   * claims are listed by label instead. Never rejects.
    */
   async prefetchSiblings(
     target: PodSnapshot,

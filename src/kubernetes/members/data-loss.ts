@@ -49,8 +49,8 @@ export async function readCurrentDataRetention(
       claimStates,
     );
   }
-  // For a running pod, etcd's config file is needed only for the warning about a single-voter cluster, which requires
-  // `policy.quorum: Warn`. Under any other policy, don't read the file.
+  // etcd's config file may name the data directory. For a running pod, that matters only for the warning about a
+  // single-voter cluster, which requires `policy.quorum: Warn`. Under any other policy, don't read the file.
   if (downCause === null && policy.quorum !== 'Warn') return getDataRetention(pod, port);
   return readDataRetention(pod, port, readConfigMap);
 }
@@ -61,19 +61,19 @@ function getDataRetentionFromClaims(
   port: number,
   claimStates: ClaimStates,
 ): DataRetention {
-  const declared = getDataRetention(pod, port);
-  if (declared.kind === 'retained') {
+  const retentionByPodSpec = getDataRetention(pod, port);
+  if (retentionByPodSpec.kind === 'retained') {
     const actual = getDataRetention(withClaimStates(pod, claimStates), port);
     return actual.kind === 'retained' ? actual : { ...actual, viaClaimDeletion: true };
   }
   const [claim] = getClaimNames(pod, port).flatMap((name) => claimStates.get(name) ?? []);
-  if (claim === undefined) return declared;
+  if (claim === undefined) return retentionByPodSpec;
   const why = `it may be on ${claim.type}`;
   return {
     kind: 'unknown',
     why,
     viaClaimDeletion: true,
-    ...(declared.inContainer && { inContainer: true }),
+    ...(retentionByPodSpec.inContainer && { inContainer: true }),
   };
 }
 
@@ -96,14 +96,14 @@ export async function readDataAtRisk(
     const port = getMemberPort(spec, pod);
     const claimStates = await readClaimStates(claimCache, pod, port, remainingMs);
     if (allOutlivePod(claimStates)) return [];
-    const data = await readCurrentDataRetention(
+    const retention = await readCurrentDataRetention(
       pod,
       { spec, port, downCause: null, claimStates },
       claimCache,
       remainingMs,
     );
-    if (data.kind === 'retained' || data.viaClaimDeletion !== true) return [];
-    return [[pod.name, data.kind === 'lost' ? data.where : data.why]];
+    if (retention.kind === 'retained' || retention.viaClaimDeletion !== true) return [];
+    return [[pod.name, retention.kind === 'lost' ? retention.where : retention.why]];
   });
   // A claim whose deletion was allowed counts as lost until it is seen to be removed or replaced. Passing no
   // pods to `getActiveEntries` leaves only the ledger's entries for claims.

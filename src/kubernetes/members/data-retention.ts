@@ -4,7 +4,7 @@ import type { ContainerSnapshot, PodSnapshot } from '../../pods/pod.ts';
 import { findContainingMount, type Mount } from '../../pods/volumes.ts';
 import type { DataRetention } from '../../decision/situation.ts';
 
-/** The data retention of a pod of which only the name is known. */
+/** Used when it is unknown whether a member's data outlives its pod, because only the pod's name is known. */
 export const UNKNOWN_DATA_RETENTION: DataRetention = {
   kind: 'unknown',
   why: 'its pod does not show it',
@@ -26,8 +26,8 @@ export function getDataRetention(pod: PodSnapshot, memberPort: number | null): D
 
 /**
  * Returns the containers that may run etcd: those that declare the port, else those with a data directory or config
- * file option, else all. A sidecar may declare the port instead of etcd, so a container with listen URLs is preferred
- * to one without any etcd options.
+ * file option, else all. If no container that declares the port has any etcd options, a sidecar may be declaring the
+ * port on etcd's behalf. The containers with listen URLs are then returned instead, if there are any.
  */
 export function getEtcdContainers(
   { containers }: PodSnapshot,
@@ -49,14 +49,14 @@ function hasEtcdOptions({ etcd }: ContainerSnapshot): boolean {
   return etcd.listenClientUrls !== null || etcd.dataDir !== null || etcd.configFile !== null;
 }
 
-/** Returns the mounts that may hold etcd's data or WAL. If the pod does not show where these are, any mount may. */
+/** Returns the mounts that may hold etcd's data or WAL. If their location is unknown, any mount may hold them. */
 export function listDataMounts(pod: PodSnapshot, memberPort: number): readonly Mount[] {
   return getEtcdContainers(pod, memberPort).flatMap((container) => {
     const { mounts } = container;
     const dataMounts = findDataMounts(container, pod.containers);
     if (dataMounts !== null) return dataMounts;
-    // With neither options nor a persistent volume, this container may be a sidecar of the real etcd.
-    const mayBeSidecar = !hasEtcdOptions(container) && !mounts.some(isPersistent);
+    // With neither etcd options nor a persistent volume, this container may be only a sidecar of the etcd container.
+    const mayBeSidecar = !hasEtcdOptions(container) && !mounts.some(mayBePersistent);
     return mayBeSidecar ? pod.containers.flatMap((other) => other.mounts) : mounts;
   });
 }
@@ -77,10 +77,11 @@ function findDataMounts(
   ];
   if (!candidates.every((mount) => mount !== undefined)) return null;
   const isGuessed = paths !== null && etcd.dataDir === null;
-  return isGuessed && !candidates.every(isPersistent) ? null : candidates;
+  return isGuessed && !candidates.every(mayBePersistent) ? null : candidates;
 }
 
-function isPersistent({ volume }: Mount): boolean {
+/** True if the volume outlives its pod, or if that is unknown (`outlivesPod` is null). */
+function mayBePersistent({ volume }: Mount): boolean {
   return volume.outlivesPod !== false;
 }
 
@@ -129,7 +130,8 @@ function guessDataRetention(
 }
 
 /**
- * Finds the mount that etcd shares with a backup sidecar, whose options name the data directory even if etcd's don't.
+ * Finds the mount that etcd shares with a backup sidecar. The sidecar's options may name the data directory even if
+ * etcd's options don't.
  */
 function findMountSharedWithBackup(
   mounts: readonly Mount[],

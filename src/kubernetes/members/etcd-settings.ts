@@ -16,8 +16,8 @@ export type ConfigMaps = ReadonlyMap<string, Readonly<Record<string, string>>>;
 /** The settings of an etcd from its flags, variables, scripts or config file, as far as they can be read. */
 export interface EtcdSettings extends OptionLookup {
   /**
-   * Describes the config file if it can't be read, and is otherwise null. With a config file, etcd ignores all
-   * other settings.
+   * The path of the config file, formatted for a message, if the file can't be read; otherwise null. With a config
+   * file, etcd ignores all other settings.
    */
   readonly unreadableConfigFile: string | null;
   /** True if ConfigMaps or Secrets that were not read may add settings. */
@@ -30,7 +30,7 @@ export function getEtcdSettings(
   pod: Pod,
   configMaps: ConfigMaps,
 ): EtcdSettings {
-  const inlined = withConfigMaps(container, pod, configMaps);
+  const inlined = inlineConfigMaps(container, pod, configMaps);
   const isPartial = (inlined.envFrom ?? []).length > 0;
   const settings = { ...getEtcdOptions(inlined, pod), unreadableConfigFile: null, isPartial };
   const path = settings.getValue('config-file');
@@ -47,8 +47,9 @@ export function getEtcdSettings(
 const MAX_PARSED_FILES = 4;
 
 /**
- * Returns the config file that is mounted at this path. If none is, a script may copy the file there, or a wrapper may fetch
- * it from a sidecar. So the pod's other files are tried next, starting with the files that the container's command names.
+ * Returns the config file that is mounted at this path. If no file is mounted there, a script may copy the file there,
+ * or a wrapper may fetch it from a sidecar. So the pod's other files are tried next, starting with the files that the
+ * container's command names.
  */
 function findConfigFile(
   path: string | null,
@@ -121,7 +122,7 @@ function parseMapping(text: string): Json | null {
 }
 
 /** Returns the container with the variables and scripts from ConfigMaps inlined. */
-function withConfigMaps(container: Container, pod: Pod, configMaps: ConfigMaps): Container {
+function inlineConfigMaps(container: Container, pod: Pod, configMaps: ConfigMaps): Container {
   const { env = [], envFrom = [], args = [] } = container;
   const isRead = ({ configMapRef }: EnvFromSource): boolean =>
     configMaps.has(configMapRef?.name ?? '');

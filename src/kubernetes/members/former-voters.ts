@@ -5,13 +5,13 @@ import type { EtcdGuard } from '../guards/guard-resource.ts';
 import type { LivePod } from './live-pod.ts';
 import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 
-/** The timeout for reading a StatefulSet. If it expires, only the member list counts. */
+/** The timeout for reading a StatefulSet. If it expires, a review counts only the voters in etcd's member list. */
 const STATEFUL_SET_TIMEOUT_MS = 1_000;
 
 /**
  * Returns how many voters the cluster has had according to the guard's status, and a function that reads the current
- * replicas of its StatefulSets. Together they tell a scale-down from a loss of voters. Returns an empty object if the
- * status has no count, or if the spec sets `members.voters`.
+ * replicas of its StatefulSets. If etcd now has fewer voters, the replicas show whether it was scaled down on purpose.
+ * Returns an empty object if the status has no count, or if the spec sets `members.voters`.
  */
 export function getFormerVoters(
   { namespace, spec, status }: EtcdGuard,
@@ -27,7 +27,10 @@ export function getFormerVoters(
   return { formerVoters: { count, readReplicas } };
 }
 
-/** Sums the replicas of the pods' StatefulSets. Returns 0 if there is none, or if one is missing or forbidden. */
+/**
+ * Sums the replicas of the pods' StatefulSets. Returns 0 if no pod has a StatefulSet, or if a StatefulSet does not
+ * exist or may not be read.
+ */
 async function readOwnerReplicas(
   pods: readonly LivePod[],
   read: (name: string) => Promise<StatefulSet | null>,

@@ -39,7 +39,7 @@ export interface LivePod extends PodSnapshot {
   readonly setups?: ReturnType<typeof listMemberSetups>;
 }
 
-/** Builds a LivePod. Returns null if the pod has no name or namespace, which a stored pod always has. */
+/** Builds a LivePod. Returns null if the name or namespace is missing, which never happens with a stored pod. */
 export function toLivePod(object: Pod): LivePod | null {
   const pod = toPodSnapshot(object);
   if (pod === null) return null;
@@ -143,19 +143,21 @@ function findConfiguredAddress(pod: LivePod, { members }: GuardSpec): string | n
 }
 
 /**
- * Removes the IPs of finished pods that may have been reassigned, inside this etcd cluster or outside it, so that
- * no process answers for two pods. A stand-in has its node's IP, which is not reassigned.
+ * Removes from finished pods the IPs that may have been reassigned to another pod, of this etcd cluster or any other
+ * workload. Otherwise the answer of that other pod would be taken for the finished pod's answer. A stand-in has its
+ * node's IP, which is not reassigned.
  */
 export function withoutReusedIps(
   pods: readonly LivePod[],
   membersRunOnNodes = false,
 ): readonly LivePod[] {
-  const used = new Set(pods.flatMap((pod) => (isFinished(pod) ? [] : pod.podIps)));
+  const ipsInUse = new Set(pods.flatMap((pod) => (isFinished(pod) ? [] : pod.podIps)));
   return pods.map((pod) => {
     if (!isFinished(pod)) return pod;
     return {
       ...pod,
-      podIps: hasEnded(pod) && !membersRunOnNodes ? [] : pod.podIps.filter((ip) => !used.has(ip)),
+      podIps:
+        hasEnded(pod) && !membersRunOnNodes ? [] : pod.podIps.filter((ip) => !ipsInUse.has(ip)),
     };
   });
 }

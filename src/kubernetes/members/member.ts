@@ -83,8 +83,8 @@ function formatOwner(object: Pod): string | null {
 }
 
 /**
- * True if the restart policy is Always. Other pods are mostly one-off tasks such as snapshots, though some
- * operators run members that way.
+ * True if the restart policy is Always. Pods with another policy are mostly one-off tasks such as snapshots, though
+ * some operators run members in such pods.
  */
 function restartsAlways(object: Pod): boolean {
   return (object.spec?.restartPolicy || 'Always') === 'Always';

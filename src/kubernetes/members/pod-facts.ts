@@ -8,7 +8,7 @@ import { toCustomOwner } from './custom-owner.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import { getDataRetention, UNKNOWN_DATA_RETENTION } from './data-retention.ts';
 
-/** Returns the facts about a pod under review of which only the name is known. All other facts are false, null or unknown. */
+/** Returns placeholder facts for a pod of which only the name is known. All other facts are false, null or unknown. */
 export function getFactsByName(namespace: string, name: string): TargetFacts {
   return {
     namespace,
@@ -26,8 +26,8 @@ export function getFactsByName(namespace: string, name: string): TargetFacts {
 }
 
 /**
- * Returns the facts that the pod object shows. `memberPort` identifies the etcd container. `down` (why the member
- * can't be running) is always null, because it depends on the state of the Node.
+ * Returns the facts that the pod object shows. `memberPort` identifies the etcd container. `downCause` (why the
+ * member can't be running) is always null, because it depends on the state of the Node.
  */
 export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): TargetFacts {
   const { labels } = pod;

@@ -14,8 +14,9 @@ import {
 } from './stateful-set.ts';
 
 /**
- * Returns `stop` if the pod's StatefulSet is scaled to 0 or deleted together with its pods, and `recreate` if the
- * StatefulSet replaces all its pods at once. Returns null otherwise, or if the StatefulSet can't be read.
+ * Reads the pod's StatefulSet to find out whether the whole etcd cluster is being shut down. Returns `stop` if the
+ * StatefulSet is scaled to 0, gone, or being deleted together with its pods, and `recreate` if the StatefulSet replaces
+ * all its pods at once. Returns null otherwise, or if the StatefulSet can't be read.
  */
 export async function readShutdown(
   pod: PodSnapshot,
@@ -47,8 +48,8 @@ function isRecreated(pod: PodSnapshot, set: StatefulSet, caller: Caller | undefi
   if (!usesRecreate(set)) return false;
   const revision = getUpdateRevision(set);
   if (revision !== null) return getPodRevision(pod) !== revision;
-  // The controller sends its DELETEs before it records the new revision, so until then a DELETE from the controller
-  // is the evidence: within the ordinal range, the controller deletes a running pod only if that pod is outdated.
+  // The StatefulSet controller sends its DELETEs before it records the new revision. Until then, a DELETE from the
+  // controller shows that the pod is outdated: the controller deletes no other running pod within the ordinal range.
   const range = {
     name: set.metadata?.name ?? '',
     firstOrdinal: getFirstOrdinal(set),

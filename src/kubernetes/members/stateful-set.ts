@@ -5,7 +5,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ApiGetter } from '../api/api.ts';
 import { isStatefulSet, statefulSetsIn } from '../api/resources.ts';
 
-/** The timeout for each read. It is short because no verdict depends on the result. */
+/** The timeout for reading a StatefulSet. It is short because no verdict depends on the result. */
 const READ_TIMEOUT_MS = 1_000;
 
 /** Reads the StatefulSets that own these pods, and leaves out those that can't be read. Never rejects. */
@@ -71,7 +71,9 @@ export function isDeletedWithPods({ metadata = {} }: StatefulSet): boolean {
 
 /**
  * Returns when an edit of the pod template applies to a single pod that is deleted and recreated: at once, or only after
- * `partition: 0` is set. Returns undefined if the update strategy rules that out, or if an operator would revert the edit.
+ * `partition: 0` is set.
+ * Returns undefined if the update strategy can't apply an edit to a single pod, or if the StatefulSet has an owner,
+ * such as an operator, that would revert the edit.
  */
 export function getTemplateUpdate({ metadata, spec }: StatefulSet): TemplateUpdate | undefined {
   const { type, rollingUpdate } = spec?.updateStrategy ?? {};

@@ -44,7 +44,7 @@ export class CaBundles {
 
   /** Reads all webhook configurations. Throws an ApiError if a request fails. */
   async read(): Promise<void> {
-    // Wait for all reads: a late one must not overwrite what the next reconcile reads.
+    // Wait for all reads even if one fails. Otherwise a slow read could overwrite the result of the next reconcile.
     const results = await Promise.allSettled(this.#configurations.map((item) => item.read()));
     const failed = results.find((result) => result.status === 'rejected');
     if (failed !== undefined) throw failed.reason;

@@ -24,7 +24,10 @@ interface RotationState {
   /** The DNS names and IP addresses that the certificate must cover. */
   readonly names: readonly string[];
   readonly nowMs: number;
-  /** Which CAs the caBundles of the webhook configurations trust. A CA is settled once all of them have trusted it for a while. */
+  /**
+   * Which CAs the caBundles of the webhook configurations trust. A CA is settled once every caBundle has contained it
+   * for a while.
+   */
   readonly trust: Pick<CaBundles, 'isSettled' | 'trusted' | 'hasNoWritableBundle'>;
 }
 
@@ -55,11 +58,11 @@ export async function planNextChange(state: RotationState): Promise<SecretChange
   if (key === null) return planNewAuthority('its key is missing', state);
   const renewalReason = findRenewalReason(signer, AUTHORITY_LIFETIME_MS, nowMs);
   if (renewalReason !== null) return planNewAuthority(renewalReason, state);
-  const why = findReissueReason(state, signer);
-  if (why === null) return planRetirement(state, signer);
+  const reissueReason = findReissueReason(state, signer);
+  if (reissueReason === null) return planRetirement(state, signer);
   // The next certificate can't be issued before the webhooks trust its CA.
   return canIssueFrom(state, signer)
-    ? planNewCertificate(why, { certificate: signer, key }, state)
+    ? planNewCertificate(reissueReason, { certificate: signer, key }, state)
     : null;
 }
 
@@ -91,9 +94,9 @@ async function planInitialContent(state: RotationState): Promise<SecretChange> {
 }
 
 /**
- * Returns an update that adds CAs that are in use but missing from the Secret, or null if there are none. Without the update,
- * the next caBundle would drop these CAs. They are the issuer of this replica's certificate and, while the Secret has no
- * certificate, the CAs that other replicas may be using.
+ * Returns an update that adds CAs that are in use but missing from the Secret, or null if there are none. Without the
+ * update, the next caBundle would drop these CAs. The issuer of this replica's certificate counts as in use. While the
+ * Secret has no serving certificate, so does every trusted CA, because other replicas may be using it.
  */
 function planMissingAuthorities({
   stored,
@@ -167,7 +170,7 @@ function canIssueFrom({ stored, trust, nowMs }: RotationState, signer: X509Certi
   if (serving !== null && isSameCertificate(serving.issuer, signer)) return true;
   if (trust.isSettled(signer)) return true;
   if (serving !== null) return trust.hasNoWritableBundle && hasExpired(serving.leaf, nowMs);
-  // If there is another CA, some replica may be serving a certificate from it.
+  // If there is another CA, some replica may be serving a certificate from it, so wait until `signer` is settled.
   const knownAuthorities = [...stored.authorities, ...trust.trusted];
   return (
     trust.hasNoWritableBundle ||

@@ -13,7 +13,10 @@ export interface SignedCertificate extends ServingCertificate {
   readonly issuer: X509Certificate;
 }
 
-/** The content of the shared Secret. It has all the state needed to resume a rotation after a crash. */
+/**
+ * The content of the Secret in which the replicas share the webhook's certificates. It has all the state needed to
+ * resume a certificate rotation after a crash.
+ */
 export interface SecretContent {
   /** The CAs that the webhooks must trust. The first CA signs new certificates, if its key is present. */
   readonly authorities: readonly X509Certificate[];
@@ -29,6 +32,8 @@ const MANAGER_NAME = 'etcd-guard';
 /** The label of Secrets that etcd-guard may write, in the syntax of `kubectl label`. */
 const MANAGED_LABEL = `${MANAGED_BY_LABEL}=${MANAGER_NAME}`;
 const RETIRE_AFTER_ANNOTATION = 'etcd-guard.io/retire-after';
+/** How many times the Secret may be updated in quick succession before the backoff begins. */
+const WRITE_BURST = 8;
 
 /**
  * Parses the Secret. Invalid parts are skipped and described in `problems`. Missing parts are not a
@@ -120,16 +125,17 @@ function toBase64(text: string): string {
   return Buffer.from(text).toString('base64');
 }
 
-/** The Secret as it was read. `stored` is its parsed content, or null if another program owns the Secret. */
+/** The Secret as it was read. */
 export interface SecretSnapshot {
   /** The Secret from the API server. Null if it does not exist. */
   readonly object: Stored<Secret> | null;
+  /** The parsed content. Null if another program owns the Secret. */
   readonly content: SecretContent | null;
 }
 
 /**
- * Reads and writes the Secret that replicas share. A replica that loses a write conflict reads the winner's
- * content.
+ * Reads and writes the Secret that replicas share. After a write conflict, a replica reads what the other replica
+ * wrote.
  */
 export class SecretStore {
   /** The name for messages, such as `Secret etcd-guard/etcd-guard-tls`. */
@@ -143,7 +149,7 @@ export class SecretStore {
     this.displayName = `Secret ${namespace}/${secret}`;
     this.#context = context;
     this.#resource = secretsIn(namespace);
-    this.#backoff = new WriteBackoff(8, context.monotonicMs);
+    this.#backoff = new WriteBackoff(WRITE_BURST, context.monotonicMs);
   }
 
   /** Reads the Secret. Logs the error and returns null if the request fails. */
@@ -161,11 +167,11 @@ export class SecretStore {
    */
   async write(
     { object }: SecretSnapshot,
-    stored: SecretContent,
+    content: SecretContent,
     consequence: string,
   ): Promise<'written' | 'conflict' | 'failed'> {
     try {
-      await this.#put(object, stored);
+      await this.#put(object, content);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       if (error.code === 'conflict' || error.code === 'exists') return 'conflict';
@@ -194,9 +200,9 @@ export class SecretStore {
     if (this.#backoff.mayWrite) this.#context.problems.resolve('secret-writes');
   }
 
-  async #put(object: Stored<Secret> | null, stored: SecretContent): Promise<void> {
+  async #put(object: Stored<Secret> | null, content: SecretContent): Promise<void> {
     const { api, location } = this.#context;
-    const { metadata, data } = buildSecretFields(stored, object);
+    const { metadata, data } = buildSecretFields(content, object);
     if (object === null) {
       const newMetadata = { name: location.secret, namespace: location.namespace, ...metadata };
       const newSecret = {
@@ -221,10 +227,10 @@ export class SecretStore {
       return null;
     }
     const problems: string[] = [];
-    const stored = parseSecretContent(object, problems);
+    const content = parseSecretContent(object, problems);
     if (problems.length === 0) this.#context.problems.resolve('secret');
     else this.#reportUnusable(`${this.displayName}: ${problems.join('; ')}`);
-    return stored;
+    return content;
   }
 
   #reportUnusable(message: string): void {

@@ -5,8 +5,8 @@ const MAX_BACKOFF_MS = 300_000;
 export class WriteBackoff {
   readonly #burst: number;
   readonly #monotonicMs: () => number;
-  #count = 0;
-  #lastMs = -Infinity;
+  #writeCount = 0;
+  #lastWriteMs = -Infinity;
 
   /** Allows `burst` writes at once, then backs off exponentially. Resets after a long time without writes. */
   constructor(burst: number, monotonicMs: () => number) {
@@ -15,17 +15,17 @@ export class WriteBackoff {
   }
 
   get mayWrite(): boolean {
-    const elapsedMs = this.#monotonicMs() - this.#lastMs;
-    if (elapsedMs >= 3 * MAX_BACKOFF_MS) this.#count = 0;
+    const elapsedMs = this.#monotonicMs() - this.#lastWriteMs;
+    if (elapsedMs >= 3 * MAX_BACKOFF_MS) this.#writeCount = 0;
     const backoffMs = Math.min(
       MAX_BACKOFF_MS,
-      INITIAL_BACKOFF_MS * 2 ** (this.#count - this.#burst),
+      INITIAL_BACKOFF_MS * 2 ** (this.#writeCount - this.#burst),
     );
-    return this.#count < this.#burst || elapsedMs >= backoffMs;
+    return this.#writeCount < this.#burst || elapsedMs >= backoffMs;
   }
 
   recordWrite(): void {
-    this.#count += 1;
-    this.#lastMs = this.#monotonicMs();
+    this.#writeCount += 1;
+    this.#lastWriteMs = this.#monotonicMs();
   }
 }

@@ -43,7 +43,7 @@ export function createAdviceWebhook(advisers: readonly Adviser[], validate: Vali
         why: ["etcd-guard can't use this spec:", ...newProblems],
         next: [['correct that, and apply it again']],
       });
-      // `operation` only selects the status code: 'delete' gives 403 Forbidden.
+      // Nothing is being deleted here. `operation` only selects the status code, and 'delete' gives 403 Forbidden.
       return denied(reviewId, { operation: 'delete', message, warnings });
     },
     onError: ({ reviewId }) => allowed(reviewId),

@@ -6,7 +6,7 @@ import type { ObjectReference } from './guard-source.ts';
 import type { ReviewResult } from './review.ts';
 import type { GuardedRequest } from './request.ts';
 
-/** A Kubernetes Event to record on each object in `about`. */
+/** A Kubernetes Event to record on each object in `involvedObjects`. */
 export interface NewEvent {
   readonly involvedObjects: readonly ObjectReference[];
   readonly type: 'Normal' | 'Warning';
@@ -57,7 +57,10 @@ export const EVENT_TYPES: Readonly<Record<string, NewEvent['type']>> = {
   LockedAllowed: 'Warning',
 };
 
-/** Maps the reason of an allow verdict to an Event reason. Only requests that were unverified or deserve attention get an Event. */
+/**
+ * Maps the reason of an allow verdict to an Event reason. An allowed request gets an Event only if it was not verified
+ * or otherwise deserves attention.
+ */
 const ALLOW_EVENT_REASONS: Partial<Readonly<Record<ReviewResult['verdict']['reason'], string>>> = {
   BreakGlass: 'BreakGlass',
   ExemptCaller: 'ExemptCaller',

@@ -13,14 +13,14 @@ import type {
 import type { EtcdCluster, MemberEndpoint } from '../../etcd/types.ts';
 import type { TargetPod } from './request.ts';
 
-/** How guards and pods are read from the API server: a GET by name might miss some of them, a LIST misses none. */
+/** How EtcdGuards and pods are read from the API server: GETs by name might miss some of them, a LIST misses none. */
 export type GuardLookup = 'name' | 'list';
 
 /** Provides guards, their pods and their ledgers, from files or from the Kubernetes API. */
 export interface GuardSource {
   /**
-   * Reads everything about the pod that does not come from etcd. Nothing is cached between calls, and the ledger is read
-   * before the pods. Rejects with a GuardSourceError.
+   * Reads everything about the target (the pod under review) that does not come from etcd. Nothing is cached between
+   * calls, and the ledger is read before the pods. Rejects with a GuardSourceError.
    */
   read(target: TargetPod, timeoutMs: number, readBy?: GuardLookup): Promise<GuardedTarget>;
 }
@@ -52,7 +52,7 @@ export function toGuardReference({ guard, uid }: GuardedCluster): ObjectReferenc
   return { kind: 'EtcdGuard', namespace: guard.namespace, name: guard.name, uid: uid ?? null };
 }
 
-/** Returns the obstacle that prevents querying the cluster's etcd, or null if there is none. */
+/** Returns why the cluster's etcd can't be queried, or null if it can. */
 export function getObstacle({
   failure,
   isTransient = false,
@@ -72,11 +72,12 @@ export interface GuardedCluster {
   readonly isTransient?: boolean;
   /** True if the pods were read by name, so that some may be missing. */
   readonly mayLackPods?: boolean;
-  /** The pods that the EtcdGuard selects. None is marked as cordoned or outdated; see `withSuccessorFacts`. */
+  /** The pods that the EtcdGuard selects. Only `withSuccessorFacts` finds out which are cordoned or outdated. */
   readonly pods: readonly PodFacts[];
   /**
-   * Returns `pods` with the facts by which the next leader is chosen in a hand-off: whether a pod's node is cordoned, and
-   * whether the pod is outdated. They are not read for the target. Never rejects. Absent if the source has no such facts.
+   * Returns `pods` with the facts by which the next leader is chosen in a hand-off: whether a pod's node is cordoned,
+   * and whether the pod is outdated. These facts are not read for the target pod. Never rejects. Absent if the
+   * GuardSource has no such facts.
    */
   readonly withSuccessorFacts?: (timeoutMs: number) => Promise<readonly PodFacts[]>;
   /**
@@ -96,14 +97,14 @@ export interface GuardedCluster {
   /** Writes the entry if the ledger is unchanged since it was read (compare-and-swap). Rejects if the write fails. */
   reserve(entry: NewReservation): Promise<OwnReservation | 'conflict'>;
   /**
-   * Confirms that the target's existing reservation is still as it was read, and prevents the review that wrote it
-   * from releasing it. Called before the target is allowed again. Returns `conflict` if the reservation has ended or
-   * been replaced, and rejects if that can't be determined.
+   * Confirms that the target's existing reservation is still as it was read, and prevents the review that wrote the
+   * reservation from releasing it. Called before another deletion of the same pod is allowed. Returns `conflict` if the
+   * reservation has ended or been replaced, and rejects if that can't be determined.
    */
   confirmReservation(): Promise<'persisted' | 'conflict'>;
   /**
    * Records permanently that a quorum was seen, unless the EtcdGuard has changed since it was read. Rejects if the
-   * write fails. Absent if a quorum was seen before or nothing depends on it.
+   * write fails. Absent if a quorum was seen before, or if nothing depends on such a record.
    */
   readonly recordQuorum?: () => Promise<'recorded' | 'conflict'>;
   /**

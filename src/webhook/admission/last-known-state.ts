@@ -48,7 +48,10 @@ function haveAllAnsweredAgain(current: Situation, previous: Situation): boolean 
   );
 }
 
-/** True if the request would be allowed unverified, or denied only because time ran out. */
+/**
+ * True if etcd's state can't be determined (reason Unverifiable), and either the policy allows the request anyway or
+ * the review has run out of time.
+ */
 function isUnverifiable(situation: Situation): boolean {
   const decision = decide(situation);
   if (!('reason' in decision) || decision.reason !== 'Unverifiable') return false;

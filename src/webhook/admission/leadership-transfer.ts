@@ -17,13 +17,16 @@ const OTHER_REVIEW_POLL_MS = 100;
  */
 const ABANDONED_AFTER_MS = 35_000;
 
-/** Runs a new round to find the leader. Returns null if the round gives no result. */
+/** Asks all members again who the leader is. Returns null if that gives no result. */
 type AskLeader = (
   cluster: GuardedCluster,
   situation: Situation,
 ) => Promise<ClusterView['leader'] | null>;
 
-/** Moves leadership away from the pod under review, while holding a reservation that names the successor. Serves one review. */
+/**
+ * Moves leadership away from the pod under review, while holding a reservation that names the successor. Each review
+ * has its own instance.
+ */
 export class LeadershipTransfer {
   readonly #deadline: Deadline;
   readonly #askLeader: AskLeader;
@@ -41,9 +44,9 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Reserves the leader and names its successor in one compare-and-swap, then moves leadership and waits for the new
-   * leader. Never rejects; a failure is reported in `state`. Unless it failed, the caller must then read the pods, the
-   * ledger and etcd again.
+   * Writes a reservation for the leader that names its successor (one compare-and-swap), then moves leadership and
+   * waits for the new leader. Never rejects; a failure is reported in `state`. Unless the transfer failed, the caller
+   * must then read the pods, the ledger and etcd again.
    */
   async run(
     { from, to }: HandOffStep,

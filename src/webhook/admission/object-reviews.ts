@@ -32,6 +32,7 @@ export interface ObjectReporter {
 /** The verdict on a claim or a StatefulSet. */
 export interface ObjectVerdict extends Pick<Verdict, 'kind' | 'message' | 'warnings'> {
   readonly reason: string;
+  /** The etcd clusters that the object belongs to. Logs and metrics name only the first cluster's EtcdGuard. */
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
   /** The type of the verdict's Event. A denial always gets an Event; an allowed request gets one only if this is set. */
   readonly eventType?: NewEvent['type'] | undefined;

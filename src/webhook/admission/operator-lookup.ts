@@ -10,8 +10,8 @@ export interface OperatorQuery {
 }
 
 /**
- * Checks whether the caller is the operator that manages the custom resource `owner`. Returns within the timeout; a failure is part of the
- * result.
+ * Checks whether the caller is the operator that manages the custom resource `owner`. Resolves within the timeout, and
+ * reports a failure in the result instead of rejecting.
  */
 export type CheckOperator = (query: OperatorQuery, timeoutMs: number) => Promise<OperatorCheck>;
 
@@ -36,7 +36,10 @@ export class OperatorLookup<S extends OperatorSituation> {
     this.#decide = decide;
   }
 
-  /** Adds the result of the check to the situation if that could turn a denial into a warning. Otherwise returns it unchanged. */
+  /**
+   * Returns `situation`, the input of a decision, with the result of the operator check added if that result could turn
+   * a denial into a warning. Otherwise returns the situation unchanged.
+   */
   async addTo(
     situation: S,
     object: { readonly namespace: string; readonly customOwner?: CustomOwner },

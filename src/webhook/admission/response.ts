@@ -18,7 +18,7 @@ export interface ResponseExtras {
   readonly audit?: AuditAnnotations;
 }
 
-/** A denial. `operation` selects the HTTP code, which makes the caller either fail or retry later. */
+/** A denial. `operation` selects the HTTP code: 403 makes the caller of a delete fail, 429 makes a drain retry. */
 export interface Denial extends ResponseExtras {
   readonly operation: 'delete' | 'eviction';
   /** Formatted by `formatDenial`. Its line breaks are preserved. */
@@ -40,8 +40,8 @@ export function isReviewResponse(body: unknown): body is ReviewResponse {
 }
 
 /**
- * The API server truncates each warning to 256 runes if their total is too long. A string never has more runes than
- * UTF-16 units, so this limit is safe.
+ * The maximum length of a warning in UTF-16 code units. The API server truncates each warning to 256 runes if all
+ * warnings together are too long. A string never has more runes than code units, so this limit is safe.
  */
 const MAX_WARNING_UNITS = 256;
 

@@ -75,7 +75,10 @@ function toReply(body: ReviewResponse): Reply {
   return { status: 200, body };
 }
 
-/** The URL path of each webhook. `reviews` is the main webhook, which reviews deletions and evictions of pods. */
+/**
+ * The URL path of each webhook. `pods` is the main webhook, which reviews deletions and evictions of pods. `advice`
+ * validates etcd-guard's own custom resources, and warns about settings that have no effect.
+ */
 export const PATHS = {
   pods: '/validate',
   locks: '/lock',

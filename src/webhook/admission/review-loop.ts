@@ -8,7 +8,10 @@ import { readGuardWithExpectedVoters } from './expected-voters.ts';
 import { getObstacle, GuardSourceError, type GuardedCluster } from './guard-source.ts';
 import { ReviewRounds } from './review-rounds.ts';
 
-/** What a review reads from Kubernetes: one cluster for each guard of the object. Each kind of review adds its own fields. */
+/**
+ * What a review reads from Kubernetes: one etcd cluster for each EtcdGuard that protects the object under review. Each
+ * kind of review adds its own fields.
+ */
 export interface ReviewSnapshot {
   readonly clusters: readonly GuardedCluster[];
 }
@@ -79,8 +82,8 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
   }
 
   /**
-   * Runs the review. Rejects if the first read fails. If a later read fails, the decision uses the
-   * last successful read, with the failure as its obstacle.
+   * Runs the review. Rejects if the first read fails. If a later read fails, the decision uses the last successful
+   * read, and gets the failure as an obstacle: a reason why the review can't gather more information.
    */
   async run(): Promise<Result> {
     let snapshot = await this.#kind.read();
@@ -152,8 +155,8 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
     const view = getClusterView(situationWithAnswers);
     if (view === null || this.#rounds.isCutShort) return null;
     if (await this.#recordFirstQuorum(cluster, view)) return 'reread';
-    // Only a round that queried every member may end reservations. Other rounds reuse timeouts from
-    // an earlier round, which may be older than the reservations.
+    // Only a round that queried every member may end reservations. Other rounds skip the members that timed out
+    // earlier and reuse those results, which may be older than the reservations.
     if (queriesAllMembers && cluster.endReservations(answers, view)) return 'reread';
     return this.#kind.needsReread?.(situationWithAnswers, cluster, view) === true
       ? 'reread'

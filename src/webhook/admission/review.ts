@@ -49,8 +49,8 @@ export interface PodReviewContext {
 }
 
 /**
- * A new activeDeadlineSeconds must end the pod within this time, because the pod's reservation lasts only two
- * minutes.
+ * An update that sets a pod's activeDeadlineSeconds is reviewed like an eviction. The new deadline must end the pod
+ * within this time, because the pod's reservation lasts only two minutes.
  */
 const MAX_END_DELAY_MS = 30_000;
 const POD_ENDS_TOO_LATE: Obstacle = {
@@ -70,7 +70,10 @@ export function reviewPodRequest(
 
 type PodReviewKind = ReviewKind<GuardedTarget, Situation, ReviewResult>;
 
-/** The pod-specific part of the review loop: hand-offs, reading pods by name, and falling back on earlier answers. */
+/**
+ * The pod-specific part of the review loop. It makes hand-offs, decides whether the pods must be listed, and falls back
+ * on etcd's earlier answers if a later read or round fails.
+ */
 class PodReview implements PodReviewKind {
   readonly dryRun: boolean;
   readonly #request: GuardedRequest;
@@ -80,7 +83,7 @@ class PodReview implements PodReviewKind {
   readonly #transfer: LeadershipTransfer;
   readonly #operator: OperatorLookup<Situation>;
   readonly #lastKnownState = new LastKnownState();
-  /** Set to `list` once reading the pods by name has proved insufficient. */
+  /** Set to `list` once it turns out that a GET of each pod by name, which may miss pods, is not enough. */
   #readBy?: GuardLookup;
 
   constructor(request: GuardedRequest, context: PodReviewContext, deadline: Deadline) {
@@ -145,8 +148,8 @@ class PodReview implements PodReviewKind {
     }
     const prepared = await this.#withSuccessorFacts(cluster, situation);
     const withFallback = this.#lastKnownState.fallback(prepared);
-    // The earlier answers might lead to a denial where the current answers did not, so the operator check may be needed
-    // now.
+    // Whether the caller is etcd's operator is checked only before a denial. etcd's earlier answers might lead to a
+    // denial where the current answers did not, so the check may be needed now.
     return withFallback === prepared ? prepared : this.#operator.addTo(withFallback, target);
   }
 
@@ -194,7 +197,10 @@ class PodReview implements PodReviewKind {
     return handOff.kind === 'failed' ? { ...situation, handOff } : 'reread';
   }
 
-  /** Reads the facts by which the next leader is chosen. They are read at most once, and only if a successor is needed. */
+  /**
+   * Adds the facts by which the next leader is chosen: which pods are outdated or on a cordoned node. They are read at
+   * most once, and only if a successor is needed.
+   */
   async #withSuccessorFacts(
     cluster: GuardedCluster | undefined,
     situation: Situation,

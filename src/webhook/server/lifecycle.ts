@@ -22,6 +22,7 @@ export type RunningServers = Awaited<ReturnType<typeof startServers>>;
  * grace period of 30 s.
  */
 const DRAIN_TIMEOUT_MS = 20_000;
+/** How often idle connections are closed during shutdown. */
 const SWEEP_INTERVAL_MS = 50;
 /** An unused connection is left open until it is this old, because it may be about to send its first request. */
 const UNUSED_GRACE_MS = 1_000;

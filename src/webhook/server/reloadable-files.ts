@@ -3,7 +3,7 @@ import { readText } from '../../text/decode.ts';
 import { getErrorMessage } from '../../text/error.ts';
 import { ServerError } from './error.ts';
 
-/** Callbacks for changed files. Each invalid version is reported once. */
+/** Callbacks for changed files. `onReloadFailed` is called only once for the same invalid contents. */
 interface ReloadEvents<T> {
   readonly onReloaded: (value: T) => void;
   readonly onReloadFailed: (error: ServerError) => void;
@@ -40,6 +40,7 @@ export async function loadFiles<T>(
       let failedVersion: string | null = null;
       let reportedVersion: string | null = null;
       async function poll(): Promise<void> {
+        // This placeholder remains the version if reading fails, so that read errors are also reported only once.
         let version = 'unreadable';
         try {
           const contents = await read();

@@ -7,6 +7,7 @@ const MAX_TIMEOUT_MS = 30_000;
 const UNIT_MS: Readonly<Record<string, number>> = {
   ns: 1e-6,
   us: 1e-3,
+  // Go accepts both the micro sign (U+00B5) and the Greek letter mu (U+03BC).
   µs: 1e-3,
   μs: 1e-3,
   ms: 1,
@@ -16,13 +17,13 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 };
 
 const DURATION = /^(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/;
-const PART = /(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g;
+const DURATION_PART = /(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g;
 
 /** Parses a positive Go duration (`1m30s`, `500ms`) into milliseconds. Returns null for anything else. */
 export function parseGoDuration(text: string): number | null {
   if (text.length > 64 || !DURATION.test(text)) return null;
   let total = 0;
-  for (const [, amount, unit] of text.matchAll(PART)) {
+  for (const [, amount, unit] of text.matchAll(DURATION_PART)) {
     total += Number(amount) * (UNIT_MS[unit ?? ''] ?? Number.NaN);
   }
   return total > 0 && Number.isFinite(total) ? total : null;
@@ -32,14 +33,15 @@ export function parseGoDuration(text: string): number | null {
 const ROUNDING_MS = 1_000;
 
 /**
- * Estimates how long the callers of one webhook wait. The API server sends its request's remaining time, rounded up
- * to whole seconds and capped at `timeoutSeconds`. The longest timeout seen so far is assumed to be that cap, and
- * therefore exact. A shorter timeout may have been rounded up, so the caller might give up as much as a second earlier.
+ * Estimates how long the API server waits for the answer of one webhook. The API server sends its request's remaining
+ * time, rounded up to whole seconds and capped at `timeoutSeconds`. The longest timeout seen so far is assumed to be
+ * that cap, and therefore exact. A shorter timeout may have been rounded up, so the API server might give up as much as
+ * a second earlier.
  */
 export class RequestTimeouts {
   #longestMs = 0;
 
-  /** Returns how long the caller is sure to wait, from the URL's `timeout` (10 s if missing or invalid). */
+  /** Returns how long the API server is sure to wait, from the URL's `timeout` (10 s if missing or invalid). */
   estimateMs(url: string): number {
     const timeoutMs = parseTimeout(url);
     this.#longestMs = Math.max(timeoutMs, this.#longestMs);

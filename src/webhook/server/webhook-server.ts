@@ -88,7 +88,7 @@ const TOO_MANY_VALUES: HttpRejection = {
 };
 const NOT_JSON: HttpRejection = { kind: 'NotJson', error: 'the body is not valid JSON' };
 
-/** 'disconnected' means that the client disconnected. */
+/** The response to send, or 'disconnected' if the client has aborted the request. */
 type RequestResult = Reply | HttpRejection | 'disconnected';
 
 /** The webhook's HTTPS server. It accepts only reviews by POST. Handshakes fail until it has a certificate. */
@@ -99,7 +99,7 @@ export class WebhookServer {
   readonly #limits: typeof LIMITS;
   readonly #budget = new ByteBudget(BODY_BUDGET_BYTES);
   /** Checks client certificates. Null if all clients are accepted. */
-  readonly #gate: ClientAuthenticator | null;
+  readonly #authenticator: ClientAuthenticator | null;
   #clientCa: string | null;
   #certificate: ServingCertificate | null = null;
   #draining = false;
@@ -107,7 +107,7 @@ export class WebhookServer {
   constructor(options: WebhookOptions) {
     this.#events = options.events ?? {};
     this.#limits = { ...LIMITS, ...options.limits };
-    this.#gate = options.clients ? new ClientAuthenticator(options.clients.names) : null;
+    this.#authenticator = options.clients ? new ClientAuthenticator(options.clients.names) : null;
     this.#clientCa = options.clients?.ca ?? null;
     this.server = this.#createServer(this.#createApp(options.handlers));
     this.connections = trackConnections(this.server, this.#limits.connections);
@@ -149,7 +149,7 @@ export class WebhookServer {
       {
         ...this.#buildSecureContextOptions(),
         // ClientAuthenticator reports a bad certificate in an HTTP response instead of failing the handshake.
-        requestCert: this.#gate !== null,
+        requestCert: this.#authenticator !== null,
         rejectUnauthorized: false,
         handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
         maxHeaderSize: MAX_HEADER_BYTES,
@@ -198,7 +198,7 @@ export class WebhookServer {
 
   /** Calls `next` if the client may send reviews. Otherwise rejects the request and closes the connection. */
   #authenticate(request: IncomingMessage, response: ServerResponse, next: () => void): void {
-    const rejection = this.#gate?.checkClient(request.socket) ?? null;
+    const rejection = this.#authenticator?.checkClient(request.socket) ?? null;
     if (rejection === null) next();
     else this.#reject(request, response, rejection, true);
   }

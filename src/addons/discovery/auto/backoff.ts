@@ -6,7 +6,10 @@ const MAX_DELAY_MS = 3_600_000;
  * its StatefulSet or Service.
  */
 export class Backoff {
-  /** `nextMs` is the delay after the next deletion. `untilMs` ends the current delay; null while the guard exists. */
+  /**
+   * `nextMs` is the delay to apply after the next deletion. `untilMs` is the `performance.now()` time at which the
+   * current delay ends, or null while the guard exists.
+   */
   readonly #delays = new Map<
     string,
     { readonly nextMs: number; readonly untilMs: number | null }

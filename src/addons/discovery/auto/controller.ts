@@ -11,12 +11,15 @@ type ControllerContext = Omit<ReconcileContext, 'backoff' | 'quorumPolicy'>;
 
 const TIMING = { debounceMs: 500, minIntervalMs: 2_000, concurrency: 4 };
 /**
- * Secrets, ConfigMaps, quotas, member lists and operators' pods are not watched, so an etcd that waits for them is
- * retried with backoff.
+ * The first delay of the retry backoff. Secrets, ConfigMaps, quotas, member lists and operators' pods are not watched,
+ * so a namespace is reconciled again with backoff while protecting its etcd depends on a change in one of those.
  */
 const FIRST_RETRY_MS = 5_000;
 const RESYNC_MS = 600_000;
-/** A finding with one of these reasons changes only when a watched object changes, so it needs no retry. */
+/**
+ * A finding is the result of a reconcile for one etcd. With one of these reasons, it changes only when a watched object
+ * changes, so it needs no retry.
+ */
 const NO_RETRY_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'AutoProtected',
   'NotReplaced',
@@ -25,7 +28,10 @@ const NO_RETRY_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
 ]);
 
-/** Reconciles every namespace that has an etcd, four at a time. Runs from construction until `stop`, on the Lease holder. */
+/**
+ * Reconciles every namespace that has an etcd, four at a time, to give each etcd an EtcdGuard. Runs from construction
+ * until `stop`, on the replica that holds the leader election Lease.
+ */
 export class AutoProtectController {
   readonly #context: ReconcileContext;
   readonly #warnings: Warnings;

@@ -112,8 +112,8 @@ async function lacksSecrets(
 }
 
 /**
- * Returns the problem as text for an Event. A problem may quote settings, so it is replaced by a general sentence if
- * any setting came from a Secret.
+ * Returns the problem as text for an Event. A problem may quote etcd's settings, so it is replaced by a general
+ * sentence if such a setting may have come from a Secret.
  */
 function describeWithoutSecrets(
   problem: string,

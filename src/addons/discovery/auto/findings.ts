@@ -33,10 +33,10 @@ export const UNPROTECTED_MESSAGES = {
     `EtcdGuard ${name} selects other pods. Correct its selector, or write one of another name.`,
   SystemNamespace: ({ namespace }) =>
     `namespace ${namespace} is never protected. Run it in a namespace of its own.`,
-  LabelRemoved: ({ namespace }, value) =>
-    value === ''
+  LabelRemoved: ({ namespace }, labelValue) =>
+    labelValue === ''
       ? `the label of its namespace was taken away. To protect it again: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`
-      : `its namespace has ${PROTECT_LABEL}=${value}, which is none of auto, enabled and disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto --overwrite`,
+      : `its namespace has ${PROTECT_LABEL}=${labelValue}, which is none of auto, enabled and disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto --overwrite`,
   TooManyGuards: (etcd) =>
     `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise that, or run: ${formatInitCommand(etcd)}`,
   NamespaceTooLarge: (etcd, why) =>
@@ -49,8 +49,8 @@ export const UNPROTECTED_MESSAGES = {
 /** The state of one etcd after a reconcile. */
 export interface ReconcileResult {
   /**
-   * `ScaledToZeroOrPaused`: the etcd is scaled to 0 or paused. `Pending`: its guard has no status yet. `NotReplaced`: an EtcdGuard
-   * written by a user selects its pods too, but can't replace the EtcdGuard that auto-protect created.
+   * `Pending` means that the etcd's EtcdGuard has no status yet. `NotReplaced` means that an EtcdGuard written by a
+   * user selects the etcd's pods too, but can't replace the EtcdGuard that auto-protect created.
    */
   readonly reason:
     | keyof typeof UNPROTECTED_MESSAGES
@@ -58,7 +58,7 @@ export interface ReconcileResult {
     | 'NotReplaced'
     | 'ScaledToZeroOrPaused'
     | 'Pending';
-  /** Details for the message of the Event. */
+  /** Details for the message of the Event. For `LabelRemoved`, the label's value, or absent if there is no label. */
   readonly why?: string;
   /** The error of a failed write, or of a list that exceeds its size limit. It is logged, and the reconcile retried. */
   readonly error?: ApiError;
@@ -87,7 +87,7 @@ export function buildFindingEvent({
   why = '',
   error,
 }: Finding): NewEvent | null {
-  // A transient failure of the API server is only logged.
+  // `GuardRefused` has an `error` only if the API server's failure is transient. Such a failure is only logged.
   if (reason === 'GuardRefused' && error !== undefined) return null;
   const event = { involvedObjects: [involvedObject], reason, action: 'Discovered' } as const;
   if (reason === 'AutoProtected') {
@@ -106,10 +106,10 @@ export function buildFindingEvent({
 }
 
 /** Builds the Event for a guard whose `policy.quorum` was changed from `Enforce` to `Warn`. */
-export function buildQuorumNotEnforcedEvent(about: ObjectReference): NewEvent {
-  const message = `EtcdGuard ${about.name} now has policy.quorum: Warn, since this etcd has shrunk below three members and can spare none: a deletion that stops it is allowed with a warning. Enforce returns once three voters are healthy.`;
+export function buildQuorumNotEnforcedEvent(involvedObject: ObjectReference): NewEvent {
+  const message = `EtcdGuard ${involvedObject.name} now has policy.quorum: Warn, since this etcd has shrunk below three members and can spare none: a deletion that stops it is allowed with a warning. Enforce returns once three voters are healthy.`;
   return {
-    involvedObjects: [about],
+    involvedObjects: [involvedObject],
     type: 'Warning',
     reason: 'QuorumNotEnforced',
     action: 'Discovered',
@@ -118,10 +118,10 @@ export function buildQuorumNotEnforcedEvent(about: ObjectReference): NewEvent {
 }
 
 /** Builds the Event for a guard that auto-protect has deleted. */
-export function buildGuardRemovedEvent(about: ObjectReference, cause: string): NewEvent {
-  const message = `The auto-made EtcdGuard ${about.name} was deleted: ${cause}.`;
+export function buildGuardRemovedEvent(involvedObject: ObjectReference, cause: string): NewEvent {
+  const message = `The auto-made EtcdGuard ${involvedObject.name} was deleted: ${cause}.`;
   return {
-    involvedObjects: [about],
+    involvedObjects: [involvedObject],
     type: 'Normal',
     reason: 'GuardRemoved',
     action: 'Discovered',

@@ -63,7 +63,7 @@ export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolea
 export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
   const { matchLabels, matchExpressions = [] } = etcd.selector;
   const overlappingLabels = etcd.selectOtherPods(etcd.selector).map(getLabels);
-  // Without a template it is unknown which labels the next member will have.
+  // Without a template it is unknown which labels the next member will have, so the selector is not narrowed.
   const narrowing =
     etcd.template === null ? null : buildSelector(getPodAndTemplateLabels(etcd), overlappingLabels);
   const selectors = [null, narrowing].map((addition) => ({

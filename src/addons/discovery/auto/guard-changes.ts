@@ -44,7 +44,10 @@ export async function discoverChanges(
     : { quorum };
 }
 
-/** True if the guard selects members that their Service no longer selects. The guard then keeps its selector, to protect them. */
+/**
+ * True if the guard selects members that the etcd's headless Service no longer selects. The guard then keeps its
+ * selector, so that those members stay protected.
+ */
 function wouldDropMembers(
   { kind, object, selectOtherPods }: FoundEtcd,
   { spec }: EtcdGuard,
@@ -72,10 +75,11 @@ async function findNewConnection(
   for (const pods of listFutureAndCurrentPods(etcd))
     results.push(await discover(etcd, { pods, selector }, { ...sources, testConnection }));
   const candidates = results.filter((result) => 'fields' in result);
-  const answered = candidates.find(({ voters }) => voters !== null);
-  if (answered !== undefined) return answered.fields;
-  // No candidate got an answer. Keep settings that have worked before: etcd might just be down, and might reject the
-  // untested settings that were derived from its pods.
+  // `voters` is null if etcd did not answer.
+  const workingCandidate = candidates.find(({ voters }) => voters !== null);
+  if (workingCandidate !== undefined) return workingCandidate.fields;
+  // etcd did not answer with any of the candidate settings. Keep settings that have worked before: etcd might just be
+  // down, and might reject the untested settings that were derived from its pods.
   const mayUseUntestedSettings =
     isOutdated(object, etcd) &&
     (!guard.hasSeenQuorum || (await referencesMissingObject(guard, sources)));
@@ -83,8 +87,8 @@ async function findNewConnection(
 }
 
 /**
- * Returns the pods as they will be after a rollout, then as they are now. The template is tried first, because a guard
- * whose Secret is gone blocks the rollout that would bring the new Secret.
+ * Returns the pods as they will be after a rollout, then as they are now. The future pods come first because the
+ * current pods may name a deleted Secret. A guard that uses that Secret would block the rollout to the new Secret.
  */
 function listFutureAndCurrentPods({ pods, template }: FoundEtcd): readonly (readonly Pod[])[] {
   if (template === null) return [pods];

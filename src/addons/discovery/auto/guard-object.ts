@@ -18,7 +18,7 @@ export interface DiscoveredFields {
   readonly auth?: unknown;
   readonly quorum?: 'Enforce' | 'Warn';
   readonly handOff?: readonly string[];
-  /** `FoundEtcd.revision` at the time when the connection was discovered. */
+  /** The revision of the etcd's pod settings (`FoundEtcd.revision`) when the connection was discovered. */
   readonly revision?: string;
 }
 
@@ -125,7 +125,7 @@ function predatesHandOff(guard: KubernetesObject, lastWritten: Json): boolean {
   const live = guardSpec.safeParse(guard.spec).data;
   if (live === undefined || lastWritten['handOff'] !== undefined) return false;
   const { policy, ...spec } = buildSpec(lastWritten);
-  // Earlier versions chose either value of `leader`.
+  // Earlier versions could write either value of `policy.leader`, so neither value counts as an edit.
   const { leader, shutdown = FIXED_POLICY.shutdown } = live.policy;
   // A guard that was suspended and then resumed has `suspend: false`, which does not count as an edit.
   const suspend = live.suspend === false ? false : undefined;

@@ -17,7 +17,7 @@ export interface WriterContext {
   readonly mayWrite: () => boolean;
 }
 
-/** The field manager is not called `kubectl-*`, since Flux takes over the fields of such managers. */
+/** The field manager's name must not start with `kubectl-`, since Flux takes over the fields of such managers. */
 const WRITE_OPTIONS = { fieldManager: 'etcd-guard-auto-protect', timeoutMs: REQUEST_TIMEOUT_MS };
 
 /** Writes EtcdGuards during one reconcile of a namespace, and logs each write. A failed write rejects with an ApiError. */
@@ -46,17 +46,17 @@ export class GuardWriter {
     if (this.#createdCount === 0) await this.#labelNamespace();
     this.#createdCount += 1;
     await this.#api.create(this.#guardResource, guard, REQUEST_TIMEOUT_MS, WRITE_OPTIONS);
-    this.#log(name, 'create');
+    this.#logWrite(name, 'create');
   }
 
   async patch(name: string, patch: Json): Promise<void> {
     await this.#api.patch(this.#guardResource, name, patch, WRITE_OPTIONS);
-    this.#log(name, 'patch');
+    this.#logWrite(name, 'patch');
   }
 
   async delete(guard: KubernetesObject): Promise<void> {
     await this.#api.delete(this.#guardResource, guard, REQUEST_TIMEOUT_MS);
-    this.#log(guard.metadata.name, 'delete');
+    this.#logWrite(guard.metadata.name, 'delete');
   }
 
   async #labelNamespace(): Promise<void> {
@@ -76,7 +76,7 @@ export class GuardWriter {
     throw new ApiError('conflict', 'this replica no longer holds the Lease');
   }
 
-  #log(name: string, verb: string): void {
+  #logWrite(name: string, verb: string): void {
     const guard = `${this.#namespace.metadata.name}/${name}`;
     this.#context.log.info({ guard, verb }, 'auto-protect changed an EtcdGuard');
   }

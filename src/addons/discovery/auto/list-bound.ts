@@ -11,7 +11,7 @@ export const LIST_SIZE_LIMIT: ListSizeLimit = { maxObjects: 10_000, maxBytes: 16
 /** Certificates need their own limit, because a parsed one takes 7 KB of memory, up to ten times its size in a Secret. */
 const MAX_CERTIFICATES = 5_000;
 
-/** Reads the Secrets of a namespace. Rejects with `too-large` if they or their certificates exceed the bound. */
+/** Reads the Secrets of a namespace. Rejects with `too-large` if they or their certificates exceed the limits. */
 export async function readBoundedSecrets(
   reader: OptionalReader,
   namespace: string,

@@ -32,6 +32,7 @@ export const REQUEST_TIMEOUT_MS = 10_000;
 /** Long enough to read all pages of the largest list that `LIST_SIZE_LIMIT` allows. */
 const LIST_TIMEOUT_MS = 60_000;
 
+/** An EtcdGuard as the API server stores it (`object`), together with the result of parsing it. */
 export type StoredGuard = ParsedGuard & { readonly object: KubernetesObject };
 
 /** The objects of one namespace that a reconcile works with. */
@@ -45,6 +46,7 @@ export interface NamespaceState {
   readonly pods: readonly Stored<Pod>[];
   /** The error if the pod list exceeds `LIST_SIZE_LIMIT`, else null. `pods` is then empty although pods exist. */
   readonly podsError: ApiError | null;
+  /** The EtcdGuards that auto-protect created. `userGuards` are all the others. */
   readonly autoGuards: readonly StoredGuard[];
   readonly userGuards: readonly StoredGuard[];
 }
@@ -70,7 +72,7 @@ export async function readNamespaceState(
   const statefulEtcds = findStatefulEtcds(statefulSets, pods);
   // If a StatefulSet and a Service have the same name, the StatefulSet gets the guard.
   const statefulEtcdNames = getNames(statefulEtcds);
-  // An auto-made guard that is not named after an etcd StatefulSet may belong to a Service.
+  // If no etcd StatefulSet has the name of a guard that auto-protect created, the guard may belong to a Service.
   const unmatchedGuardNames = getNames(
     autoGuards.filter(({ object }) => !statefulEtcdNames.has(object.metadata.name)),
   );

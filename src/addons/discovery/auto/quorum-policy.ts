@@ -11,9 +11,9 @@ export class QuorumPolicy {
   readonly #smallSinceMs = new Map<string, number>();
 
   /**
-   * Returns the `policy.quorum` that the guard should have. It becomes `Warn` only if etcd was shrunk below three voters
-   * on purpose. The member list alone is not enough, since it is one short during every replacement. Nor is the replica
-   * count, since a scale-down does not change the member list.
+   * Returns the `policy.quorum` that the guard should have. It becomes `Warn` only if etcd was shrunk below three
+   * voters on purpose. The member list alone does not show that, because it lacks a member during every replacement.
+   * The replica count alone does not show it either, because a scale-down does not remove members from etcd.
    */
   choose(etcd: FoundEtcd, { spec, status }: EtcdGuard): 'Enforce' | 'Warn' {
     const { voters = Infinity, expectedVoters = voters, healthyVoters = 0 } = status;

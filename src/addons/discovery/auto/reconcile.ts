@@ -95,8 +95,8 @@ class Reconciliation {
           throw error;
         });
         if (result === null) continue;
-        const pods = podsError === null ? etcd.pods.length : etcd.replicas;
-        findings.push({ ...result, involvedObject: toReference(etcd), podCount: pods });
+        const podCount = podsError === null ? etcd.pods.length : etcd.replicas;
+        findings.push({ ...result, involvedObject: toReference(etcd), podCount });
       } catch (error) {
         errors.push(error);
       }
@@ -115,32 +115,32 @@ class Reconciliation {
   async #reconcileEtcd(etcd: FoundEtcd): Promise<ReconcileResult | null> {
     const { name, uid } = etcd.object.metadata;
     const { userGuards, podsError } = this.#state;
-    const stored = this.#findAutoGuard(etcd);
+    const autoGuard = this.#findAutoGuard(etcd);
     const exclusion = findExclusion(
       this.#state,
       etcd.template === null ? etcd.pods : [etcd.template],
       etcd.object,
     );
-    // Without the pod list, the only possible action is to leave an excluded etcd unprotected.
+    // If the pods could not be listed, only an excluded etcd can be handled: it gets no guard, whatever its pods are.
     if (podsError !== null && exclusion === null) throw podsError;
-    if (stored === undefined) {
+    if (autoGuard === undefined) {
       if (!(await this.#needsGuard(etcd))) return null;
       return exclusion === null ? this.#createGuard(etcd) : { reason: exclusion };
     }
-    const userGuardPatch = buildUserGuardPatch(stored.object);
-    const takeover = getTakeover(etcd, stored, userGuards);
+    const userGuardPatch = buildUserGuardPatch(autoGuard.object);
+    const takeover = getTakeover(etcd, autoGuard, userGuards);
     if (userGuardPatch !== null) {
       await this.#writer.patch(name, userGuardPatch);
     } else if (exclusion !== null) {
-      await this.#deleteGuard(etcd, stored, EXCLUSIONS[exclusion]);
+      await this.#deleteGuard(etcd, autoGuard, EXCLUSIONS[exclusion]);
     } else if (takeover.kind === 'complete') {
       await this.#deleteGuard(
         etcd,
-        stored,
+        autoGuard,
         `EtcdGuard ${takeover.guardNames} protects this etcd now`,
       );
     } else {
-      return this.#updateGuard(etcd, stored, takeover);
+      return this.#updateGuard(etcd, autoGuard, takeover);
     }
     this.#context.backoff.forget(uid);
     return null;
@@ -150,23 +150,25 @@ class Reconciliation {
     return this.#state.autoGuards.find(({ object }) => object.metadata.name === metadata.name);
   }
 
-  /** Returns the state of an etcd for which too many pods or Secrets would have to be read. Its guard stays as it is. */
+  /** Returns the state of an etcd whose namespace has too many pods or Secrets to read. Its guard is not changed. */
   async #getStateInLargeNamespace(
     etcd: FoundEtcd,
     error: ApiError,
   ): Promise<ReconcileResult | null> {
-    const stored = this.#findAutoGuard(etcd);
-    if (stored === undefined) {
+    const autoGuard = this.#findAutoGuard(etcd);
+    if (autoGuard === undefined) {
       const pods = getPodsOrTemplate(etcd);
       const needsGuard = await this.#needsGuard({ pods, replicas: etcd.replicas });
       return needsGuard ? { reason: 'NamespaceTooLarge', why: error.message, error } : null;
     }
-    if (stored.guard === undefined) return null;
-    // An operator's etcd is found by its Service, which has no replica count. Without the pods, it is unknown whether it is paused.
+    // The guard is invalid, and its status says so.
+    if (autoGuard.guard === undefined) return null;
+    // An operator's etcd is found by its Service, which has no replica count. Only the pod list would show whether such
+    // an etcd is paused.
     const isScaledToZero = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
     const result =
       findLabelProblem(this.#state) ??
-      getGuardState(isScaledToZero, stored.guard, { kind: 'incomplete' });
+      getGuardState(isScaledToZero, autoGuard.guard, { kind: 'incomplete' });
     return { ...result, error };
   }
 

@@ -6,11 +6,11 @@ import { isUnprotected, type Finding } from './findings.ts';
 import { metricDescriptions } from './metrics.ts';
 
 /**
- * The timeout of a connection test, which gives each member about half a second. It is short because a NetworkPolicy
- * might drop all packets until the namespace is labelled.
+ * The timeout of a connection test, which gives each member about half a second. It is short because etcd-guard's own
+ * NetworkPolicy might drop all packets to the etcd until its namespace is labelled `etcd-guard.io/protect`.
  */
 const CONNECTION_TEST_TIMEOUT_MS = 1_700;
-/** The reasons for which an EtcdGuard is not expected to reach its etcd. Alerts skip such idle guards. */
+/** An EtcdGuard with one of these reasons is not expected to reach its etcd. It counts as idle, and alerts skip it. */
 const IDLE_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
   'NotReached',
@@ -41,8 +41,8 @@ export function serveCluster(context: AddOnContext): RunningAddOn {
           [involvedObject.namespace, pods, reason] as const,
       ),
   );
-  // A connection test uses the labels of an auto-made EtcdGuard, so that it does not connect to pods on the host network
-  // either.
+  // An EtcdGuard with the labels of auto-protect never connects to pods on the host network. The connection test gets
+  // these labels so that the same restriction applies to it.
   const testConnection = createConnectionTest(reader, CONNECTION_TEST_TIMEOUT_MS, AUTO_MADE_LABELS);
   return {
     onStartedLeading() {

@@ -9,9 +9,9 @@ import { findController, getHeadlessSelector, getOperatorServiceName } from '../
 import type { FoundEtcd } from './found-etcd.ts';
 
 /**
- * Finds the etcd clusters that operators run, one for each headless Service that gives such pods their DNS names. A
- * Service that selects no pod also counts if auto-protect has made a guard with the same name (`guardNames`): that etcd
- * is paused. The pods must have gone through `stripUnlessEtcd`, which removes the spec of pods that run no etcd.
+ * Finds the etcd clusters that operators run: one for each headless Service that gives an operator's etcd pods their
+ * DNS names. A Service that selects no pod counts as a paused etcd if auto-protect has made a guard with the same name
+ * (`guardNames`). The pods must have gone through `stripUnlessEtcd`, which removes the spec of pods that run no etcd.
  */
 export function findServiceEtcds(
   services: readonly Stored<Service>[],
@@ -40,7 +40,7 @@ export function findServiceEtcds(
       selector,
       template: null,
       pods,
-      // A pod's settings are immutable, so the pods' uids change whenever the settings do.
+      // A pod's etcd options are immutable, so a hash of the pods' uids changes whenever the options do.
       revision: hash('sha256', pods.map(({ metadata }) => metadata.uid).join()).slice(0, 16),
       selectOtherPods: (other) => index.select(other).filter((pod) => !memberPods.has(pod)),
     };
@@ -50,8 +50,12 @@ export function findServiceEtcds(
 
 /** Strips a Service down to what auto-protect reads, to save memory while a list is paged. */
 export function stripService({ metadata, spec }: Stored<Service>): Stored<Service> {
-  const { annotations: _annotations, managedFields: _managedFields, ...identity } = metadata;
-  return { metadata: identity, ...(spec?.clusterIP === 'None' && { spec }) };
+  const {
+    annotations: _annotations,
+    managedFields: _managedFields,
+    ...strippedMetadata
+  } = metadata;
+  return { metadata: strippedMetadata, ...(spec?.clusterIP === 'None' && { spec }) };
 }
 
 /** Returns the Service's controller, or else the controller that all pods share, or null. */

@@ -10,7 +10,7 @@ export type Takeover =
   | { readonly kind: 'blocked'; readonly problem: string }
   | { readonly kind: 'complete'; readonly guardNames: string };
 
-/** A takeover is complete once user guards select every pod of the etcd, and each of them sees a leader. */
+/** A takeover is complete once user guards select every pod of the etcd, and each of these guards sees a leader. */
 export function getTakeover(
   etcd: FoundEtcd,
   autoGuard: StoredGuard,
@@ -26,6 +26,7 @@ export function getTakeover(
     const problem = `EtcdGuard ${guardNames} leaves out ${podNames.join(', ')}. Correct its selector.`;
     return { kind: 'blocked', problem };
   }
+  // `guard` is undefined if the EtcdGuard's spec is invalid.
   const failingGuard = guards.find(
     ({ guard }) => guard === undefined || (!guard.hasSeenQuorum && reportsNoLeader(guard)),
   );
@@ -40,7 +41,10 @@ export function getTakeover(
   return isComplete ? { kind: 'complete', guardNames } : { kind: 'incomplete' };
 }
 
-/** Returns the desired number of pods. A Service has no replica count, so the number of voters is used. */
+/**
+ * Returns the desired number of pods. An etcd that was found through its Service has no desired replica count, so the
+ * larger of its current number of pods and its number of voters is used.
+ */
 function countWantedPods({ kind, replicas }: FoundEtcd, { guard }: StoredGuard): number {
   return kind === 'Service' ? Math.max(replicas, guard?.status.voters ?? 0) : replicas;
 }

@@ -68,13 +68,17 @@ export function watchTriggers(
   const informers = [
     ...etcdAndGuardInformers,
     services,
+    // Only a namespace's metadata matters, so its relevant state is a constant.
     watch(NAMESPACES, { metadataOnly: true }, () => '', notifyIfInUse),
   ];
   for (const informer of informers) informer.start();
   return { stop: () => informers.forEach((informer) => informer.stop()) };
 }
 
-/** Returns the object's namespace, and a digest that changes whenever a reconcile is needed. */
+/**
+ * Returns the object's namespace, and a digest that changes whenever a reconcile is needed. Returns null for an object
+ * that is ignored.
+ */
 function buildTrigger({ metadata }: KubernetesObject, relevantState: unknown) {
   if (relevantState === null) return null;
   const { name, namespace = name, uid, generation, labels, deletionTimestamp } = metadata;

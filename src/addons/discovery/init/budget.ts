@@ -49,8 +49,8 @@ export function buildBudget(
 }
 
 /**
- * True if the budget selects these labels. An invalid selector counts as a match, because evictions
- * fail for a pod with two budgets.
+ * True if the budget selects these labels. An invalid selector counts as a match, so that no second budget is added:
+ * the API server refuses to evict a pod that two budgets select.
  */
 function selectsLabels(
   budget: PodDisruptionBudget,

@@ -43,10 +43,11 @@ export interface NodeEtcdSettings {
 
 const CONTROL_PLANE_LABEL = 'node-role.kubernetes.io/control-plane';
 
+/** The settings that k3s and RKE2 have in common. */
 const RANCHER_SETTINGS = {
   nodeLabel: 'node-role.kubernetes.io/etcd',
-  // client.crt ends with the CA certificate. With RKE2's cis profile, only the etcd user can read
-  // server-ca.crt.
+  // client.crt also serves as the CA file, because it ends with the CA certificate. The usual CA file, server-ca.crt,
+  // can be read only by the etcd user under RKE2's cis profile.
   ca: 'client.crt',
   cert: 'client.crt',
   key: 'client.key',

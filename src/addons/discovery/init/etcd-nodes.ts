@@ -39,6 +39,7 @@ const ANY_ADDRESS = /^(0\.0\.0\.0|\[::\])$/;
 /** The annotation in which kubeadm records the client URLs of a node's etcd. */
 export const ADVERTISED_URLS_ANNOTATION = 'kubeadm.kubernetes.io/etcd.advertise-client-urls';
 
+/** Returns the client URLs that are not on loopback, and those that kubeadm advertises. */
 function getExternalUrls(etcdNode: EtcdNode): readonly ClientUrl[] {
   const advertisedUrls = parseUrls(etcdNode.member?.pod.annotations[ADVERTISED_URLS_ANNOTATION]);
   const advertised = new Set(advertisedUrls.map(({ host }) => host));
@@ -79,6 +80,7 @@ export function findCertDirectory({ node, member }: EtcdNode): string | null {
   // kubeadm's certificate directory is configurable.
   const certificate = member?.settings.getValue('cert-file') ?? null;
   if (certificate !== null) return posix.dirname(certificate);
+  // k3s and RKE2 keep etcd's config file at a fixed path below their data directory.
   const [, fromConfigPath] =
     /^(\/.*)\/server\/db\/etcd\/config$/.exec(member?.settings.unreadableConfigFile ?? '') ?? [];
   const dataDirectory = fromConfigPath ?? findDataDirectory(node);

@@ -30,7 +30,7 @@ const TEST_TIMEOUT_MS = 7_000;
 /** The namespace of a control plane's static pods. */
 const STATIC_POD_NAMESPACE = 'kube-system';
 
-/** The command `etcd-guard init`. */
+/** The command `etcd-guard init`, which finds etcd clusters and prints the manifests that would protect them. */
 export const init = defineCommand(
   openKubernetes,
   (config: ConfigOf<'init'>, { api, reader }, streams) => {
@@ -118,7 +118,9 @@ async function proposeForNamespace(
       return { objects, report: formatReport(formatTitle(cluster), notes) };
     }),
   );
-  const objects = results.flatMap((result) => (result.objects === null ? [] : [result.objects]));
+  const objectsByCluster = results.flatMap((result) =>
+    result.objects === null ? [] : [result.objects],
+  );
   const labelledNamespace = buildNamespace(
     namespace.name,
     PROTECTED_NAMESPACE_LABELS,
@@ -126,7 +128,7 @@ async function proposeForNamespace(
   );
   return {
     report: results.map(({ report }) => report).join(''),
-    objects: objects.length === 0 ? [] : [labelledNamespace, ...objects.flat()],
+    objects: objectsByCluster.length === 0 ? [] : [labelledNamespace, ...objectsByCluster.flat()],
   };
 }
 
@@ -135,6 +137,7 @@ function isControlPlaneWanted(scope: string | null, names: readonly string[]): b
   return isNamed && (scope === null || scope === STATIC_POD_NAMESPACE);
 }
 
+/** True if `names` is empty, or names the cluster, one of its pods, their owner or the operator's Service. */
 function isWanted({ name, members }: DiscoveredCluster, names: readonly string[]): boolean {
   const aliases = members.flatMap(({ pod, object, owner }) => [
     pod.name,
@@ -164,7 +167,7 @@ function describeTransport(members: readonly Member[]): string {
   return isConfigUnreadable ? 'plain HTTP or TLS' : 'plain HTTP as far as its pods tell';
 }
 
-/** The consequence of lacking permission to read each resource. */
+/** What the report says is the consequence if the user may not read a resource, by the resource's plural name. */
 const CONSEQUENCES: Readonly<Record<string, string>> = {
   secrets: 'certificates and passwords are named as the pods show them, and not tried',
   configmaps: 'what they tell an etcd is not known',

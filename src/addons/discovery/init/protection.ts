@@ -12,7 +12,10 @@ import type { EtcdNamespace } from './read-namespaces.ts';
 
 /** The objects that protect an etcd cluster, with notes for the user. */
 export interface Protection {
-  /** The manifests to apply; null if the cluster can't be protected, and then the notes say why. */
+  /**
+   * The manifests to apply. Empty if an EtcdGuard of another name already protects the cluster. Null if the cluster
+   * can't be protected, and then the notes say why.
+   */
   readonly objects: readonly Json[] | null;
   readonly notes: readonly string[];
 }

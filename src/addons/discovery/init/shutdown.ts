@@ -54,9 +54,9 @@ function findTool(statefulSet: StatefulSet): string | null {
 }
 
 /**
- * True if the member's data stays when this StatefulSet is deleted or scaled to 0. A claim that is not made from one of
- * its templates does not count as staying, since a tool such as Helm might have created that claim, and would
- * then delete it too.
+ * True if the member's data survives when this StatefulSet is deleted or scaled to 0. False for a claim that is not
+ * from the StatefulSet's `volumeClaimTemplates`: a tool such as Helm might have created that claim, and would then
+ * delete it too.
  */
 function keepsData(statefulSet: StatefulSet, member: Member): boolean {
   const { pod } = member;

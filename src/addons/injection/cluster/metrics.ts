@@ -19,6 +19,7 @@ export function createInjectionCounter(
   metrics: Pick<Metrics, 'add'>,
 ): (outcome: InjectionOutcome) => void {
   const { injections } = metrics.add(metricDescriptions);
+  // Start each series at 0, so that it is exported before the first injection.
   for (const labels of listSeries(metricDescriptions.injections)) injections.inc(labels, 0);
   return (outcome) => injections.inc({ outcome });
 }

@@ -42,8 +42,8 @@ export class ReadinessGates implements ReconcileHook {
     this.#unhealthySince.clear();
   }
 
-  forget(guard: string): void {
-    this.#unhealthySince.delete(guard);
+  forget(guardKey: string): void {
+    this.#unhealthySince.delete(guardKey);
   }
 
   /**
@@ -51,12 +51,12 @@ export class ReadinessGates implements ReconcileHook {
    * caller should poll again.
    */
   async onReconciled(
-    guard: string,
+    guardKey: string,
     { cluster, snapshot }: ResolvedGuard,
     answers: ReadonlyMap<string, Answer>,
   ): Promise<boolean> {
-    const previous = this.#unhealthySince.get(guard);
-    this.forget(guard);
+    const previous = this.#unhealthySince.get(guardKey);
+    this.forget(guardKey);
     const gatedPods = (snapshot?.livePods ?? []).filter(hasReadinessGate);
     if (gatedPods.length === 0) return false;
     // Ignore reservations: they are etcd-guard's bookkeeping and do not affect a member's health.
@@ -72,12 +72,12 @@ export class ReadinessGates implements ReconcileHook {
     const unhealthySince = new Map(
       unhealthy.map(({ pod: { uid } }) => [uid, previous?.get(uid) ?? now]),
     );
-    this.#unhealthySince.set(guard, unhealthySince);
+    this.#unhealthySince.set(guardKey, unhealthySince);
     for (const { pod, state } of observations) {
       const unhealthyMs = now - (unhealthySince.get(pod.uid) ?? now);
       if (needsUpdate(pod, state, unhealthyMs)) await this.#write(pod, state);
     }
-    // These pods may become ready or unready without any watch event.
+    // A ready pod with an unhealthy member, or a pod that still waits for its gate, may change without any watch event.
     return (
       unhealthy.length > 0 ||
       observations.some(({ pod, state }) => !isGateTrue(pod) && state.status !== 'True')

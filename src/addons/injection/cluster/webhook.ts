@@ -103,8 +103,8 @@ async function computePatch(
 ): Promise<PodPatch> {
   const { namespace, pod } = creation;
   const objects = await api.list(guardsIn(namespace), {}, timeoutMs);
-  // A user's EtcdGuard takes precedence over an auto-made one even before it is in force: its etcd might need the injected
-  // files to form a quorum.
+  // An EtcdGuard that a user wrote takes precedence over one that auto-protect created. That holds even before the
+  // user's guard is in force, because etcd might need the injected files to form its first quorum.
   const guards = findSelectingGuards(objects, creation, preferUserGuards);
   const [candidate, second] = guards;
   if (candidate === undefined) {

@@ -28,6 +28,7 @@ const DISCOVERY_TTL_MS = 30_000;
 /** The API groups to search for a hint if a resource is named without a group. */
 const LIKELY_GROUPS = ['apps', 'batch', 'networking.k8s.io', 'policy', 'etcd-guard.io'];
 
+/** The namespaced resources of an API group, by name. Null if the API server does not serve the group. */
 type ServedResources = ReadonlyMap<string, ServedResource> | null;
 
 /** Counts the objects that locks match. Reads only their metadata. */
@@ -40,7 +41,10 @@ export class MatchCounter {
     this.#context = context;
   }
 
-  /** Counts the objects that a lock matches. Rejects with an ApiError if discovery fails. */
+  /**
+   * Counts the objects that a lock matches, skipping resources for which `isEnforced` is false. Rejects with an
+   * ApiError if discovery fails.
+   */
   async count(lock: Lock, isEnforced: (resource: string) => boolean): Promise<MatchCount> {
     const unknownResources: string[] = [];
     const uncountedResources: string[] = [];

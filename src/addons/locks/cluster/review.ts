@@ -43,12 +43,13 @@ export async function reviewChange(
   const candidates = cachedLocks
     .flatMap(toActiveLocks)
     .filter((lock) => mayApply(lock, change, Date.now()));
-  const knownChange =
+  const changeWithOldObject =
     candidates.length > 0 ? await readMissingObject(change, api, timeoutMs) : null;
   // If the object does not exist, the API server rejects the request itself.
-  if (knownChange === null) return [change, allow('NotLocked')];
-  // Read each matching lock again, uncached: it may have been deleted or list other actors by now.
-  const lockRequests = evaluateChange(knownChange, candidates, Date.now()).locks.map((lock) => {
+  if (changeWithOldObject === null) return [change, allow('NotLocked')];
+  // Read each matching lock again, uncached: by now it may have been deleted, or may allow other users.
+  const matchingLocks = evaluateChange(changeWithOldObject, candidates, Date.now()).locks;
+  const lockRequests = matchingLocks.map((lock) => {
     const request = api.get(getLockResource(namespace), lock.name, timeoutMs);
     return wrapApiError(
       request,
@@ -58,12 +59,12 @@ export async function reviewChange(
   });
   const currentLocks = (await Promise.all(lockRequests)).filter((object) => object !== null);
   return [
-    knownChange,
-    evaluateChange(knownChange, currentLocks.flatMap(toActiveLocks), Date.now()),
+    changeWithOldObject,
+    evaluateChange(changeWithOldObject, currentLocks.flatMap(toActiveLocks), Date.now()),
   ];
 }
 
-/** Returns the lock as a list of one, or an empty list if it is unusable or terminating. */
+/** Returns the lock as a one-element list, or an empty list if the lock is unusable or terminating. */
 function toActiveLocks(object: KubernetesObject): readonly Lock[] {
   const { enforced, terminating } = parseLock(object);
   return enforced === null || terminating ? [] : [enforced];

@@ -50,7 +50,7 @@ const CONFLICT_RETRY_MS = 1_000;
 /** A reconcile lists many objects, so run few reconciles at a time and limit the rate for each lock. */
 const TIMING: QueueTiming = { debounceMs: 100, minIntervalMs: 2_000, concurrency: 2 };
 
-/** Updates the status of each lock while this replica holds the Lease. */
+/** Updates the status of each ExclusiveLock while this replica holds etcd-guard's leader election Lease. */
 export class LockStatusReconciler {
   readonly #context: LockStatusContext;
   readonly #warnings: Warnings;
@@ -159,7 +159,7 @@ export class LockStatusReconciler {
   }
 
   #handleFailure(key: string, failure: ApiError): number {
-    // Another replica recorded a denial in the meantime.
+    // A conflict means that another replica has recorded a denial in the lock's status in the meantime.
     if (failure.code === 'conflict') return CONFLICT_RETRY_MS;
     if (failure.code !== 'not-found') this.#warn(key, failure);
     return REFRESH_MS;
@@ -168,6 +168,7 @@ export class LockStatusReconciler {
   async #gatherFindings(parsedLock: ParsedLock): Promise<LockFindings> {
     const { api, configurationRef, isEnabled } = this.#context;
     const { enforced } = parsedLock;
+    // The spec is too invalid to have any effect.
     if (enforced === null) {
       return {
         parsedLock,
@@ -211,6 +212,7 @@ function buildStatusUpdate(
   return { ...object, status: { ...rest, ...status, lastCheckTime } };
 }
 
+/** Returns the time until the lock expires, or Infinity if it never expires or has already expired. */
 function getMsUntilExpiry({ enforced }: ParsedLock): number {
   const remainingMs = (enforced?.untilMs ?? Infinity) - Date.now();
   return remainingMs > 0 ? remainingMs : Infinity;

@@ -20,7 +20,7 @@ import { listLockWarnings, API_VERSION } from './resource.ts';
 import { reviewChange } from './review.ts';
 import { parseAnyObject } from '../../../objects/metadata.ts';
 
-/** How long a replica may spend at shutdown flushing denials to the status of locks. */
+/** How long a replica may spend at shutdown writing the pending denials to the status of their ExclusiveLocks. */
 const FLUSH_TIMEOUT_MS = 2_000;
 
 const INTERNAL_ERROR_MESSAGE =
@@ -60,8 +60,8 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
       report(change, verdict);
       const { kind: decision, reason, message, warnings, lock } = verdict;
       const audit = lock === null ? {} : { decision, reason, lock: toObjectKey(lock) };
-      // Every denial is answered as a delete, so that evictions also get 403 instead of 429: a lock stays until it is
-      // removed, so retries would not help.
+      // Every denial passes `operation: 'delete'`, so that evictions too get HTTP 403 instead of 429. A lock stays
+      // until it is removed, so retries would not help.
       return message === null
         ? allowed(reviewId, { warnings: [...warnings, ...request.specWarnings], audit })
         : denied(reviewId, { operation: 'delete', message, warnings, audit });
