@@ -18,6 +18,8 @@ import { stripService } from './service-etcd.ts';
 const ETCD_PORTS: ReadonlySet<number | undefined> = new Set([2379, 2380]);
 const FIRST_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 600_000;
+/** A Service may also select pods that run no etcd, such as clients, so its first pod alone does not decide. */
+const MAX_PODS_TO_READ = 10;
 
 /** A headless Service that may belong to an operator's etcd. */
 interface CandidateService {
@@ -57,9 +59,8 @@ interface ServiceEvents {
 }
 
 /**
- * Finds the namespaces in which an operator may run an etcd. It watches the candidate Services and reads one pod of
- * each, which avoids watching all pods. Operators create the Service before its pods, so a Service without pods is
- * retried with backoff.
+ * Watches the candidate Services and reads the first pods of each, which avoids watching all pods. Operators create the
+ * Service before its pods, so a Service without pods is retried with backoff.
  */
 export class ServiceWatch {
   readonly #api: Pick<KubernetesApi, 'list'>;
@@ -126,23 +127,23 @@ export class ServiceWatch {
     this.#events.onChanged(service.namespace);
   }
 
-  /** Reads a pod of the Service, and returns the delay until the next attempt if there is none. */
+  /** Reads the first pods of the Service, and returns the delay until the next attempt if there are none. */
   async #probe(key: string): Promise<number> {
     const entry = this.#awaitingPod.get(key);
     if (entry === undefined) return MAX_RETRY_MS;
     const { service, retryMs } = entry;
     entry.retryMs = Math.min(2 * retryMs, MAX_RETRY_MS);
     const { namespace, labelSelector } = service;
-    const [pod] = await this.#api
-      .list(podsIn(namespace), { labelSelector, limit: 1 }, REQUEST_TIMEOUT_MS)
+    const pods = await this.#api
+      .list(podsIn(namespace), { labelSelector, limit: MAX_PODS_TO_READ }, REQUEST_TIMEOUT_MS)
       .catch((error: unknown) => {
         this.#events.onFailed(toApiError(error, 'a pod of a Service could not be read'));
         return [];
       });
-    // If the Service has changed meanwhile, it might no longer select this pod.
-    if (pod === undefined || this.#awaitingPod.get(key) !== entry) return retryMs;
+    // If the Service has changed meanwhile, it might no longer select these pods.
+    if (pods.length === 0 || this.#awaitingPod.get(key) !== entry) return retryMs;
     this.#stopProbing(key);
-    if (getOperatorServiceName(pod) !== null && mayRunEtcd(pod)) {
+    if (pods.some((pod) => getOperatorServiceName(pod) !== null && mayRunEtcd(pod))) {
       this.#confirmed.add(key);
       this.#events.onChanged(namespace);
     }

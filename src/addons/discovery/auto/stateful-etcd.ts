@@ -20,7 +20,9 @@ export function findStatefulEtcds(
   const etcdTemplates = [...templates].filter(([, template]) => mayRunEtcd(template));
   return etcdTemplates.map(([object, template]) => {
     const { name, uid, generation } = object.metadata;
-    const pods = (podsBySetName.get(name) ?? []).filter((pod) => isOwnedBy(pod, uid)).toReversed();
+    const pods = (podsBySetName.get(name) ?? [])
+      .filter((pod) => isOwnedBy(pod, uid))
+      .toSorted((a, b) => getOrdinal(b) - getOrdinal(a));
     const setPods = new Set([template, ...pods]);
     return {
       kind: 'StatefulSet',
@@ -34,6 +36,10 @@ export function findStatefulEtcds(
       selectOtherPods: (selector) => index.select(selector).filter((pod) => !setPods.has(pod)),
     };
   });
+}
+
+function getOrdinal({ metadata }: Stored<Pod>): number {
+  return Number(/-(\d+)$/.exec(metadata.name)?.[1] ?? 0);
 }
 
 export function mayBeEtcd(set: Stored<StatefulSet>): boolean {

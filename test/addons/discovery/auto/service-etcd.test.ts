@@ -113,6 +113,16 @@ describe("an operator's etcd", () => {
     ]);
   });
 
+  it('is reported as unprotected although the first pod of its Service runs no etcd', async () => {
+    putMembers({ spec: { containers: [{ name: 'backup' }] }, metadata: { ownerReferences: [] } }, [
+      'a-backup',
+    ]);
+    putMembers();
+    api.put(headlessService(PORTLESS));
+    await pass(40);
+    expect([guard(), reasons()]).toEqual([null, ['SharedLabels']]);
+  });
+
   it('is guarded from its first member on, and enforced once three are healthy', async () => {
     api.put(headlessService());
     putMembers({}, ['kv-a']);
@@ -274,7 +284,7 @@ describe('a Service of something else', () => {
     ['has no selector', { spec: { selector: {} } }, 0],
     ['has neither ports nor an operator', { ...PORTLESS, metadata: { ownerReferences: [] } }, 0],
     ['has no ports, and a pod that is no etcd', PORTLESS, 1],
-  ])('has at most one pod read if it %s', async (_, service, reads) => {
+  ])('has its pods listed at most once if it %s', async (_, service, reads) => {
     putMembers({ spec: { containers: [{ name: 'worker' }] } });
     api.put(headlessService(service));
     await pass(3_600);
