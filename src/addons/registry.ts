@@ -6,11 +6,11 @@ import type { AddOn } from '../serve/add-on.ts';
  */
 // prettier-ignore
 export const ADD_ONS: readonly AddOn[] = [
-  { serveCluster: () => import('./statefulsets/webhook.ts'), metricDescriptions: () => import('./statefulsets/metrics.ts') },
-  { serveCluster: () => import('./claims/webhook.ts'), metricDescriptions: () => import('./claims/metrics.ts') },
-  { serveCluster: () => import('./locks/serve.ts'), metricDescriptions: () => import('./locks/cluster/metrics.ts'), listObjects: () => import('./locks/list-locks.ts'), crd: () => import('./locks/cluster/schema.ts') },
-  { serveCluster: () => import('./injection/serve.ts'), metricDescriptions: () => import('./injection/cluster/metrics.ts') },
-  { serveCluster: () => import('./discovery/auto/serve.ts'), metricDescriptions: () => import('./discovery/auto/metrics.ts'), init: () => import('./discovery/init/init.ts'), etcdNames: () => import('./discovery/clusters.ts') },
+  { serveKubernetes: () => import('./statefulsets/webhook.ts'), metricDescriptions: () => import('./statefulsets/metrics.ts') },
+  { serveKubernetes: () => import('./claims/webhook.ts'), metricDescriptions: () => import('./claims/metrics.ts') },
+  { serveKubernetes: () => import('./locks/serve.ts'), metricDescriptions: () => import('./locks/cluster/metrics.ts'), listObjects: () => import('./locks/list-locks.ts'), crd: () => import('./locks/cluster/schema.ts') },
+  { serveKubernetes: () => import('./injection/serve.ts'), metricDescriptions: () => import('./injection/cluster/metrics.ts') },
+  { serveKubernetes: () => import('./discovery/auto/serve.ts'), metricDescriptions: () => import('./discovery/auto/metrics.ts'), init: () => import('./discovery/init/init.ts'), listEtcdNames: () => import('./discovery/clusters.ts') },
   { servePage: () => import('./page/status-page.ts') },
   { serveFiles: () => import('./files/serve.ts'), openFiles: () => import('./files/commands.ts') },
 ];

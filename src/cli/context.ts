@@ -22,7 +22,7 @@ export interface CommandHooks {
   /**
    * Returns the names of the etcd clusters among the pods, guarded or not, for shell completion.
    */
-  readonly etcdNames: (pods: readonly Stored<Pod>[]) => readonly string[];
+  readonly listEtcdNames: (pods: readonly Stored<Pod>[]) => readonly string[];
   /** Loads EtcdGuards from files instead of Kubernetes; throws a CommandError that names every problem. */
   readonly openFiles: (files: readonly string[], namespace: string | null) => Promise<GuardAccess>;
   /**

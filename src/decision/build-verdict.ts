@@ -38,7 +38,7 @@ function buildOperatorVerdict(context: RuleContext, denial: string): Allow {
 
 function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   const { reason, reserve } = outcome;
-  const { message, policyMessage = message } = MESSAGES[reason];
+  const { message, allowedByPolicyMessage = message } = MESSAGES[reason];
   // Don't reuse the target's reservation if it might expire before this deletion happens, or if the request is
   // allowed only because no quorum was ever seen. In the second case, the compare-and-swap that writes the new
   // reservation confirms that no other review has seen a quorum in the meantime.
@@ -49,7 +49,7 @@ function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
     ...outcome,
     reason: reserve === 'required' ? (reusedReservation?.reason ?? reason) : reason,
     member: context.memberId,
-    message: toSingleLine(policyMessage(context)),
+    message: toSingleLine(allowedByPolicyMessage(context)),
     warnings: buildAllowWarnings(context, outcome),
     reserve: context.situation.request.dryRun || reusedReservation !== null ? 'no' : reserve,
   };

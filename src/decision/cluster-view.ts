@@ -23,7 +23,7 @@ export interface MemberView {
   readonly pods: readonly string[];
   readonly health: Health;
   /** A short explanation if the member is not healthy; otherwise empty. */
-  readonly why: string;
+  readonly unhealthyReason: string;
   /** How many entries the member is behind the highest raft index of any voter, or null if it did not answer. */
   readonly lag: bigint | null;
   /** True if lag is the only reason why the member is not healthy. */
@@ -347,14 +347,18 @@ function buildMemberView(member: ListedMember, context: HealthContext): MemberVi
   };
   if (memberStatuses.length === 0)
     return { ...partialView, ...getSilentMemberHealth(partialView, context) };
-  return { ...partialView, health: problem === '' ? 'Healthy' : 'Unhealthy', why: problem };
+  return {
+    ...partialView,
+    health: problem === '' ? 'Healthy' : 'Unhealthy',
+    unhealthyReason: problem,
+  };
 }
 
 /** Returns the health of a member that did not answer Status. */
 function getSilentMemberHealth(
   { id, pods }: Pick<MemberView, 'id' | 'pods'>,
   { answers, identities, pods: allPods }: HealthContext,
-): Pick<MemberView, 'health' | 'why'> {
+): Pick<MemberView, 'health' | 'unhealthyReason'> {
   const failedAnswers = pods.flatMap((pod) => {
     const answer = answers.get(pod);
     return answer === undefined || answer.kind === 'status' ? [] : [answer];
@@ -365,7 +369,7 @@ function getSilentMemberHealth(
   );
   const noPodCause = hasCandidatePod ? 'no pod is known to run it' : 'it has no pod';
   const defaultCause = pods.length === 0 ? noPodCause : 'no answer';
-  return { health, why: failedAnswers[0]?.cause ?? defaultCause };
+  return { health, unhealthyReason: failedAnswers[0]?.cause ?? defaultCause };
 }
 
 /**

@@ -129,7 +129,7 @@ export interface TargetFacts {
   readonly downCause: DownCause | null;
   readonly data: DataRetention;
   /** True if the pod is labelled as etcd, whether or not a guard selects it. */
-  readonly looksLikeEtcd: boolean;
+  readonly hasEtcdLabel: boolean;
   /** Set if the pod object is known and nothing in it suggests etcd. */
   readonly noSignOfEtcd?: true;
 }

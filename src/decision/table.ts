@@ -50,7 +50,7 @@ const ROWS: readonly (readonly Rule[])[] = [
   [quorumAtRisk.onlyVoterWarned],
   [leaderProtected.leader, leaderProtected.handOffTarget, leaderProtected.namesItselfLeader],
   [quorumLost.rule],
-  [quorumAtRisk.lagUnproven, quorumAtRisk.tooFewVoters, quorumAtRisk.reservationUnused],
+  [quorumAtRisk.laggingVotersNeedProof, quorumAtRisk.tooFewVoters, quorumAtRisk.reservationUnused],
   [unverifiable.obstacle, unverifiable.unproven],
   [nothingToLose.rule],
   [quorumAtRisk.tooFewVotersWarned],

@@ -93,7 +93,7 @@ export const askStatus: MemberQuery<Answer> = async (connection, context) => {
 function buildAnswer(responses: Responses, connection: Connection, timeoutMs: number): Answer {
   const { status, list } = responses;
   if (status?.ok) return { ...status.value, memberList: list?.ok ? list.value : null };
-  if (status?.failure.kind === 'error') return toRefusedAnswer(status.failure);
+  if (status?.failure.kind === 'error') return toErrorAnswer(status.failure);
   const silentAnswer = buildSilentAnswer(connection, status?.failure, timeoutMs);
   const otherResponse = describeOtherResponse(responses);
   return otherResponse === null
@@ -101,7 +101,7 @@ function buildAnswer(responses: Responses, connection: Connection, timeoutMs: nu
     : { kind: 'error', cause: `${otherResponse}; then ${silentAnswer.cause}` };
 }
 
-export function toRefusedAnswer({ message, rejectedSetting }: Failure): Answer {
+export function toErrorAnswer({ message, rejectedSetting }: Failure): Answer {
   return {
     kind: 'error',
     cause: message,

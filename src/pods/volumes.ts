@@ -7,7 +7,7 @@ interface VolumeSnapshot {
   /** True if the data survives the deletion of the pod. Null if the volume type is unknown. */
   readonly outlivesPod: boolean | null;
   /** The volume type as it appears in messages, such as `an emptyDir`. */
-  readonly type: string;
+  readonly description: string;
   /** The entry in the pod's `spec.volumes`. */
   readonly definition: Volume;
 }
@@ -59,8 +59,8 @@ export function findContainingMount(path: string, mounts: readonly Mount[]): Mou
 function toVolumeSnapshot(definition: Volume): VolumeSnapshot {
   const type = Object.keys(definition).find((key) => key !== 'name') ?? 'unknown';
   const { name } = definition;
-  if (PERSISTENT_TYPES.has(type)) return { name, outlivesPod: true, type, definition };
+  if (PERSISTENT_TYPES.has(type)) return { name, outlivesPod: true, description: type, definition };
   const description = getOwn(EPHEMERAL_TYPES, type);
-  if (description !== undefined) return { name, outlivesPod: false, type: description, definition };
-  return { name, outlivesPod: null, type: `a volume of type ${type}`, definition };
+  if (description !== undefined) return { name, outlivesPod: false, description, definition };
+  return { name, outlivesPod: null, description: `a volume of type ${type}`, definition };
 }

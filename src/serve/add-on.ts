@@ -22,7 +22,7 @@ export type AddOn = LazyHooks<Hooks>;
 /** Every place where the core calls add-ons. */
 interface Hooks extends CommandHooks {
   /** Starts the add-on when `serve` runs against Kubernetes. */
-  readonly serveCluster: (context: AddOnContext) => RunningAddOn;
+  readonly serveKubernetes: (context: AddOnContext) => RunningAddOn;
   /** Loads guards from files instead of Kubernetes. Throws a CommandError that lists every problem. */
   readonly serveFiles: (files: readonly string[], telemetry: Telemetry) => Promise<Backend>;
   /** Serves the status page on the metrics port. */
@@ -33,7 +33,7 @@ interface Hooks extends CommandHooks {
   readonly crd: { readonly file: string; readonly spec: ZodType; readonly status: ZodType };
 }
 
-/** The dependencies passed to an add-on's `serveCluster` hook. */
+/** The dependencies passed to an add-on's `serveKubernetes` hook. */
 export interface AddOnContext extends Telemetry {
   readonly config: ServeConfig;
   readonly api: KubernetesApi & ResourceDiscovery;

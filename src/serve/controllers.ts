@@ -8,7 +8,7 @@ import { toObjectKey } from '../kubernetes/guards/names.ts';
 import type { ApiError } from '../kubernetes/api/api.ts';
 import { Lease, type LeaseConfig } from '../kubernetes/api/lease.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
-import { Warnings } from '../telemetry/warnings.ts';
+import { WarningThrottle } from '../telemetry/warnings.ts';
 import type { CommandContext } from '../cli/context.ts';
 import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
@@ -31,7 +31,7 @@ const DEFAULT_NAMESPACE = 'etcd-guard';
 export function createControllers(context: ControllersContext) {
   const { api, reader, metrics, log, running: runningAddOns, webhookConfiguration } = context;
   const { roleLabels, capabilities } = context.config;
-  const warnings = new Warnings(log);
+  const warnings = new WarningThrottle(log);
   /** Gauge values of each guard that this replica has reconciled. Only the Lease holder exports them. */
   const gaugesByGuard = new Map<string, GuardGauges>();
   metrics.collectGuardGauges(() => gaugesByGuard.values());
@@ -48,7 +48,7 @@ export function createControllers(context: ControllersContext) {
     },
     onFailed: (error) => warnings.warn('EtcdGuards', "can't follow the EtcdGuards", error),
   });
-  const mayWrite = (): boolean => lease.held;
+  const mayWrite = (): boolean => lease.isHeld;
   const onFailed = (subject: string, error: ApiError): void =>
     warnings.warn(subject, "can't keep the status", error);
   const reconciler = new StatusReconciler({
@@ -64,7 +64,7 @@ export function createControllers(context: ControllersContext) {
       (addOn) => addOn.createReconcileHook?.({ api, mayWrite, onFailed }) ?? [],
     ),
     onObserved({ namespace, name }, { view, voters, ...gauges }) {
-      if (!lease.held) return;
+      if (!lease.isHeld) return;
       gaugesByGuard.set(toObjectKey({ namespace, name }), { namespace, name, ...gauges });
       metrics.recordCluster({ namespace, name }, view, voters);
     },

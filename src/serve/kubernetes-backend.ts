@@ -1,5 +1,5 @@
 import { createTimeBudget } from '../webhook/admission/deadline.ts';
-import { createAdviceWebhook } from '../webhook/admission/advice.ts';
+import { createValidationWebhook } from '../webhook/admission/advice.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import { connectOrThrow, NO_CONFIG_HINT } from '../cli/guards/from-kubernetes.ts';
 import { validateGuard } from '../kubernetes/guards/validate-guard.ts';
@@ -8,7 +8,7 @@ import type { CachedGuard } from '../status/watched-guards.ts';
 import { type KubernetesApi, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
 import { findClusterAccess } from '../kubernetes/api/kube-config.ts';
 import { withSharedReads } from '../kubernetes/api/shared-reads.ts';
-import { Events } from '../kubernetes/events/events.ts';
+import { EventRecorder } from '../kubernetes/events/events.ts';
 import { ClusterReader, type ClusterReaderContext } from '../kubernetes/guards/cluster-reader.ts';
 import { createNodeFilesReader } from '../kubernetes/connections/connection-sources.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
@@ -74,7 +74,7 @@ export async function openKubernetesBackend(
     mayWrite,
     isRecordedVolume,
   };
-  const runningAddOns = (await loadHooks(context.addOns, 'serveCluster')).map((serve) =>
+  const runningAddOns = (await loadHooks(context.addOns, 'serveKubernetes')).map((serve) =>
     serve(addOnContext),
   );
   const podNamespace = access?.kind === 'service-account' ? api.namespace : null;
@@ -86,7 +86,7 @@ export async function openKubernetesBackend(
     controllers.listGuards,
     webhookConfiguration,
   );
-  const advice = createAdviceWebhook(
+  const advice = createValidationWebhook(
     runningAddOns.flatMap(({ advise }) => advise ?? []),
     validateGuard,
   );
@@ -117,8 +117,8 @@ export async function openKubernetesBackend(
 }
 
 /** Creates the Event recorder. Its failures never block a review. */
-function createEventRecorder(api: KubernetesApi, log: Logger): Events {
-  return new Events(api, {
+function createEventRecorder(api: KubernetesApi, log: Logger): EventRecorder {
+  return new EventRecorder(api, {
     onFailing: (error) =>
       log.warn({ err: error }, 'could not write Events; no answer depends on them'),
     onWrittenAgain: () => log.info('Events are written again'),

@@ -14,14 +14,14 @@ export function openLog(
   config: Pick<ServeConfig, 'logFormat' | 'logLevel'>,
   stdout: LogStream,
   terminal: Streams['terminal'],
-  metrics: Pick<Metrics, 'logLinesDropped'>,
+  metrics: Pick<Metrics, 'recordDroppedLogLines'>,
 ): { readonly log: Logger; readonly close: () => Promise<void> } {
   const isPretty = (config.logFormat ?? (terminal === null ? 'json' : 'pretty')) === 'pretty';
   const color = terminal?.color ?? false;
   const formatLine = isPretty ? (line: string) => formatPrettyLine(line, color) : undefined;
   const output = new LogOutput(stdout, {
-    notice: (dropped) => formatDroppedNotice(dropped, formatLine),
-    onDropped: (lines) => metrics.logLinesDropped(lines),
+    formatDroppedNotice: (dropped) => formatDroppedNotice(dropped, formatLine),
+    onDropped: (lines) => metrics.recordDroppedLogLines(lines),
   });
   return {
     log: createLogger(config.logLevel, output, formatLine),

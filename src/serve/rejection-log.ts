@@ -1,4 +1,4 @@
-import type { BadRequestKind } from '../webhook/server/rejection.ts';
+import type { RejectionKind } from '../webhook/server/rejection.ts';
 import type { Logger } from '../telemetry/logger.ts';
 
 /** Log lines per minute for each kind of rejection, as documented in docs/observability.md. */
@@ -13,14 +13,14 @@ const MINUTE_MS = 60_000;
 export class RejectionLog {
   readonly #log: Logger;
   /** Requests per kind in the current minute, which starts with the first request of any kind. */
-  readonly #counts = new Map<BadRequestKind, number>();
+  readonly #counts = new Map<RejectionKind, number>();
   #timer: NodeJS.Timeout | undefined;
 
   constructor(log: Logger) {
     this.#log = log;
   }
 
-  record(kind: BadRequestKind): void {
+  record(kind: RejectionKind): void {
     this.#timer ??= setTimeout(() => this.close(), MINUTE_MS).unref();
     const count = (this.#counts.get(kind) ?? 0) + 1;
     this.#counts.set(kind, count);

@@ -1,4 +1,4 @@
-import { isAutoMade, isEstablished } from '../kubernetes/guards/auto-made.ts';
+import { isAutoMade, hasSeenQuorumOrIsSuspended } from '../kubernetes/guards/auto-made.ts';
 import { matchesLabels, formatSelector } from '../kubernetes/guards/label-selector.ts';
 import type { ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import type { EtcdGuard } from '../kubernetes/guards/guard-resource.ts';
@@ -67,7 +67,7 @@ function checkOverlap({
         !isAutoGuard ||
         other.autoMade ||
         other.hasSeenQuorumOrIsSuspended ||
-        !isEstablished({ object }),
+        !hasSeenQuorumOrIsSuspended({ object }),
     )
     .filter(
       ({ selector }) =>

@@ -385,7 +385,9 @@ function buildHealthyCondition(view: ClusterView): ConditionState {
     const healthyMessage = 'a leader is confirmed and all voters are healthy';
     return buildTrueCondition('AllVotersHealthy', [healthyMessage, ...noSpaceMessages].join('; '));
   }
-  const voterMessages = unhealthyVoters.map((member) => `${getMemberName(member)}: ${member.why}`);
+  const voterMessages = unhealthyVoters.map(
+    (member) => `${getMemberName(member)}: ${member.unhealthyReason}`,
+  );
   const message = [
     ...(leaderProblem === null ? [] : [leaderProblem.message]),
     ...voterMessages,

@@ -44,13 +44,13 @@ export function withAssumedDeletions(
  * once the members on the previous batch's nodes are healthy again. Nodes that host a leader come last, so
  * that leadership moves to a node that is already drained.
  */
-export async function planDrainBatches<Node extends { readonly leads: boolean }>(
+export async function planDrainBatches<Node extends { readonly hostsLeader: boolean }>(
   nodes: readonly Node[],
   canDrainTogether: (node: Node, otherNodes: readonly Node[]) => Promise<boolean>,
 ): Promise<readonly (readonly Node[])[]> {
   const batches: Node[][] = [];
-  for (const node of nodes.toSorted((a, b) => Number(a.leads) - Number(b.leads))) {
-    const candidateBatches = node.leads ? batches.slice(-1) : batches;
+  for (const node of nodes.toSorted((a, b) => Number(a.hostsLeader) - Number(b.hostsLeader))) {
+    const candidateBatches = node.hostsLeader ? batches.slice(-1) : batches;
     let chosenBatch: Node[] | undefined;
     for (const batch of candidateBatches) {
       if (!(await canDrainTogether(node, batch))) continue;

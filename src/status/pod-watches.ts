@@ -92,7 +92,7 @@ export class PodWatches {
     const { onChanged, onFailed } = this.#events;
     const watch = new Informer(
       this.#api,
-      { resource, options: { ...options, transform: trimPod }, read: toCachedPod },
+      { resource, options: { ...options, transform: trimPod }, convert: toCachedPod },
       {
         onChanged(pod, oldPod) {
           // The old labels may have matched other guards.

@@ -51,7 +51,7 @@ export class ProtectedNamespaces {
     this.#events = events;
     this.#namespaces = new Informer<CachedNamespace>(
       api,
-      { resource: NAMESPACES, options: { metadataOnly: true }, read: toCachedNamespace },
+      { resource: NAMESPACES, options: { metadataOnly: true }, convert: toCachedNamespace },
       {
         onListed: () => this.#resolveIfSynced(),
         onChanged: (newNamespace, oldNamespace) => {

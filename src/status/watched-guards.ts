@@ -1,7 +1,7 @@
 import { describeProblems } from './problems.ts';
 import type { OverallHealth } from './weaknesses.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
-import { isAutoMade, isEstablished } from '../kubernetes/guards/auto-made.ts';
+import { isAutoMade, hasSeenQuorumOrIsSuspended } from '../kubernetes/guards/auto-made.ts';
 import { type LabelSelector, matchesLabels } from '../kubernetes/guards/label-selector.ts';
 import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { KubernetesApi, KubernetesObject } from '../kubernetes/api/api.ts';
@@ -42,7 +42,7 @@ export function watchGuards(
     {
       resource: guardsIn(null),
       // A terminating guard no longer protects anything.
-      read: (object) =>
+      convert: (object) =>
         object.metadata.deletionTimestamp === undefined ? toCachedGuard(object) : null,
     },
     events,
@@ -54,10 +54,16 @@ export function toCachedGuard(object: KubernetesObject): CachedGuard {
   const { selector, guard } = parseGuard(object);
   const overallHealth = getStoredHealth(guard?.status ?? parseGuardStatus(object));
   const autoMade = isAutoMade(object.metadata);
-  const hasSeenQuorumOrIsSuspended = isEstablished({ object });
   const identity = { namespace, name, uid, resourceVersion, generation };
   const volumeUids = Object.keys(parseVolumeRecords(object));
-  return { ...identity, selector, autoMade, hasSeenQuorumOrIsSuspended, volumeUids, overallHealth };
+  return {
+    ...identity,
+    selector,
+    autoMade,
+    hasSeenQuorumOrIsSuspended: hasSeenQuorumOrIsSuspended({ object }),
+    volumeUids,
+    overallHealth,
+  };
 }
 
 /** True if the guard selects a pod with these labels, or might because its selector is invalid. */

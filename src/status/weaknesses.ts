@@ -53,9 +53,9 @@ function checkVotersLost({ voters, expectedVoters }: ClusterView): readonly Weak
 }
 
 function toLearnerWeakness(learner: MemberView): Weakness {
-  const { name, why } = learner;
+  const { name, unhealthyReason } = learner;
   const state = name === '' ? 'has never started' : 'has not caught up with the leader';
-  const sentence = `learner ${getMemberName(learner)} ${state}: ${why || 'no answer'}`;
+  const sentence = `learner ${getMemberName(learner)} ${state}: ${unhealthyReason || 'no answer'}`;
   return { reason: 'LearnerNotInSync', sentence };
 }
 

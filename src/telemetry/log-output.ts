@@ -7,7 +7,7 @@ export interface LogStream {
 
 interface LogOutputOptions {
   /** Formats the line that reports how many lines were dropped. */
-  readonly notice: (dropped: number) => string;
+  readonly formatDroppedNotice: (dropped: number) => string;
   readonly onDropped: (lines: number) => void;
   /** The most bytes to buffer while the stream is full. */
   readonly maxBufferBytes?: number;
@@ -86,9 +86,12 @@ export class LogOutput {
   #writeNotice(): void {
     const droppedLines = this.#droppedLines;
     this.#droppedLines = 0;
-    this.#blocked = !this.#stream.write(this.#options.notice(droppedLines), (error) => {
-      if (error) this.#droppedLines += droppedLines;
-    });
+    this.#blocked = !this.#stream.write(
+      this.#options.formatDroppedNotice(droppedLines),
+      (error) => {
+        if (error) this.#droppedLines += droppedLines;
+      },
+    );
   }
 
   #takeOldest(): Buffer {

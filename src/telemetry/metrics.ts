@@ -294,7 +294,7 @@ export class Metrics implements EtcdRequestObserver {
     this.#metrics.reloadFailures.inc({ file });
   }
 
-  logLinesDropped(lines: number): void {
+  recordDroppedLogLines(lines: number): void {
     this.#metrics.logLinesDropped.inc(lines);
   }
 

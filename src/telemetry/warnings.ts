@@ -5,7 +5,7 @@ import type { Logger } from './logger.ts';
 const REPEAT_MS = 10 * 60_000;
 
 /** Throttles warnings: the same failure is logged once per REPEAT_MS. */
-export class Warnings {
+export class WarningThrottle {
   readonly #log: Logger;
   readonly #logged = new ExpiringCache<Set<string>>(REPEAT_MS);
 

@@ -13,19 +13,19 @@ export interface DenialParts {
   /** Suggested steps: the best first, the override last. */
   readonly next: readonly Advice[];
   /** The figures behind the denial, such as the voter counts. Printed last, in brackets. */
-  readonly numbers?: string;
+  readonly details?: string;
 }
 
 /**
  * Formats a denial message. Each command gets its own line so that it can be copied. Line breaks
  * inside a part are removed.
  */
-export function formatDenial({ why, next, numbers = '' }: DenialParts): string {
+export function formatDenial({ why, next, details = '' }: DenialParts): string {
   const steps = next.map(([text, command], index) => {
     const line = toSingleLine(index === 0 ? `Next: ${text}` : capitalize(text));
     return command === undefined ? `${line}.` : `${line}:\n  ${toSingleLine(command)}`;
   });
-  const lines = [...why.map(toSingleLine), ...steps, numbers && `[${toSingleLine(numbers)}]`];
+  const lines = [...why.map(toSingleLine), ...steps, details && `[${toSingleLine(details)}]`];
   return lines.filter((line) => line !== '').join('\n');
 }
 

@@ -199,7 +199,7 @@ function targetOf(words: Words, name: string): Situation['target'] {
     breakGlass: reason === null && until === null ? null : { reason, until },
     downCause: downCause(words),
     data: dataOf(words),
-    looksLikeEtcd: words.has('looksLikeEtcd'),
+    hasEtcdLabel: words.has('looksLikeEtcd'),
     ...(words.has('owned') && { customOwner: CUSTOM_OWNER }),
     ...(words.has('setGoes') && { shutDown: true as const }),
     ...(words.has('noSign') && { noSignOfEtcd: true as const }),

@@ -54,7 +54,7 @@ function situation(target: string, changes: Partial<Situation> = {}): Situation 
       breakGlass: null,
       downCause: null,
       data: { kind: 'retained' },
-      looksLikeEtcd: true,
+      hasEtcdLabel: true,
     },
     guards: [
       {

@@ -165,7 +165,7 @@ const targetSketch = fc.record({
     [1, { kind: 'unknown' as const, why: 'its pod does not tell' }],
     [1, { kind: 'unknown' as const, why: 'it is on claim data', viaClaimDeletion: true as const }],
   ),
-  looksLikeEtcd: fc.boolean(),
+  hasEtcdLabel: fc.boolean(),
   hasSign: weighted([4, true], [1, false]),
 });
 

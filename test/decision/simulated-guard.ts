@@ -253,7 +253,7 @@ export class SimulatedGuard {
         this.#world.surroundings.onEmptyDirs && this.#world.design.data
           ? { kind: 'lost', where: 'on an emptyDir' }
           : { kind: 'retained' },
-      looksLikeEtcd: true,
+      hasEtcdLabel: true,
       ...(this.#world.nowMs < this.#world.atZeroUntilMs && { shutDown: true }),
       ...(this.#world.surroundings.collector && { customOwner: OPERATOR.owner }),
     };

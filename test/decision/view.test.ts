@@ -6,7 +6,9 @@ import { parse } from './dsl.ts';
 function healthIn(text: string): readonly string[] {
   const cluster = clusterOf(parse(text));
   const view = getClusterView({ ...cluster.situation, answers: cluster.answers(cluster.leader) });
-  return (view?.members ?? []).map(({ name, health, why }) => `${name} ${health} ${why}`.trim());
+  return (view?.members ?? []).map(({ name, health, unhealthyReason }) =>
+    `${name} ${health} ${unhealthyReason}`.trim(),
+  );
 }
 
 test('a member that refuses is Unhealthy, a silent one Unknown', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SETTINGS_BY_DISTRIBUTION } from '../../src/addons/discovery/init/distributions.ts';
-import { buildOwnInstallPatches } from '../../src/addons/discovery/init/stand-ins.ts';
+import { buildWebhookInstallPatches } from '../../src/addons/discovery/init/stand-ins.ts';
 import { only, renderTogether } from '../deploy/manifests.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
 import { parseDeployment, parseNamespace } from '../../src/objects/kinds.ts';
@@ -27,7 +27,7 @@ it('the component control-plane makes the same of the guard as init', async () =
     namespace: parseNamespace(applied('Namespace')),
     deployment: parseDeployment(applied('Deployment')),
   };
-  const printed = buildOwnInstallPatches(PLANE, live);
+  const printed = buildWebhookInstallPatches(PLANE, live);
   expect(printed).toEqual([
     only(rendered, 'Namespace', 'etcd-guard'),
     only(rendered, 'Deployment', 'etcd-guard'),

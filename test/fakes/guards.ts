@@ -1,6 +1,6 @@
 import { matchesLabels, type LabelSelector } from '../../src/kubernetes/guards/label-selector.ts';
 import { policy as policySchema } from '../../src/kubernetes/guards/schema.ts';
-import { getFactsByName, getTargetFacts } from '../../src/kubernetes/members/pod-facts.ts';
+import { buildFactsFromName, getTargetFacts } from '../../src/kubernetes/members/pod-facts.ts';
 import type { Guard, PodFacts, Policy } from '../../src/decision/situation.ts';
 import type { EtcdCluster } from '../../src/etcd/types.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';
@@ -56,7 +56,7 @@ export function sourceOf(etcd: EtcdCluster, ...loaded: readonly LoadedGuard[]) {
     async read(subject: TargetPod) {
       const { namespace, name, pod } = subject;
       return {
-        target: pod === null ? getFactsByName(namespace, name) : getTargetFacts(pod, 2379),
+        target: pod === null ? buildFactsFromName(namespace, name) : getTargetFacts(pod, 2379),
         clusters: guards.filter((one) => one.selects(subject)).map((one) => one.clusterFor(name)),
       };
     },

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { RejectionLog } from '../../src/serve/rejection-log.ts';
-import type { BadRequestKind } from '../../src/webhook/server/rejection.ts';
+import type { RejectionKind } from '../../src/webhook/server/rejection.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { fakeTimers } from '../concurrency/fake-timers.ts';
 
@@ -24,11 +24,11 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-function flood(kind: BadRequestKind, times: number): void {
+function flood(kind: RejectionKind, times: number): void {
   for (let nth = 0; nth < times; nth += 1) refused.record(kind);
 }
 
-function said(kind: BadRequestKind, times = 1): readonly unknown[] {
+function said(kind: RejectionKind, times = 1): readonly unknown[] {
   return Array.from({ length: times }, () => ({
     level: 'warn',
     kind,
@@ -37,7 +37,7 @@ function said(kind: BadRequestKind, times = 1): readonly unknown[] {
   }));
 }
 
-function more(kind: BadRequestKind, leftOut: number): unknown {
+function more(kind: RejectionKind, leftOut: number): unknown {
   return {
     level: 'warn',
     kind,

@@ -3,7 +3,7 @@ import { planDrainBatches } from '../../src/status/drain.ts';
 
 /** Nodes with a member of one cluster each, of which so many can be away at once. */
 async function rounds(names: string, leader: string, spare: number): Promise<string> {
-  const nodes = names.split('').map((name) => ({ name, leads: name === leader }));
+  const nodes = names.split('').map((name) => ({ name, hostsLeader: name === leader }));
   const found = await planDrainBatches(nodes, async (_, besides) => besides.length < spare);
   return found.map((round) => round.map(({ name }) => name).join('')).join(' ');
 }

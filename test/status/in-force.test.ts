@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Answer } from '../../src/decision/situation.ts';
 import { classifyError } from '../../src/etcd/failure.ts';
-import { toRefusedAnswer } from '../../src/etcd/queries.ts';
+import { toErrorAnswer } from '../../src/etcd/queries.ts';
 import { buildInForceCondition } from '../../src/status/in-force.ts';
 
 it.each([
@@ -14,7 +14,7 @@ it.each([
 ])('a member that answers "%s", beside a silent one, gives %s', (message, reason) => {
   const answers = new Map<string, Answer>([
     ['etcd-0', { kind: 'silent', cause: 'no answer within 1.0 s' }],
-    ['etcd-1', toRefusedAnswer(classifyError(new Error(message)))],
+    ['etcd-1', toErrorAnswer(classifyError(new Error(message)))],
   ]);
   const condition = buildInForceCondition({ unknown: 'AllowUntilSeen' }, false, { answers });
   expect(condition).toMatchObject({ reason });

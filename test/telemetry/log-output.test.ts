@@ -53,7 +53,7 @@ function opened(keptBytes: number) {
   const counted = { dropped: 0 };
   const output = new LogOutput(pipe, {
     maxBufferBytes: keptBytes,
-    notice: (dropped) => `(${dropped})\n`,
+    formatDroppedNotice: (dropped) => `(${dropped})\n`,
     onDropped: (lines) => (counted.dropped += lines),
   });
   const write = (...lines: readonly string[]): void => {

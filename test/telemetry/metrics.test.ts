@@ -16,7 +16,7 @@ function viewLedBy(leader: string | null): ClusterView {
     learner: false,
     pods: [`etcd-${id}`],
     health: 'Healthy' as const,
-    why: '',
+    unhealthyReason: '',
     lag: 0n,
     isOnlyLagging: false,
     disruptionReason: null,

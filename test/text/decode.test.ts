@@ -64,7 +64,7 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
   it('are a kubeconfig, with all that it names', async () => {
     const source = await CredentialSource.open({ kind: 'kubeconfig', files: [at('config')] });
     expect(source.config).toMatchObject({ server: 'https://one', namespace: 'zürich' });
-    const { agent, headers } = await source.current();
+    const { agent, headers } = await source.getCredentials();
     source.close();
     expect(headers).toEqual({ Authorization: 'Bearer a.token-of-some-length' });
     const { ca, cert, key } = {

@@ -4,7 +4,7 @@ import { formatDenial, flattenDenial, shortenDenial } from '../../src/text/denia
 const TEXT = formatDenial({
   why: ['a leads.', ''],
   next: [['evict it', 'evict a -'], ['or wait']],
-  numbers: 'term 2',
+  details: 'term 2',
 });
 
 test('says why, what to do, and then the numbers', () => {
@@ -17,7 +17,7 @@ test('in one line it still shows where a command ends', () => {
 
 test.each(['\n', '\r', '\u0085', '\u2028'])('no part can forge a line with %j', (end) => {
   const forged = `x${end}  y`;
-  expect(formatDenial({ why: [forged], next: [[forged, forged]], numbers: forged })).toBe(
+  expect(formatDenial({ why: [forged], next: [[forged, forged]], details: forged })).toBe(
     'x y\nNext: x y:\n  x y\n[x y]',
   );
 });

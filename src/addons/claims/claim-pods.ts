@@ -74,7 +74,7 @@ export async function keepsDataOn(
   const port = getMemberPort(spec, pod);
   if (!getClaimNames(pod, port).includes(claim)) return false;
   // Assume that only this claim is deleted, and check whether the data would be lost with it.
-  const claimStates = new Map([[claim, { outlivesPod: false, type: `claim ${claim}` }]]);
+  const claimStates = new Map([[claim, { outlivesPod: false, description: `claim ${claim}` }]]);
   const data = await readCurrentDataRetention(
     pod,
     { spec, port, downCause: null, claimStates },

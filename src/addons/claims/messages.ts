@@ -103,7 +103,7 @@ const MESSAGES: Readonly<
   QuorumAtRisk: (evaluation) => ({
     why: [`${describeClaimData(evaluation)}, which needs it.`],
     next: [...buildRepairAdvice(evaluation), buildOverrideAdvice(evaluation)],
-    numbers: `${formatHealthyVoterCount(evaluation.remainingHealthyVoters.length)} would keep the data, quorum ${evaluation.view?.quorum ?? '?'}`,
+    details: `${formatHealthyVoterCount(evaluation.remainingHealthyVoters.length)} would keep the data, quorum ${evaluation.view?.quorum ?? '?'}`,
   }),
   DataInUse: (evaluation) => ({
     why: [
@@ -194,7 +194,7 @@ function describeUnreachable(evaluation: ClaimEvaluation): string {
   const [member] = evaluation.members;
   // `lag` is null if the member did not answer.
   if (member?.lag !== null || !isPodReady(evaluation)) return '';
-  return `etcd-guard can't talk to it (${member.why}), but its pod is Ready, so it may be serving clients.`;
+  return `etcd-guard can't talk to it (${member.unhealthyReason}), but its pod is Ready, so it may be serving clients.`;
 }
 
 function describeUnverifiable({ view, proofFailure }: ClaimEvaluation): string {
@@ -217,7 +217,7 @@ function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
     const why =
       member.health === 'Healthy'
         ? member.dataAtRisk && `its data is ${member.dataAtRisk}`
-        : member.why;
+        : member.unhealthyReason;
     return why === null ? [] : `${getMemberName(member)} (${why})`;
   });
   if (descriptions.length > 0) return [[`first repair ${formatNames(descriptions)}`]];

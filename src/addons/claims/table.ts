@@ -25,7 +25,7 @@ import type {
   Situation,
 } from '../../decision/situation.ts';
 import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
-import { getFactsByName } from '../../kubernetes/members/pod-facts.ts';
+import { buildFactsFromName } from '../../kubernetes/members/pod-facts.ts';
 
 /** The reasons for a decision on a PersistentVolumeClaim: the reasons for pods that also apply to claims, plus `DataInUse`. */
 export type ClaimReason =
@@ -368,9 +368,10 @@ function getLaggingVoters({ view, members }: ClaimEvaluation): readonly MemberVi
  * writes that it acknowledges would be lost.
  */
 function isServing(member: MemberView, view: ClusterView | null): boolean {
-  const { health, isOnlyLagging, disruptionReason, why, lag } = member;
+  const { health, isOnlyLagging, disruptionReason, unhealthyReason, lag } = member;
   // The member answers (it has a lag), and counts as unhealthy only because its pod is terminating or reserved.
-  const servesUntilDeleted = lag !== null && disruptionReason !== null && why === disruptionReason;
+  const servesUntilDeleted =
+    lag !== null && disruptionReason !== null && unhealthyReason === disruptionReason;
   return isLeader(view, member.id) || health === 'Healthy' || isOnlyLagging || servesUntilDeleted;
 }
 
@@ -402,7 +403,7 @@ function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null
       ...situation,
       request: { ...situation.request, operation: 'delete', preconditionUid: null },
       target: {
-        ...getFactsByName(namespace, pod),
+        ...buildFactsFromName(namespace, pod),
         data: { kind: 'lost', where: `on claim ${name}`, viaClaimDeletion: true },
       },
       handOff: { kind: 'none' },

@@ -32,7 +32,7 @@ import { getErrorMessage } from '../../text/error.ts';
 const ETCD_CLAIM_NAME = /\betcd\b.*-\d+$/;
 
 /** Creates the webhook that reviews deletions of PersistentVolumeClaims against the EtcdGuards. */
-export function serveCluster(
+export function serveKubernetes(
   context: Pick<
     AddOnContext,
     'reader' | 'checkOperator' | 'recordEvent' | 'metrics' | 'log' | 'isRecordedVolume'
@@ -89,7 +89,7 @@ function buildClaimReview(
     dryRun: request.dryRun,
     // Query all members again after each new read from Kubernetes. A member that timed out earlier may be back, and its
     // data must not be deleted based on outdated answers.
-    asksAllAfterReread: true,
+    queriesAllMembersAfterReread: true,
     read() {
       const pendingRead = wrapApiError(readClaim(request, reader, deadline.remainingMs()));
       return withDeadline(deadline, pendingRead, 'its pods were not read');

@@ -267,6 +267,6 @@ function getStableKeys(labelSets: readonly Labels[]): readonly string[] {
 }
 
 /** Returns the names of the etcd clusters among the pods, for shell completion. */
-export function etcdNames(pods: readonly Pod[]): readonly string[] {
+export function listEtcdNames(pods: readonly Pod[]): readonly string[] {
   return findClusters(pods, new Map()).map(({ name }) => name);
 }

@@ -35,8 +35,8 @@ export async function discoverConnection(
   testConnection: ConnectionTest,
 ): Promise<DiscoveredConnection> {
   const attempt = async (connection: SpecFragment): Promise<DiscoveredConnection> => {
-    if (connection.missing !== null)
-      return { connection, testResult: NOT_TESTED, obstacle: connection.missing };
+    if (connection.incompleteReason !== null)
+      return { connection, testResult: NOT_TESTED, obstacle: connection.incompleteReason };
     const testResult = await testConnection(etcd, connection.spec);
     return { connection, testResult, obstacle: findObstacle(etcd.members, testResult) };
   };

@@ -10,7 +10,7 @@ export interface SpecFragment<Spec = MembersSpec> {
   /** Notes to show to the user. */
   readonly notes: readonly string[];
   /** What is missing and how to fix it, or null if the fragment is complete. */
-  readonly missing: string | null;
+  readonly incompleteReason: string | null;
 }
 
 /** Builds a complete fragment. */
@@ -18,12 +18,12 @@ export function buildFragment<Spec>(
   spec: Partial<Spec> = {},
   ...notes: readonly string[]
 ): SpecFragment<Spec> {
-  return { spec, notes, missing: null };
+  return { spec, notes, incompleteReason: null };
 }
 
 /** Builds a fragment for settings that could not be derived, with the reason. */
 export function buildIncompleteFragment<Spec>(reason: string): SpecFragment<Spec> {
-  return { spec: {}, notes: [], missing: reason };
+  return { spec: {}, notes: [], incompleteReason: reason };
 }
 
 /** Merges fragments. If any are incomplete, the result has the first one's reason. */
@@ -33,7 +33,8 @@ export function mergeFragments<Spec>(
   return {
     spec: Object.assign({}, ...fragments.map(({ spec }) => spec)),
     notes: fragments.flatMap(({ notes }) => notes),
-    missing: fragments.find((fragment) => fragment.missing !== null)?.missing ?? null,
+    incompleteReason:
+      fragments.find((fragment) => fragment.incompleteReason !== null)?.incompleteReason ?? null,
   };
 }
 

@@ -15,7 +15,11 @@ import type { LoadedGuard } from './file-guards.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
-import { getFactsByName, getTargetFacts, isJobPod } from '../../kubernetes/members/pod-facts.ts';
+import {
+  buildFactsFromName,
+  getTargetFacts,
+  isJobPod,
+} from '../../kubernetes/members/pod-facts.ts';
 
 /** If this process was busy for this long during a round, a member's timeout may be the fault of this process. */
 const BUSY_THRESHOLD_MS = 1_000;
@@ -94,7 +98,7 @@ export class FileSource implements GuardSource {
     const inNamespace = this.#byNamespace.get(namespace) ?? [];
     const selectingGuards = inNamespace.filter((guard) => selectsPod(guard, name, pod));
     const port = selectingGuards[0]?.loaded.document.spec.members.port ?? null;
-    const target = pod === null ? getFactsByName(namespace, name) : getTargetFacts(pod, port);
+    const target = pod === null ? buildFactsFromName(namespace, name) : getTargetFacts(pod, port);
     return { target, clusters: selectingGuards.map((guard) => guard.getCluster(name)) };
   }
 

@@ -10,7 +10,7 @@ const MEMBER_TIMEOUT_MS = 2_000;
  * no reviews. A cluster with reservations is urgent: it is polled every second, so that a reservation ends soon after its
  * member is back.
  */
-export function refreshClusters(
+export function startPollingClusters(
   source: Pick<FileSource, 'guards'>,
   poll: (guard: FileGuard) => Promise<void> = pollCluster,
 ): { stop(): void } {

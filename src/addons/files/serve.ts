@@ -3,7 +3,7 @@ import { formatProblem } from './document.ts';
 import { watchGuardFiles, type Fingerprints } from './file-guards.ts';
 import { FileSource } from './file-source.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
-import { refreshClusters } from './refresh.ts';
+import { startPollingClusters } from './refresh.ts';
 import { buildFileSnapshot } from './file-snapshot.ts';
 import { observe, type StatusSource } from '../../status/observation.ts';
 import { getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
@@ -42,7 +42,7 @@ export async function serveFiles(files: readonly string[], context: Telemetry): 
     recordEvent: () => undefined,
     start() {
       tasks.push(
-        refreshClusters(source),
+        startPollingClusters(source),
         reloadOnChange(files, fingerprints, { ...context, source }),
       );
     },

@@ -7,7 +7,7 @@ import { serveInjection } from './cluster/webhook.ts';
  * Serves the mutating webhook that applies an EtcdGuard's `spec.inject` to pods, if the injection component is installed.
  * Otherwise only warns about EtcdGuards that set `spec.inject`.
  */
-export function serveCluster(context: AddOnContext): RunningAddOn {
+export function serveKubernetes(context: AddOnContext): RunningAddOn {
   if (context.config.capabilities.includes('injection')) return serveInjection(context);
   return { advise: ({ spec }) => (toRecord(spec)['inject'] ? INJECTION_MISSING_WARNING : null) };
 }

@@ -8,7 +8,7 @@ import { LockStatusReconciler } from './cluster/status-reconciler.ts';
  * Enforces ExclusiveLocks if the exclusive-locks component is installed. The status of the locks is updated either way:
  * locks can be created wherever the CRD exists, and must not appear to be enforced when they are not.
  */
-export function serveCluster(context: AddOnContext): RunningAddOn {
+export function serveKubernetes(context: AddOnContext): RunningAddOn {
   const isEnabled = context.config.capabilities.includes('exclusive-locks');
   const configurationRef = {
     kind: 'ValidatingWebhookConfiguration',

@@ -44,10 +44,10 @@ export function describeReason(
 const HEALTH_LABELS = { Healthy: 'Healthy', Unhealthy: 'Not healthy', Unknown: 'Not known' };
 
 /** Returns `Healthy`, or the health state with its cause. */
-export function formatHealth({ health, why }: PodRow): string {
-  return health === 'Healthy' || why === ''
+export function formatHealth({ health, unhealthyReason }: PodRow): string {
+  return health === 'Healthy' || unhealthyReason === ''
     ? HEALTH_LABELS[health]
-    : `${HEALTH_LABELS[health]}: ${why}`;
+    : `${HEALTH_LABELS[health]}: ${unhealthyReason}`;
 }
 
 /** Returns the member's role for display. */
@@ -62,8 +62,8 @@ const NOTABLE_LAG = 10n;
  * Returns for example `about 1,200 behind`. Returns '' if the lag is unknown, or is already shown as
  * the reason why the member is unhealthy.
  */
-export function formatLag({ lag, why }: PodRow): string {
-  if (lag === null || why.endsWith('entries behind')) return '';
+export function formatLag({ lag, unhealthyReason }: PodRow): string {
+  if (lag === null || unhealthyReason.endsWith('entries behind')) return '';
   return lag < NOTABLE_LAG ? 'up to date' : `about ${formatRounded(lag)} behind`;
 }
 

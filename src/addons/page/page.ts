@@ -14,7 +14,7 @@ import type { PageContext } from '../../serve/add-on.ts';
 interface PageFrame extends Pick<PageContext, 'version' | 'replica'> {
   readonly query: PageQuery;
   /** The reason why the replica is not ready, or null if it is ready. */
-  readonly unready: string | null;
+  readonly unreadyReason: string | null;
 }
 
 /** The parts of the page that update live, by element id. */
@@ -41,7 +41,7 @@ const SCRIPT_ELEMENT = trustMarkup(`<script>${SCRIPT}</script>`);
 
 /** Renders the HTML document of the status page. */
 export function renderPage(
-  { version, replica, query, unready }: PageFrame,
+  { version, replica, query, unreadyReason }: PageFrame,
   { summary, guards, nodes, decisions }: LiveParts,
 ): string {
   const title = query.guard === '' ? 'etcd-guard' : `${query.guard} · etcd-guard`;
@@ -68,7 +68,7 @@ export function renderPage(
           </p>
         </header>
         <main>
-          ${unready !== null && html`<p class="alarm" role="status"><strong>This replica answers no reviews:</strong> ${unready}</p>`}
+          ${unreadyReason !== null && html`<p class="alarm" role="status"><strong>This replica answers no reviews:</strong> ${unreadyReason}</p>`}
           <noscript
             ><p class="note">
               Without JavaScript this page stands still.

@@ -3,7 +3,7 @@ import { describeAnswer, type Observation, type PodVerdict } from '../../status/
 import { compareNames } from '../../text/compare-names.ts';
 
 /** A table row for a pod, or for a member that has no known pod. */
-export interface PodRow extends Pick<MemberView, 'health' | 'why' | 'lag'> {
+export interface PodRow extends Pick<MemberView, 'health' | 'unhealthyReason' | 'lag'> {
   /** The pod's name, or else the member's. */
   readonly name: string;
   /** False for a member that has no known pod. */
@@ -18,9 +18,14 @@ export interface PodRow extends Pick<MemberView, 'health' | 'why' | 'lag'> {
 export function buildRows({ view, pods, answers }: Observation): readonly PodRow[] {
   const verdicts = new Map(pods.map((pod) => [pod.pod, pod]));
   const members = (view?.members ?? []).flatMap((member): readonly PodRow[] => {
-    const { id, learner, health, why, lag } = member;
+    const { id, learner, health, unhealthyReason, lag } = member;
     const nonLeaderRole = learner ? 'Learner' : 'Follower';
-    const row = { role: isLeader(view, id) ? 'Leader' : nonLeaderRole, health, why, lag } as const;
+    const row = {
+      role: isLeader(view, id) ? 'Leader' : nonLeaderRole,
+      health,
+      unhealthyReason,
+      lag,
+    } as const;
     if (member.pods.length === 0) {
       return [{ ...row, name: member.name || `member ${id}`, isPod: false, verdict: null }];
     }
@@ -35,8 +40,8 @@ export function buildRows({ view, pods, answers }: Observation): readonly PodRow
     ...otherPods.map((verdict) => {
       const answer = answers.get(verdict.pod);
       const hasLeader = answer?.kind === 'status' && answer.leader !== null;
-      const why = hasLeader ? 'no known member' : describeAnswer(answer);
-      return { ...NO_MEMBER, why, verdict, name: verdict.pod };
+      const unhealthyReason = hasLeader ? 'no known member' : describeAnswer(answer);
+      return { ...NO_MEMBER, unhealthyReason, verdict, name: verdict.pod };
     }),
   ].sort((a, b) => getSortRank(a) - getSortRank(b) || compareNames(a.name, b.name));
 }

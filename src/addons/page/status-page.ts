@@ -99,7 +99,7 @@ class StatusPage {
     const { version, replica, getUnreadyReason } = this.#context;
     await this.#refresh(query);
     return renderPage(
-      { version, replica, query, unready: getUnreadyReason() },
+      { version, replica, query, unreadyReason: getUnreadyReason() },
       this.#renderParts(query),
     );
   }

@@ -253,7 +253,7 @@ function decideTooFewVoters(
     );
   }
   const why = [`${describeShrink(shrink)} ${effect}.`, describeDataLoss(shrink)];
-  return deny('QuorumAtRisk', { why, next: buildAdvice(shrink), numbers: voterSummary });
+  return deny('QuorumAtRisk', { why, next: buildAdvice(shrink), details: voterSummary });
 }
 
 function describeDataLoss({ deletesClaims, lostDataLocation }: Shrink): string {

@@ -62,7 +62,7 @@ interface GuardedStatefulSet {
  * Creates the webhook that reviews shrinks: changes of a StatefulSet that may remove several pods at once, such as a
  * scale-down, a deletion or a `Recreate` update.
  */
-export function serveCluster(
+export function serveKubernetes(
   context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
 ) {
   const { reader, log } = context;

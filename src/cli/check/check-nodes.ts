@@ -139,7 +139,7 @@ interface CheckedNode {
   /** The most severe result among the pods. */
   readonly decision: CheckResult;
   /** True if one of the pods runs the leader of its cluster. */
-  readonly leads: boolean;
+  readonly hostsLeader: boolean;
 }
 
 type DrainContext = Pick<DryRunRequest, 'guards' | 'via' | 'printNote'>;
@@ -169,7 +169,7 @@ export async function checkNode(
   for (const pod of sorted)
     pods.push({ ...pod, dryRun: await checkAfterEvictions(pods, pod, context) });
   const decision = hasHiddenMember ? 'unknown' : getWorstResult(pods);
-  return { node, pods, hasHiddenMember, decision, leads: pods.some(isLeader) };
+  return { node, pods, hasHiddenMember, decision, hostsLeader: pods.some(isLeader) };
 }
 
 /** Groups the nodes that can be drained now into batches; see `planDrainBatches`. */

@@ -84,7 +84,7 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
   const healthy = voters.filter(({ health }) => health === 'Healthy');
   const unhealthy = voters
     .filter(({ health }) => health !== 'Healthy')
-    .map((member) => `${formatMemberName(member)} (${toSingleLine(member.why)})`);
+    .map((member) => `${formatMemberName(member)} (${toSingleLine(member.unhealthyReason)})`);
   // As in the webhook's decision, members whose volume is being deleted don't count towards the quorum.
   const losingData = healthy.filter(({ dataAtRisk }) => dataAtRisk !== null);
   const losingDataNames = formatNames(losingData.map(formatMemberName), MAX_NAMES);

@@ -147,7 +147,7 @@ async function readNames(
     kind === 'guards' ? [] : api.list(podsIn(namespace), {}, TIMEOUT_MS),
   ]);
   if (kind === 'etcds')
-    return (await loadHooks(addOns, 'etcdNames')).flatMap((listNames) => listNames(pods));
+    return (await loadHooks(addOns, 'listEtcdNames')).flatMap((listNames) => listNames(pods));
   if (kind === 'guards') return objects.map(({ metadata }) => metadata.name);
   const selectors = objects.flatMap((object) => parseGuard(object).guard?.spec.selector ?? []);
   return pods

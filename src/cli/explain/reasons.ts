@@ -3,7 +3,11 @@ import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { AUTO_PROTECT_REASONS } from './auto-protect.ts';
 import type { Explanations } from './explanations.ts';
 import { DENIALS } from './denials.ts';
-import { READINESS_GATE_REASONS, LOCK_STATES, GUARD_CONDITION_REASONS } from './states.ts';
+import {
+  READINESS_GATE_REASONS,
+  LOCK_CONDITION_REASONS,
+  GUARD_CONDITION_REASONS,
+} from './states.ts';
 
 function describeOverride(risk: string, object = 'pod POD'): string {
   return `Override (${risk}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then delete it again.`;
@@ -190,7 +194,7 @@ const GROUPS: readonly (readonly [Explanations, source?: string])[] = [
   [OTHER_REASONS],
   [GUARD_CONDITION_REASONS, 'status of an EtcdGuard'],
   [READINESS_GATE_REASONS, 'condition etcd-guard.io/InSync'],
-  [LOCK_STATES, 'status of an ExclusiveLock'],
+  [LOCK_CONDITION_REASONS, 'status of an ExclusiveLock'],
   [AUTO_PROTECT_REASONS, 'auto-protect'],
 ];
 

@@ -24,7 +24,7 @@ function explainHeldRollout(reason: string, cause: string): Explanations[string]
 }
 
 /** The reasons that report a problem. They appear in the REASON column of `kubectl get etcdguards`, most severe first. */
-export const FAILURE_STATES: Explanations = {
+export const FAILURE_REASONS: Explanations = {
   ClaimTerminating: [
     'the data of some members is lost when their pods end',
     'The PersistentVolumeClaim that they keep it on is being deleted, is lost or is gone. Everything goes on answering until then. Other members are not let go meanwhile, as nobody can rely on these.',
@@ -228,7 +228,7 @@ const OTHER_REASONS: Explanations = {
 };
 
 /** Every reason that a condition of an EtcdGuard can have. */
-export const GUARD_CONDITION_REASONS: Explanations = { ...FAILURE_STATES, ...OTHER_REASONS };
+export const GUARD_CONDITION_REASONS: Explanations = { ...FAILURE_REASONS, ...OTHER_REASONS };
 
 const POD_READY = 'the pod is Ready once its containers are';
 /**
@@ -298,7 +298,7 @@ export const READINESS_GATE_REASONS: Explanations = {
 };
 
 /** Every reason that a condition of an ExclusiveLock can have, in the order of its conditions. */
-export const LOCK_STATES: Explanations = {
+export const LOCK_CONDITION_REASONS: Explanations = {
   InvalidSpec: [
     'the lock is enforced as far as it can be read, or has no effect',
     "Part of the spec can't be read: it was written by a newer version, or admitted by an API server before 1.25. The readable part is enforced, and refusals name the rest. Without a readable selector the lock has no effect, and InForce says InvalidSpec, too.",

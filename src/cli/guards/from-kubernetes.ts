@@ -10,7 +10,7 @@ import { connectKubernetes, type KubernetesConnection } from '../../kubernetes/a
 import { findClusterAccess, type ClusterAccess } from '../../kubernetes/api/kube-config.ts';
 import { podsIn } from '../../kubernetes/api/resources.ts';
 import { withSharedReads } from '../../kubernetes/api/shared-reads.ts';
-import { Events } from '../../kubernetes/events/events.ts';
+import { EventRecorder } from '../../kubernetes/events/events.ts';
 import { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { KubernetesSource } from '../../kubernetes/guards/kubernetes-source.ts';
@@ -147,7 +147,7 @@ async function readGuards(
 /** Writes an Event. Returns the error message if that fails, and null otherwise. */
 async function writeEvent(api: KubernetesApi, newEvent: NewEvent): Promise<string | null> {
   let failure: string | null = null;
-  const events = new Events(api, {
+  const events = new EventRecorder(api, {
     onFailing: (error) => void (failure = describeError(error)),
     onWrittenAgain: () => undefined,
     onDropped: () => undefined,

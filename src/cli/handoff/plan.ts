@@ -165,9 +165,11 @@ function describeIneligibleTarget(pod: string, [member]: readonly MemberView[]):
 
 /** Returns the member's name and why it cannot lead, as in `etcd-1 (connection refused)`. */
 function describeIneligibleMember(member: MemberView): string {
-  const { learner, health, why, dataAtRisk } = member;
+  const { learner, health, unhealthyReason, dataAtRisk } = member;
   const isLosingData = health === 'Healthy' && dataAtRisk !== null;
-  const reason = isLosingData ? `its data is ${dataAtRisk}` : why || health.toLowerCase();
+  const reason = isLosingData
+    ? `its data is ${dataAtRisk}`
+    : unhealthyReason || health.toLowerCase();
   return `${getMemberName(member)} (${learner ? 'a learner' : reason})`;
 }
 

@@ -145,7 +145,7 @@ function describeUnhealthyVoters({ members }: ClusterView): readonly string[] {
   const unhealthy = members.filter(({ learner, health }) => !learner && health !== 'Healthy');
   const notes = unhealthy
     .slice(0, MAX_LISTED_VOTERS)
-    .map((member) => `Voter ${getMemberName(member)} is not healthy: ${member.why}.`);
+    .map((member) => `Voter ${getMemberName(member)} is not healthy: ${member.unhealthyReason}.`);
   const omittedCount = unhealthy.length - notes.length;
   return omittedCount > 0 ? [...notes, `And ${omittedCount} more voters are not healthy.`] : notes;
 }

@@ -123,7 +123,7 @@ async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promi
   if (member === undefined) return notReached(`${pod} runs no member`);
   if (member.learner) return notReached(`${pod} is a learner`);
   if (member.health !== 'Healthy') {
-    return notReached(`${pod} is ${member.health.toLowerCase()} (${member.why})`);
+    return notReached(`${pod} is ${member.health.toLowerCase()} (${member.unhealthyReason})`);
   }
   const counts = `${view.healthyVoters}/${view.voters} voters are`;
   return { reached: true, message: `${pod} is healthy; ${counts}` };

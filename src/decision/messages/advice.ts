@@ -44,7 +44,7 @@ export function formatPodDenial(
   return formatDenial({
     why: [...parts.why, breakGlassProblem, describeOperatorCheck(context.situation)],
     next,
-    numbers: parts.numbers ?? formatClusterSummary(context),
+    details: parts.details ?? formatClusterSummary(context),
   });
 }
 

@@ -106,7 +106,7 @@ export function formatExpectedVotersSuffix({ view }: RuleContext): string {
  */
 export function describeUnhealthyTarget({ answer, member }: RuleContext): string {
   if (answer !== null && answer.kind !== 'status') return answer.cause;
-  return member?.why ?? 'no answer';
+  return member?.unhealthyReason ?? 'no answer';
 }
 
 /** Lists the pods that did not answer, with the causes. Returns an empty string if all answered. */

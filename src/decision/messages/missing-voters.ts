@@ -219,7 +219,7 @@ function describeUnhealthyMember(member: MemberView, context: RuleContext): Miss
   if (member.health === 'Unknown')
     return describeDownMember(member, context) ?? describeSilentMember(member, context);
   if (member.health === 'Unhealthy') {
-    const cause = `${name} is not healthy (${member.why})`;
+    const cause = `${name} is not healthy (${member.unhealthyReason})`;
     const advice = buildCertificateAdvice(name, context);
     if (advice !== null) return { cause, next: [advice] };
     return { cause, next: [[`retry once ${name} is healthy again`]], hasGenericAdvice: true };
@@ -238,8 +238,8 @@ function describeUnhealthyMember(member: MemberView, context: RuleContext): Miss
 /** Describes a silent member whose pod status shows the cause. Returns null if it does not. */
 function describeDownMember(member: MemberView, context: RuleContext): MissingVoter | null {
   const name = getMemberName(member);
-  const cause = `${name} is down (${member.why})`;
-  if (member.why === NODE_CORDONED && context.guard !== null) {
+  const cause = `${name} is down (${member.unhealthyReason})`;
+  if (member.unhealthyReason === NODE_CORDONED && context.guard !== null) {
     const uncordon = [
       'uncordon that node; waiting does not help',
       'kubectl uncordon NODE',
@@ -261,9 +261,9 @@ function describeSilentMember(member: MemberView, context: RuleContext): Missing
   const address = findPodAddress(context, name);
   // A member that refuses connections may have stopped permanently.
   const extraAdvice =
-    member.why === CONNECTION_REFUSED ? [buildDeleteInsteadAdvice(name, context)] : [];
+    member.unhealthyReason === CONNECTION_REFUSED ? [buildDeleteInsteadAdvice(name, context)] : [];
   return {
-    cause: `${name} doesn't answer (${address === null ? '' : `${address}: `}${member.why})`,
+    cause: `${name} doesn't answer (${address === null ? '' : `${address}: `}${member.unhealthyReason})`,
     next: [buildBringBackAdvice(member, context), ...extraAdvice],
     hasGenericAdvice: true,
   };

@@ -13,7 +13,7 @@ export const messages: RuleMessages = {
   message: ({ situation: { target } }) =>
     `No EtcdGuard selects ${target.namespace}/${target.name}.`,
   warnings: (context) =>
-    context.situation.target.looksLikeEtcd
+    context.situation.target.hasEtcdLabel
       ? [
           `${getTargetName(context)} looks like etcd, but no EtcdGuard selects it: it is not protected.`,
         ]

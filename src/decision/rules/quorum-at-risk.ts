@@ -38,7 +38,7 @@ export const onlyVoterWarned: Rule = {
   outcome: () => allow('QuorumAtRisk', { reserve: 'ifPossible' }),
 };
 
-export const lagUnproven: Rule = {
+export const laggingVotersNeedProof: Rule = {
   id: 'lag-unproven',
   reason: 'QuorumAtRisk',
   description:
@@ -79,7 +79,7 @@ export const messages: RuleMessages = {
         ? describeUnusedReservation(context, context.targetReservation)
         : describeRequiredVoter(context),
     ),
-  policyMessage: (context) =>
+  allowedByPolicyMessage: (context) =>
     `${getTargetName(context)} is allowed by policy (quorum: Warn), although ${formatClusterName(context)} needs it: without it ${describeRemainingVoters(context)} (${formatClusterSummary(context)}).`,
   warnings: (context) => [`${describeQuorumLoss(context)} (policy quorum: Warn).`],
 };

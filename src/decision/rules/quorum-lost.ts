@@ -33,7 +33,7 @@ export const messages: RuleMessages = {
           ? [['retry once the election has ended']]
           : [[`bring back ${formatNames(missing)}`, listPodsCommand], RESTORE_ADVICE],
       offersOverride: true,
-      numbers: describeSilentPods(context) || formatClusterSummary(context),
+      details: describeSilentPods(context) || formatClusterSummary(context),
     });
   },
 };

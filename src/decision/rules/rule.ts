@@ -25,7 +25,7 @@ export type AllowOutcome = Pick<Allow, 'kind' | 'reason' | 'reserve' | 'successo
 export interface RuleMessages {
   readonly message: (context: RuleContext) => string;
   /** Replaces `message` when only the policy allows a request that would otherwise be denied. */
-  readonly policyMessage?: (context: RuleContext) => string;
+  readonly allowedByPolicyMessage?: (context: RuleContext) => string;
   /** The warnings for an allowed request. Each must fit the 256-character limit for warnings. */
   readonly warnings?: (context: RuleContext) => readonly string[];
 }

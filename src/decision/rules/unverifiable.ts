@@ -155,7 +155,7 @@ export const messages: RuleMessages = {
         )),
       offersOverride: true,
     }),
-  policyMessage: (context) =>
+  allowedByPolicyMessage: (context) =>
     isHangingOnlyVoter(context)
       ? `${getTargetName(context)} is allowed by policy (quorum: Warn) as the only voter of ${formatClusterName(context)}, although ${describeCause(context)}.`
       : `${getTargetName(context)} is allowed by policy (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be judged: ${describeCause(context)}.${describeNotInForce(context)}`,
@@ -204,7 +204,7 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
       describeDataAtRisk(context),
     ],
     next: [[check]],
-    numbers: hasSingleCause ? formatNames(queriedPods) : describeSilentPods(context),
+    details: hasSingleCause ? formatNames(queriedPods) : describeSilentPods(context),
   };
 }
 

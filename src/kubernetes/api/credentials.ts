@@ -69,7 +69,7 @@ export class CredentialSource {
    * Returns the current credentials. May be slow, because it may run a credential plugin. Rejects with an
    * ApiError.
    */
-  async current(): Promise<ApiCredentials> {
+  async getCredentials(): Promise<ApiCredentials> {
     const now = performance.now();
     if (this.#cached !== null && now - this.#cachedAt < FILE_CACHE_MS) return this.#cached;
     if (this.#pendingUpdate === null || now - this.#pendingUpdate.since > PLUGIN_TIMEOUT_MS) {
@@ -94,12 +94,12 @@ export class CredentialSource {
         this.#needsReload = true;
       }
     }
-    const next = await this.current();
+    const next = await this.getCredentials();
     return next === rejected ? null : next;
   }
 
   /** Closes the idle connections. If one connection was dead, the others may be too. */
-  dropIdle(): void {
+  closeIdleConnections(): void {
     if (this.#cached !== null) closeIdle(this.#cached.agent);
   }
 

@@ -26,7 +26,7 @@ export interface InformerEvents<T> {
 interface InformerSource<T, Kind extends KubernetesObject> {
   readonly resource: Resource<Kind>;
   readonly options?: ListOptions<Kind>;
-  readonly read: (object: Kind) => T | null;
+  readonly convert: (object: Kind) => T | null;
 }
 
 interface Cached<T> {
@@ -117,7 +117,7 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
     const byName = this.#cache.get(namespace) ?? new Map<string, Cached<T>>();
     const before = byName.get(name);
     if (before?.uid === uid && before.version === version) return;
-    const value = this.#source.read(object);
+    const value = this.#source.convert(object);
     if (value === null) return this.#handleDelete({ namespace, name });
     this.#cache.set(namespace, byName.set(name, { uid, version, value }));
     this.#events.onChanged(value, before?.value ?? null);

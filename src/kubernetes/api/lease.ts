@@ -73,7 +73,7 @@ export class Lease {
    * True if this replica holds the Lease. Checks the clock instead of relying on a timer, so that a process that
    * was suspended does not write after the Lease has expired.
    */
-  get held(): boolean {
+  get isHeld(): boolean {
     return this.#renewedAt !== null && performance.now() - this.#renewedAt < RENEW_DEADLINE_MS;
   }
 
@@ -86,7 +86,7 @@ export class Lease {
     this.#stopped = true;
     this.#queue.clear();
     await this.#attempt;
-    const held = this.held;
+    const held = this.isHeld;
     this.#stopLeading();
     if (held) await this.#release();
   }

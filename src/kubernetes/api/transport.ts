@@ -116,7 +116,7 @@ export class Transport {
   async sendWithRetry(call: Call, deadline: CallDeadline): Promise<ApiReply> {
     const firstReply = await this.#attempt(call, deadline).catch((error: unknown) => {
       if (!isStaleConnection(call, error)) throw error;
-      this.#credentials.dropIdle();
+      this.#credentials.closeIdleConnections();
       return null;
     });
     if (firstReply !== null) {
@@ -162,7 +162,7 @@ export class Transport {
 
   /** Sends the request. After a 401 it refreshes the credentials and, if that yields new ones, sends the request again. */
   async #sendWithCredentials(call: Call, signal: AbortSignal): Promise<IncomingMessage> {
-    const credentials = await raceWithSignal(this.#credentials.current(), signal);
+    const credentials = await raceWithSignal(this.#credentials.getCredentials(), signal);
     const response = await this.#send(call, credentials, signal);
     if (response.statusCode !== 401) return response;
     let refreshed: ApiCredentials | null = credentials;
@@ -180,7 +180,7 @@ export class Transport {
       return await this.open(call, deadline.signal, (response) => readResponse(response, call));
     } catch (error) {
       // A timeout may mean that the connection is dead, and then the idle connections may be dead too.
-      if (deadline.signal.aborted) this.#credentials.dropIdle();
+      if (deadline.signal.aborted) this.#credentials.closeIdleConnections();
       throw error;
     } finally {
       this.#semaphore.release();

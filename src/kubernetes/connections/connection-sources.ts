@@ -14,11 +14,11 @@ export interface Source {
   readonly name: string;
   readonly key: string;
   /** The object's name in messages, such as `Secret default/etcd-ca (spec.members.tls.ca)`. */
-  readonly title: string;
+  readonly displayName: string;
 }
 
 /** The contents of the Secrets and ConfigMaps that an EtcdGuard references. */
-export interface Sources {
+export interface SourceContents {
   /**
    * Returns the content, or null if the key is missing or empty. Throws a `SettingsError` if the object is missing or
    * unreadable.
@@ -54,7 +54,7 @@ export async function readSources(
   namespace: string,
   sources: readonly Source[],
   timeoutMs: number,
-): Promise<Sources> {
+): Promise<SourceContents> {
   const get = ({ kind, name }: Source): Promise<Contents | null> => {
     if (kind === 'NodeFiles') return nodeFiles();
     if (kind === 'Secret') return api.get(secretsIn(namespace), name, timeoutMs);
@@ -69,7 +69,7 @@ export async function readSources(
     const object = objects.get(getObjectId(source)) ?? null;
     if (object instanceof ApiError) {
       throw new SettingsError(
-        `${source.title} can't be read: ${describeReadError(object)}`,
+        `${source.displayName} can't be read: ${describeReadError(object)}`,
         isTransient(object),
       );
     }
@@ -77,7 +77,9 @@ export async function readSources(
     const keys = sources
       .filter((reference) => getObjectId(reference) === getObjectId(source))
       .map(({ key }) => key);
-    throw new SettingsError(`${source.title} does not exist; it is to have ${formatKeys(keys)}`);
+    throw new SettingsError(
+      `${source.displayName} does not exist; it is to have ${formatKeys(keys)}`,
+    );
   };
   const find = (source: Source): Buffer | null => getContent(getObject(source), source);
   return {
@@ -86,7 +88,7 @@ export async function readSources(
       const data = find(source);
       if (data !== null) return data;
       throw new SettingsError(
-        `${source.title} lacks ${source.key}${describeExistingKeys(getObject(source))}`,
+        `${source.displayName} lacks ${source.key}${describeExistingKeys(getObject(source))}`,
       );
     },
   };

@@ -8,7 +8,7 @@ import {
   SettingsError,
   type SourceReaders,
   type Source,
-  type Sources,
+  type SourceContents,
   rejectNodeFiles,
   type ReadNodeFiles,
 } from './connection-sources.ts';
@@ -26,7 +26,7 @@ interface PooledConnection {
 }
 
 /** Returns why the EtcdGuard may not use the node's certificates (`tls.fromNode`). Null if it may, or does not use them. */
-export function findFromNodeProblem({
+export function findNodeCertificateProblem({
   namespace,
   spec,
 }: Pick<EtcdGuard, 'namespace' | 'spec'>): string | null {
@@ -69,7 +69,7 @@ export class Connections {
   /** Returns the guard's client. A missing, invalid or unreadable object is reported in the result, not thrown. */
   async connectTo(guard: EtcdGuard, timeoutMs: number): Promise<EtcdConnection> {
     const { namespace, spec } = guard;
-    const failure = findFromNodeProblem({ namespace, spec });
+    const failure = findNodeCertificateProblem({ namespace, spec });
     if (failure !== null) return { failure, isTransient: false };
     if (this.#canReadAllSecrets && spec.members.auth && spec.members.addresses) {
       return { failure: PASSWORD_NOT_ALLOWED, isTransient: false };
@@ -143,7 +143,7 @@ function getSourceReferences(
       : {
           ...reference,
           kind,
-          title: `${kind} ${namespace}/${reference.name} (spec.members.${field})`,
+          displayName: `${kind} ${namespace}/${reference.name} (spec.members.${field})`,
         };
   const toCertificateSource = (reference: Tls['ca'], field: string): Source | null =>
     toSource('Secret', reference?.secret, field) ??
@@ -171,15 +171,15 @@ function getSourceReferences(
 }
 
 function toNodeFileSource(key: string): Source {
-  const title = 'what the node has for its etcd (spec.members.tls.fromNode)';
-  return { kind: 'NodeFiles', name: 'node', key, title };
+  const displayName = 'what the node has for its etcd (spec.members.tls.fromNode)';
+  return { kind: 'NodeFiles', name: 'node', key, displayName };
 }
 
 /** Builds the connection settings. Throws a `SettingsError` that names the object and key with the problem. */
 function buildSettings(
   members: MembersSpec,
   references: SourceReferences,
-  sources: Sources,
+  sources: SourceContents,
   canReadAllSecrets: boolean,
 ): ConnectionSettings {
   const { tls, auth } = members;
@@ -188,7 +188,7 @@ function buildSettings(
     const content = sources.require(source);
     const problem = findCredentialProblem(content);
     if (problem === null) return decodeCredential(content);
-    throw new SettingsError(`${source.title} has a ${source.key} that ${problem}`);
+    throw new SettingsError(`${source.displayName} has a ${source.key} that ${problem}`);
   };
   return {
     tls: tls === undefined ? null : buildTlsSettings(tls, references, sources),
@@ -203,7 +203,11 @@ function buildSettings(
   };
 }
 
-function buildTlsSettings(tls: Tls, references: SourceReferences, sources: Sources): TlsSettings {
+function buildTlsSettings(
+  tls: Tls,
+  references: SourceReferences,
+  sources: SourceContents,
+): TlsSettings {
   const requireIfConfigured = (source: Source | null): Buffer | null =>
     source && sources.require(source);
   const ca = requireIfConfigured(references.ca);
@@ -226,7 +230,7 @@ function checkTls(tls: TlsSettings, references: SourceReferences): void {
   const source = references[problem.part];
   const reason =
     OPENSSL_EXPLANATIONS.find(([pattern]) => pattern.test(problem.message))?.[1] ?? problem.message;
-  throw new SettingsError(`${source?.title} has an unusable ${source?.key}: ${reason}`);
+  throw new SettingsError(`${source?.displayName} has an unusable ${source?.key}: ${reason}`);
 }
 
 /** Plain explanations of OpenSSL's error messages. */

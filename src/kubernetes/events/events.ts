@@ -52,7 +52,7 @@ const MAX_SERIES = 1_024;
  * Writes Kubernetes Events in the background, so recording never blocks or fails. Repeated occurrences update the
  * existing Event, with a backoff.
  */
-export class Events {
+export class EventRecorder {
   readonly #api: KubernetesApi;
   readonly #observer: EventsObserver;
   readonly #instance: string;

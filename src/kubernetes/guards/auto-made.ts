@@ -27,7 +27,9 @@ export function applyPrecedence<T extends HasGuardObject>(guards: readonly T[]):
   const autoMade = guards.filter(({ object }) => isAutoMade(object.metadata));
   if (autoMade.length === 0 || autoMade.length === guards.length) return guards;
   const userGuards = preferUserGuards(guards);
-  return autoMade.some(isEstablished) && !userGuards.some(isEstablished) ? autoMade : userGuards;
+  return autoMade.some(hasSeenQuorumOrIsSuspended) && !userGuards.some(hasSeenQuorumOrIsSuspended)
+    ? autoMade
+    : userGuards;
 }
 
 /** Returns the user guards if there are any, otherwise the auto-made ones. */
@@ -48,7 +50,7 @@ export function mayBeSuperseded({
 }
 
 /** True if the guard has seen a quorum or a user has suspended it. Either shows that it is not merely misconfigured. */
-export function isEstablished({ object }: HasGuardObject): boolean {
+export function hasSeenQuorumOrIsSuspended({ object }: HasGuardObject): boolean {
   const { guard } = parseGuard(object);
   return guard !== undefined && (guard.hasSeenQuorum || guard.spec.suspend === true);
 }

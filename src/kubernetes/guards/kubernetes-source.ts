@@ -7,7 +7,7 @@ import {
 } from '../../webhook/admission/guard-source.ts';
 import type { TargetPod } from '../../webhook/admission/request.ts';
 import type { DownCause, TargetFacts } from '../../decision/situation.ts';
-import { getFactsByName, getTargetFacts, isJobPod } from '../members/pod-facts.ts';
+import { buildFactsFromName, getTargetFacts, isJobPod } from '../members/pod-facts.ts';
 import { ApiError, type KubernetesObject, type ApiGetter, API_TIMEOUT_MS } from '../api/api.ts';
 import {
   buildEmptyCluster,
@@ -85,7 +85,10 @@ export class KubernetesSource implements GuardSource {
     const pod = await this.#readTargetPod(requestTarget, remainingMs);
     // The pod to evict does not exist. The API server reports that itself.
     if (pod === null)
-      return { target: getFactsByName(requestTarget.namespace, requestTarget.name), clusters: [] };
+      return {
+        target: buildFactsFromName(requestTarget.namespace, requestTarget.name),
+        clusters: [],
+      };
     if (isJobPod(pod)) return { target: getTargetFacts(pod, null), clusters: [] };
     const selectingGuards = findSelectingGuards(objects, pod);
     const params = { requestTarget, pod, remainingMs, readBy };
@@ -167,7 +170,7 @@ export class KubernetesSource implements GuardSource {
     ]);
     // Protect nothing in a terminating namespace, or it would never finish terminating.
     if (namespaceIsTerminating)
-      return { target: { ...resultWithoutPods.target, looksLikeEtcd: false }, clusters: [] };
+      return { target: { ...resultWithoutPods.target, hasEtcdLabel: false }, clusters: [] };
     return withShutdown(result, shutdown);
   }
 

@@ -1,5 +1,5 @@
 import type { AnyObject } from '../../objects/metadata.ts';
-import { findFromNodeProblem } from '../connections/connections.ts';
+import { findNodeCertificateProblem } from '../connections/connections.ts';
 import { parseGuard } from './guard-resource.ts';
 
 /**
@@ -15,7 +15,7 @@ export function validateGuard({ kind, metadata = {}, spec }: AnyObject): readonl
     spec,
   });
   // `spec.members.tls.fromNode` is allowed in only one namespace, which the schema can't check.
-  const fromNodeProblem = guard === undefined ? null : findFromNodeProblem(guard);
+  const fromNodeProblem = guard === undefined ? null : findNodeCertificateProblem(guard);
   return fromNodeProblem === null
     ? problems.map(({ path, message }) => `${path}: ${message}`)
     : [fromNodeProblem];

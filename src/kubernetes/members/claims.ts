@@ -20,7 +20,9 @@ import type { TimeBudget } from '../../webhook/admission/deadline.ts';
  * Null if the claim outlives the pod as usual.
  */
 type ClaimState =
-  | (Pick<Mount['volume'], 'outlivesPod' | 'type'> & { readonly isDeletedWithOwner?: boolean })
+  | (Pick<Mount['volume'], 'outlivesPod' | 'description'> & {
+      readonly isDeletedWithOwner?: boolean;
+    })
   | null;
 
 // Reasons why a claim will be lost. In messages they follow the claim's name.
@@ -137,7 +139,7 @@ export async function readClaimStates(
             ? null
             : {
                 outlivesPod: false,
-                type: `claim ${name}, ${reason}`,
+                description: `claim ${name}, ${reason}`,
                 isDeletedWithOwner: reason === OWNED_BY_POD || reason === OWNED_BY_DELETED_SET,
               },
         ];
@@ -145,7 +147,7 @@ export async function readClaimStates(
         if (!(error instanceof ApiError)) throw error;
         // The RBAC role of an older release can't read claims. Assume that the claim outlives the pod.
         if (error.code === 'forbidden') return [name, null];
-        return [name, { outlivesPod: null, type: `claim ${name}, which can't be read` }];
+        return [name, { outlivesPod: null, description: `claim ${name}, which can't be read` }];
       }
     },
   );

@@ -68,7 +68,7 @@ function getDataRetentionFromClaims(
   }
   const [claim] = getClaimNames(pod, port).flatMap((name) => claimStates.get(name) ?? []);
   if (claim === undefined) return retentionByPodSpec;
-  const why = `it may be on ${claim.type}`;
+  const why = `it may be on ${claim.description}`;
   return {
     kind: 'unknown',
     why,

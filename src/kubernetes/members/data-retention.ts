@@ -169,9 +169,9 @@ function listMountsAt(path: string, mounts: readonly Mount[]): readonly (Mount |
 
 function getMountDataRetention(mount: Mount | undefined): DataRetention {
   if (mount === undefined) return ON_NO_VOLUME;
-  const { outlivesPod, type } = mount.volume;
-  if (outlivesPod === null) return buildUnknownRetention(`it is on ${type}`);
-  return outlivesPod ? { kind: 'retained' } : { kind: 'lost', where: `on ${type}` };
+  const { outlivesPod, description } = mount.volume;
+  if (outlivesPod === null) return buildUnknownRetention(`it is on ${description}`);
+  return outlivesPod ? { kind: 'retained' } : { kind: 'lost', where: `on ${description}` };
 }
 
 /** Returns the worst of the retentions. From worst to best, they are `lost`, `unknown` and `retained`. */

@@ -9,7 +9,7 @@ import { parseHost, withDefaultPort } from '../connections/address.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { formatAddress } from '../../webhook/server/listen.ts';
 import { getEtcdContainers } from './data-retention.ts';
-import { explainStoppedMember, type Explanation } from './stopped-member.ts';
+import { explainStoppedMember, type StoppedMemberExplanation } from './stopped-member.ts';
 
 /** The client port if neither the EtcdGuard nor the pod names one. */
 const CLIENT_PORT = 2379;
@@ -195,8 +195,8 @@ export function explainStoppedMembers(
   pods: readonly LivePod[],
   spec: GuardSpec,
   nowMs: number,
-): ReadonlyMap<string, Explanation> {
-  const explanations = new Map<string, Explanation>();
+): ReadonlyMap<string, StoppedMemberExplanation> {
+  const explanations = new Map<string, StoppedMemberExplanation>();
   for (const pod of pods) {
     const port = getMemberPort(spec, pod);
     // A stand-in's containers do not run the member.

@@ -9,7 +9,7 @@ import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import { getDataRetention, UNKNOWN_DATA_RETENTION } from './data-retention.ts';
 
 /** Returns placeholder facts for a pod of which only the name is known. All other facts are false, null or unknown. */
-export function getFactsByName(namespace: string, name: string): TargetFacts {
+export function buildFactsFromName(namespace: string, name: string): TargetFacts {
   return {
     namespace,
     name,
@@ -21,7 +21,7 @@ export function getFactsByName(namespace: string, name: string): TargetFacts {
     breakGlass: null,
     downCause: null,
     data: UNKNOWN_DATA_RETENTION,
-    looksLikeEtcd: false,
+    hasEtcdLabel: false,
   };
 }
 
@@ -33,7 +33,7 @@ export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): Tar
   const { labels } = pod;
   const customOwner = toCustomOwner(pod.owner);
   return {
-    ...getFactsByName(pod.namespace, pod.name),
+    ...buildFactsFromName(pod.namespace, pod.name),
     uid: pod.uid,
     terminating: pod.terminating,
     mirror: pod.mirror,
@@ -43,7 +43,7 @@ export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): Tar
     ...(customOwner !== null && { customOwner }),
     breakGlass: getBreakGlass(pod.annotations),
     data: getDataRetention(pod, memberPort),
-    looksLikeEtcd: isLabelledAsEtcd(labels) && !isJobPod(pod),
+    hasEtcdLabel: isLabelledAsEtcd(labels) && !isJobPod(pod),
     // Without a spec, it is unknown whether the pod runs etcd.
     ...(pod.containers.length > 0 && !looksLikeMember(pod) && { noSignOfEtcd: true as const }),
   };

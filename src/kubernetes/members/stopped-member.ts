@@ -8,7 +8,7 @@ const STUCK_AFTER_MS = 180_000;
 const STUCK_AFTER_RESTARTS = 5;
 
 /** Why a member does not answer, according to its pod's status. */
-export type Explanation = Pick<SilentAnswer, 'cause' | 'terminatedContainer'>;
+export type StoppedMemberExplanation = Pick<SilentAnswer, 'cause' | 'terminatedContainer'>;
 
 /**
  * Explains why a member does not answer. Returns null if the pod is scheduled and none of the named containers is
@@ -18,7 +18,7 @@ export function explainStoppedMember(
   status: PodStatus | undefined,
   containerNames: ReadonlySet<string>,
   nowMs: number,
-): Explanation | null {
+): StoppedMemberExplanation | null {
   const unscheduled = findFalseCondition(status, 'PodScheduled');
   // The scheduler's message is `0/1 nodes are available: 1 node(s) were unschedulable.`
   if (/\bunschedulable\b/.test(unscheduled?.message ?? '')) return { cause: NODE_CORDONED };
@@ -42,7 +42,10 @@ function isStopped({ state }: ContainerStatus): boolean {
   return state?.terminated !== undefined || state?.waiting !== undefined;
 }
 
-function explainStoppedContainer(container: ContainerStatus, unreadyMs: number): Explanation {
+function explainStoppedContainer(
+  container: ContainerStatus,
+  unreadyMs: number,
+): StoppedMemberExplanation {
   const { name, state = {}, lastState, restartCount: restarts = 0 } = container;
   const terminated = state.terminated ?? lastState?.terminated;
   if (terminated === undefined) {
@@ -81,7 +84,7 @@ function getReason({ reason = '' }: { readonly reason?: string } = {}): string {
  */
 export function withExplanations(
   etcd: EtcdCluster,
-  explanations: ReadonlyMap<string, Explanation>,
+  explanations: ReadonlyMap<string, StoppedMemberExplanation>,
 ): EtcdCluster {
   if (explanations.size === 0) return etcd;
   return {

@@ -114,7 +114,7 @@ interface OwnWebhook {
   /** The certificates in the caBundle. */
   readonly trusted: readonly X509Certificate[];
   /** True if the caBundle contains nothing but valid certificates. */
-  readonly clean: boolean;
+  readonly hasOnlyCertificates: boolean;
   /** The host of `clientConfig.url`, or null if the webhook uses a Service. */
   readonly host: string | null;
 }
@@ -241,9 +241,11 @@ function findOwnWebhooks(
       ? service.namespace === namespace && service.name === serviceName
       : url !== '';
     if (!isOwn) return [];
-    const { certificates, clean } = parseCertificates(Buffer.from(caBundle, 'base64').toString());
+    const { certificates, hasOnlyCertificates } = parseCertificates(
+      Buffer.from(caBundle, 'base64').toString(),
+    );
     const host = URL.canParse(url) ? getHost(url) : null;
-    return { definition, trusted: certificates, clean, host };
+    return { definition, trusted: certificates, hasOnlyCertificates, host };
   });
 }
 
@@ -254,10 +256,10 @@ function getHost(url: string): string {
 
 /** True if the caBundle contains exactly these CAs, in any order. */
 function trustsExactly(
-  { trusted, clean }: OwnWebhook,
+  { trusted, hasOnlyCertificates }: OwnWebhook,
   authorities: readonly X509Certificate[],
 ): boolean {
-  const hasSameCount = clean && trusted.length === authorities.length;
+  const hasSameCount = hasOnlyCertificates && trusted.length === authorities.length;
   return hasSameCount && authorities.every((authority) => includesCertificate(trusted, authority));
 }
 

@@ -6,7 +6,7 @@ import { issueServingCertificate, createAuthority } from './issue.ts';
 import { includesCertificate, isSameCertificate, formatAuthority } from './pem.ts';
 import type { SignedCertificate, SecretContent } from './secret-store.ts';
 import {
-  AUTHORITY_LIFETIME_MS,
+  CA_LIFETIME_MS,
   findRenewalReason,
   hasExpired,
   SERVING_LIFETIME_MS,
@@ -56,7 +56,7 @@ export async function planNextChange(state: RotationState): Promise<SecretChange
   const missingAuthoritiesChange = planMissingAuthorities(state);
   if (missingAuthoritiesChange !== null) return missingAuthoritiesChange;
   if (key === null) return planNewAuthority('its key is missing', state);
-  const renewalReason = findRenewalReason(signer, AUTHORITY_LIFETIME_MS, nowMs);
+  const renewalReason = findRenewalReason(signer, CA_LIFETIME_MS, nowMs);
   if (renewalReason !== null) return planNewAuthority(renewalReason, state);
   const reissueReason = findReissueReason(state, signer);
   if (reissueReason === null) return planRetirement(state, signer);
@@ -207,7 +207,7 @@ async function planNewAuthority(
   { stored, nowMs }: RotationState,
 ): Promise<SecretChange> {
   const [previous] = stored.authorities;
-  const keyPair = await createAuthority(buildNextValidity(previous, AUTHORITY_LIFETIME_MS, nowMs));
+  const keyPair = await createAuthority(buildNextValidity(previous, CA_LIFETIME_MS, nowMs));
   const certificate = new X509Certificate(keyPair.cert);
   const notAfter = certificate.validToDate;
   return {

@@ -78,8 +78,8 @@ function buildSecretFields(
 }
 
 function parseAuthorities(pem: string, problems: string[]): readonly X509Certificate[] {
-  const { certificates, clean } = parseCertificates(pem);
-  if (!clean) problems.push('ca.crt is not only PEM certificates');
+  const { certificates, hasOnlyCertificates } = parseCertificates(pem);
+  if (!hasOnlyCertificates) problems.push('ca.crt is not only PEM certificates');
   const authorities = certificates.filter(({ ca }) => ca);
   if (authorities.length < certificates.length) {
     problems.push('ca.crt holds a certificate that is not one of an authority');

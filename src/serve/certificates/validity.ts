@@ -6,7 +6,7 @@ export type Validity = Pick<X509Certificate, 'validFromDate' | 'validToDate'>;
 const DAY_MS = 86_400_000;
 
 /** The lifetimes of a CA and of a serving certificate. Each is renewed when a third of it remains. */
-export const AUTHORITY_LIFETIME_MS = 3_652 * DAY_MS;
+export const CA_LIFETIME_MS = 3_652 * DAY_MS;
 export const SERVING_LIFETIME_MS = 90 * DAY_MS;
 
 /** Certificates are backdated by this much, for clients whose clock is behind. */

@@ -23,7 +23,7 @@ interface ValidationResult {
  * step. CEL rules in the CRD can't replace this webhook: older API servers ignore them, or apply them to stored objects
  * and block writes of their status.
  */
-export function createAdviceWebhook(advisers: readonly Adviser[], validate: Validator) {
+export function createValidationWebhook(advisers: readonly Adviser[], validate: Validator) {
   const handle = createReviewHandler<ValidationResult>({
     parse(_uid, request) {
       const object = parseAnyObject(request['object']);

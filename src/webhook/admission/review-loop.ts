@@ -39,7 +39,7 @@ export interface CustomStep<S> {
 export interface ReviewKind<R extends ReviewSnapshot, S extends Evidence, Result> {
   readonly dryRun: boolean;
   /** If set, members that timed out are queried again after each new read from Kubernetes. */
-  readonly asksAllAfterReread?: true;
+  readonly queriesAllMembersAfterReread?: true;
   /** Reads the guards with their ledgers, then their pods. Rejects with a GuardSourceError. */
   read(): Promise<R>;
   buildSituation(snapshot: R, evidence: Evidence): S;
@@ -92,7 +92,7 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
       const conclusion = await this.#attempt(snapshot, obstacle);
       if (conclusion !== 'reread') return conclusion.result;
       if (obstacle !== null) await sleep(Math.min(RETRY_DELAY_MS, this.#deadline.remainingMs()));
-      if (this.#kind.asksAllAfterReread) this.#rounds = new ReviewRounds(this.#deadline);
+      if (this.#kind.queriesAllMembersAfterReread) this.#rounds = new ReviewRounds(this.#deadline);
       try {
         snapshot = await this.#kind.read();
         obstacle = null;

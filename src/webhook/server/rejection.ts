@@ -17,10 +17,10 @@ const STATUSES = {
   UnsupportedMediaType: 415,
 } as const;
 
-export type BadRequestKind = keyof typeof STATUSES;
+export type RejectionKind = keyof typeof STATUSES;
 
 export interface HttpRejection {
-  readonly kind: BadRequestKind;
+  readonly kind: RejectionKind;
   /** The message in the response body. */
   readonly error: string;
 }

@@ -17,7 +17,7 @@ import {
   sendRejection,
   sendRawRejection,
   sendJson,
-  type BadRequestKind,
+  type RejectionKind,
   type HttpRejection,
 } from './rejection.ts';
 import { RequestTimeouts } from './request-timeout.ts';
@@ -32,7 +32,7 @@ export interface WebhookOptions {
   readonly clients?: { readonly ca: string; readonly names: readonly string[] } | null;
   /** Callbacks for rejected requests and for exceptions in handlers. */
   readonly events?: {
-    readonly onBadRequest?: (kind: BadRequestKind) => void;
+    readonly onBadRequest?: (kind: RejectionKind) => void;
     readonly onHandlerFailed?: (error: unknown) => void;
   };
   readonly limits?: Partial<typeof LIMITS>;

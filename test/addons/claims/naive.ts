@@ -162,7 +162,7 @@ function asPods(s: ClaimSituation, name: string): Situation {
       breakGlass,
       downCause: null,
       data,
-      looksLikeEtcd: true,
+      hasEtcdLabel: true,
     },
     handOff: { kind: 'none' },
   };

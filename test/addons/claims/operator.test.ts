@@ -1,5 +1,5 @@
 import { beforeEach, describe } from 'vitest';
-import { serveCluster } from '../../../src/addons/claims/webhook.ts';
+import { serveKubernetes } from '../../../src/addons/claims/webhook.ts';
 import {
   reset,
   testNeededObject,
@@ -8,7 +8,7 @@ import {
 
 const CLAIMS: Webhook = {
   kind: 'PersistentVolumeClaim',
-  create: (context) => serveCluster({ ...context, isRecordedVolume: () => false }).handle,
+  create: (context) => serveKubernetes({ ...context, isRecordedVolume: () => false }).handle,
 };
 
 beforeEach(reset);

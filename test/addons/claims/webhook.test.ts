@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
-import { serveCluster } from '../../../src/addons/claims/webhook.ts';
+import { serveKubernetes } from '../../../src/addons/claims/webhook.ts';
 import { ApiError, type KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
@@ -70,7 +70,7 @@ interface Answer {
 }
 
 async function answerTo(claim: string | KubernetesObject, by = reader): Promise<Answer> {
-  const { handle } = serveCluster({
+  const { handle } = serveKubernetes({
     reader: by,
     checkOperator: () => Promise.reject(new Error('no custom resource owns these claims')),
     isRecordedVolume: (_namespace, uid) => watchedVolumes.includes(uid),

@@ -4,10 +4,10 @@ import type { MemberView } from '../../../src/decision/cluster-view.ts';
 import { parseMemberId } from '../../../src/decision/member-id.ts';
 import type { Answer } from '../../../src/decision/situation.ts';
 import { classifyError } from '../../../src/etcd/failure.ts';
-import { toRefusedAnswer } from '../../../src/etcd/queries.ts';
+import { toErrorAnswer } from '../../../src/etcd/queries.ts';
 
 function refusedWith(message: string): Answer {
-  return toRefusedAnswer(classifyError(new Error(message)));
+  return toErrorAnswer(classifyError(new Error(message)));
 }
 
 it.each([
@@ -40,7 +40,7 @@ function listMember(host: string, fields: Partial<MemberView>): MemberView {
     peerUrls: [`http://${host}:2380`],
     pods: [],
     health: 'Unknown',
-    why: '',
+    unhealthyReason: '',
     lag: null,
     isOnlyLagging: false,
     disruptionReason: null,

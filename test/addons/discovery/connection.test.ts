@@ -71,7 +71,11 @@ client-transport-security:
 
 describe('a guard reaches', () => {
   it('plain-http without any setting', () => {
-    expect(connection(PLAIN_FLAGS, {})).toStrictEqual({ spec: {}, notes: [], missing: null });
+    expect(connection(PLAIN_FLAGS, {})).toStrictEqual({
+      spec: {},
+      notes: [],
+      incompleteReason: null,
+    });
   });
 
   it('config-file-and-two-secrets, which a sidecar has', async () => {
@@ -98,7 +102,7 @@ volumes:
           keySecret: { name: 'client', key: 'tls.key' },
         },
       },
-      missing: null,
+      incompleteReason: null,
     });
     expect(found.notes).toStrictEqual([
       expect.stringMatching(
@@ -234,13 +238,13 @@ describe('of an etcd that does not show its TLS, a guard has that of etcdctl', (
   ])('%s', (_title, more, expected) => {
     expect(connection(`${LAUNCHER}    ${more}\n`, {})).toMatchObject({
       spec: { tls: expected },
-      missing: null,
+      incompleteReason: null,
     });
   });
 
   it('and none where its files are in the image', () => {
     const env = 'env: [{name: ETCDCTL_CACERT, value: /image/ca.crt}]';
-    expect(connection(`${LAUNCHER}    ${env}\n`, {}).missing).toContain(
+    expect(connection(`${LAUNCHER}    ${env}\n`, {}).incompleteReason).toContain(
       'etcdctl in its pods reaches it by /image/ca.crt, and no Secret or ConfigMap has that',
     );
   });
@@ -267,8 +271,8 @@ containers:
 /** `spec.members.tls`, or what is missing. */
 async function chosen(secrets: Objects): Promise<unknown> {
   const all = { authority: { 'tls.crt': ca.cert }, server: pair(server), ...secrets };
-  const { spec, missing } = connection(TWO_SECRETS, all);
-  return missing ?? spec['tls'];
+  const { spec, incompleteReason } = connection(TWO_SECRETS, all);
+  return incompleteReason ?? spec['tls'];
 }
 
 describe('of several client certificates', () => {
@@ -308,7 +312,7 @@ describe('of several client certificates', () => {
     const others = { authority: { 'tls.crt': ca.cert }, server: pair(server) };
     const found = connection(restricted, { ...others, a: weaker, b: named });
     expect(found.spec).toMatchObject({ tls: { cert: secret('b', 'tls.crt') } });
-    expect(connection(restricted, { ...others, a: weaker }).missing).toMatch(
+    expect(connection(restricted, { ...others, a: weaker }).incompleteReason).toMatch(
       /^it asks for a client certificate for the DNS name c\.d or a\.b, and .* the certificate in Secret a has another name\)/,
     );
   });
@@ -378,10 +382,10 @@ volumes: [{name: auth, projected: {sources: [{secret: {name: auth}}]}}]`,
 
   it('nothing where the password stands in the pod', () => {
     const env = 'env: [{name: ETCD_ROOT_PASSWORD, value: hunter2}]';
-    const { missing, spec } = connection(`${PLAIN_FLAGS}    ${env}\n`, {});
+    const { incompleteReason, spec } = connection(`${PLAIN_FLAGS}    ${env}\n`, {});
     expect(spec).toStrictEqual({});
-    expect(missing).toContain('stands in the pods themselves (ETCD_ROOT_PASSWORD)');
-    expect(missing).not.toContain('hunter2');
+    expect(incompleteReason).toContain('stands in the pods themselves (ETCD_ROOT_PASSWORD)');
+    expect(incompleteReason).not.toContain('hunter2');
   });
 });
 

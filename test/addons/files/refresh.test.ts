@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 import type { FileGuard } from '../../../src/addons/files/file-source.ts';
 import { FileSource } from '../../../src/addons/files/file-source.ts';
-import { refreshClusters } from '../../../src/addons/files/refresh.ts';
+import { startPollingClusters } from '../../../src/addons/files/refresh.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard } from './guards.ts';
 
@@ -35,7 +35,7 @@ async function looked({ guards, reserved = 0, seconds }: Readonly<Record<string,
   }
   const seen: { readonly name: string; readonly second: number }[] = [];
   let second = 0;
-  const refreshing = refreshClusters(source, (guard: FileGuard) => {
+  const refreshing = startPollingClusters(source, (guard: FileGuard) => {
     seen.push({ name: guard.guard.name, second });
     return Promise.resolve();
   });

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { LOCK_STATES } from '../../../src/cli/explain/states.ts';
+import { LOCK_CONDITION_REASONS } from '../../../src/cli/explain/states.ts';
 
 it('explain knows every reason that a condition of an ExclusiveLock can have, and no other', async () => {
   const file = new URL('../../../src/addons/locks/cluster/status.ts', import.meta.url);
@@ -10,6 +10,6 @@ it('explain knows every reason that a condition of an ExclusiveLock can have, an
   );
   const others = new Set(['True', 'False', 'Warn', 'ServiceAccount', 'Exists', 'In']);
   expect(new Set(words.filter((word) => word !== undefined && !others.has(word)))).toEqual(
-    new Set(Object.keys(LOCK_STATES)),
+    new Set(Object.keys(LOCK_CONDITION_REASONS)),
   );
 });

@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
-import { serveCluster } from '../../../src/addons/locks/serve.ts';
+import { serveKubernetes } from '../../../src/addons/locks/serve.ts';
 import { adviceOn } from '../advice.ts';
 
 test('who asks for the component is warned, unless it is installed', async () => {
   const object = { kind: 'ExclusiveLock', spec: {} };
-  expect(await adviceOn(object, serveCluster)).toEqual([
+  expect(await adviceOn(object, serveKubernetes)).toEqual([
     'the lock has no effect: install the component exclusive-locks (exclusiveLocks.enabled=true with the chart)',
   ]);
-  expect(await adviceOn(object, serveCluster, '--exclusive-locks')).toBeUndefined();
+  expect(await adviceOn(object, serveKubernetes, '--exclusive-locks')).toBeUndefined();
 });
 
 test.each([{ kind: 'EtcdGuard', spec: {} }, null])(
   'who writes %j is told nothing',
   async (object) => {
-    expect(await adviceOn(object, serveCluster)).toBeUndefined();
+    expect(await adviceOn(object, serveKubernetes)).toBeUndefined();
   },
 );

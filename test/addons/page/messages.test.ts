@@ -10,7 +10,7 @@ const ROW: PodRow = {
   role: 'Follower',
   health: 'Healthy',
   lag: null,
-  why: '',
+  unhealthyReason: '',
   verdict: null,
 };
 

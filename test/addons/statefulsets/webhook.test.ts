@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
-import { serveCluster } from '../../../src/addons/statefulsets/webhook.ts';
+import { serveKubernetes } from '../../../src/addons/statefulsets/webhook.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
@@ -68,7 +68,7 @@ async function answerTo(request: object): Promise<readonly string[]> {
     nowMs: () => Date.now(),
     onView: () => undefined,
   });
-  const { handle } = serveCluster({
+  const { handle } = serveKubernetes({
     reader,
     metrics,
     recordEvent: (one) => void told.push(one),

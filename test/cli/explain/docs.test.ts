@@ -6,8 +6,8 @@ import { DENIALS } from '../../../src/cli/explain/denials.ts';
 import { REPLACEMENT_STEPS, STEPS_BELOW } from '../../../src/cli/explain/replacement.ts';
 import {
   READINESS_GATE_REASONS,
-  LOCK_STATES,
-  FAILURE_STATES,
+  LOCK_CONDITION_REASONS,
+  FAILURE_REASONS,
 } from '../../../src/cli/explain/states.ts';
 
 const DOCS = new URL('../../../docs/', import.meta.url);
@@ -47,7 +47,7 @@ function linkTo(reason: string, page: string): string {
   return `[${reason}](${page}#${reason.toLowerCase()})`;
 }
 
-const TROUBLE_LINKS = Object.keys(FAILURE_STATES).map((reason) => linkTo(reason, ''));
+const TROUBLE_LINKS = Object.keys(FAILURE_REASONS).map((reason) => linkTo(reason, ''));
 
 const INTRODUCTION = `# Reasons
 
@@ -112,7 +112,7 @@ it('docs/repair.md replaces a member by the same commands, in the same order', a
 });
 
 it.each([
-  ['locks.md', LOCK_STATES],
+  ['locks.md', LOCK_CONDITION_REASONS],
   ['injection.md', READINESS_GATE_REASONS],
 ])('docs/%s links to each reason of its conditions, and to no other', async (page, states) => {
   const links = (await read(page)).match(/\w+(?=\]\(reasons\.md#)/g);

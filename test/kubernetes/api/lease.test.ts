@@ -112,13 +112,13 @@ describe('a Lease', () => {
     await advance(1_000);
     first.cut = true;
     await advance(8_000);
-    expect(first.lease.held).toBe(true);
+    expect(first.lease.isHeld).toBe(true);
     await advance(2_000);
-    expect(first.lease.held).toBe(false);
+    expect(first.lease.isHeld).toBe(false);
     expect(first.told).toContain('lost');
     first.cut = false;
     await advance(3_000);
-    expect(first.lease.held).toBe(true);
+    expect(first.lease.isHeld).toBe(true);
     expect(first.told.at(-1)).toBe('held');
   });
 
@@ -145,7 +145,7 @@ describe('a Lease', () => {
     const first = replica('a');
     await advance(60_000);
     expect(new Set(first.told)).toEqual(new Set(['forbidden']));
-    expect(first.lease.held).toBe(false);
+    expect(first.lease.isHeld).toBe(false);
   });
 
   test('taken in a request whose answer is lost is held with the next', async () => {
@@ -163,12 +163,12 @@ describe('a Lease', () => {
       for (let step = 0; step < 400; step += 1) {
         for (const one of three) one.cut = random() < 0.02 ? !one.cut : one.cut;
         await advance(250);
-        const holding = three.filter(({ lease }) => lease.held).length;
+        const holding = three.filter(({ lease }) => lease.isHeld).length;
         expect(holding, `seed ${seed}, step ${step}`).toBeLessThanOrEqual(1);
       }
       for (const one of three) one.cut = false;
       await advance(20_000);
-      expect(three.filter(({ lease }) => lease.held)).toHaveLength(1);
+      expect(three.filter(({ lease }) => lease.isHeld)).toHaveLength(1);
       await Promise.all(three.map(({ lease }) => lease.stop()));
     }
   });

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import type { ObjectReference } from '../../../src/webhook/admission/guard-source.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
-import { Events, MAX_PENDING } from '../../../src/kubernetes/events/events.ts';
+import { EventRecorder, MAX_PENDING } from '../../../src/kubernetes/events/events.ts';
 import { FakeKubernetes, type FakeApiFault } from '../../fakes/fake-kubernetes.ts';
 import { settled } from '../../concurrency/fake-clock.ts';
 import { fakeTimers } from '../../concurrency/fake-timers.ts';
@@ -16,7 +16,7 @@ let api: FakeKubernetes;
 let clock: ReturnType<typeof fakeTimers>;
 let told: string[];
 let dropped: number;
-let events: Events;
+let events: EventRecorder;
 
 beforeEach(() => {
   api = new FakeKubernetes();
@@ -30,13 +30,13 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-function replica(instance: string): Events {
+function replica(instance: string): EventRecorder {
   const observer = {
     onFailing: (error: unknown) => told.push(`failing: ${String(error)}`),
     onWrittenAgain: () => told.push('written again'),
     onDropped: (_: NewEvent, count: number) => void (dropped = count),
   };
-  return new Events(api, observer, instance);
+  return new EventRecorder(api, observer, instance);
 }
 
 function newEvent(involvedObjects: readonly ObjectReference[], message = 'words'): NewEvent {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
-import { getFactsByName, getTargetFacts } from '../../../src/kubernetes/members/pod-facts.ts';
+import { buildFactsFromName, getTargetFacts } from '../../../src/kubernetes/members/pod-facts.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -13,7 +13,7 @@ function facts(pod: { metadata?: Json; spec?: Json; status?: Json }, memberPort 
 
 describe('what a pod tells', () => {
   it('is no more than its name tells if it says nothing', () => {
-    expect(facts({})).toEqual(getFactsByName('default', 'etcd-0'));
+    expect(facts({})).toEqual(buildFactsFromName('default', 'etcd-0'));
   });
 
   it.each([
@@ -26,9 +26,9 @@ describe('what a pod tells', () => {
     [{ status: { phase: 'Failed' } }, { finished: true }],
     [{ status: { phase: 'Running' } }, { finished: false }],
     [{ status: { phase: 'Unknown' } }, { finished: false }],
-    [{ metadata: { labels: { app: 'etcd' } } }, { looksLikeEtcd: true }],
-    [{ metadata: { labels: { 'app.kubernetes.io/name': 'etcd' } } }, { looksLikeEtcd: true }],
-    [{ metadata: { labels: { app: 'web' } } }, { looksLikeEtcd: false }],
+    [{ metadata: { labels: { app: 'etcd' } } }, { hasEtcdLabel: true }],
+    [{ metadata: { labels: { 'app.kubernetes.io/name': 'etcd' } } }, { hasEtcdLabel: true }],
+    [{ metadata: { labels: { app: 'web' } } }, { hasEtcdLabel: false }],
     [
       {
         metadata: {
@@ -36,7 +36,7 @@ describe('what a pod tells', () => {
           ownerReferences: [{ kind: 'Job', name: 'backup', controller: true }],
         },
       },
-      { looksLikeEtcd: false },
+      { hasEtcdLabel: false },
     ],
     [
       { metadata: { annotations: { 'etcd-guard.io/break-glass': 'because' } } },

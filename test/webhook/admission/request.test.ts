@@ -68,7 +68,7 @@ const SNAPSHOT = {
           volume: {
             name: 'data',
             outlivesPod: false,
-            type: 'an emptyDir',
+            description: 'an emptyDir',
             definition: { name: 'data', emptyDir: {} },
           },
         },
@@ -78,7 +78,7 @@ const SNAPSHOT = {
           volume: {
             name: 'tls',
             outlivesPod: false,
-            type: 'a Secret',
+            description: 'a Secret',
             definition: { name: 'tls', secret: { secretName: 's' } },
           },
         },

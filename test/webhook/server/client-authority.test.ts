@@ -10,7 +10,7 @@ import {
   loadClientAuthority,
 } from '../../../src/webhook/server/client-authority.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
-import type { BadRequestKind } from '../../../src/webhook/server/rejection.ts';
+import type { RejectionKind } from '../../../src/webhook/server/rejection.ts';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 import { ALLOWED, listen, REVIEW, send, startWebhook, type Answer } from './client.ts';
@@ -43,7 +43,7 @@ afterEach(async () => {
   started = undefined;
 });
 
-async function webhook(names: readonly string[] = [], bad: BadRequestKind[] = []) {
+async function webhook(names: readonly string[] = [], bad: RejectionKind[] = []) {
   started = await startWebhook({
     clients: { ca: authority.cert, names },
     events: { onBadRequest: (kind) => bad.push(kind) },
@@ -65,7 +65,7 @@ describe('a webhook with an authority for clients', () => {
   it.each(['/validate', '/nothing', '/%'])(
     'says at %s what is missing, and closes',
     async (path) => {
-      const bad: BadRequestKind[] = [];
+      const bad: RejectionKind[] = [];
       const { port } = await webhook([], bad);
       const headers = { connection: 'close', 'content-type': 'application/json' };
       expect(await review(port, undefined, path)).toEqual({

@@ -6,7 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Reply } from '../../../src/webhook/admission/response.ts';
 import type { ReviewTiming } from '../../../src/webhook/admission/request.ts';
-import type { BadRequestKind } from '../../../src/webhook/server/rejection.ts';
+import type { RejectionKind } from '../../../src/webhook/server/rejection.ts';
 import type { ReviewHandler } from '../../../src/webhook/admission/review-handler.ts';
 import { ALLOWED, RawConnection, REVIEW, send, startWebhook } from './client.ts';
 
@@ -25,7 +25,7 @@ function* megabytes(count: number): Generator<Buffer> {
 }
 
 describe('the webhook server', () => {
-  const bad: BadRequestKind[] = [];
+  const bad: RejectionKind[] = [];
   let started: Started;
 
   beforeAll(async () => {
@@ -359,7 +359,7 @@ describe('the time allowed and own failures', () => {
 
 describe('a slow sender', () => {
   const TIMED_OUT = 'HTTP/1.1 408 Request Timeout\r\n';
-  const kinds: BadRequestKind[] = [];
+  const kinds: RejectionKind[] = [];
   let handled = 0;
   let started: Started;
 

@@ -1,6 +1,6 @@
 import { toApiError } from '../../../kubernetes/api/api.ts';
 import { WorkQueue } from '../../../concurrency/work-queue.ts';
-import { Warnings } from '../../../telemetry/warnings.ts';
+import { WarningThrottle } from '../../../telemetry/warnings.ts';
 import { Backoff } from './backoff.ts';
 import { buildFindingEvent, type Finding } from './findings.ts';
 import { QuorumPolicy } from './quorum-policy.ts';
@@ -34,7 +34,7 @@ const NO_RETRY_REASONS: ReadonlySet<Finding['reason']> = new Set([
  */
 export class AutoProtectController {
   readonly #context: ReconcileContext;
-  readonly #warnings: Warnings;
+  readonly #warnings: WarningThrottle;
   readonly #queue = new WorkQueue((namespace) => this.#reconcileNamespace(namespace), TIMING);
   readonly #triggers: { stop(): void };
   readonly #findings = new Map<string, readonly Finding[]>();
@@ -42,7 +42,7 @@ export class AutoProtectController {
 
   constructor(context: ControllerContext) {
     this.#context = { ...context, backoff: new Backoff(), quorumPolicy: new QuorumPolicy() };
-    this.#warnings = new Warnings(context.log);
+    this.#warnings = new WarningThrottle(context.log);
     this.#triggers = watchTriggers(
       context.api,
       (namespace) => {

@@ -36,7 +36,7 @@ import {
 } from './found-etcd.ts';
 import type { QuorumPolicy } from './quorum-policy.ts';
 import { findStrayPods } from './stray-pods.ts';
-import { getTakeover, type Takeover } from './takeover.ts';
+import { getTakeoverState, type Takeover } from './takeover.ts';
 
 export interface ReconcileContext extends WriterContext {
   readonly recordEvent: RecordEvent;
@@ -128,7 +128,7 @@ class Reconciliation {
       return exclusion === null ? this.#createGuard(etcd) : { reason: exclusion };
     }
     const userGuardPatch = buildUserGuardPatch(autoGuard.object);
-    const takeover = getTakeover(etcd, autoGuard, userGuards);
+    const takeover = getTakeoverState(etcd, autoGuard, userGuards);
     if (userGuardPatch !== null) {
       await this.#writer.patch(name, userGuardPatch);
     } else if (exclusion !== null) {

@@ -19,7 +19,7 @@ const IDLE_REASONS: ReadonlySet<Finding['reason']> = new Set([
 ]);
 
 /** With `--auto-protect`, creates an EtcdGuard for each etcd that has none. */
-export function serveCluster(context: AddOnContext): RunningAddOn {
+export function serveKubernetes(context: AddOnContext): RunningAddOn {
   const { config, metrics, reader } = context;
   const { autoProtect, readsAllSecrets } = config;
   if (autoProtect === null) return {};

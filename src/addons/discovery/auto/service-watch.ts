@@ -59,8 +59,9 @@ interface ServiceEvents {
 }
 
 /**
- * Watches the candidate Services and reads the first pods of each, which avoids watching all pods. Operators create the
- * Service before its pods, so a Service without pods is retried with backoff.
+ * Finds the namespaces in which an operator may run an etcd. It watches the candidate Services and reads the first pods
+ * of each, which avoids watching all pods. Operators create the Service before its pods, so a Service without pods is
+ * retried with backoff.
  */
 export class ServiceWatch {
   readonly #api: Pick<KubernetesApi, 'list'>;
@@ -83,7 +84,7 @@ export class ServiceWatch {
       {
         resource: servicesIn(null),
         options: { transform: stripService },
-        read: toCandidateService,
+        convert: toCandidateService,
       },
       {
         onChanged: (service, before) => {

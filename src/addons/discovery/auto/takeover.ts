@@ -11,7 +11,7 @@ export type Takeover =
   | { readonly kind: 'complete'; readonly guardNames: string };
 
 /** A takeover is complete once user guards select every pod of the etcd, and each of these guards sees a leader. */
-export function getTakeover(
+export function getTakeoverState(
   etcd: FoundEtcd,
   autoGuard: StoredGuard,
   allUserGuards: readonly StoredGuard[],

@@ -30,10 +30,10 @@ export function watchTriggers(
     relevantState: (object: Kind) => unknown,
     notify = onChanged,
   ) => {
-    const read = (object: Kind) => buildTrigger(object, relevantState(object));
+    const convert = (object: Kind) => buildTrigger(object, relevantState(object));
     return new Informer(
       api,
-      { resource, options, read },
+      { resource, options, convert },
       {
         onChanged(current, before) {
           if (current.digest !== before?.digest) notify(current.namespace);

@@ -5,7 +5,11 @@ import type { OptionalReader } from '../optional-reader.ts';
 import { readBudgets } from './budget.ts';
 import type { ControlPlane } from './distributions.ts';
 import type { Protection } from './protection.ts';
-import { buildOwnInstallPatches, buildStandInBudget, buildStandInObjects } from './stand-ins.ts';
+import {
+  buildWebhookInstallPatches,
+  buildStandInDisruptionBudget,
+  buildStandInObjects,
+} from './stand-ins.ts';
 
 /** The name of etcd-guard's own Deployment and of its namespace. */
 const INSTALL_NAME = 'etcd-guard';
@@ -30,8 +34,8 @@ export async function proposeControlPlaneProtection(
   const budgets = await readBudgets(reader, CONTROL_PLANE_NAMESPACE);
   const objects = [
     ...buildStandInObjects(controlPlane),
-    ...(budgets === null ? [] : [buildStandInBudget(controlPlane)]),
-    ...buildOwnInstallPatches(controlPlane, { namespace, deployment }),
+    ...(budgets === null ? [] : [buildStandInDisruptionBudget(controlPlane)]),
+    ...buildWebhookInstallPatches(controlPlane, { namespace, deployment }),
   ];
   return { objects, notes: buildNotes(controlPlane) };
 }

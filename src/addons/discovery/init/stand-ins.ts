@@ -78,7 +78,7 @@ export function buildStandInObjects({ nodes, settings, addresses }: ControlPlane
  * Builds a PodDisruptionBudget that lets fewer than half of the members be drained at a time, even while
  * etcd-guard is down.
  */
-export function buildStandInBudget({ nodes }: ControlPlane): Json {
+export function buildStandInDisruptionBudget({ nodes }: ControlPlane): Json {
   return {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
@@ -148,7 +148,7 @@ const CERT_MOUNT_PATH = '/etc/etcd-guard/node';
  * Builds etcd-guard's own Namespace, Deployment and NetworkPolicy, changed so that it can reach etcd on
  * the nodes.
  */
-export function buildOwnInstallPatches(
+export function buildWebhookInstallPatches(
   { settings, addresses }: ControlPlane,
   live: { readonly namespace: Namespace | null; readonly deployment: Deployment },
 ): readonly Json[] {

@@ -161,5 +161,5 @@ function getMemberSyncState(member: MemberView, { leader }: ClusterView): Condit
     return buildTrueCondition('HealthyVoter', 'Its member is a healthy voter that has caught up.');
   }
   const reason = member.isOnlyLagging ? 'Behind' : 'Unhealthy';
-  return buildFalseCondition(reason, `Its member ${member.why || 'is not healthy'}.`);
+  return buildFalseCondition(reason, `Its member ${member.unhealthyReason || 'is not healthy'}.`);
 }

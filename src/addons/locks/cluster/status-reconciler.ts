@@ -15,7 +15,7 @@ import { needsStatusRefresh, getStatusMaxAgeMs } from '../../../status/intervals
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import { watchWebhookConfigurations } from '../../../serve/certificates/configuration-watch.ts';
 import type { WebhookConfigurationRef } from '../../../serve/certificates/context.ts';
-import { Warnings } from '../../../telemetry/warnings.ts';
+import { WarningThrottle } from '../../../telemetry/warnings.ts';
 import { MatchCounter } from './match-counter.ts';
 import {
   parseLock,
@@ -53,7 +53,7 @@ const TIMING: QueueTiming = { debounceMs: 100, minIntervalMs: 2_000, concurrency
 /** Updates the status of each ExclusiveLock while this replica holds etcd-guard's leader election Lease. */
 export class LockStatusReconciler {
   readonly #context: LockStatusContext;
-  readonly #warnings: Warnings;
+  readonly #warnings: WarningThrottle;
   readonly #locks: Informer<ParsedLock>;
   readonly #counter: MatchCounter;
   readonly #queue = new WorkQueue((key) => this.#reconcile(key), TIMING);
@@ -66,10 +66,10 @@ export class LockStatusReconciler {
   constructor(context: LockStatusContext) {
     const { api, log, isEnabled } = context;
     this.#context = context;
-    this.#warnings = new Warnings(log);
+    this.#warnings = new WarningThrottle(log);
     this.#locks = new Informer(
       api,
-      { resource: getLockResource(null), read: parseLock },
+      { resource: getLockResource(null), convert: parseLock },
       {
         onChanged: (current, before) => {
           const isSame = before?.uid === current.uid && before.generation === current.generation;
@@ -90,7 +90,7 @@ export class LockStatusReconciler {
     this.#counter = new MatchCounter(context);
     this.#namespaces = new Informer(
       api,
-      { resource: NAMESPACES, options: { metadataOnly: true }, read: toNamespaceLabels },
+      { resource: NAMESPACES, options: { metadataOnly: true }, convert: toNamespaceLabels },
       {
         onChanged: (current, before) => {
           if (before === null || isDeepStrictEqual(current, before)) return;
