@@ -7,7 +7,7 @@ import {
   READINESS_GATE_REASONS,
   LOCK_CONDITION_REASONS,
   GUARD_CONDITION_REASONS,
-} from './states.ts';
+} from './condition-reasons.ts';
 
 function describeOverride(risk: string, object = 'pod POD'): string {
   return `Override (${risk}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then delete it again.`;

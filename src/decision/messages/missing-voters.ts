@@ -13,7 +13,7 @@ import {
   describeSharedAddress,
   formatRetrySuffix,
 } from './format.ts';
-import { buildCertificateAdvice } from './rejections.ts';
+import { buildCertificateAdvice } from './rejected-credentials.ts';
 import { formatRepairLink } from './repair-page.ts';
 import { buildReplaceAdvice } from './replace-member.ts';
 import { describeSurplusMembers } from './surplus-members.ts';

@@ -17,7 +17,7 @@ import {
   getTargetName,
   describeMissingMemberList,
 } from '../messages/format.ts';
-import { describeChangedCredentials } from '../messages/rejections.ts';
+import { describeChangedCredentials } from '../messages/rejected-credentials.ts';
 import { formatRepairLink } from '../messages/repair-page.ts';
 import { describeSeveralClusters } from '../messages/several-clusters.ts';
 import {

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { READINESS_GATE_REASONS } from '../../../src/cli/explain/states.ts';
+import { READINESS_GATE_REASONS } from '../../../src/cli/explain/condition-reasons.ts';
 
 it('explain knows every reason that the condition of the readiness gate can have, and no other', async () => {
   const code = new URL('../../../src/addons/injection/cluster/readiness-gates.ts', import.meta.url);

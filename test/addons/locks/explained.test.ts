@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { LOCK_CONDITION_REASONS } from '../../../src/cli/explain/states.ts';
+import { LOCK_CONDITION_REASONS } from '../../../src/cli/explain/condition-reasons.ts';
 
 it('explain knows every reason that a condition of an ExclusiveLock can have, and no other', async () => {
   const file = new URL('../../../src/addons/locks/cluster/status.ts', import.meta.url);

@@ -8,7 +8,7 @@ import {
   READINESS_GATE_REASONS,
   LOCK_CONDITION_REASONS,
   FAILURE_REASONS,
-} from '../../../src/cli/explain/states.ts';
+} from '../../../src/cli/explain/condition-reasons.ts';
 
 const DOCS = new URL('../../../docs/', import.meta.url);
 

@@ -4,7 +4,7 @@ import { EVENT_TYPES } from '../../../src/webhook/admission/events.ts';
 import { explain } from '../../../src/cli/explain/explain.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { DENIALS } from '../../../src/cli/explain/denials.ts';
-import { GUARD_CONDITION_REASONS } from '../../../src/cli/explain/states.ts';
+import { GUARD_CONDITION_REASONS } from '../../../src/cli/explain/condition-reasons.ts';
 import { REASONS } from '../../../src/decision/situation.ts';
 import { said } from '../said.ts';
 

@@ -24,7 +24,7 @@ import type { Pod } from '../../../objects/pod.ts';
 import { getOperatorServiceName } from '../operators.ts';
 import type { FoundEtcd } from './found-etcd.ts';
 import { findServiceEtcds, stripService } from './service-etcd.ts';
-import { isTooLarge, LIST_SIZE_LIMIT } from './list-bound.ts';
+import { isTooLarge, LIST_SIZE_LIMIT } from './list-size-limit.ts';
 import { findStatefulEtcds, stripSetUnlessEtcd } from './stateful-etcd.ts';
 
 /** The timeout of each request that auto-protect sends to the API server. */

@@ -20,7 +20,7 @@ import {
 import { discoverChanges, reportsNoLeader } from './guard-changes.ts';
 import { GuardWriter, type WriterContext } from './guard-writer.ts';
 import { buildGuard, buildUserGuardPatch, buildUpdatePatch } from './guard-object.ts';
-import { isTooLarge, readBoundedSecrets } from './list-bound.ts';
+import { isTooLarge, readBoundedSecrets } from './list-size-limit.ts';
 import {
   isSelected,
   isTerminating,
