@@ -183,7 +183,7 @@ describe('the status page in a browser', () => {
       await etcd.moveLeader(next.name);
       await page.locator('.headline', { hasText: `${next.name} leads.` }).waitFor();
       await page
-        .locator('#said', { hasText: `default/etcd: ${next.name} leads.` })
+        .locator('#announcer', { hasText: `default/etcd: ${next.name} leads.` })
         .waitFor({ state: 'attached' });
       const row = page.getByRole('row', { name: new RegExp(`^${next.name} Leader`) });
       await row.getByText('LeaderProtected', { exact: true }).waitFor();
@@ -202,12 +202,12 @@ describe('the status page in a browser', () => {
     await live(page);
     await first.stop();
     await page.locator('#live[data-state=stale]', { hasText: 'Not live' }).waitFor();
-    expect(await page.locator('#said').textContent()).toMatch(
+    expect(await page.locator('#announcer').textContent()).toMatch(
       /^Not live: nothing heard for \d+ s$/,
     );
     await serve({ guards, args: [metrics] });
     await live(page);
-    expect(await page.locator('#said').textContent()).not.toMatch(/^Not live/);
+    expect(await page.locator('#announcer').textContent()).not.toMatch(/^Not live/);
   });
 
   it('is whole without JavaScript, filters and all', async () => {
@@ -239,7 +239,7 @@ describe('the status page in a browser', () => {
     expect(await page.locator('.decisions tbody tr').count()).toBe(1);
     await page.getByRole('combobox', { name: 'Reason' }).selectOption('Spared');
     await follow('button', 'Show');
-    await page.getByText('None of the last 2 is like that.').waitFor();
+    await page.getByText('None of the last 2 matches the filter.').waitFor();
     expect(complaints).toEqual([]);
   });
 

@@ -61,20 +61,21 @@ export function filterDecisions(
   );
 }
 
-const COLUMNS = ['Time', 'Pod', 'Asked', 'May it go?', 'What the caller read'];
+const COLUMNS = ['Time', 'Pod', 'Asked', 'May it go?', 'Message to the caller'];
 const CAPTION = 'The last decisions of this replica, newest first';
 
 /** Renders the filtered decisions. `totalCount` is the count before filtering. */
 export function renderDecisionTable(filtered: readonly LoggedDecision[], totalCount: number): Html {
   const [newest] = filtered;
-  const emptyText = totalCount === 0 ? 'None yet.' : `None of the last ${totalCount} is like that.`;
+  const emptyText =
+    totalCount === 0 ? 'None yet.' : `None of the last ${totalCount} matches the filter.`;
   // The page's script announces this text to screen readers when it changes.
   const announcement =
     newest && `${formatOperation(newest)} of ${newest.pod}: ${newest.decision}, ${newest.reason}.`;
   return html`<div
     class="scrolls"
     id="decisions"
-    data-news="${announcement}"
+    data-announcement="${announcement}"
     role="region"
     aria-label="Table of decisions"
     tabindex="0"

@@ -78,7 +78,7 @@ function renderLink({ health }: PodRow, from: Point, to: Point): Html {
 
 function renderNoLeader({ x, y }: Point): Html {
   return html`<g transform="translate(${x} ${y})"
-    ><circle class="nobody" r="25" /><text class="label" y="-2">no</text
+    ><circle class="no-leader" r="25" /><text class="label" y="-2">no</text
     ><text class="label" y="12">leader</text></g
   >`;
 }
@@ -102,18 +102,18 @@ function renderMember(row: PodRow, { x, y }: Point): Html {
     <circle class="member ${health}" r="${role === 'Leader' ? 27 : 23}" />
     <g class="${health}">${HEALTH_ICONS[health]}</g>
     <text class="label" y="43">${shortenName(row.name)}</text>
-    <text class="under ${caption.cssClass}" y="58">${caption.text}</text>
+    <text class="caption ${caption.cssClass}" y="58">${caption.text}</text>
   </g>`;
 }
 
-/** Returns the caption below a member. The CSS class sets its colour: `goes` for allowed, `stays` for denied, `asks` for a warning. */
+/** Returns the caption below a member. The CSS class sets its colour: `ok` for allowed, `danger` for denied, `warning` for a warning. */
 function getVerdictLabel({ verdict }: PodRow) {
   if (verdict === null) return { cssClass: '', text: 'no known pod' };
-  if (verdict.terminating) return { cssClass: 'asks', text: 'terminating' };
-  if (verdict.reserved) return { cssClass: 'asks', text: 'reserved' };
+  if (verdict.terminating) return { cssClass: 'warning', text: 'terminating' };
+  if (verdict.reserved) return { cssClass: 'warning', text: 'reserved' };
   return verdict.decision === 'allow'
-    ? { cssClass: 'goes', text: '✓ may go' }
-    : { cssClass: 'stays', text: '✕ must stay' };
+    ? { cssClass: 'ok', text: '✓ may go' }
+    : { cssClass: 'danger', text: '✕ must stay' };
 }
 
 function renderLearners(learners: readonly PodRow[], y: number): Html {

@@ -32,7 +32,9 @@ export class EventStreams {
 
   open(request: Request, response: Response, query: PageQuery): void {
     if (this.#streams.size >= MAX_STREAMS) {
-      response.status(503).json({ error: 'too many watch this page live; it can still be loaded' });
+      response.status(503).json({
+        error: 'too many clients are receiving live updates; the page can still be loaded',
+      });
       return;
     }
     response.setHeader('Content-Type', 'text/event-stream; charset=utf-8');

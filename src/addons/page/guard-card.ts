@@ -27,7 +27,7 @@ export function renderGuardCard(guard: ListedGuard, lastResult: ObservationResul
 
 const HEALTH_LABELS = { fine: 'Healthy', trouble: 'Needs attention', unknown: 'Not seen yet' };
 
-/** The page's script announces changes of the attribute `data-news` to screen readers. */
+/** The page's script announces changes of the attribute `data-announcement` to screen readers. */
 function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | null): Html {
   const key = toObjectKey(guard);
   const id = `guard-${key}`;
@@ -35,7 +35,7 @@ function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | 
   return html`<article
     class="card ${health}"
     id="${id}"
-    data-news="${key}: ${stateText} ${deletableText}"
+    data-announcement="${key}: ${stateText} ${deletableText}"
     aria-labelledby="${id}-name"
   >
     <header>
@@ -44,7 +44,7 @@ function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | 
           ><bdi>${guard.namespace}</bdi>/<bdi>${guard.name}</bdi></a
         >
       </h3>
-      <p class="standing ${health}">${HEALTH_LABELS[health]}</p>
+      <p class="health-badge ${health}">${HEALTH_LABELS[health]}</p>
     </header>
     <p class="headline">${stateText} <strong>${deletableText}</strong></p>
     ${details}
@@ -79,15 +79,15 @@ function buildContent(guard: ListedGuard, lastResult: ObservationResult | null):
     return {
       health: guard.overallHealth,
       stateText: 'Its etcd is being asked; this takes a moment.',
-      details: html`<noscript><p>Load the page again to see the answer.</p></noscript>`,
+      details: html`<noscript><p>Reload the page to see the answer.</p></noscript>`,
     };
   }
   const { observation, failure } = lastResult;
   if (observation !== null) return buildObservedContent(observation);
   // With neither an observation nor a failure, the guard has been deleted.
   return failure === null
-    ? { health: 'unknown', stateText: 'This guard has gone.' }
-    : { health: 'trouble', stateText: `It can't be looked at: ${failure}` };
+    ? { health: 'unknown', stateText: 'This guard no longer exists.' }
+    : { health: 'trouble', stateText: `Its state can't be read: ${failure}` };
 }
 
 function buildObservedContent(observation: Observation): CardContent {
@@ -196,7 +196,7 @@ export function renderVerdictBadge(decision: 'allow' | 'deny' | 'error', reason:
 
 /** The badge for each decision. `kind` is the CSS class that sets its colour. */
 const BADGES = {
-  allow: { kind: 'goes', sign: '✓', label: 'Yes' },
-  deny: { kind: 'stays', sign: '✕', label: 'No' },
-  error: { kind: 'asks', sign: '!', label: 'Failed' },
+  allow: { kind: 'ok', sign: '✓', label: 'Yes' },
+  deny: { kind: 'danger', sign: '✕', label: 'No' },
+  error: { kind: 'warning', sign: '!', label: 'Failed' },
 };

@@ -20,13 +20,13 @@ export const SHORT_REASONS: Readonly<Record<Reason, string>> = {
   AmbiguousGuard: 'More than one guard selects it: only one may.',
   KnownDown: 'Its container is down already: deleting it can only help.',
   Unverifiable: 'It is not known whether the others work without it.',
-  NotAMember: 'It is no member of this cluster.',
+  NotAMember: 'It is not a member of this cluster.',
   Learner: 'It is a learner: it has no vote, so the quorum does not need it.',
   LeaderProtected: 'It leads the cluster, or is about to. Another member has to lead first.',
   QuorumLost: 'The cluster has no leader, and this pod may hold the last copy of its data.',
   NothingToLose: 'It is not healthy, and enough others are.',
   QuorumAtRisk: 'Without it too few healthy voters would be left.',
-  Spared: 'It follows, and enough healthy voters would be left.',
+  Spared: 'It is a follower, and enough healthy voters would be left.',
 };
 
 /** Returns one short sentence on why deleting the pod now would be allowed or denied. */
@@ -93,7 +93,7 @@ function describeCluster({ failure, view, answers }: Observation, rows: readonly
     return `${capitalize(describeSeveralClusters(answers).cause)}.`;
   if (view.leader.kind === 'leaderless') return 'No leader: the members that answer report none.';
   if (view.memberListState === 'no-quorum')
-    return 'Too few members answer to tell how the cluster stands.';
+    return 'Too few members answer to tell the state of the cluster.';
   const counts = `${view.healthyVoters} of ${view.voters} voters are healthy, ${getQuorumSize(view.expectedVoters)} are needed.`;
   if (view.leader.kind === 'unclear') return `There is no confirmed leader. ${counts}`;
   const leader = rows.find(({ role }) => role === 'Leader')?.name ?? 'A member in no known pod';
@@ -122,7 +122,7 @@ function describeDeletablePods(
     return `No ${terminatingNote === '' ? '' : 'other '}pod may be deleted now.${terminatingNote}`;
   if (deletable.length === 1)
     return `Only ${formatPodNames(deletable)} may be deleted now.${terminatingNote}`;
-  return `One of these may be deleted now: ${formatPodNames(deletable)}. Then look again.${terminatingNote}`;
+  return `One of these may be deleted now: ${formatPodNames(deletable)}. Then check again.${terminatingNote}`;
 }
 
 /** True if the pod is being deleted, or its deletion was just allowed. */

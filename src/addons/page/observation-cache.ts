@@ -106,7 +106,7 @@ export class ObservationCache {
         entry.conditions = observation?.status.conditions ?? [];
         entry.last = { observation, failure: null, atMs: Date.now() };
       } catch (error) {
-        const failure = error instanceof Error ? error.message : 'it could not be looked at';
+        const failure = error instanceof Error ? error.message : 'its state could not be read';
         entry.last = { observation: null, failure, atMs: Date.now() };
       }
     });

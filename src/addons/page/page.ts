@@ -62,17 +62,17 @@ export function renderPage(
             <h1><a href="./">etcd-guard</a> <small>${version}</small></h1>
             <p>Keeps etcd pods from being deleted while they lead or are needed for the quorum.</p>
           </div>
-          <p class="live" id="live" data-state="still">
+          <p class="live" id="live" data-state="static">
             <span class="mark" aria-hidden="true"></span
-            ><span id="live-words">As of ${renderTime(Date.now())}</span>
+            ><span id="live-status">As of ${renderTime(Date.now())}</span>
           </p>
         </header>
         <main>
           ${unreadyReason !== null && html`<p class="alarm" role="status"><strong>This replica answers no reviews:</strong> ${unreadyReason}</p>`}
           <noscript
             ><p class="note">
-              Without JavaScript this page stands still.
-              <a href="${buildPageUrl(query)}">Load it again</a> for what is true now.
+              Without JavaScript this page does not update.
+              <a href="${buildPageUrl(query)}">Reload it</a> to see the current state.
             </p></noscript
           >
           ${summary}
@@ -105,7 +105,7 @@ export function renderPage(
           </nav>
           <p>Read-only. Replica <bdi>${replica}</bdi>.</p>
         </footer>
-        <p class="hidden" id="said" role="status" aria-live="polite"></p>
+        <p class="hidden" id="announcer" role="status" aria-live="polite"></p>
         ${SCRIPT_ELEMENT}
       </body>
     </html> `.toString();

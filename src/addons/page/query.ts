@@ -64,7 +64,7 @@ const PARAMETER_FORMATS = {
 export function validateQuery(parameters: URLSearchParams): string | null {
   for (const [name, { pattern, expected }] of Object.entries(PARAMETER_FORMATS)) {
     const value = parameters.get(name)?.trim() ?? '';
-    if (value !== '' && !pattern.test(value)) return `${name} is ${expected}`;
+    if (value !== '' && !pattern.test(value)) return `${name} must be ${expected}`;
   }
   return null;
 }

@@ -2,15 +2,15 @@
  * The script that the status page runs in the browser. It applies updates from the event stream and shows a warning when they stop.
  * Without the script the page is complete but static.
  *
- * An update maps element ids to their new HTML. When an update changes an element's `data-news` attribute, the new text
- * is announced to screen readers. The state of the stream is `still` until the first update, then `live` or `stale`.
+ * An update maps element ids to their new HTML. When an update changes an element's `data-announcement` attribute, the new text
+ * is announced to screen readers. The state of the stream is `static` until the first update, then `live` or `stale`.
  */
 export const SCRIPT = `(() => {
   'use strict';
   const $ = (id) => document.getElementById(id);
-  const live = $('live'), statusText = $('live-words'), announcer = $('said');
+  const live = $('live'), statusText = $('live-status'), announcer = $('announcer');
   const STALE_MS = 5000, RETRY_MS = 3000, FLASH_MS = 2500, MAX_ANNOUNCEMENTS = 4;
-  let lastEventAt = performance.now(), source = null, state = 'still';
+  let lastEventAt = performance.now(), source = null, state = 'static';
 
   // Patches only what differs, so that text selections and open details elements survive an update.
   function patch(current, fresh) {
@@ -30,7 +30,7 @@ export const SCRIPT = `(() => {
     while (current.childNodes.length > wanted.length) current.lastChild.remove();
   }
 
-  const getAnnouncements = () => new Map([...document.querySelectorAll('[data-news]')].map((element) => [element, element.dataset.news]));
+  const getAnnouncements = () => new Map([...document.querySelectorAll('[data-announcement]')].map((element) => [element, element.dataset.announcement]));
 
   function applyUpdate(parts) {
     const before = getAnnouncements(), active = document.activeElement;

@@ -194,7 +194,8 @@ function buildStatusItem({ namespace, name }: ListedGuard, lastResult: Observati
     status: observation && observation.status,
     pods: pods.map(({ pod, decision, reason, message }) => ({ pod, decision, reason, message })),
     seen: atMs === null ? null : new Date(atMs).toISOString(),
-    failure: lastResult && observation === null ? (lastResult.failure ?? 'it has gone') : null,
+    failure:
+      lastResult && observation === null ? (lastResult.failure ?? 'it no longer exists') : null,
   };
 }
 

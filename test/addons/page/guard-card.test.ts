@@ -54,7 +54,7 @@ it.each(['Writable', 'Progressing', 'ServiceFound'] as const)(
 describe('the headline', () => {
   it.each<[string, LookOptions]>([
     [
-      'etcd-0 leads. 3 of 3 voters are healthy, 2 are needed. One of these may be deleted now: etcd-1, etcd-2. Then look again.',
+      'etcd-0 leads. 3 of 3 voters are healthy, 2 are needed. One of these may be deleted now: etcd-1, etcd-2. Then check again.',
       {},
     ],
     [
@@ -84,11 +84,11 @@ describe('the headline', () => {
       { leaderless: true, voters: 1, verdicts: [['deny', 'QuorumLost']] },
     ],
     [
-      'Too few members answer to tell how the cluster stands. No pod may be deleted now.',
+      'Too few members answer to tell the state of the cluster. No pod may be deleted now.',
       { silent: [0, 1, 2], voters: 3, verdicts: UNVERIFIABLE },
     ],
     [
-      'etcd-0 leads. 4 of 5 voters are healthy, 3 are needed. One of these may be deleted now: etcd-1, etcd-2, etcd-3. Then look again. Being deleted already, or about to be: etcd-4.',
+      'etcd-0 leads. 4 of 5 voters are healthy, 3 are needed. One of these may be deleted now: etcd-1, etcd-2, etcd-3. Then check again. Being deleted already, or about to be: etcd-4.',
       { voters: 5, reserved: [4] },
     ],
     [
@@ -177,9 +177,9 @@ describe('a card', () => {
 
   it('says what is wrong where there is nothing to see', () => {
     const gone = renderGuardCard(GUARD, { observation: null, failure: null, atMs: 0 });
-    expect(textOf(gone.toString())).toContain('This guard has gone.');
+    expect(textOf(gone.toString())).toContain('This guard no longer exists.');
     const failed = renderGuardCard(GUARD, { observation: null, failure: 'forbidden', atMs: 0 });
-    expect(textOf(failed.toString())).toContain("It can't be looked at: forbidden");
+    expect(textOf(failed.toString())).toContain("Its state can't be read: forbidden");
     expect(textOf(renderGuardCard(GUARD, null).toString())).toContain('is being asked');
   });
 

@@ -139,12 +139,12 @@ describe('the page', () => {
 
 describe('/api/status', () => {
   it.each([
-    ['decision=foo', 400, 'decision is one of allow, deny, error'],
-    ['reason=foo', 400, 'reason is one of NotGuarded, '],
-    ['dryRun=1', 400, 'dryRun is one of yes, no'],
-    ['page=abc', 400, 'page is a number from 1'],
-    ['page=0', 400, 'page is a number from 1'],
-    ['guard=nope', 400, 'guard is NAMESPACE/NAME'],
+    ['decision=foo', 400, 'decision must be one of allow, deny, error'],
+    ['reason=foo', 400, 'reason must be one of NotGuarded, '],
+    ['dryRun=1', 400, 'dryRun must be one of yes, no'],
+    ['page=abc', 400, 'page must be a number from 1'],
+    ['page=0', 400, 'page must be a number from 1'],
+    ['guard=nope', 400, 'guard must be NAMESPACE/NAME'],
     ['guard=default/nope', 404, 'no guard default/nope'],
   ])('refuses %s', async (query, status, error) => {
     put(guardLook());
@@ -299,7 +299,9 @@ describe('/events', () => {
     put(guardLook({ silent: [2] }));
     const news = await follower.hears(({ guards: list }) => /2 of 3 voters/.test(list ?? ''));
     expect(Object.keys(news)).not.toContain('decisions');
-    expect(news['guards']).toMatch(/\sdata-news="default\/etcd: etcd-0 leads\. 2 of 3 voters/);
+    expect(news['guards']).toMatch(
+      /\sdata-announcement="default\/etcd: etcd-0 leads\. 2 of 3 voters/,
+    );
     guards.clear();
     await follower.hears(({ guards: list }) => /There are no guards yet/.test(list ?? ''));
     const count = follower.updates.length;
@@ -320,7 +322,7 @@ describe('/events', () => {
       /etcd-9/.test(one ?? ''),
     );
     expect(table).not.toContain('etcd-8');
-    expect(table).toContain('data-news="Delete of etcd-9: deny, LeaderProtected."');
+    expect(table).toContain('data-announcement="Delete of etcd-9: deny, LeaderProtected."');
     follower.close();
   });
 
@@ -360,7 +362,7 @@ describe('/events', () => {
     const followers = await Promise.all(Array.from({ length: 50 }, () => Follower.open()));
     expect(await ask('/events')).toMatchObject({
       status: 503,
-      body: { error: 'too many watch this page live; it can still be loaded' },
+      body: { error: 'too many clients are receiving live updates; the page can still be loaded' },
     });
     followers[0]?.close();
     await until('there is room', async () => (await ask('/events', 'HEAD')).status === 200);
