@@ -67,7 +67,7 @@ const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
 /** Matches the RBAC error that a command gets under `kubectl exec` in etcd-guard's pod, where `--context` would not help. */
 const SERVICE_ACCOUNT_FORBIDDEN = /is forbidden: User "system:serviceaccount:/;
 const OWN_PERMISSIONS_HINT =
-  'Run it with your own rights (the plugin: kubectl etcd-guard); docs/command-line.md lists those that you need.';
+  'Run it with your own rights (the plugin: kubectl etcd-guard); docs/command-line.md lists the rights that you need.';
 
 /** Returns the message to print for an error, with a hint if there is one. */
 export function describeError(error: unknown): string {

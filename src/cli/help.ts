@@ -3,14 +3,14 @@ import { wrap } from './table.ts';
 
 const OVERVIEW = `etcd-guard keeps etcd pods from being deleted while they lead or are needed for the quorum.
 
-Look (nothing is changed):
+Inspect (nothing is changed):
   etcd-guard status [NAME]   clusters as the guard sees them, and what can be spared
   etcd-guard check POD       whether POD may be deleted now, and why
   etcd-guard check node/NAME whether the node can be drained now
   etcd-guard explain REASON  what a reason means, and what to do
   etcd-guard wait POD        wait until POD may be deleted, or is healthy
 
-Begin (nothing is changed):
+Set up (nothing is changed):
   etcd-guard init [NAME]...  find etcd clusters, and print what protects them
 
 Act:
@@ -24,7 +24,7 @@ Run:
   etcd-guard help COMMAND    options, examples and exit codes
 
 Guards are the EtcdGuards of a cluster, or, with --guards FILE (repeatable), documents in files.
-Installed as kubectl-etcd_guard, all of it is kubectl etcd-guard ...
+Installed as kubectl-etcd_guard, it also runs as kubectl etcd-guard ...
 NO_COLOR=1 turns colours off.
 `;
 

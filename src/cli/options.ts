@@ -77,7 +77,7 @@ export function parseConfig(args: readonly string[]): Config {
  */
 function describeWrongCommand(first: string): string {
   return first.startsWith('-')
-    ? `'${first}' stands before the command; options go behind it`
+    ? `'${first}' comes before the command; put options after the command`
     : `unknown command '${first}'`;
 }
 

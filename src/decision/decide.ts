@@ -123,7 +123,7 @@ function getStrictnessRank(decision: Decision): number {
 
 function combineDecisions(decisions: readonly Decision[]): Decision {
   const [strictest] = decisions.toSorted((a, b) => getStrictnessRank(a) - getStrictnessRank(b));
-  if (strictest === undefined) throw new Error('a pod has at least one reading');
+  if (strictest === undefined) throw new Error('expected at least one decision for the pod');
   if (strictest.kind !== 'prove') return strictest;
   const pods = decisions.flatMap((decision) => (decision.kind === 'prove' ? decision.pods : []));
   return { kind: 'prove', pods: [...new Set(pods)] };

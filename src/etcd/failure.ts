@@ -124,7 +124,7 @@ function classifyTransportError(code: string, cause: string): Failure {
   if (alert !== undefined) {
     return {
       kind: 'error',
-      message: `TLS: it refuses our side (${alert})`,
+      message: `TLS: it rejected the handshake (${alert})`,
       connection,
       rejectedSetting: 'tls',
     };

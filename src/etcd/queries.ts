@@ -118,7 +118,7 @@ function toStatusOutcome(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswe
 /** Describes any response other than a Status, or returns null. A member that responded at all is not silent. */
 function describeOtherResponse({ rejection, list }: Responses): string | null {
   if (rejection !== undefined) return rejection.message;
-  if (list?.ok) return list.value === null ? null : 'it told its member list';
+  if (list?.ok) return list.value === null ? null : 'it answered MemberList';
   return list?.failure.kind === 'error' ? list.failure.message : null;
 }
 

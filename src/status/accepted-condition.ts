@@ -83,7 +83,7 @@ function checkOverlap({
  * does not cause deletions to be denied.
  */
 function buildYieldCondition(userGuards: readonly string[]): AcceptedCondition {
-  const message = `it was made by itself, and EtcdGuard ${userGuards.join(', ')} counts instead for the pods that both select`;
+  const message = `auto-protect created it, and EtcdGuard ${userGuards.join(', ')} takes precedence for the pods that both select`;
   return buildFalseCondition('OverlapsAnotherGuard', message);
 }
 

@@ -14,6 +14,6 @@ export function buildDataKeptCondition(
     dataAtRisk === undefined ? [] : `${name} (${dataAtRisk})`,
   );
   if (affectedPods.length === 0) return null;
-  const message = `data is lost with the next end of these pods: ${formatNames(affectedPods)}. Save a snapshot, then replace them one by one: ${formatGuardCommand('explain ClaimTerminating')}`;
+  const message = `these pods lose their data when they end: ${formatNames(affectedPods)}. Save a snapshot, then replace them one by one: ${formatGuardCommand('explain ClaimTerminating')}`;
   return buildFalseCondition('ClaimTerminating', message);
 }

@@ -49,7 +49,7 @@ export function toDryRunResult(
   if (answer.kind === 'refused') {
     return { ...common, decision: 'deny', reason, message: answer.message };
   }
-  const message = `The API server and its webhooks would let ${pod} go.`;
+  const message = `The API server and its webhooks would allow deleting ${pod}.`;
   if (reason !== null || !mustBeReviewed) return { ...common, decision: 'allow', reason, message };
   const unreviewedMessage = `${message} But no etcd-guard has judged it: ${WEBHOOK_NOT_CALLED_HINT}`;
   return { ...common, decision: 'allow', reason: 'Unverifiable', message: unreviewedMessage };
@@ -163,6 +163,6 @@ export async function reviewLocally(
 /** Builds a pod snapshot from a name alone. All other fields are empty. */
 export function buildPodFromName(namespace: string, name: string): PodSnapshot {
   const pod = parsePodSnapshot({ metadata: { name } }, namespace);
-  if (pod === null) throw new Error('a pod has a name and a namespace');
+  if (pod === null) throw new Error('the name or namespace of the pod is empty');
   return pod;
 }

@@ -27,7 +27,7 @@ function isSettingRejected(answer: FailedAnswer, setting: RejectedSetting): bool
 }
 
 const NEVER_SEEN_MESSAGE =
-  "no quorum of its etcd has ever been seen, so pods that can't be judged may go";
+  "no quorum of its etcd has ever been seen, so pods that can't be judged may be deleted";
 
 /** The members' answers, or the reason why etcd-guard could not query them. */
 type AnswersOrFailure =

@@ -78,7 +78,7 @@ async function patchRoleLabel(
 
 /** Returns true if the error means that the pod was deleted. Reports any other error. */
 function reportUnlessDeleted(error: unknown, { onFailed }: WriteContext): boolean {
-  const failure = toApiError(error, 'role labels could not be kept');
+  const failure = toApiError(error, 'role labels could not be updated');
   if (failure.code === 'not-found' || failure.code === 'conflict') return true;
   onFailed('role labels', failure);
   return false;

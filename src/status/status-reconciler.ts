@@ -275,7 +275,7 @@ export class StatusReconciler {
         return this.#getDelayMs(object, state);
       }
     } catch (error) {
-      const failure = toApiError(error, 'its status could not be kept');
+      const failure = toApiError(error, 'its status could not be updated');
       // The guard was changed meanwhile, so the observation is outdated. Start again.
       if (failure.code === 'conflict') return MIN_RECONCILE_INTERVAL_MS;
       if (failure.code !== 'not-found') onFailed(key, failure);

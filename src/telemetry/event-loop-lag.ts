@@ -31,7 +31,7 @@ function startDelayMonitor(): Histogram {
 export function measureEventLoopLag(registry: Registry, delays = startDelayMonitor()): () => void {
   const gauges = Object.entries(STATISTICS).map(([statistic, read]) => {
     const name = `nodejs_eventloop_lag_${statistic}_seconds`;
-    const help = `How late timers were since the last scrape, looked at ten times a second: ${statistic}.`;
+    const help = `How late timers were since the last scrape, sampled ten times a second: ${statistic}.`;
     registry.removeSingleMetric(name);
     return { gauge: new Gauge({ name, help, registers: [registry] }), read };
   });

@@ -11,7 +11,7 @@ export interface MetricDescription {
   /** For each label, its possible values, or a description of them. */
   readonly labels: Readonly<Record<string, readonly string[] | string>>;
   /** Set if only the replica that writes the status of EtcdGuards exports the metric. Omitted if all replicas export it. */
-  readonly exportedBy?: 'the replica that keeps the status';
+  readonly exportedBy?: 'the replica that writes the status';
 }
 
 export const OPERATIONS: readonly Operation[] = ['delete', 'eviction'];
@@ -30,10 +30,10 @@ export const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5,
 
 /** The labels that identify a guard. */
 export const GUARD_LABELS = {
-  namespace: 'that of the EtcdGuard; empty where there is none',
+  namespace: 'namespace of the EtcdGuard; empty where there is none',
   guard: 'name of the EtcdGuard; empty where there is none',
 } as const;
-const STATUS_REPLICA = 'the replica that keeps the status' as const;
+const STATUS_REPLICA = 'the replica that writes the status' as const;
 const ABSENT_UNTIL_CHECKED = 'Absent until the cluster was checked, and on other replicas.';
 
 /** All core metrics. Add-ons define their own. */
@@ -123,7 +123,7 @@ export const METRICS = {
   suspended: {
     name: 'etcdguard_suspended',
     type: 'gauge',
-    summary: '1 while spec.suspend of the EtcdGuard lets each of its pods go, else 0.',
+    summary: '1 while spec.suspend of the EtcdGuard allows deleting any of its pods, else 0.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
@@ -132,7 +132,7 @@ export const METRICS = {
     name: 'etcdguard_in_force',
     type: 'gauge',
     summary:
-      '0 while the EtcdGuard lets go what it can not judge, because it has never seen a quorum of its etcd (policy.unknown AllowUntilSeen), else 1.',
+      '0 while the EtcdGuard allows deletions that it cannot verify, because it has never seen a quorum of its etcd (policy.unknown AllowUntilSeen), else 1.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
@@ -141,7 +141,7 @@ export const METRICS = {
     name: 'etcdguard_unguarded_pods',
     type: 'gauge',
     summary:
-      'Running pods with label app or app.kubernetes.io/name "etcd" in a protected namespace that no EtcdGuard selects, and pods that one selects but that show no sign of etcd. Series with a reason count by themselves: the pods of etcd, in any namespace, that auto-protect does not protect.',
+      'Running pods with label app or app.kubernetes.io/name "etcd" in a protected namespace that no EtcdGuard selects, and selected pods that show no sign of etcd. Series with a reason label are a separate count: the etcd pods, in any namespace, that auto-protect does not protect.',
     absent: 'Absent where there are none, on other replicas, and with guards from files.',
     labels: {
       namespace: 'namespaces that have such pods',
@@ -153,7 +153,7 @@ export const METRICS = {
     name: 'etcdguard_cluster_voters',
     type: 'gauge',
     summary:
-      'Voting members in the member list, by health as last seen. Learners are not counted. While no quorum gives a member list, those of the last one are unknown.',
+      'Voting members in the member list, by health as last seen. Learners are not counted. While no quorum reports a member list, the voters of the last known list count as unknown.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: { ...GUARD_LABELS, health: ['healthy', 'unhealthy', 'unknown'] },
     exportedBy: STATUS_REPLICA,
@@ -182,7 +182,7 @@ export const METRICS = {
     name: 'etcdguard_cluster_alarm',
     type: 'gauge',
     summary:
-      '1 if etcd had this alarm when last asked, for whichever member, also a removed one, else 0. etcd refuses writes until it is disarmed.',
+      '1 if etcd had this alarm when last asked, for any member, even a removed one, else 0. etcd refuses writes until it is disarmed.',
     absent:
       'Absent while no quorum gives a member list, until the cluster was checked, and on other replicas.',
     labels: { ...GUARD_LABELS, alarm: ['NOSPACE', 'CORRUPT'] },
@@ -193,7 +193,7 @@ export const METRICS = {
     type: 'counter',
     summary: 'Changes of the leader. Several between two checks count as one.',
     absent:
-      'Absent until the cluster was checked. Stays on a replica that no longer keeps the status.',
+      'Absent until the cluster was checked. Stays on a replica that no longer writes the status.',
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
   },

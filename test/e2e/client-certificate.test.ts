@@ -123,7 +123,7 @@ describe('an API server that presents a certificate', () => {
     expect(await guard.post(deleteReview('etcd-0'))).toEqual({
       status: 401,
       body: {
-        error: 'no client certificate was presented, and this server wants one (--client-ca)',
+        error: 'no client certificate was presented, and this server requires one (--client-ca)',
       },
     });
   });

@@ -359,7 +359,9 @@ describe('the command line against a cluster', () => {
           decision,
           reason,
           message:
-            decision === 'deny' ? message : `The API server and its webhooks would let ${name} go.`,
+            decision === 'deny'
+              ? message
+              : `The API server and its webhooks would allow deleting ${name}.`,
           warnings,
           leader: null,
           term: null,
@@ -576,7 +578,7 @@ describe('the command line against a cluster', () => {
       ['check LEADER -n shop', 1, /^deny \(LeaderProtected\): LEADER leads/],
       ['check node/node -n shop', 1, /^node +shop\/LEADER +no /m],
       ['wait FOLLOWER -n shop --for=deletable', 0, /^allow \(Spared\): FOLLOWER follows/],
-      ['wait LEADER -n shop --for=healthy', 0, /^LEADER is healthy; 3\/3 voters are\n$/],
+      ['wait LEADER -n shop --for=healthy', 0, /^LEADER is healthy; 3\/3 voters are healthy\n$/],
       ['handoff LEADER -n shop --yes', 0, /^shop\/etcd: leadership moved from LEADER to /],
     ])('%s', async (line, exitCode, printed) => {
       const { leader, follower } = await roles();
@@ -601,7 +603,7 @@ describe('the command line against a cluster', () => {
       expect(exitCode).toBe(0);
       expect(parseAllDocuments(stdout).map((one) => one.get('kind'))).toContain('EtcdGuard');
       expect(stderr).toContain(
-        'etcd-guard: no right to read secrets, so certificates and passwords are named as the pods show them, and not tried\n',
+        'etcd-guard: no right to read secrets, so references to certificates and passwords are taken from the pods, and not tested\n',
       );
     });
   });

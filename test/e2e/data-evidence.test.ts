@@ -276,7 +276,7 @@ describe('claims on which the guard sees no data', () => {
     await setRetention('Delete');
     const denial = await tryScaleDown();
     expect(denial).toContain("etcd cluster default/pending can't be judged");
-    expect(denial).toContain('The claims of its pods would go with them');
+    expect(denial).toContain('The claims of its pods would be deleted with them');
   });
 
   it('stay if the EtcdGuard is created anew while one member survives without a leader', async () => {

@@ -620,7 +620,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
         cluster.replicas,
         secure,
         first.name,
-        cantTell(secure, first.name, `${title} does not exist; it is to have the keys .+`, mend),
+        cantTell(secure, first.name, `${title} does not exist; it must have the keys .+`, mend),
       );
       const { caFile = '' } = secure.etcd.certificates ?? {};
       const ca = await readFile(caFile, 'utf8');
@@ -666,7 +666,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
         'tls.crt': old.cert,
         'tls.key': old.key,
       });
-      const refuses = 'TLS: it refuses our side \\((bad certificate|certificate expired)\\)';
+      const refuses = 'TLS: it rejected the handshake \\((bad certificate|certificate expired)\\)';
       const unreached = new RegExp(
         `^etcd-guard can't reach etcd cluster default/secure \\(${refuses}\\), so ${first.name} stays`,
       );
@@ -697,7 +697,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
         cluster.replicas,
         locked,
         first.name,
-        cantTell(locked, first.name, `${title} does not exist; it is to have the keys .+`, mend),
+        cantTell(locked, first.name, `${title} does not exist; it must have the keys .+`, mend),
       );
       await writeSecret(cluster, 'etcd-auth', { username: 'root' });
       await bothSay(

@@ -153,11 +153,11 @@ const LEFT_OUT: Readonly<Record<string, Installation & { readonly why: string }>
       command: ['etcd', '--listen-client-urls=http://127.0.0.1:8001'],
       args: ['--advertise-client-urls=http://127.0.0.1:8001'],
     },
-    why: 'it listens on loopback or a Unix socket alone',
+    why: 'it listens only on loopback or a Unix socket',
   },
   'client-certificate-nowhere': {
     container: { command: ['/opt/secretive'], ports: BOTH_PORTS },
-    why: "Its pods don't show what it wants, so write its EtcdGuard by hand",
+    why: "Its pods don't show which connection settings it needs, so write its EtcdGuard by hand",
   },
   'config-file-hidden-and-silent': {
     container: { command: ['etcd', '--config-file=/etc/etcd/other.conf'] },
@@ -165,7 +165,7 @@ const LEFT_OUT: Readonly<Record<string, Installation & { readonly why: string }>
   },
   'an-etcd-for-each-replica': {
     ...workload('Deployment', 2),
-    why: 'its pods answer as several etcds',
+    why: 'its pods belong to several etcd clusters',
   },
   'kube-system': {
     container: { command: ['etcd', CLIENT, ADVERTISED] },

@@ -132,7 +132,7 @@ async function waitForPodsGone(etcd: RecoverableEtcd, ordinals: readonly number[
 async function deleteAllClaims(etcd: RecoverableEtcd): Promise<void> {
   for (const ordinal of ALL) {
     expect(await deleteClaim(etcd, ordinal)).toContain(
-      `its etcd is scaled to 0 or deleted. The data of ${etcd.getPodName(ordinal)} goes with it`,
+      `its etcd is scaled to 0 or deleted. The data of ${etcd.getPodName(ordinal)} is lost with it`,
     );
     await isGone(api, getClaim(etcd, ordinal), WAIT.timeoutMs);
   }

@@ -513,10 +513,10 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         lock('verdicts', 'over', { until: '2020-01-01T00:00:00Z' }),
       );
       expect(await condition(room, 'impossible', ['Accepted', 'ImpossibleSelector'])).toBe(
-        'False ImpossibleSelector: spec.selector: no object can meet all that it asks of the label aura; so the lock has no effect',
+        'False ImpossibleSelector: spec.selector: no object can meet all of its requirements for the label aura; so the lock has no effect',
       );
       expect(await condition(room, 'unknown', ['Accepted', 'UnknownResource'])).toBe(
-        'False UnknownResource: the API server serves no such resource in namespaces: statefulsets (is statefulsets.apps meant?), gizmos.example.com',
+        'False UnknownResource: the API server has no such namespaced resource: statefulsets (is statefulsets.apps meant?), gizmos.example.com',
       );
       expect(await condition(room, 'unasked', ['InForce', 'ResourceNotAsked'])).toBe(
         'False ResourceNotAsked: the rules of ValidatingWebhookConfiguration etcd-guard-locks do not name endpoints, so they are not locked: add them to exclusiveLocks.resources of the chart, or to your kustomization',
@@ -527,7 +527,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await room.admin.patch(room.path('configmaps/held'), LABELLING);
       const touched = await room.kubectl('annotate', 'exclusivelock', 'impossible', 'over', 'a=b');
       expect(touched.stderr.split('\n')).toEqual([
-        'Warning: spec.selector: no object can meet all that it asks of the label aura; so the lock has no effect',
+        'Warning: spec.selector: no object can meet all of its requirements for the label aura; so the lock has no effect',
         'Warning: spec.until has passed: the lock has no effect',
       ]);
     });

@@ -113,7 +113,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     await api.admin.patch(db.guardPath, { spec: { policy: null } });
 
     const later = await endAfter(first.name, 100_000_000);
-    expect(later.stderr).toContain('ends it later, when nobody asks whether etcd needs it');
+    expect(later.stderr).toContain('would end the pod later, without a check');
     expect(await endAfter(first.name, 1)).toMatchObject({ exitCode: 0 });
     expect(await cluster.decided(first.name, since)).toMatchObject({ deadline: true });
     expect((await endAfter(leader.name, 1)).stderr).toContain('denied the request');

@@ -92,7 +92,7 @@ describe('failureOf', () => {
     ],
     [
       'error',
-      'TLS: it refuses our side (bad certificate)',
+      'TLS: it rejected the handshake (bad certificate)',
       'lost',
       `${NO_CONNECTION}Error: 409D25:error:0A000412:SSL routines:ssl3_read_bytes:ssl/tls alert bad certificate:../rec_layer_s3.c:918:SSL alert number 42\n. Resolution note: `,
     ],

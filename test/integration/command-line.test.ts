@@ -99,7 +99,7 @@ describe('usage', () => {
         "etcd-guard: unknown option '--frobnicate'",
         "etcd-guard: unexpected argument 'word'",
         "etcd-guard: --listen must be HOST:PORT (found 'nowhere')",
-        'etcd-guard: --tls-cert and --tls-key go together',
+        'etcd-guard: --tls-cert and --tls-key must be used together',
         "etcd-guard: --log-level must be one of debug, info, warn, error (found 'loud')",
         'Try: etcd-guard serve --help\n',
       ].join('\n'),
@@ -135,7 +135,7 @@ spec: {}
     expect(result.stderr.trimEnd().split('\n')).toStrictEqual([
       `etcd-guard: ${file}: document 1: metadata.name: must be a DNS subdomain: lower-case letters, digits, - and . (found "Etcd_1")`,
       `etcd-guard: ${file}: document 1: spec.members.port: must be at most 65535 (found 70000)`,
-      `etcd-guard: ${file}: document 1: spec.members.tls: certFile and keyFile go together`,
+      `etcd-guard: ${file}: document 1: spec.members.tls: certFile and keyFile must be set together`,
       `etcd-guard: ${file}: document 1: spec.members.addresses.etcd-0: must be host:port or host, IPv6 in brackets (found "not an address")`,
       `etcd-guard: ${file}: document 1: spec.policy.quorum: must be Enforce or Warn (found "Maybe")`,
       `etcd-guard: ${file}: document 1: spec.policy.leeway: unknown field`,

@@ -76,7 +76,7 @@ describe('TLS with client certificates', () => {
 
   it('is refused, not silent, without a client certificate', async () => {
     expect(await asked({ ...settings, cert: null, key: null })).toEqual(
-      all(expect.stringMatching(/^error: TLS: it refuses our side \(.*certificate/)),
+      all(expect.stringMatching(/^error: TLS: it rejected the handshake \(.*certificate/)),
     );
   });
 

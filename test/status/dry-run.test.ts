@@ -6,13 +6,15 @@ const LET_THROUGH = { kind: 'allowed', reason: null, warnings: [] } as const;
 it('does not take a dry run that nobody judged for a yes, unless nobody guards the pod', () => {
   const guarded = toDryRunResult(LET_THROUGH, 'etcd-1', { guard: null, mustBeReviewed: true });
   expect(guarded).toMatchObject({ decision: 'allow', reason: 'Unverifiable' });
-  expect(guarded.message).toContain('would let etcd-1 go. But no etcd-guard has judged it: ');
+  expect(guarded.message).toContain(
+    'would allow deleting etcd-1. But no etcd-guard has judged it: ',
+  );
   expect(
     toDryRunResult(LET_THROUGH, 'web-1', { guard: null, mustBeReviewed: false }),
   ).toMatchObject({
     decision: 'allow',
     reason: null,
-    message: 'The API server and its webhooks would let web-1 go.',
+    message: 'The API server and its webhooks would allow deleting web-1.',
   });
 });
 
@@ -21,7 +23,7 @@ it('gives the guard’s own reason', () => {
   expect(toDryRunResult(spared, 'etcd-1', { guard: null, mustBeReviewed: true })).toMatchObject({
     decision: 'allow',
     reason: 'Spared',
-    message: 'The API server and its webhooks would let etcd-1 go.',
+    message: 'The API server and its webhooks would allow deleting etcd-1.',
   });
 });
 

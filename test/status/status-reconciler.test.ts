@@ -636,7 +636,7 @@ describe('the conditions', () => {
     expect(statusOf()).toMatchObject({ reason: 'NotInForceConnectionRefused' });
     expect(statusOf()).not.toHaveProperty('quorumSeenTime');
     expect(messages()).toContain(
-      "no quorum of its etcd has ever been seen, so pods that can't be judged may go: etcd-0: connection refused",
+      "no quorum of its etcd has ever been seen, so pods that can't be judged may be deleted: etcd-0: connection refused",
     );
     expect(looked.at(-1)).toMatchObject({ inForce: false });
 
@@ -718,7 +718,7 @@ describe('the conditions', () => {
     expect(conditionsOf()).toContain('Accepted=True/');
     expect(statusOf()).toMatchObject({ disruptionsAllowed: 1 });
     expect(conditionsOf('second')).toContain('Accepted=False/OverlapsAnotherGuard');
-    expect(JSON.stringify(statusOf('second'))).toContain('EtcdGuard etcd counts instead');
+    expect(JSON.stringify(statusOf('second'))).toContain('EtcdGuard etcd takes precedence');
   });
 
   test('say that an auto-made guard counts until the user guard has seen a quorum', async () => {
@@ -925,7 +925,7 @@ describe('pods that do not look like etcd', () => {
     expect(conditionsOf()).toContain('Accepted=False/NoSignOfEtcd');
     expect(statusOf()).toMatchObject({ reason: 'NoSignOfEtcd', health: '3/3' });
     expect(messages()).toContain(
-      `kubectl label pod -n default etcd-0 etcd-1 etcd-2 ${SIGN}=etcd, and label the template of StatefulSet kv so`,
+      `kubectl label pod -n default etcd-0 etcd-1 etcd-2 ${SIGN}=etcd, and add the same label to the pod template of StatefulSet kv`,
     );
     expect([...reconciler.unguardedPods]).toEqual([['default', 3]]);
 

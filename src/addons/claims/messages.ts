@@ -59,17 +59,17 @@ const MESSAGES: Readonly<
   Record<ClaimReason, (evaluation: ClaimEvaluation) => string | DenialParts>
 > = {
   NotGuarded: (evaluation) => `${formatClaim(evaluation)} holds no data of a guarded etcd.`,
-  AlreadyGoing: (evaluation) => `${describeClaimData(evaluation)}, which goes already.`,
+  AlreadyGoing: (evaluation) => `${describeClaimData(evaluation)}, which is already being deleted.`,
   NotRunningHere: (evaluation) =>
     evaluation.situation.claim.empty
       ? `${formatClaim(evaluation)} has no volume.`
       : describeUncheckedAllow(evaluation, 'its etcd is scaled to 0 or deleted'),
   NotAMember: (evaluation) =>
     evaluation.situation.claim.unused
-      ? `${formatClaim(evaluation)} is used by no member that etcd lists.`
-      : `${formatClaim(evaluation)} is of ${evaluation.view?.memberListState === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
+      ? `${formatClaim(evaluation)} is not used by any member that etcd lists.`
+      : `${formatClaim(evaluation)} belongs to ${evaluation.view?.memberListState === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
   Learner: (evaluation) =>
-    `${formatClaim(evaluation)} is of a learner, which gets its data from the others.`,
+    `${formatClaim(evaluation)} belongs to a learner, which gets its data from the others.`,
   Suspended: (evaluation) =>
     describeUncheckedAllow(evaluation, 'its EtcdGuard is suspended (spec.suspend)'),
   BreakGlass: (evaluation) =>
@@ -133,7 +133,7 @@ function describeClaimData(evaluation: ClaimEvaluation): string {
 }
 
 function describeUncheckedAllow(evaluation: ClaimEvaluation, why: string): string {
-  return `etcd-guard lets ${formatClaim(evaluation)} go unchecked: ${why}. The data of ${formatNames(evaluation.situation.claim.pods)} goes with it.`;
+  return `etcd-guard allows deleting ${formatClaim(evaluation)} unchecked: ${why}. The data of ${formatNames(evaluation.situation.claim.pods)} is lost with it.`;
 }
 
 /** Describes a denial while etcd is being shut down, when there is nothing to repair. Returns null at any other time. */

@@ -152,7 +152,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotAMember',
-    when: 'nothing in its pods hints at etcd, no pod of its EtcdGuard answers, and the guard has never seen a quorum',
+    when: 'its pods show no sign of etcd, no pod of its EtcdGuard answers, and the guard has never seen a quorum',
     kind: 'allow',
     reserves: true,
     applies: (evaluation) =>
@@ -190,7 +190,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'QuorumLost',
-    when: 'some voter answers, and all that answer name no leader: it may be the last copy',
+    when: 'voters answer, but none reports a leader: it may be the last copy',
     kind: 'deny',
     applies: ({ view }) => view?.leader.kind === 'leaderless',
   },

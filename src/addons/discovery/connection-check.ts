@@ -55,7 +55,10 @@ export function createConnectionTest(
     const guard = { metadata, spec: { selector, members } };
     const { cluster } = await reader.resolve(guard, () => READ_TIMEOUT_MS);
     if (cluster.failure !== undefined) {
-      return { kind: 'inconclusive', message: `it can't be tried from here: ${cluster.failure}` };
+      return {
+        kind: 'inconclusive',
+        message: `the connection can't be tested from here: ${cluster.failure}`,
+      };
     }
     const { view, answers } = await askMembers(cluster, timeoutMs).finally(() =>
       cluster.etcd.close(),
@@ -70,7 +73,7 @@ export function classifyAnswers(
   endpoints: readonly MemberEndpoint[],
 ): ConnectionTestResult {
   if (view.memberListState === 'conflicting' || areSeparateClusters(answers, endpoints)) {
-    return { kind: 'separate-clusters', message: 'its pods answer as several etcds' };
+    return { kind: 'separate-clusters', message: 'its pods belong to several etcd clusters' };
   }
   if (view.memberListState === 'agreed') {
     const message = `tried from here: ${view.healthyVoters}/${view.voters} healthy`;
@@ -85,9 +88,9 @@ export function classifyAnswers(
   }
   for (const [pod, answer] of answers) {
     if (answer.kind !== 'error' || answer.rejectedSetting === undefined) continue;
-    return { kind: 'refused', message: `${pod} does not tell: ${answer.cause}` };
+    return { kind: 'refused', message: `${pod} rejects the request: ${answer.cause}` };
   }
-  const message = `${describeNoAnswers(answers)}; kubectl get etcdguards tells whether the guard reaches them`;
+  const message = `${describeNoAnswers(answers)}; kubectl get etcdguards shows whether the guard reaches them`;
   return { kind: 'inconclusive', message };
 }
 

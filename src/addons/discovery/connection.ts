@@ -68,8 +68,7 @@ export function deriveConnection(
   );
 }
 
-const NOT_ONE_CLUSTER =
-  'none of them can stand in for another, so an EtcdGuard would refuse every deletion';
+const NOT_ONE_CLUSTER = "they don't form one cluster, so an EtcdGuard would refuse every deletion";
 
 /**
  * Returns why an EtcdGuard would deny every deletion and protect nothing, or null if no reason is
@@ -83,7 +82,7 @@ function findObstacle(members: readonly Member[], testResult: ConnectionTestResu
   }
   if (testResult.kind === 'reached') return null;
   if (testResult.kind === 'refused') {
-    return `${testResult.message}. Its pods don't show what it wants, so write its EtcdGuard by hand (docs/etcdguard.md)`;
+    return `${testResult.message}. Its pods don't show which connection settings it needs, so write its EtcdGuard by hand (docs/etcdguard.md)`;
   }
   const [unreadableFile] = members.flatMap(({ settings }) => settings.unreadableConfigFile ?? []);
   return unreadableFile === undefined

@@ -35,7 +35,7 @@ export type TlsFragment = SpecFragment<NonNullable<MembersSpec['tls']>>;
 
 const SELF_SIGNED: TlsFragment = buildFragment(
   { insecureSkipVerify: true },
-  'each member signs its own certificate, so the guard has nothing to check it by',
+  'each member signs its own certificate, so the guard has no CA to verify it',
 );
 
 /** Derives `spec.members.tls` from the pod of a member that serves TLS. */
@@ -98,7 +98,7 @@ function deriveTlsFromEtcdctl(
     ? SELF_SIGNED
     : ca && buildCaFragment(ca, namespaceData);
   const file = getValue('cert');
-  const note = `client certificate from Secret ${cert?.name}, which etcdctl in its pods has`;
+  const note = `client certificate from Secret ${cert?.name}, which etcdctl in its pods uses`;
   const client =
     cert && key?.kind === 'Secret'
       ? buildClientCertFragment(cert, key, note)
@@ -113,7 +113,7 @@ function deriveTlsFromEtcdctl(
 function buildUnstoredFileFragment(file: string | null): TlsFragment {
   const source = file === null ? "the system's CAs" : toSingleLine(file);
   return buildIncompleteFragment(
-    `etcdctl in its pods reaches it by ${source}, and no Secret or ConfigMap has that: put it into one, and write the EtcdGuard by hand (docs/etcdguard.md)`,
+    `etcdctl in its pods connects with ${source}, which no Secret or ConfigMap holds: store that in a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
   );
 }
 
@@ -138,7 +138,7 @@ function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFrag
   const details = problems.length === 0 ? '' : ` (${problems.join(', ')})`;
   const nameClause = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
   return buildIncompleteFragment(
-    `it asks for a client certificate${nameClause}, and no Secret of the namespace has one${details}: sign one with its CA, and store it by kubectl create secret tls`,
+    `it asks for a client certificate${nameClause}, and no Secret of the namespace has one${details}: sign one with its CA, and store it with kubectl create secret tls`,
   );
 }
 
@@ -155,7 +155,7 @@ function useServerCertAsClient(
   const key = findFileSource('key-file', member, namespaceData);
   if (cert === null || key?.kind !== 'Secret') {
     return buildIncompleteFragment(
-      'it asks for a client certificate, and its own is in no Secret: write its EtcdGuard by hand (docs/etcdguard.md)',
+      "it asks for a client certificate, and the members' own certificate is not in a Secret: write its EtcdGuard by hand (docs/etcdguard.md)",
     );
   }
   const note = `client certificate from Secret ${cert.name}, the members' own, since ${unreadableSource} can't be read from here: it may be for servers only`;
@@ -185,7 +185,7 @@ function deriveServerTrust(member: Member, namespaceData: NamespaceData): TlsFra
   const ca = findCaSource(member, serverCert, namespaceData);
   if (ca === undefined) {
     return buildIncompleteFragment(
-      "it can't be told who signed its certificate: put the certificate of that CA into a Secret of the namespace",
+      'the CA that signed its certificate was not found: put the certificate of that CA into a Secret of the namespace',
     );
   }
   const serverName = certificate && findServerName(certificate, member);
@@ -196,7 +196,7 @@ function deriveServerTrust(member: Member, namespaceData: NamespaceData): TlsFra
 }
 
 function buildCaFragment(ca: KeySource, namespaceData: NamespaceData): TlsFragment {
-  const note = `Secret ${ca.name} has the private key of the CA, too, which the guard then may read: put the certificate alone into another Secret, and run init again`;
+  const note = `Secret ${ca.name} also holds the CA's private key, which the guard could then read: put only the certificate into another Secret, and run init again`;
   return buildFragment(
     { ca: toReference(ca) },
     ...(holdsCaPrivateKey(ca, namespaceData) ? [note] : []),

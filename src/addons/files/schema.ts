@@ -23,7 +23,7 @@ const fileTls = z
     serverName: z.string().min(1).optional(),
   })
   .refine(({ certFile, keyFile }) => (certFile === undefined) === (keyFile === undefined), {
-    message: 'certFile and keyFile go together',
+    message: 'certFile and keyFile must be set together',
   });
 
 const members = z.strictObject({
@@ -60,7 +60,7 @@ export const guardDocument = z.strictObject({
         ),
         unknown: policy.shape.unknown.refine(
           (value) => value !== 'AllowUntilSeen',
-          'is for EtcdGuards in a cluster, whose status keeps whether etcd was seen: set Deny or Allow',
+          'is for EtcdGuards in a cluster, whose status records whether etcd was seen: set Deny or Allow',
         ),
       })
       .prefault({}),

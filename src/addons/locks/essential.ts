@@ -19,14 +19,14 @@ export interface EssentialRequest {
 export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
   {
     id: 'status',
-    why: "the status that kubelets, the scheduler, controllers and etcd-guard report; people's writes to it are judged",
+    why: 'the status that kubelets, the scheduler, controllers and etcd-guard report; status writes by users are checked',
     applies: (change) =>
       change.subresource === 'status' &&
       (isKubelet(change) || isControlPlane(change) || change.user.name === ETCD_GUARD_ACCOUNT),
   },
   {
     id: 'last-delete',
-    why: "the kubelet's or the pod garbage collector's DELETE of what is terminating already; else it hangs",
+    why: "the kubelet's or the pod garbage collector's DELETE of an object that is already terminating, which would otherwise hang",
     applies: (change) =>
       change.operation === 'DELETE' &&
       change.before?.terminating === true &&
@@ -34,7 +34,7 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
   },
   {
     id: 'mirror',
-    why: "the kubelet's own record of a static pod, which runs without asking",
+    why: "the kubelet's mirror pod of a static pod, which runs whether or not the mirror is allowed",
     applies: (change) =>
       isKubelet(change) &&
       formatResourceName(change.location) === 'pods' &&
@@ -42,7 +42,7 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
   },
   {
     id: 'garbage',
-    why: 'the garbage collector deletes what has lost its owner, and takes owners and finalizers off',
+    why: 'the garbage collector deletes objects whose owner is gone, and removes owner references and finalizers',
     applies: (change) =>
       isController(change, 'generic-garbage-collector') && isGarbageCollection(change),
   },
@@ -54,12 +54,12 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
   },
   {
     id: 'disruption',
-    why: 'the disruption controller counts, and marks pods that are about to be disrupted',
+    why: 'the disruption controller updates PodDisruptionBudgets, and marks pods that are about to be disrupted',
     applies: (change) => isController(change, 'disruption-controller') && keepsLabels(change),
   },
   {
     id: 'endpoints',
-    why: 'the EndpointSlice and Endpoints controllers follow the pods; traffic goes where they say',
+    why: 'the EndpointSlice and Endpoints controllers track the pods, so that traffic reaches the right ones',
     applies: (change) =>
       ['endpoints', 'endpointslices.discovery.k8s.io'].includes(
         formatResourceName(change.location),
@@ -75,7 +75,7 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
   },
   {
     id: 'finalizers',
-    why: 'a controller finishes what is terminating: its finalizer comes off',
+    why: 'a controller removes its finalizer from a terminating object',
     applies: (change) =>
       change.before?.terminating === true && isControlPlane(change) && keepsLabels(change),
   },

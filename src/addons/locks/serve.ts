@@ -13,7 +13,7 @@ export function serveKubernetes(context: AddOnContext): RunningAddOn {
   const configurationRef = {
     kind: 'ValidatingWebhookConfiguration',
     name: `${context.webhookConfiguration}-locks`,
-    ifMissing: 'no change is held against ExclusiveLocks',
+    ifMissing: 'ExclusiveLocks are not enforced',
   } as const;
   const statusReconciler = new LockStatusReconciler({
     ...context,

@@ -99,7 +99,7 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
   const { removedPods, view, failure, lastCopyRisk } = observation;
   const cluster = `etcd cluster ${toObjectKey(shrink.guards[0])}`;
   if (failure === null && removedPods.length === 0 && !mayDeleteData(shrink, view)) {
-    return allow('NotRunningHere', `${describeShrink(shrink)} takes no pod.`);
+    return allow('NotRunningHere', `${describeShrink(shrink)} removes no pod.`);
   }
   const unverifiableCause =
     failure ?? describeMissingMemberList(view.memberListState) ?? describeMissingLeader(view);
@@ -136,7 +136,7 @@ function decideByVoters(
 ): ShrinkVerdict {
   const cluster = `etcd cluster ${toObjectKey(shrink.guards[0])}`;
   if (removedVoters.length === 0) {
-    return allow('NotAMember', `${describeShrink(shrink)} takes no voter of ${cluster}.`);
+    return allow('NotAMember', `${describeShrink(shrink)} removes no voter of ${cluster}.`);
   }
   const remainingVoters = view.members.filter((member) => isRemainingVoter(member, removedVoters));
   // As in pod reviews, members whose volume is being deleted don't count towards the quorum.
@@ -149,7 +149,7 @@ function decideByVoters(
     const dataLossNote =
       votersLosingData.length === 0
         ? ''
-        : ` besides ${formatNames(votersLosingData)}, whose data is about to go`;
+        : ` besides ${formatNames(votersLosingData)}, whose data is about to be deleted`;
     const voterSummary = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
     return decideTooFewVoters(
       shrink,
@@ -260,7 +260,7 @@ function describeDataLoss({ deletesClaims, lostDataLocation }: Shrink): string {
   if (lostDataLocation !== undefined)
     return `All of its data would be lost: it is ${lostDataLocation}.`;
   return deletesClaims
-    ? 'The claims of its pods would go with them (persistentVolumeClaimRetentionPolicy).'
+    ? 'The claims of its pods would be deleted with them (persistentVolumeClaimRetentionPolicy).'
     : '';
 }
 
@@ -280,7 +280,7 @@ function buildAdvice(shrink: Shrink): readonly Advice[] {
   const removalStep =
     firstOrdinals === undefined
       ? 'for fewer members, remove them'
-      : 'take one pod at a time, and remove its member';
+      : 'scale down one pod at a time, and remove its member';
   return [[`${removalStep} from etcd first: see ${REMOVAL_LINK}`], stopAdvice];
 }
 

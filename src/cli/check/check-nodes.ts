@@ -205,7 +205,7 @@ async function checkAfterEvictions(
   const [first] = evictedPeers;
   if (first === undefined || toCheckResult(dryRun) !== 'allow') return dryRun;
   if (dryRun.via === 'webhook') {
-    const message = `${pod.name} may go now, but perhaps not once ${first.name} has gone: that can't be told from here.`;
+    const message = `${pod.name} may go now, but perhaps not once ${first.name} has gone: that can't be checked from here.`;
     return { ...dryRun, decision: 'deny', reason: 'QuorumAtRisk', message };
   }
   return reviewLocally(pod, 'eviction', {

@@ -146,7 +146,7 @@ function describeInconclusive({ reason, message }: DryRunResult): string {
 /** Turns a verdict reached without any member's answer into Unverifiable. */
 function toUnverifiable(direct: DryRunResult): DryRunResult {
   if (direct.reason === 'Unverifiable') return direct;
-  const message = `Can't tell: no member answers from here. If none answers the guard either: ${direct.message}`;
+  const message = `Can't tell: no member answers from here. If the guard gets no answer either: ${direct.message}`;
   return { ...direct, decision: 'deny', reason: 'Unverifiable', message };
 }
 
@@ -201,7 +201,7 @@ export function explainUnlistedPod(
     .filter(({ object }) => toRecord(object['spec'])['selector'] !== undefined)
     .map(({ cluster }) => toObjectKey(cluster.guard));
   const subject = guardsWithSelector.length === 1 ? 'The EtcdGuard' : 'The EtcdGuards';
-  const selectorNote = `${subject} ${guardsWithSelector.join(', ')} may still select it by its labels, which its name does not tell.`;
+  const selectorNote = `${subject} ${guardsWithSelector.join(', ')} may still select it by its labels, which can't be checked from its name alone.`;
   const message = [
     `No guard names a pod ${name} in namespace ${namespace}, so it is not protected. Pods that are named: ${formatNames(podNames, MAX_NAMES)}.`,
     ...(guardsWithSelector.length > 0 ? [selectorNote] : []),

@@ -12,17 +12,17 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   AutoProtected: ['protected', 'The EtcdGuard that was made for this etcd is in force.'],
   NotReplaced: [
     'protected',
-    'An EtcdGuard of yours selects its pods, but has not seen a quorum or leaves pods out. The auto-made one stays.',
-    'Correct yours; the Event says what is wrong.',
+    'An EtcdGuard of yours selects its pods, but has not seen a quorum or does not select all of them. The auto-made EtcdGuard stays.',
+    'Correct your EtcdGuard; the Event says what is wrong.',
   ],
   QuorumNotEnforced: [
     'protected',
-    "Its StatefulSet and its member list have both shrunk below three, or an operator's etcd has listed fewer for ten minutes, so its EtcdGuard now has `policy.quorum: Warn`: a deletion that stops etcd is allowed with a warning.",
+    "Its StatefulSet and its member list have both shrunk below three, or an operator's etcd has had fewer than three members for ten minutes, so its EtcdGuard now has `policy.quorum: Warn`: a deletion that stops etcd is allowed with a warning.",
     'Grow it to three members. `Enforce` returns once three voters are healthy.',
   ],
   GuardRemoved: [
     'changed',
-    'Its auto-made EtcdGuard was deleted: one of yours has taken over, or the etcd is left out now. The Event says which.',
+    'Its auto-made EtcdGuard was deleted: one of yours has taken over, or the etcd is now excluded. The Event says which.',
   ],
   OptedOut: [
     NOT_PROTECTED,
@@ -35,24 +35,24 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   NotReached: [
     NOT_PROTECTED,
-    'It has an EtcdGuard, to which no quorum has answered yet.',
+    'It has an EtcdGuard, but the guard has not reached a quorum yet.',
     'See why: `kubectl describe etcdguard NAME -n NS`.',
     'Let the guard through the NetworkPolicies of that namespace.',
   ],
   NeedsSecrets: [
     NOT_PROTECTED,
-    'Reaching it takes a Secret that the guard may not read.',
-    `Turn on \`autoProtect.secrets\`, or protect it ${BY_HAND}, which grants that Secret alone.`,
+    'Connecting to it needs a Secret that the guard may not read.',
+    `Turn on \`autoProtect.secrets\`, or protect it ${BY_HAND}, which grants access to that Secret only.`,
   ],
   UnknownConnection: [
     NOT_PROTECTED,
-    'No EtcdGuard that fits can be made from what its pods show.',
+    "Its pods don't show enough to generate a working EtcdGuard.",
     'The Event has the cause.',
   ],
-  HostNetwork: [NOT_PROTECTED, 'Its pods have the addresses of nodes.', PROTECT_BY_HAND_STEP],
+  HostNetwork: [NOT_PROTECTED, 'Its pods use the host network.', PROTECT_BY_HAND_STEP],
   NoStatefulSet: [
     NOT_PROTECTED,
-    'Its pods belong to a Deployment or nobody, or are synced by vcluster; or they belong to an operator, but lack a common headless Service or owner.',
+    'Its pods belong to a Deployment, have no owner, or are synced by vcluster; or they belong to an operator, but lack a common headless Service or owner.',
     PROTECT_BY_HAND_STEP,
   ],
   SeveralStatefulSets: [
@@ -62,13 +62,13 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   SharedLabels: [
     NOT_PROTECTED,
-    'No selector tells its pods from others.',
+    'No selector can distinguish its pods from other pods.',
     'Give them a label of their own.',
   ],
   NameTaken: [
     NOT_PROTECTED,
-    'An EtcdGuard of its name selects other pods, or only some of its own.',
-    'Correct that one, or write one of another name.',
+    "An EtcdGuard with the same name selects other pods, or only some of this etcd's pods.",
+    'Correct that EtcdGuard, or write one with another name.',
   ],
   SystemNamespace: [
     NOT_PROTECTED,
@@ -77,13 +77,13 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   LabelRemoved: [
     NOT_PROTECTED,
-    'The namespace has lost its label, which is not put back while its EtcdGuards are there, or the label has an unknown value.',
+    'The namespace has lost its label, which is not restored while its EtcdGuards exist, or the label has an unknown value.',
     'Set `etcd-guard.io/protect` to `auto` or `disabled`, in Git if the namespace comes from there.',
   ],
   TooManyGuards: [
     NOT_PROTECTED,
     'The namespace has as many EtcdGuards as `--auto-protect-limit` allows.',
-    `Raise that, or protect it ${BY_HAND}.`,
+    `Raise the limit, or protect it ${BY_HAND}.`,
   ],
   NamespaceTooLarge: [
     NOT_PROTECTED,
@@ -92,8 +92,8 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   GuardDeleted: [
     NOT_PROTECTED,
-    'Its EtcdGuard was deleted, and is about to come back.',
-    'To do without, label the StatefulSet or Service `etcd-guard.io/protect=disabled`.',
+    'Its EtcdGuard was deleted, and will be recreated soon.',
+    'To opt out, label the StatefulSet or Service `etcd-guard.io/protect=disabled`.',
   ],
   GuardRefused: [
     NOT_PROTECTED,

@@ -10,7 +10,7 @@ import { STEPS_BELOW } from './replacement.ts';
 const NOT_IN_FORCE =
   "not in force yet: deletions that can't be judged are allowed, with a warning, until a quorum was seen once";
 
-const ROLLOUT_HELD = 'a rollout or a scale-down does not go on';
+const ROLLOUT_HELD = 'a rollout or a scale-down is blocked';
 const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 minutes: \`${formatRetryCommand({ namespace: 'NS', name: 'POD' })}\`.`;
 
 /** Explains a rollout that is held up by a denial with this reason. */
@@ -27,17 +27,17 @@ function explainHeldRollout(reason: string, cause: string): Explanations[string]
 export const FAILURE_REASONS: Explanations = {
   ClaimTerminating: [
     'the data of some members is lost when their pods end',
-    'The PersistentVolumeClaim that they keep it on is being deleted, is lost or is gone. Everything goes on answering until then. Other members are not let go meanwhile, as nobody can rely on these.',
+    "Their PersistentVolumeClaim is being deleted, is lost or is gone. They keep answering until their pods end, but don't count towards the quorum when another pod is to be deleted.",
     `Save a snapshot now, then replace these members (${STEPS_BELOW}).`,
   ],
   Suspended: [
     'nothing is protected, on purpose',
     'This etcd is being shut down (spec.suspend is true): each of its pods may be deleted.',
-    `Once it is to run again: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":false}}'\`.`,
+    `Before you start it again: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":false}}'\`.`,
   ],
   NamespaceNotLabelled: [
     'nothing is protected',
-    'The namespace lacks the label, so the API server does not call the guard for it. The other columns still show how etcd is, and how many members it could spare.',
+    "The namespace lacks the label, so the API server does not call the guard for it. The other columns still show etcd's health, and how many members it could spare.",
     "Run the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
   ],
   WebhookNotRegistered: [
@@ -46,15 +46,15 @@ export const FAILURE_REASONS: Explanations = {
     'Restore it by an upgrade, even to the same version (docs/upgrading.md#upgrade).',
   ],
   NoSignOfEtcd: [
-    'nothing but evictions is judged',
+    'only evictions are judged',
     "These pods don't look like etcd, so the API server does not ask the guard before it deletes them.",
-    "Run the command in the condition's message, which gives them a label by which they are known: `kubectl describe etcdguard NAME -n NS`.",
+    "Run the command in the condition's message, which adds a label that marks them as etcd: `kubectl describe etcdguard NAME -n NS`.",
   ],
   Invalid: [
     'deletions of its pods are refused',
     'The spec is invalid, for example handOff: [Eviction] or a selector that no pod can match. It was written while no guard answered, or before this version: otherwise it is refused at once.',
     'Correct the field that the message names.',
-    'To name a user in handOff who is called like Evictions or Controllers, use one of their groups: group:NAME.',
+    'To list a user in handOff whose name resembles Evictions or Controllers, use one of their groups: group:NAME.',
   ],
   OverlapsAnotherGuard: [
     'deletions of the pods are refused',
@@ -73,12 +73,12 @@ export const FAILURE_REASONS: Explanations = {
   ],
   NotInForceConnectionRefused: [
     NOT_IN_FORCE,
-    'Nothing listens where the members are asked.',
+    'Nothing listens at the address and port that the guard connects to.',
     "Name etcd's client port in spec.members.port. A member that listens on 127.0.0.1 only can't be reached.",
   ],
   NotInForceNoAnswer: [
     NOT_IN_FORCE,
-    'Members do not answer in time, or are not to be found.',
+    "Members do not answer in time, or can't be found.",
     "Open the network from the namespace etcd-guard to etcd's client port: look at NetworkPolicies and service meshes.",
   ],
   NotInForceTLS: [
@@ -101,11 +101,11 @@ export const FAILURE_REASONS: Explanations = {
     NOT_IN_FORCE,
     'Members answer, but no quorum of them gives one member list and one leader.',
     'If each pod runs an etcd of its own, delete the EtcdGuard: there is no quorum to protect.',
-    'Else see whether etcd itself has a leader, and bring back the members that the message names.',
+    'Otherwise check whether etcd itself has a leader, and bring back the members that the message names.',
   ],
   CorruptAlarm: [
     'etcd refuses writes',
-    "etcd has found that the data of its members differs, and has raised a CORRUPT alarm. It stays until it is disarmed, also after its member was replaced. While it names no member, no voter's data may go, and leadership is not handed off.",
+    "etcd has found that the data of its members differs, and has raised a CORRUPT alarm. It stays until it is disarmed, also after its member was replaced. While the alarm names no member, no voter's data may be deleted, and leadership is not handed off.",
     'Find the member whose hash differs from the others: `etcdctl endpoint hashkv --cluster`. On etcd 3.6 the alarm may name a healthy follower.',
     `Remove that member, run \`etcdctl alarm disarm\`, then replace it: ${formatRepairLink('an-alarm-is-raised')}.`,
   ],
@@ -133,7 +133,7 @@ export const FAILURE_REASONS: Explanations = {
   ],
   NotAsked: [
     "deletions can't be judged",
-    "The guard can't log in to etcd: a Secret is missing, wrong, or may not be read. etcd itself may be well.",
+    "The guard can't log in to etcd: a Secret is missing, wrong, or may not be read. etcd itself may be healthy.",
     'Correct the Secret that the message names.',
     'The component deploy/webhook/components/secrets grants the right to read it.',
   ],
@@ -147,7 +147,7 @@ export const FAILURE_REASONS: Explanations = {
     "deletions can't be judged",
     'The pods belong to two clusters, each with a quorum. The message says which pod answers for which.',
     `If a member has lost its data and founded its own cluster, replace it: ${formatRepairLink('a-member-has-founded-its-own-cluster')}.`,
-    'If they are two etcds, narrow spec.selector to the pods of one.',
+    'If they are two separate clusters, narrow spec.selector to the pods of one.',
   ],
   NoLeader: [
     'the quorum is lost',
@@ -161,36 +161,36 @@ export const FAILURE_REASONS: Explanations = {
   ],
   ServiceMissing: [
     'clients may fail, and a member that restarts may not rejoin',
-    'The headless Service that gives the pods their DNS names does not exist: the serviceName of their StatefulSet, or their spec.subdomain. Open connections go on working, and the guard asks members at their IPs, so the other columns may look well.',
+    'The headless Service that gives the pods their DNS names does not exist: the serviceName of their StatefulSet, or their spec.subdomain. Open connections keep working, and the guard asks members at their IPs, so the other columns may look healthy.',
     'Apply the manifests of this etcd again. After a failed `helm uninstall`: `helm rollback RELEASE REVISION -n NS`, with the last revision of `helm history RELEASE -n NS`.',
     'If this etcd has never had that Service, create it with `clusterIP: None` and the selector of the pods.',
   ],
   NotAllVotersHealthy: [
-    'fewer may be deleted, or none',
+    'fewer pods may be deleted, or none',
     'A leader is confirmed, but not every voter is healthy.',
     'Check the members that the message names, with the cause for each.',
-    `Replace one that can't rejoin (${STEPS_BELOW}).`,
+    `Replace any member that can't rejoin (${STEPS_BELOW}).`,
   ],
   TooFewVoters: [
-    'none may be deleted',
+    'no pod may be deleted',
     'All voters are healthy, but there are only one or two: etcd stops as soon as one is lost. Perhaps the cluster has shrunk.',
     'Add members until there are three, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it. The message names pods that run no member.',
   ],
   VotersLost: [
-    'as many may be deleted as the expected voters can spare',
-    'All is healthy, but members were removed from etcd, and it has fewer voters than are expected: spec.members.voters, or as many as it once had and its StatefulSet still has replicas. A healthy one may go only if a quorum of the expected ones is left.',
+    'a quorum of the expected voters has to remain',
+    'All voters are healthy, but members were removed, so etcd has fewer voters than expected. The expected number is spec.members.voters, or the number it once had, up to the replicas of its StatefulSet. A healthy voter may be deleted only if a quorum of that number remains.',
     'Add the missing members, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it.',
-    'If there are to be fewer, lower the replicas of the StatefulSet, or spec.members.voters where that is set.',
+    'If you want fewer members, lower the replicas of the StatefulSet, or spec.members.voters if that is set.',
   ],
   LearnerNotInSync: [
-    'as many may be deleted as ever',
+    'deletions are judged as usual',
     'All voters are healthy, but a learner does not answer, or has not caught up with the leader. It has no vote until it is promoted, so the cluster has fewer voters than planned. That is normal for some minutes after it was added.',
     'If it lasts, check the learner that the message names: whether it runs, its log, and its peer URL in `etcdctl member list`.',
     'Once it has caught up, promote it: `etcdctl member promote` with its id from `etcdctl member list`.',
     'If it is not needed any more: `etcdctl member remove` with its id.',
   ],
   InjectionNotInstalled: [
-    'new pods are made as they are',
+    'nothing is injected into new pods',
     'The EtcdGuard has spec.inject, but the component injection is not installed. Protection does not depend on it.',
     'Set injection.enabled=true of the chart, or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: `kubectl rollout restart statefulset NAME -n NS`.',
   ],
@@ -210,9 +210,9 @@ const OTHER_REASONS: Explanations = {
   ],
   CertificatesNotChecked: [
     'accepted',
-    "The guard is valid, and takes any certificate of the members, as spec.members.tls.insecureSkipVerify says. A server that answers at a member's address can then lie about who leads.",
-    'Nothing where members sign for themselves (--auto-tls): there is no CA to check them by.',
-    'Else name the CA in spec.members.tls.ca and take insecureSkipVerify out.',
+    "The guard is valid, but accepts any certificate from the members, because spec.members.tls.insecureSkipVerify is set. A server that answers at a member's address can then lie about who leads.",
+    'Nothing, if the members use self-signed certificates (--auto-tls): there is no CA to verify them.',
+    'Otherwise name the CA in spec.members.tls.ca and remove insecureSkipVerify.',
   ],
   Accepted: [
     'all is well',
@@ -255,7 +255,7 @@ export const READINESS_GATE_REASONS: Explanations = {
     'Its member answers and follows the leader, but is spec.policy.maxRaftLag entries behind, or more. A rolling update waits for it.',
     `Wait, and watch LAG fall: \`${formatGuardCommand('status -A --watch')}\`.`,
     "If it does not fall, check the member's log, disk and network.",
-    'If it keeps catching up and falling behind, because much is written, raise spec.policy.maxRaftLag.',
+    'If it keeps catching up and falling behind, because of a high write load, raise spec.policy.maxRaftLag.',
   ],
   Learner: [
     POD_NOT_READY,
@@ -326,7 +326,7 @@ export const LOCK_CONDITION_REASONS: Explanations = {
   Expired: [
     'the lock has no effect',
     'Its spec.until has passed.',
-    'Delete it, or move spec.until.',
+    'Delete it, or extend spec.until.',
   ],
   NamespaceNotLabelled: [
     'the lock has no effect',
@@ -336,7 +336,7 @@ export const LOCK_CONDITION_REASONS: Explanations = {
   ResourceNotAsked: [
     'some of its resources are not locked',
     'The webhook for locks does not cover every resource that the lock names.',
-    "Name it in the chart's value exclusiveLocks.resources, or in a patch of your kustomization (docs/locks.md#more-kinds). Or take it out of spec.resources.",
+    "Name it in the chart's value exclusiveLocks.resources, or in a patch of your kustomization (docs/locks.md#more-kinds). Or remove it from spec.resources.",
   ],
   WebhookNotRegistered: [
     'no lock has an effect',
@@ -346,7 +346,7 @@ export const LOCK_CONDITION_REASONS: Explanations = {
   Warns: [
     'changes by others are allowed with a warning',
     'The lock is in force, and its enforcement is Warn.',
-    'Set spec.enforcement to Deny once no user is warned who should be allowed.',
+    'Set spec.enforcement to Deny once no legitimate user gets the warning.',
   ],
   Enforced: ['changes by others are refused', 'The lock is in force.'],
   NotCounted: [

@@ -13,7 +13,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   LeaderProtected: [
     [
       'POD leads etcd cluster NAME',
-      'All writes pass through this member. If the message goes on with "and can\'t be …", the quorum needs it as well: see QuorumAtRisk. If it says that leadership is not handed off, see CorruptAlarm.',
+      'All writes pass through this member. If the message continues with "and can\'t be …", the quorum needs it as well: see QuorumAtRisk. If it says that leadership is not handed off, see CorruptAlarm.',
       'Evict it, with the command in the message or by `kubectl drain`: leadership is moved first.',
       `Or move leadership yourself, then retry: \`${formatGuardCommand('handoff POD -n NS --yes')}\`.`,
     ],
@@ -41,14 +41,14 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     ],
     [
       '… MEMBER is down',
-      "Another member's container has ended, or its pod waits for a cordoned node.",
-      'Uncordon that node, or read why it ended: `kubectl logs MEMBER -n NS`.',
+      "Another member's container has exited, or its pod waits for a cordoned node.",
+      'Uncordon that node, or read why it exited: `kubectl logs MEMBER -n NS`.',
       `Only if the log says that it can't rejoin (its data is lost or broken, or it was removed), replace it (${STEPS_BELOW}).`,
     ],
     [
       '… MEMBER is not healthy',
       'Another member answers, but lags, has a CORRUPT alarm, disagrees with the others, or refuses the guard.',
-      `Lag passes by itself. For the rest: \`${formatGuardCommand('status -n NS')}\`.`,
+      `Lag resolves by itself. For the other causes: \`${formatGuardCommand('status -n NS')}\`.`,
     ],
     [
       '… no pod, and StatefulSet NAME … will make none',
@@ -63,7 +63,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     ],
     [
       '… StatefulSet NAME has updateStrategy Recreate',
-      'It makes no pod until all outdated ones are gone, and the quorum needs those.',
+      'It creates no pod until all outdated pods are gone, and the quorum needs those pods.',
       'Set its updateStrategy to RollingUpdate. Or, to stop etcd, set spec.suspend of its EtcdGuard until all pods are new.',
     ],
     [
@@ -98,7 +98,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     ],
     [
       '… StatefulSet NAME … would stop etcd cluster NAME',
-      'Or "would leave … too few voters". Scaling, renumbering or deleting it, or a new template with updateStrategy Recreate, would take more pods than etcd can spare.',
+      'Or "would leave … too few voters". Scaling, renumbering or deleting it, or a new template with updateStrategy Recreate, would remove more pods than etcd can spare.',
       'For fewer members, remove them from etcd first. To keep the pods of a StatefulSet that you delete, add --cascade=orphan. To replace them one at a time, set updateStrategy to RollingUpdate.',
       `To stop etcd, suspend its guard, then retry: \`kubectl patch etcdguard GUARD -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
     ],
@@ -114,19 +114,19 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   Unverifiable: [
     [
       "etcd-guard can't reach etcd cluster NAME",
-      'No member answers: etcd is down, or the guard asks the wrong way.',
+      "No member answers: etcd is down, or the guard's connection settings are wrong.",
       'See whether the pods run: `kubectl get pods -n NS`.',
       `If they do, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints.`,
     ],
     [
       '… worked before …',
       "Members reject the guard's certificate or login: the certificates have expired, or the authority or the password has changed.",
-      `Follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. If etcd has to restart, set spec.suspend of its EtcdGuard until it has.`,
+      `Follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. If etcd has to restart, set spec.suspend of its EtcdGuard until it has restarted.`,
       'A controller that was refused waits up to 17 minutes. The message has the command that makes it retry at once.',
     ],
     [
       "Can't tell whether etcd cluster NAME can spare POD",
-      "The message goes on with the cause: members disagree or can't serve a read, time ran out, a Secret is unusable, or the reservation could not be written.",
+      "The message then gives the cause: members disagree or can't serve a read, time ran out, a Secret is unusable, or the reservation could not be written.",
       `Retry in a few seconds. If it lasts, see what each member answers: \`${formatGuardCommand('status -n NS')}\`.`,
     ],
     [
@@ -145,15 +145,15 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   AmbiguousGuard: [
     [
       'POD is selected by N EtcdGuards',
-      'Their selectors overlap. Of a StatefulSet the message says "N EtcdGuards select its pods".',
+      'Their selectors overlap. For a StatefulSet the message says "N EtcdGuards select its pods".',
       'Change them so that only one matches, or delete the others.',
     ],
   ],
   DataInUse: [
     [
       'PersistentVolumeClaim CLAIM holds the data of POD',
-      'A member that comes back empty under its old id ends at once, or votes and can lose acknowledged writes.',
-      'If the message says that etcd needs this copy, or may, repair the other members first.',
+      'A member that comes back empty under its old id exits at once, or votes and can lose acknowledged writes.',
+      'If the message says that etcd needs or may need this copy, repair the other members first.',
       `If etcd is healthy, replace the member (${STEPS_BELOW}). The message has the commands filled in, if the pod shows how it starts.`,
       "If the message says that the guard can't talk to a member whose pod is Ready, check its certificate, the login and the network first.",
       'To remove the whole etcd, first set spec.suspend of its EtcdGuard. If it is scaled to 0 already, retry once its pods are gone.',
@@ -162,7 +162,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   Locked: [
     [
       'denied by ExclusiveLock NAME',
-      "The message has the lock's reason, and who may pass.",
+      "The message has the lock's reason, and who may make changes.",
       'Ask whoever set it: `kubectl get exclusivelocks -n NS`.',
     ],
   ],

@@ -29,7 +29,7 @@ export function explain({ reason }: ConfigOf<'explain'>, { out, err, terminal }:
   }
   const suggestions = findSimilarReasons(reason);
   const hint = suggestions.length === 0 ? '' : `; did you mean ${suggestions.join(' or ')}?`;
-  err(`etcd-guard: no reason is called '${reason}'${hint}\n`);
+  err(`etcd-guard: unknown reason '${reason}'${hint}\n`);
   err('Try: etcd-guard explain\n');
   return 2;
 }

@@ -20,17 +20,17 @@ function describeOverride(risk: string, object = 'pod POD'): string {
 const POD_DECISION_REASONS: Explanations<Reason> = {
   NotGuarded: [
     'allowed',
-    'No EtcdGuard in its namespace selects the pod, so it is not protected. Pods of Jobs are no members, and never protected.',
+    'No EtcdGuard in its namespace selects the pod, so it is not protected. Pods of Jobs are not members, and are never protected.',
     "If it is an etcd pod, look at the guard's spec.selector and the pod's labels: `kubectl get etcdguards -n NS -o yaml`, `kubectl get pod POD -n NS --show-labels`.",
   ],
   AlreadyGoing: [
     'allowed',
-    'The pod is being deleted already. Its last DELETE has to pass, or it would hang in Terminating. etcd was not asked.',
+    'The pod is being deleted already. The final DELETE must be allowed, or the pod would stay Terminating. etcd was not asked.',
     `Nothing. Wait for its replacement: \`${formatGuardCommand('wait POD -n NS --for=healthy')}\`.`,
   ],
   Suspended: [
     'allowed, with a warning and an Event',
-    'The EtcdGuard has spec.suspend: true, or it has policy.shutdown: Allow and the StatefulSet is deleted, scaled to 0 or recreates its pods (updateStrategy: Recreate): this etcd is being shut down on purpose, and each of its pods may go. etcd was not asked.',
+    'The EtcdGuard has spec.suspend: true, or it has policy.shutdown: Allow and the StatefulSet is deleted, scaled to 0 or recreates its pods (updateStrategy: Recreate): this etcd is being shut down on purpose, and any of its pods may be deleted. etcd was not asked.',
     'Nothing, if it is to be shut down.',
     `To protect it again: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":false}}'\`.`,
   ],
@@ -42,13 +42,13 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   PreconditionStale: [
     'allowed',
     'The request is for an earlier pod of that name: its uid precondition does not match. The API server refuses it itself.',
-    'Nothing. If it keeps coming, the client works with outdated data.',
+    'Nothing. If it keeps happening, the client is working with stale data.',
   ],
   BreakGlass: [
     'allowed, with a warning, an Event and a metric',
     'The pod has the annotation etcd-guard.io/break-glass with a reason, and that has not expired. etcd was not asked.',
     'If that was not intended, remove it: `kubectl annotate pod POD -n NS etcd-guard.io/break-glass-`.',
-    'Next time set an end: etcd-guard.io/break-glass-until takes a time such as 2030-01-31T12:00:00Z.',
+    'Next time set an expiry: etcd-guard.io/break-glass-until takes a time such as 2030-01-31T12:00:00Z.',
   ],
   ExemptCaller: [
     'allowed, with a warning and an Event',
@@ -68,12 +68,12 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   ],
   Unverifiable: [
     'refused (with policy.unknown Allow: allowed with a warning)',
-    "etcd can't be judged, and without evidence the guard refuses. With policy.unknown AllowUntilSeen it does so only once it has seen a quorum of this etcd. With policy.quorum Warn, an only member that hangs may go if its data outlives its pod.",
+    "etcd can't be judged, and without evidence the guard refuses. With policy.unknown AllowUntilSeen it does so only once it has seen a quorum of this etcd. With policy.quorum Warn, the hung member of a one-member etcd may be deleted if its data outlives its pod.",
     describeOverride('unchecked, etcd may stop'),
   ],
   NotAMember: [
     'allowed',
-    'The pod runs no member of the cluster: it answers as none, every member is known to run in another pod, or nothing in it hints at etcd and its EtcdGuard has never seen one.',
+    'The pod runs no member of the cluster: its etcd is not in the member list, every member is known to run in another pod, or it shows no sign of etcd and its EtcdGuard has never seen a quorum.',
     'If it should be a member, compare `etcdctl member list`, and read in its log why it never joined.',
   ],
   Learner: [
@@ -99,11 +99,13 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   QuorumAtRisk: [
     'refused (with policy.quorum Warn: allowed with a warning)',
     'Without this pod fewer healthy voters than the quorum would be left, and etcd would stop. A deleted pod stays a voter: the quorum does not get smaller.',
-    describeOverride('etcd may stop until the pod is back, and for good if its data goes with it'),
+    describeOverride(
+      'etcd may stop until the pod is back, and permanently if its data is lost with it',
+    ),
   ],
   Spared: [
     'allowed',
-    "A healthy follower, and a quorum of healthy voters has proven that it works without it. The deletion is recorded in the EtcdGuard, so that concurrent ones can't cost the quorum.",
+    "A healthy follower, and a quorum of healthy voters has proven that it works without it. The deletion is recorded in the EtcdGuard, so that concurrent deletions can't break the quorum.",
     'Nothing. Wait until it is healthy again before you delete the next one.',
   ],
 };
@@ -112,7 +114,7 @@ const OTHER_REASONS: Explanations = {
   BadRequest: [
     'refused',
     'A request to /validate was not a valid AdmissionReview, or its client was not accepted. It was answered with an error, and counted; no pod is affected.',
-    'Find the client: API servers send valid reviews. Health checks belong to /healthz on the other port.',
+    'Find the client: API servers send valid reviews. Send health checks to /healthz on the other port.',
   ],
   DataInUse: [
     'refused (PersistentVolumeClaim)',
@@ -142,27 +144,27 @@ const OTHER_REASONS: Explanations = {
   UnverifiableAllowed: [
     'allowed by policy (Event)',
     'etcd could not be judged, and policy.unknown is Allow or AllowUntilSeen: the deletion was allowed without a check. Or its only member hangs, and policy.quorum is Warn.',
-    `Look now: \`${formatGuardCommand('status -A')}\`. Set policy.unknown to Deny if that is not what you want.`,
+    `Check etcd now: \`${formatGuardCommand('status -A')}\`. Set policy.unknown to Deny if that is not what you want.`,
   ],
   QuorumAtRiskAllowed: [
     'allowed by policy (Event)',
     'The quorum needs the pod, but policy.quorum is Warn: the deletion was allowed.',
-    `Look now: \`${formatGuardCommand('status -A')}\`. Set policy.quorum to Enforce if that is not what you want.`,
+    `Check etcd now: \`${formatGuardCommand('status -A')}\`. Set policy.quorum to Enforce if that is not what you want.`,
   ],
   RolloutHeld: [
-    'a rollout or a scale-down does not go on (Event)',
+    'a rollout or a scale-down is blocked (Event)',
     'The StatefulSet has waited for over 30 s to delete its next pod, because the guard refuses that, or has refused it. The message has the cause.',
     'Remove the cause, then run the last command of the message, which makes the controller retry at once (docs/operating.md#a-rollout-is-held-up).',
   ],
   Locked: [
     'refused',
     'An ExclusiveLock covers the object, and the user is not among its exclusive actors. If several locks cover it, each has to allow the user.',
-    'Override (ends the lock for everybody): `kubectl delete exclusivelock LOCK -n NS`. If the lock refuses that, too, take the label etcd-guard.io/lock off the namespace meanwhile (docs/locks.md#removing-a-lock).',
+    'Override (ends the lock for everybody): `kubectl delete exclusivelock LOCK -n NS`. If the lock refuses that, too, temporarily remove the label etcd-guard.io/lock from the namespace (docs/locks.md#removing-a-lock).',
   ],
   LockedAllowed: [
     'allowed with a warning (Event)',
     'An ExclusiveLock covers the object, and the user is not among its exclusive actors, but its enforcement is Warn.',
-    'Set spec.enforcement to Deny once no user is warned who should be allowed.',
+    'Set spec.enforcement to Deny once no legitimate user gets the warning.',
   ],
   NotLocked: [
     'allowed',
@@ -180,8 +182,8 @@ const OTHER_REASONS: Explanations = {
   ],
   Warned: [
     'allowed, with a warning',
-    'The object is locked, and the user is no exclusive actor, but every lock that would refuse the change only warns.',
-    'Set spec.enforcement to Deny once no user is warned who should be allowed.',
+    'The object is locked, and the user is not an exclusive actor, but every lock that would refuse the change only warns.',
+    'Set spec.enforcement to Deny once no legitimate user gets the warning.',
   ],
 };
 

@@ -10,9 +10,9 @@ export const STEPS_BELOW = 'steps below';
 export const REPLACEMENT_STEPS: readonly string[] = [
   'If it leads, move leadership: `etcd-guard handoff POD -n NS --yes`.',
   'Remove the member: `etcdctl member remove ID`. Before that, `etcdctl member list` has its id and URL.',
-  'Delete its claim, which goes with the pod: `kubectl delete pvc CLAIM -n NS --wait=false`.',
-  "Add it under its old name and URL, unless the image's script does that, as Bitnami's: `etcdctl member add POD --peer-urls=URL`.",
-  'Have its next pod start with --initial-cluster-state=existing. Where variables set etcd up: `kubectl set env statefulset/NAME -n NS ETCD_INITIAL_CLUSTER_STATE=existing`.',
+  'Delete its claim, which is removed once the pod is gone: `kubectl delete pvc CLAIM -n NS --wait=false`.',
+  "Add it under its old name and URL, unless the image's script does that, as Bitnami's does: `etcdctl member add POD --peer-urls=URL`.",
+  'Have its next pod start with --initial-cluster-state=existing. If etcd is configured by environment variables: `kubectl set env statefulset/NAME -n NS ETCD_INITIAL_CLUSTER_STATE=existing`.',
   'Delete the pod: `kubectl delete pod POD -n NS`.',
   'Replace one member at a time, and wait until all are healthy in between.',
   `Snapshots, TLS, logins and other cases: ${formatRepairLink('replace-a-member-and-its-volume')}.`,

@@ -111,7 +111,7 @@ function listEffectiveGuards(
     .filter(({ pods }) => pods.some((pod) => podNames.has(pod.name)))
     .map(({ cluster }) => cluster.guard.name);
   const until = isAutoMade(named.object.metadata) ? '' : ' until it has seen a quorum';
-  const message = `EtcdGuard '${name}' does not apply${until}: its pods are guarded by ${others.join(', ')}. Give that to --guard`;
+  const message = `EtcdGuard '${name}' does not apply${until}: its pods are guarded by ${others.join(', ')}. Pass that name to --guard`;
   throw new CommandError([message], 4);
 }
 
@@ -126,7 +126,7 @@ async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedClust
     );
   }
   const advice = describeEtcdctlFallback(selectedCluster);
-  const suffix = advice === '' ? '' : ` What can be run meanwhile, ${advice}`;
+  const suffix = advice === '' ? '' : ` Meanwhile you can run this ${advice}`;
   const message = `${toObjectKey(cluster.guard)} can't be asked: ${cluster.failure}.${suffix}`;
   throw new CommandError([message], 3);
 }
@@ -151,7 +151,7 @@ async function refreshPlan(
     selectingCluster.guard.name !== name
   ) {
     const guardKey = toObjectKey(selectedCluster.cluster.guard);
-    const message = `${guardKey} is not the one EtcdGuard that selects ${from.pod}; nothing was moved`;
+    const message = `${guardKey} does not select ${from.pod}, or another EtcdGuard does too; nothing was moved`;
     throw new CommandError([message], 1);
   }
   const cluster = {
@@ -162,7 +162,7 @@ async function refreshPlan(
   if (plan.kind === 'move' && plan.from.id === from.id) {
     return { cluster, plan, leaderUid: target.uid };
   }
-  throw new CommandError(['another member leads by now; nothing was moved, try again'], 1);
+  throw new CommandError(['another member has become the leader; nothing was moved, try again'], 1);
 }
 
 async function confirm(

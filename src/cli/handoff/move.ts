@@ -45,7 +45,7 @@ export async function executeMove(options: MoveOptions): Promise<string> {
       await reservation.release();
     }
   }
-  throw new Error('the ledger of the guard changes all the time; try again');
+  throw new Error("the EtcdGuard's reservations keep changing; try again");
 }
 
 async function moveAndConfirm(
@@ -69,7 +69,7 @@ async function moveAndConfirm(
     if (failure !== null) throw failure;
     if (stop.aborted || performance.now() + POLL_INTERVAL_MS > deadline) {
       const detail = `no quorum has confirmed ${to.pod} yet; see etcd-guard status`;
-      throw new CommandError([`leadership may have been moved or not: ${detail}`], 1);
+      throw new CommandError([`leadership may or may not have moved: ${detail}`], 1);
     }
     await delay(POLL_INTERVAL_MS);
   }

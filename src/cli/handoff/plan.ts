@@ -87,7 +87,7 @@ function requireLeader(
   const leader = view.members.find(({ id }) => isLeader(view, id));
   const [pod] = leader?.pods ?? [];
   if (leader !== undefined && pod !== undefined) return { ...leader, pod };
-  throw buildNotMovedError(selectedCluster.cluster, 'the leader runs in no pod that is known');
+  throw buildNotMovedError(selectedCluster.cluster, "the leader's pod is not known");
 }
 
 function describeUnknownLeader(
@@ -181,7 +181,7 @@ export function describeManualSteps(selectedCluster: SelectedCluster): string {
   if (fallback !== '') return `Run this where its members can be reached, or ${fallback}`;
   const listCommand = `kubectl get pods -n ${cluster.guard.namespace}`;
   if (recordedMembers.length > 0 && !recordedMembers.some(({ health }) => health === 'Healthy')) {
-    return `Nor does the guard know of a healthy one: bring its members back first (${listCommand}, and their logs).`;
+    return `The EtcdGuard's status lists no healthy member either: bring the members back first (${listCommand}, and their logs).`;
   }
   return `Are its members running (${listCommand})? If so, run this where they can be reached, such as in a pod of the cluster.`;
 }
@@ -203,5 +203,5 @@ export function describeEtcdctlFallback({ cluster, object }: SelectedCluster): s
     leader,
     `move-leader ${quoteForShell(successor.id)}`,
   );
-  return `in the pod of the leader, as the guard has recorded it: ${command}, which is ${successor.pod ?? successor.id}.`;
+  return `in the pod of the last recorded leader: ${command}, which moves leadership to ${successor.pod ?? successor.id}.`;
 }

@@ -66,7 +66,9 @@ function parsePodCheck(args: Arguments) {
 
 function parseNodeCheck(args: Arguments) {
   if (args.has('guards')) {
-    args.problems.push('nodes are those of a cluster: leave out --guards, or name a pod');
+    args.problems.push(
+      'checking nodes needs a Kubernetes cluster: leave out --guards, or name a pod',
+    );
   }
   return {
     command: 'check-nodes' as const,

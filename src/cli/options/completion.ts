@@ -7,16 +7,16 @@ export const COMPLETION = {
   help: `Usage: etcd-guard completion bash|zsh|fish
 
 Prints a script that completes commands, options and their values, and the names of guards and pods,
-which are looked up where the options before them say.
+which are looked up in the cluster and namespace that the preceding options select.
 
 Examples:
-  # bash, for this shell; for all, in ~/.bashrc
+  # bash: for this shell; for every shell, add it to ~/.bashrc
   source <(etcd-guard completion bash)
 
-  # zsh: for this shell; for all, in ~/.zshrc behind compinit
+  # zsh: for this shell; for every shell, add it to ~/.zshrc after compinit
   source <(etcd-guard completion zsh)
 
-  # fish, for all
+  # fish: for every shell
   etcd-guard completion fish > ~/.config/fish/completions/etcd-guard.fish
 
   # kubectl 1.26 and newer: an executable file kubectl_complete-etcd_guard in the PATH

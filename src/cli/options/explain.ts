@@ -5,7 +5,7 @@ export const EXPLAIN = {
   help: `Usage: etcd-guard explain [REASON]
 
 Explains a reason from a refusal, an Event, a condition, a metric or the log, and what to do about
-it. Without REASON it lists all of them. Upper and lower case are the same.
+it. Without REASON it lists all of them. REASON is case-insensitive.
 
 Examples:
   etcd-guard explain QuorumAtRisk

@@ -10,7 +10,8 @@ import {
 /** The maximum `--timeout`. The webhook treats a hand-off that stays in the ledger much longer than this as abandoned. */
 const TIMEOUT_LIMIT = {
   ms: 30_000,
-  problem: '--timeout of a hand-off can be at most 30s: by then the guard would make it anew',
+  problem:
+    '--timeout of a hand-off can be at most 30s: after that the webhook may treat the hand-off as abandoned',
 };
 
 /** `etcd-guard handoff` */
@@ -37,11 +38,14 @@ known, 4 no such guard or pod, 130 by Ctrl-C.
 `,
   options: defineOptions({
     ...GUARDS_OPTIONS,
-    '--guard NAME': ['which EtcdGuard, where the namespace has several', { completes: 'guards' }],
-    '--to POD': ['instead of the best follower', { completes: 'pods' }],
+    '--guard NAME': ['the EtcdGuard to use, if the namespace has several', { completes: 'guards' }],
+    '--to POD': ['the new leader (default: the best follower)', { completes: 'pods' }],
     '-y, --yes': 'do not ask for confirmation; required without a terminal',
     '--dry-run': 'print what would be moved, and where',
-    '--timeout DURATION': ['of the move and its confirmation, at most 30s', { default: '10s' }],
+    '--timeout DURATION': [
+      'time limit for the move and its confirmation, at most 30s',
+      { default: '10s' },
+    ],
   }),
   positional: { completes: 'pods' },
   parse(args) {

@@ -12,10 +12,10 @@ export const INIT = {
 
 Finds the etcd clusters that run in a namespace, whatever installed them, and prints what protects
 them: an EtcdGuard each, the right to read the Secrets that it names, and the namespace's label.
-What was found stands on stderr, and why an etcd gets none. Nothing is changed until you apply it.
+It reports on stderr what it found, and why it skips an etcd. Nothing changes until you apply it.
 
-NAME is that of an etcd, of what owns its pods, or of a pod; without one all are printed.
-That of the control plane is control-plane; it is looked for with -A and -n kube-system.
+NAME is the name of an etcd, of its pods' owner, or of a pod. Without NAME, all are printed.
+The control plane's etcd is named control-plane, and is found with -A or -n kube-system.
 
 OPTIONS
 
@@ -23,7 +23,7 @@ Examples:
   # Protect every etcd of the cluster
   etcd-guard init -A | kubectl apply -f -
 
-  # Look first at what that would change
+  # Preview what that would change
   etcd-guard init -n shop | kubectl diff -f -
 
 Exit codes: 0, 2 wrong usage, 3 the API server can't be asked, 4 no etcd that can be protected.

@@ -23,12 +23,15 @@ export type Via = (typeof VIA_CHOICES)[number];
 export const CLUSTER_OPTIONS = {
   '--kubeconfig FILE':
     "which cluster; without it `KUBECONFIG`, `~/.kube/config`, or the pod's own service account",
-  '--context NAME': "instead of the kubeconfig's current one",
-  '-n, --namespace NS': '(default: that of the context, or else default)',
+  '--context NAME': 'the kubeconfig context to use instead of the current one',
+  '-n, --namespace NS': "(default: the context's namespace, else default)",
 };
 
 export const GUARDS_OPTIONS = {
-  '--guards FILE': ['no cluster, but the EtcdGuard documents in FILE', { repeatable: true }],
+  '--guards FILE': [
+    'read EtcdGuard documents from FILE instead of a cluster',
+    { repeatable: true },
+  ],
   ...CLUSTER_OPTIONS,
 } satisfies OptionDescriptions;
 
@@ -59,7 +62,7 @@ export function parseGuardsConfig(args: Arguments): GuardsConfig {
   if (files.length === 0) return parseKubernetesConfig(args);
   for (const name of ['kubeconfig', 'context', 'via']) {
     if (args.getValues(name).length > 0) {
-      args.problems.push(`--guards and --${name} exclude each other`);
+      args.problems.push(`--guards and --${name} can't be used together`);
     }
   }
   return { kind: 'files', files };
@@ -90,7 +93,7 @@ export function parseNamespaceScope(args: Arguments) {
   const namespace = parseNamespace(args);
   const allNamespaces = args.has('all-namespaces');
   if (allNamespaces && namespace !== null) {
-    args.problems.push('--namespace and --all-namespaces exclude each other');
+    args.problems.push("--namespace and --all-namespaces can't be used together");
   }
   return { namespace, allNamespaces };
 }
@@ -110,7 +113,7 @@ export const NODE_PREFIX = /^(nodes?|no)\//;
 export function parseNodeName(argument: string, { problems }: Arguments): string {
   const name = argument.replace(NODE_PREFIX, '');
   if (name === argument)
-    problems.push(`'${argument}' is no node: write node/${argument}, or check it alone`);
+    problems.push(`'${argument}' is not a node: write node/${argument}, or check it alone`);
   else if (!OBJECT_NAME.test(name)) problems.push(`'${name}' is not the name of a node`);
   return name;
 }

@@ -23,7 +23,7 @@ status page over plain HTTP. Prints {"msg":"listening",...} once both are up.
 OPTIONS
 
 Examples:
-  # Guards from a file, on any free ports of this machine; makes itself a certificate
+  # Guards from a file, on any free ports of this machine; generates its own certificate
   etcd-guard serve --guards guards.yaml --listen 127.0.0.1:0 --metrics-listen 127.0.0.1:0
 
   # The guards of the cluster that the kubeconfig names
@@ -37,7 +37,7 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       { repeatable: true },
     ],
     '--kubeconfig FILE':
-      "which cluster; without it `KUBECONFIG`, the pod's own service account, or `~/.kube/config`. Run by hand it may take over the EtcdGuards' status and write its own view",
+      "which cluster; without it `KUBECONFIG`, the pod's own service account, or `~/.kube/config`. A process started by hand may take over writing the EtcdGuards' status",
     '--listen HOST:PORT': ['HTTPS; port 0: any free one', { default: '0.0.0.0:8443' }],
     '--metrics-listen HOST:PORT': [
       '[metrics](metrics.md), health and status page, over plain HTTP',
@@ -49,33 +49,36 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
     ],
     '--tls-cert FILE':
       'certificate in PEM, reloaded when it changes; without it etcd-guard [makes its own](certificates.md): kept in a Secret, renewed in time, and written to the caBundle of its webhooks; with `--guards` in memory only',
-    '--tls-key FILE': 'its key, likewise',
+    '--tls-key FILE': 'its private key, also reloaded',
     '--certificate-secret NAME': [
-      'holds its own certificate, for all replicas',
+      'the Secret for the generated certificate, shared by all replicas',
       { default: 'etcd-guard-tls' },
     ],
     '--webhook-configuration NAME': [
-      'gets the caBundle, in all webhooks except those that name another Service',
+      'the webhook configuration that gets the caBundle, except in webhooks that name another Service',
       { default: 'etcd-guard' },
     ],
     '--service NAME': [
-      'its own certificate is for NAME.NAMESPACE.svc, and for the hosts of webhooks with a URL',
+      'the generated certificate is for NAME.NAMESPACE.svc, and for the hosts of webhooks with a URL',
       { default: 'etcd-guard' },
     ],
     '-n, --namespace NS':
-      'of that Secret and Service (default: `POD_NAMESPACE`, that of the service account or kubeconfig, or etcd-guard); guards are looked for in all',
+      'namespace of that Secret and Service (default: `POD_NAMESPACE`, that of the service account or kubeconfig, or etcd-guard); EtcdGuards are read from all namespaces',
     '--client-ca FILE':
       'accept reviews only with a [client certificate](security.md#client-certificates-for-reviews) of this authority (PEM, reloaded when it changes); API servers must be set up to present one',
-    '--client-name NAME': ['and only with this common or DNS name', { repeatable: true }],
+    '--client-name NAME': [
+      'accept only client certificates with this common name or DNS name',
+      { repeatable: true },
+    ],
     '--metrics-tls-cert FILE':
       '[HTTPS on the metrics port](security.md#tls-and-a-token-for-the-metrics-port), reloaded when it changes',
-    '--metrics-tls-key FILE': 'its key, likewise',
+    '--metrics-tls-key FILE': 'its private key, also reloaded',
     '--metrics-token-file FILE':
       'require this bearer token (reloaded when it changes) for everything on the metrics port but `/healthz` and `/readyz`',
     '--control-plane-cert FILE':
-      "client certificate for the etcd of this node's [control plane](control-plane.md), read anew when it changes; for EtcdGuards with `members.tls.fromNode`",
-    '--control-plane-key FILE': 'its key, likewise',
-    '--control-plane-ca FILE': 'the CA of that etcd, likewise',
+      "client certificate for the etcd of this node's [control plane](control-plane.md), reloaded when it changes; for EtcdGuards with `members.tls.fromNode`",
+    '--control-plane-key FILE': 'its private key, also reloaded',
+    '--control-plane-ca FILE': 'the CA of that etcd, also reloaded',
     '--log-level LEVEL': [
       '[debug, info, warn or error](observability.md#logs)',
       { choices: LOG_LEVELS, default: 'info' },
@@ -85,11 +88,11 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       { choices: LOG_FORMATS },
     ],
     '--shutdown-delay DURATION': [
-      'how long it serves, unready, [after SIGTERM](upgrading.md#upgrade)',
+      'how long to keep serving, while not ready, [after SIGTERM](upgrading.md#upgrade)',
       { default: '5s' },
     ],
     '--exclusive-locks':
-      'answer for [ExclusiveLocks](locks.md) at `/lock` as well; in a cluster only, and turned on by deploy/webhook/components/exclusive-locks',
+      'also enforce [ExclusiveLocks](locks.md), at `/lock`; in a cluster only, and turned on by deploy/webhook/components/exclusive-locks',
     '--role-labels':
       "label members' pods etcd-guard.io/role: leader, follower or learner, for [policies](fallback-policy.md) that can't ask etcd; needs the right to patch pods",
     '--injection':
@@ -97,9 +100,9 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
     '--auto-protect':
       '[make an EtcdGuard](auto-protect.md) for each etcd that has none; needs the component auto-protect',
     '--auto-protect-secrets':
-      'it may [read all Secrets](security.md#auto-protect): find certificates and passwords there, and send no password to `members.addresses`; needs the component auto-protect-secrets',
+      'auto-protect may [read all Secrets](security.md#auto-protect) to find certificates and passwords; no password is then sent to `members.addresses`; needs the component auto-protect-secrets',
     '--auto-protect-limit NUMBER': [
-      'the most EtcdGuards that it makes in one namespace',
+      'the most EtcdGuards that auto-protect creates in one namespace',
       { default: '100' },
     ],
   }),
@@ -110,7 +113,7 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       name: CapabilityName | 'role-labels' | 'auto-protect' | 'auto-protect-secrets',
     ): boolean => {
       if (args.has(name) && guards.kind === 'files') {
-        args.problems.push(`--guards and --${name} exclude each other`);
+        args.problems.push(`--guards and --${name} can't be used together`);
       }
       return args.has(name);
     };
@@ -207,7 +210,7 @@ function parseOptionGroup(args: Arguments, names: readonly string[]): readonly s
   // An option given without a value has already been reported.
   if (values.length > 0 && !names.every((name) => args.has(name))) {
     const flags = names.map((name) => `--${name}`);
-    args.problems.push(`${flags.join(flags.length > 2 ? ', ' : ' and ')} go together`);
+    args.problems.push(`${flags.join(flags.length > 2 ? ', ' : ' and ')} must be used together`);
   }
   return [];
 }

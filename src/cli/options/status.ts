@@ -35,7 +35,7 @@ Exit codes: 0, 2 wrong usage, 3 a cluster can't be judged or reached, 4 no such 
     ...ALL_NAMESPACES,
     '-o, --output FORMAT': ['table, json, yaml or name', { choices: OUTPUTS, default: 'table' }],
     '-w, --watch':
-      'again every second, until interrupted. On a terminal the table is drawn in place, and a new leader is highlighted; elsewhere it is printed once, and then a line for each change (json and yaml: a document, one a second at most)',
+      'refresh every second, until interrupted. On a terminal the table is drawn in place, and a new leader is highlighted; elsewhere it is printed once, and then a line for each change (json and yaml: a document, one a second at most)',
     '--via WHO': [
       `auto: ask etcd; if no member answers from here, show what the guard has recorded
 direct: ask etcd only

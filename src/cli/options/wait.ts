@@ -25,10 +25,10 @@ Exit codes: 0 the condition holds, 1 timeout, 2 wrong usage, 130 by Ctrl-C.
     ...GUARDS_OPTIONS,
     '--for CONDITION': [
       `deletable: a delete would be allowed, and etcd could be judged
-healthy: its member is a healthy voter, by what etcd answers from here`,
+healthy: its member is a healthy voter, according to etcd, asked from here`,
       { choices: CONDITIONS },
     ],
-    '--timeout DURATION': ['0 looks once', { default: '30s' }],
+    '--timeout DURATION': ['how long to wait; 0 checks once', { default: '30s' }],
     '--via WHO': ['auto, direct or webhook, as for check; only for deletable', VIA_OPTION],
   }),
   positional: POD_ARGUMENT,

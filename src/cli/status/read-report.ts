@@ -179,7 +179,7 @@ async function checkPodViaWebhook(
   const undecided = { pod: name, decision: null, reason: null };
   try {
     const result = await dryRunViaApiServer(api, { pod, operation: 'delete' }, guard);
-    if (result === null) return { ...undecided, message: `${name} has just gone.` };
+    if (result === null) return { ...undecided, message: `${name} was just deleted.` };
     return toPodReport({ pod: name, ...overrideIfUnprotected(result, name, protectionGap) });
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;

@@ -107,7 +107,7 @@ function describeUnreadableGuards(snapshots: readonly GuardSnapshot[]): string {
   const failures = snapshots.flatMap(({ cluster: { guard, pods, failure } }) =>
     pods.length === 0 && failure !== undefined ? [`${guard.name}: ${failure}`] : [],
   );
-  return failures.length === 0 ? '' : `, as far as can be told (${failures.join('; ')})`;
+  return failures.length === 0 ? '' : `, as far as is known (${failures.join('; ')})`;
 }
 
 async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promise<WaitState> {
@@ -125,7 +125,7 @@ async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promi
   if (member.health !== 'Healthy') {
     return notReached(`${pod} is ${member.health.toLowerCase()} (${member.unhealthyReason})`);
   }
-  const counts = `${view.healthyVoters}/${view.voters} voters are`;
+  const counts = `${view.healthyVoters}/${view.voters} voters are healthy`;
   return { reached: true, message: `${pod} is healthy; ${counts}` };
 }
 

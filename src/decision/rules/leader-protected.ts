@@ -42,7 +42,7 @@ import { applyUnknownPolicy } from './unverifiable.ts';
 export const leader: Rule = {
   id: 'leader',
   reason: 'LeaderProtected',
-  description: 'its member is the confirmed leader, answering us or not, reserved or not',
+  description: 'its member is the confirmed leader, even if it is silent or reserved',
   applies: isConfirmedLeader,
   outcome: handOffOrDeny,
 };
@@ -58,7 +58,7 @@ export const handOffTarget: Rule = {
 export const namesItselfLeader: Rule = {
   id: 'names-itself-leader',
   reason: 'LeaderProtected',
-  description: 'it names itself leader, and the proof does not stand for another',
+  description: 'its member names itself leader, and no proof confirms another leader',
   applies: (context) => {
     if (context.member?.namesItselfLeader !== true) return false;
     // The member may have just won an election. Protect it unless a proof shows that another member leads.

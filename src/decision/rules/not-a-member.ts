@@ -11,7 +11,7 @@ export const noSignOfEtcd: Rule = {
   id: 'no-sign-of-etcd',
   reason: 'NotAMember',
   description:
-    'nothing in it hints at etcd, no pod of its guard answers, and the guard has never seen a quorum',
+    'it shows no sign of etcd, no pod of its guard answers, and the guard has never seen a quorum',
   applies: (context) => {
     const { target, obstacle, answers } = context.situation;
     // If the members run on the nodes, the guard selects stand-in pods, which never show any sign of etcd.
@@ -28,7 +28,7 @@ export const noSignOfEtcd: Rule = {
 export const rule: Rule = {
   id: 'not-a-member',
   reason: 'NotAMember',
-  description: 'it answers as no member, or all members are known to be other pods',
+  description: 'it answers as a non-member, or all members are known to run in other pods',
   applies: ({ view, memberId }) => view?.memberListState === 'agreed' && memberId === null,
   outcome: () => allow('NotAMember', { reserve: 'no' }),
 };

@@ -33,7 +33,7 @@ export const onlyVoterWarned: Rule = {
   id: 'only-voter-warned',
   reason: 'QuorumAtRisk',
   description:
-    'it is the only voter, so that no other could lead or prove anything, and the policy is to warn',
+    'it is the only voter, so no other member could lead or give a proof, and the policy is to warn',
   applies: (context) => isOnlyVoter(context) && acceptsDowntime(context),
   outcome: () => allow('QuorumAtRisk', { reserve: 'ifPossible' }),
 };
@@ -42,7 +42,7 @@ export const laggingVotersNeedProof: Rule = {
   id: 'lag-unproven',
   reason: 'QuorumAtRisk',
   description:
-    'only lag keeps the quorum from being spared; a linearizable read tells whether it is real',
+    'enough voters would remain if the lagging ones counted; a linearizable read tells whether they have caught up',
   applies: (context) => (dependsOnLaggingVoters(context) ? buildProofStep(context) : false),
   outcome: () => deny('QuorumAtRisk'),
 };
@@ -58,7 +58,8 @@ export const tooFewVoters: Rule = {
 export const reservationUnused: Rule = {
   id: 'reservation-unused',
   reason: 'QuorumAtRisk',
-  description: 'it was allowed more than a minute ago and has not gone; the slot has to come free',
+  description:
+    'its deletion was allowed more than a minute ago and did not happen; the reservation has to expire first',
   applies: hasStaleReservation,
   outcome: () => deny('QuorumAtRisk'),
 };

@@ -13,7 +13,7 @@ import { deny, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'quorum-lost',
   reason: 'QuorumLost',
-  description: 'some voter answers, and all that answer name no leader',
+  description: 'voters answer, but none reports a leader',
   applies: ({ view }) => view?.leader.kind === 'leaderless',
   outcome: () => deny('QuorumLost'),
 };

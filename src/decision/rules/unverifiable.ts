@@ -82,7 +82,7 @@ function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): bo
 export const noAgreedMemberList: Rule = {
   id: 'no-list',
   reason: 'Unverifiable',
-  description: 'no member list, or more than one, is given by a quorum of its own voters',
+  description: 'no member list is confirmed by a quorum of its own voters, or more than one is',
   applies: (context) =>
     evaluateAfterQuery(
       context,
@@ -110,7 +110,7 @@ export const leaderUnclear: Rule = {
 export const obstacle: Rule = {
   id: 'obstacle',
   reason: 'Unverifiable',
-  description: 'out of time, or no ledger, where an allow needs both',
+  description: 'out of time, or no ledger, and allowing the deletion needs both',
   applies: ({ situation }) => situation.obstacle !== null,
   outcome: applyUnknownPolicy,
 };
@@ -118,7 +118,7 @@ export const obstacle: Rule = {
 export const unproven: Rule = {
   id: 'unproven',
   reason: 'Unverifiable',
-  description: 'an allow of a voter needs proof, and there is none',
+  description: 'deleting a voter needs a proof, and there is none',
   applies: (context) => {
     const hasVoterToProve =
       context.remainingHealthyVoters.length + context.laggingVoters.length > 0;

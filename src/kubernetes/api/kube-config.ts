@@ -133,7 +133,7 @@ async function readKubeconfig({
   const kubeconfigs = await Promise.all(files.map((file) => readFile(file, files.length > 1)));
   const parsed = kubeconfigs.filter((item) => item !== null);
   if (parsed.length === 0)
-    throw buildKubeconfigError(location, `none of these files is there; ${KUBECONFIG_HINT}`);
+    throw buildKubeconfigError(location, `none of these files exists; ${KUBECONFIG_HINT}`);
   const { context } = selectContext(parsed, requestedName, location);
   const clusters = parsed.flatMap((item) => item.clusters ?? []);
   const users = parsed.flatMap((item) => item.users ?? []);
@@ -163,7 +163,7 @@ function getEntry<E extends { readonly name: string }>(
 function checkUrls({ server, 'proxy-url': proxy }: Cluster, location: string): void {
   if (!URL.canParse(server)) throw buildKubeconfigError(location, 'its server is not a URL');
   if (!proxy || isProxyUrl(proxy)) return;
-  const why = 'its proxy-url is no URL that begins with http://, https:// or socks5://';
+  const why = 'its proxy-url is not a URL that begins with http://, https:// or socks5://';
   throw buildKubeconfigError(location, why);
 }
 
@@ -253,7 +253,7 @@ async function readFile(file: string, mayBeMissing: boolean): Promise<Kubeconfig
   const result = buildFileSchema(dirname(resolve(file))).safeParse(parseYaml(file, text));
   if (result.success) return result.data;
   const path = result.error.issues[0]?.path.join('.') ?? '';
-  const why = path === '' ? 'it is no kubeconfig' : `${path} is missing or malformed`;
+  const why = path === '' ? 'it is not a kubeconfig' : `${path} is missing or malformed`;
   throw buildKubeconfigError(file, appendLikelyCause(why, text));
 }
 

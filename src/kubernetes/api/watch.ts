@@ -144,7 +144,7 @@ export class Watch<T extends KubernetesObject> {
     if (response === null) return;
     const limitMs = seconds * 1_000 + timing.overdueMs;
     const overdueTimer = setTimeout(() => {
-      const message = `the API server neither went on with a watch nor ended it within ${Math.ceil(limitMs / 1_000)} s`;
+      const message = `the API server did not end a watch within ${Math.ceil(limitMs / 1_000)} s`;
       response.destroy(new ApiError('timeout', message));
     }, limitMs);
     const removeListener = onAbort([this.#stopped], () => response.destroy());

@@ -78,7 +78,7 @@ export async function readSources(
       .filter((reference) => getObjectId(reference) === getObjectId(source))
       .map(({ key }) => key);
     throw new SettingsError(
-      `${source.displayName} does not exist; it is to have ${formatKeys(keys)}`,
+      `${source.displayName} does not exist; it must have ${formatKeys(keys)}`,
     );
   };
   const find = (source: Source): Buffer | null => getContent(getObject(source), source);
@@ -161,7 +161,7 @@ export function createNodeFilesReader({ caFile, certFile, keyFile }: NodeFiles):
 /** The reader for CLI commands, and for a webhook that has no access to the node's files. Always rejects. */
 export function rejectNodeFiles(): Promise<never> {
   const message =
-    'only a guard that runs on the control plane has them (the component control-plane); commands ask it with --via=webhook';
+    'only a guard that runs on the control plane has them (the component control-plane); use --via=webhook to ask that guard';
   return Promise.reject(new ApiError('invalid', message));
 }
 
@@ -170,9 +170,9 @@ export function rejectNodeFiles(): Promise<never> {
  * Kubernetes distribution keeps the certificates.
  */
 const LIKELY_CAUSES: Readonly<Record<string, string>> = {
-  ENOENT:
-    "etcd's certificates are in another folder of the node than the guard's Deployment mounts",
-  EACCES: "it is not root's, or SELinux keeps the guard from it (its pod needs the type spc_t)",
+  ENOENT: "etcd's certificates are not in the node directory that the guard's Deployment mounts",
+  EACCES:
+    'the file is not owned by root, or SELinux denies the guard access (its pod needs the type spc_t)',
 };
 
 /**

@@ -31,7 +31,7 @@ export function findNodeCertificateProblem({
   spec,
 }: Pick<EtcdGuard, 'namespace' | 'spec'>): string | null {
   return spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE
-    ? `spec.members.tls.fromNode is for EtcdGuards of the namespace ${CONTROL_PLANE_NAMESPACE} alone`
+    ? `spec.members.tls.fromNode is only for EtcdGuards in the namespace ${CONTROL_PLANE_NAMESPACE}`
     : null;
 }
 
@@ -171,7 +171,7 @@ function getSourceReferences(
 }
 
 function toNodeFileSource(key: string): Source {
-  const displayName = 'what the node has for its etcd (spec.members.tls.fromNode)';
+  const displayName = "the node's etcd certificate set (spec.members.tls.fromNode)";
   return { kind: 'NodeFiles', name: 'node', key, displayName };
 }
 
@@ -235,9 +235,9 @@ function checkTls(tls: TlsSettings, references: SourceReferences): void {
 
 /** Plain explanations of OpenSSL's error messages. */
 const OPENSSL_EXPLANATIONS: readonly (readonly [pattern: RegExp, explanation: string])[] = [
-  [/no start line|DECODER routines::unsupported/i, 'it holds none in PEM (-----BEGIN …)'],
+  [/no start line|DECODER routines::unsupported/i, 'it contains no PEM data (-----BEGIN …)'],
   [
     /key values mismatch|key type mismatch/i,
-    'it is not the key of the client certificate: put a pair there',
+    'it is not the key of the client certificate: store a matching pair',
   ],
 ];

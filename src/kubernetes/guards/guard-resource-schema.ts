@@ -41,7 +41,7 @@ const tls = z
     serverName: z
       .string()
       .max(253)
-      .regex(/^([-.a-zA-Z0-9]|\{pod\})+$/, 'must be a host name; {pod} may stand in it')
+      .regex(/^([-.a-zA-Z0-9]|\{pod\})+$/, 'must be a host name; it may contain {pod}')
       .optional(),
   })
   .refine(
@@ -84,7 +84,7 @@ const auth = z
       .string()
       .min(1)
       .max(512)
-      .regex(/^\S(.*\S)?$/, 'must not begin or end with a blank')
+      .regex(/^\S(.*\S)?$/, 'must not begin or end with whitespace')
       .optional(),
     password: keyReference.optional(),
   })
@@ -135,7 +135,7 @@ const mountPath = z
   .max(512)
   .regex(
     /^(\/([^/:.][^/:]*|\.[^/:.][^/:]*|\.\.[^/:]+))+$/,
-    'must be an absolute path without colons, dots alone and a slash at its end',
+    'must be an absolute path without colons, . or .. segments, or a trailing slash',
   );
 
 const inject = z.strictObject({
@@ -152,7 +152,7 @@ const inject = z.strictObject({
       const paths = files.map((file) => file.mountPath);
       const duplicateIndex = paths.findIndex((path, index) => paths.indexOf(path) !== index);
       if (duplicateIndex === -1) return;
-      const message = 'must not be that of another file';
+      const message = 'must differ from the mountPath of every other file';
       context.addIssue({ code: 'custom', path: [duplicateIndex, 'mountPath'], message });
     })
     .default([]),
@@ -218,7 +218,7 @@ export const STATUS_COLUMNS: readonly {
   readonly description: string;
 }[] = [
   { title: 'Leader', field: 'leader', description: 'The pod whose member leads.' },
-  { title: 'Healthy', field: 'health', description: 'Healthy voters of all voters.' },
+  { title: 'Healthy', field: 'health', description: 'Healthy voters out of all voters.' },
   { title: 'Quorum', field: 'quorum', description: 'How many healthy voters the cluster needs.' },
   {
     title: 'Disruptions Allowed',

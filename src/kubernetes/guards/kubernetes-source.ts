@@ -282,7 +282,7 @@ type AdviceByCode = Partial<Readonly<Record<ApiError['code'], string>>>;
 const DEFAULT_ADVICE: AdviceByCode = {
   forbidden: 'give etcd-guard that permission and retry.',
   'not-found':
-    'install the CustomResourceDefinition, or delete the webhook configuration if etcd-guard is to go.',
+    'install the CustomResourceDefinition, or delete the webhook configuration if you are removing etcd-guard.',
 };
 
 /**

@@ -229,7 +229,7 @@ export function describeExcludedNamespace(
   consequence: string,
 ): string {
   if (unmet.length === 0 || unmet.some(({ key }) => key === NAME_LABEL)) {
-    return `namespace ${name} is left out by the webhook's namespaceSelector, ${consequence}`;
+    return `namespace ${name} is excluded by the webhook's namespaceSelector, ${consequence}`;
   }
   const missing = unmet.filter(isPositive);
   const labelsToRemove = unmet
@@ -239,7 +239,7 @@ export function describeExcludedNamespace(
   const problem =
     labelsToAdd.length > 0
       ? `is not labelled ${labelsToAdd.join(', ')}`
-      : `is left out because of its label ${labelsToRemove.join(', ')}`;
+      : `is excluded because of its label ${labelsToRemove.join(', ')}`;
   const overwrite = missing.some(({ key }) => Object.hasOwn(labels, key));
   const command = [
     `kubectl label namespace ${name}`,

@@ -26,7 +26,7 @@ export const labelKey = z
   .max(317)
   .regex(
     /^(([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$/,
-    'must be a label key: letters, digits, -, _ and ., at most 63; before them may stand a DNS subdomain and /',
+    'must be a label key: letters, digits, -, _ and ., at most 63; optionally prefixed by a DNS subdomain and /',
   )
   .refine((key) => key.indexOf('/') <= 253, 'must have at most 253 characters before its /');
 
@@ -67,7 +67,7 @@ export function requireSatisfiable(kind: 'pod' | 'object') {
   return (selector: LabelSelector, context: z.RefinementCtx): void => {
     const key = findContradictoryKey(selector);
     if (key === null) return;
-    const message = `no ${kind} can meet all that it asks of the label ${key}`;
+    const message = `no ${kind} can meet all of its requirements for the label ${key}`;
     context.addIssue({ code: 'custom', message, input: selector });
   };
 }
@@ -87,17 +87,17 @@ const caller = z
   .string()
   .min(1, { abort: true })
   .max(512)
-  .regex(/^\S(.*\S)?$/, 'must not begin or end with a blank')
+  .regex(/^\S(.*\S)?$/, 'must not begin or end with whitespace')
   .refine((entry) => !/^group:(\s|$)/.test(entry), 'needs the name of a group right after group:');
 
 const handOffEntry = caller.refine(
   (entry) => CALLER_KEYWORDS.has(entry) || !KEYWORD_MISSPELLING.test(entry),
-  'is no user: the words are Evictions and Controllers',
+  'looks like a misspelled keyword: write Evictions or Controllers',
 );
 
 const exemptEntry = caller.refine(
   (entry) => !KEYWORD_MISSPELLING.test(entry),
-  'is no user: callers are exempt by name, or by group:NAME',
+  'is not a user: exempt callers by user name, or by group:NAME',
 );
 
 /** `spec.policy` with its defaults, for both files and EtcdGuard objects. */

@@ -35,7 +35,9 @@ export function findProtectionGap(
     unprotectedPods.flatMap(({ owner }) => (owner === null ? [] : [`${owner.kind} ${owner.name}`])),
   );
   const templateAdvice =
-    owners.size === 0 ? '' : `, and label the template of ${[...owners].join(', ')} so`;
+    owners.size === 0
+      ? ''
+      : `, and add the same label to the pod template of ${[...owners].join(', ')}`;
   const message = `${names.join(', ')} don't look like etcd, so the API server does not ask the guard before it deletes them: kubectl label pod -n ${namespace.name} ${names.join(' ')} ${SUGGESTED_LABEL}${templateAdvice}`;
   return { reason: 'NoSignOfEtcd', message, pods: names };
 }

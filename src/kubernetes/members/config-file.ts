@@ -57,8 +57,8 @@ async function readConfigFile(
   const [source, ...others] = listFileSources(etcd.configFile ?? '', mounts);
   // If several sources of a projected volume have the file, the kubelet uses the last one. Each copy of the file may
   // name a different data directory, so don't guess.
-  if (others.length > 0) return new Error('several objects on its volume may have it');
-  if (source?.kind !== 'ConfigMap') return new Error('it is on no ConfigMap');
+  if (others.length > 0) return new Error('several sources of its volume may provide it');
+  if (source?.kind !== 'ConfigMap') return new Error('it is not mounted from a ConfigMap');
   const { name, key } = source;
   const object = await orApiError(readConfigMap(name));
   if (object instanceof ApiError) return object;
@@ -68,7 +68,7 @@ async function readConfigFile(
 
 /** Parses the paths in a config file. With a config file, etcd ignores flags and environment variables. */
 function parsePaths(text: string): Pick<EtcdOptions, 'dataDir' | 'walDir' | 'configFile'> | Error {
-  if (text.length > MAX_CONFIG_FILE_LENGTH) return new Error('it has more than 16 KiB');
+  if (text.length > MAX_CONFIG_FILE_LENGTH) return new Error('it is larger than 16 KiB');
   try {
     // Repeated keys are allowed because etcd accepts them and uses the last. The log level 'error' hides warnings;
     // 'silent' would also suppress parse errors, and a broken file would then yield the default paths.

@@ -124,7 +124,9 @@ function guessDataRetention(
   if (mount !== undefined) return getMountDataRetention(mount);
   // The data may be on any of the mounts, or on none.
   if (mounts.some(({ volume }) => volume.outlivesPod !== false)) {
-    return buildUnknownRetention('it names no data directory, and its image may have any');
+    return buildUnknownRetention(
+      "it names no data directory, and its image's default is not known",
+    );
   }
   return ON_NO_VOLUME;
 }
@@ -155,7 +157,7 @@ function getPathDataRetention(path: string, mounts: readonly Mount[]): DataReten
   );
   return others.every(({ kind }) => kind === retention.kind)
     ? retention
-    : buildUnknownRetention('its data directory depends on what its pod does not show');
+    : buildUnknownRetention('its data directory depends on values that its pod spec does not show');
 }
 
 /** Returns the mounts that a path may be on, several if part of it is unknown. `undefined` stands for no volume. */

@@ -79,10 +79,10 @@ function buildSecretFields(
 
 function parseAuthorities(pem: string, problems: string[]): readonly X509Certificate[] {
   const { certificates, hasOnlyCertificates } = parseCertificates(pem);
-  if (!hasOnlyCertificates) problems.push('ca.crt is not only PEM certificates');
+  if (!hasOnlyCertificates) problems.push('ca.crt contains something other than PEM certificates');
   const authorities = certificates.filter(({ ca }) => ca);
   if (authorities.length < certificates.length) {
-    problems.push('ca.crt holds a certificate that is not one of an authority');
+    problems.push('ca.crt holds a certificate that is not a CA certificate');
   }
   return authorities;
 }
@@ -94,7 +94,7 @@ function parseSigningKey(
 ): string | null {
   if (pem === '' || first === undefined) return null;
   if (isSigningKey(pem, first)) return pem;
-  problems.push('ca.key is not the ECDSA P-256 key of the first in ca.crt');
+  problems.push('ca.key is not the ECDSA P-256 key of the first certificate in ca.crt');
   return null;
 }
 

@@ -40,7 +40,7 @@ function findTransportProblems(getVariable: ReadVariable, endpoint: string | und
   // The message omits the URL, which may contain a password.
   if (endpoint !== undefined && !isHttp(getVariable(endpoint))) {
     problems.push(
-      `${endpoint} is no URL such as http://collector:4318: traces do not arrive there`,
+      `${endpoint} is not a URL such as http://collector:4318: traces do not arrive there`,
     );
   }
   const protocol =

@@ -74,7 +74,7 @@ export class ReviewRounds {
   async #runRound<T>(round: () => Promise<T>): Promise<T | null> {
     if (this.#isCutShort || this.#deadline.remainingMs() <= 0) return null;
     try {
-      return await withDeadline(this.#deadline, round(), 'etcd was not heard');
+      return await withDeadline(this.#deadline, round(), 'etcd did not answer');
     } catch (error) {
       if (error instanceof OutOfTimeError) return null;
       throw error;

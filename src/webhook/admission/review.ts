@@ -56,7 +56,7 @@ const MAX_END_DELAY_MS = 30_000;
 const POD_ENDS_TOO_LATE: Obstacle = {
   kind: 'Misconfigured',
   cause:
-    'this activeDeadlineSeconds ends it later, when nobody asks whether etcd needs it (evict it then instead)',
+    'this activeDeadlineSeconds would end the pod later, without a check (evict the pod at that time instead)',
 };
 
 /** Reviews the deletion, eviction or restart of one pod. Always ends by the deadline. */

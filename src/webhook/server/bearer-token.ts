@@ -15,7 +15,7 @@ export function loadBearerToken(file: string): Promise<ReloadableFiles<TokenChec
     if (!TOKEN.test(token)) {
       throw new ServerError(
         'token-invalid',
-        `${file} holds no bearer token: one line of at least 8 letters, digits and -._~+/ is wanted`,
+        `${file} holds no bearer token: expected one line of at least 8 letters, digits and -._~+/`,
       );
     }
     const expectedHash = sha256(token);

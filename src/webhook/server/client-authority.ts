@@ -20,7 +20,7 @@ export function loadClientAuthority(file: string): Promise<ReloadableFiles<strin
 
 const NO_CERTIFICATE: HttpRejection = {
   kind: 'Unauthenticated',
-  error: 'no client certificate was presented, and this server wants one (--client-ca)',
+  error: 'no client certificate was presented, and this server requires one (--client-ca)',
 };
 
 /** The result of checking a connection's client certificate. It can't change, as renegotiation is disabled. */
@@ -79,13 +79,13 @@ export class ClientAuthenticator {
     }
     return {
       kind: 'Forbidden',
-      error: 'the client certificate has none of the names that are let in (--client-name)',
+      error: 'the client certificate has none of the allowed names (--client-name)',
     };
   }
 }
 
 function buildNotAcceptedRejection(reason: string): HttpRejection {
-  const error = `the client certificate is not accepted (${reason}); --client-ca names who issues them`;
+  const error = `the client certificate is not accepted (${reason}); --client-ca names the trusted CA`;
   return { kind: 'Unauthenticated', error };
 }
 

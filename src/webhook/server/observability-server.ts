@@ -118,7 +118,7 @@ function renderIndexPage(version: string, unreadyReason: string | null): string 
 <dl>
 <dt><a href="metrics">/metrics</a></dt><dd>for Prometheus</dd>
 <dt><a href="readyz">/readyz</a></dt><dd>whether the webhook takes reviews</dd>
-<dt><a href="healthz">/healthz</a></dt><dd>whether this process lives</dd>
+<dt><a href="healthz">/healthz</a></dt><dd>whether this process is alive</dd>
 </dl>
 </body>
 </html>

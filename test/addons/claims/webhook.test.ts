@@ -282,7 +282,7 @@ describe('what goes without a question to etcd', () => {
     const { is, warnings } = await answerTo('data-etcd-2');
     expect(is).toBe('allowed');
     expect(warnings).toEqual([
-      'etcd-guard lets PersistentVolumeClaim data-etcd-2 go unchecked: its EtcdGuard is suspended (spec.suspend). The data of etcd-2 goes with it.',
+      'etcd-guard allows deleting PersistentVolumeClaim data-etcd-2 unchecked: its EtcdGuard is suspended (spec.suspend). The data of etcd-2 is lost with it.',
     ]);
   });
 
@@ -513,7 +513,7 @@ describe('a claim with a record', () => {
     api.put(setOf(0));
     expect(await answerTo('data-etcd-2')).toMatchObject({
       is: 'allowed',
-      warnings: [expect.stringContaining('The data of etcd-2 goes with it')],
+      warnings: [expect.stringContaining('The data of etcd-2 is lost with it')],
     });
   });
 

@@ -127,7 +127,7 @@ volumes:
     const { spec, notes } = connection(TWO_SECRETS, secrets);
     expect(spec).toMatchObject({ tls: { ca: secret('authority', 'tls.crt') } });
     expect(notes[0]).toBe(
-      'Secret authority has the private key of the CA, too, which the guard then may read: put the certificate alone into another Secret, and run init again',
+      "Secret authority also holds the CA's private key, which the guard could then read: put only the certificate into another Secret, and run init again",
     );
     const copied = connection(TWO_SECRETS, { ...secrets, other: { 'ca.crt': ca.cert } });
     expect(copied.spec).toMatchObject({ tls: { ca: secret('other', 'ca.crt') } });
@@ -245,7 +245,7 @@ describe('of an etcd that does not show its TLS, a guard has that of etcdctl', (
   it('and none where its files are in the image', () => {
     const env = 'env: [{name: ETCDCTL_CACERT, value: /image/ca.crt}]';
     expect(connection(`${LAUNCHER}    ${env}\n`, {}).incompleteReason).toContain(
-      'etcdctl in its pods reaches it by /image/ca.crt, and no Secret or ConfigMap has that',
+      'etcdctl in its pods connects with /image/ca.crt, which no Secret or ConfigMap holds',
     );
   });
 });
@@ -296,7 +296,7 @@ describe('of several client certificates', () => {
     const expired = await ca.issue({ commonName: 'old', notBefore, notAfter });
     const stranger = await (await CertificateAuthority.create()).issue({ commonName: 'stranger' });
     expect(await chosen({ old: pair(expired), stranger: pair(stranger) })).toBe(
-      'it asks for a client certificate, and no Secret of the namespace has one (the certificate in Secret server is for servers only, the certificate in Secret old expired on 2026-01-31): sign one with its CA, and store it by kubectl create secret tls',
+      'it asks for a client certificate, and no Secret of the namespace has one (the certificate in Secret server is for servers only, the certificate in Secret old expired on 2026-01-31): sign one with its CA, and store it with kubectl create secret tls',
     );
   });
 
@@ -384,7 +384,7 @@ volumes: [{name: auth, projected: {sources: [{secret: {name: auth}}]}}]`,
     const env = 'env: [{name: ETCD_ROOT_PASSWORD, value: hunter2}]';
     const { incompleteReason, spec } = connection(`${PLAIN_FLAGS}    ${env}\n`, {});
     expect(spec).toStrictEqual({});
-    expect(incompleteReason).toContain('stands in the pods themselves (ETCD_ROOT_PASSWORD)');
+    expect(incompleteReason).toContain('is written in the pod spec (ETCD_ROOT_PASSWORD)');
     expect(incompleteReason).not.toContain('hunter2');
   });
 });

@@ -102,7 +102,7 @@ describe('a document that would not do what it seems to', () => {
     (caller) => {
       const [problem] = problemsOf(guard({ policy: { handOff: [caller] } }));
       expect(problem).toBe(
-        `spec.policy.handOff[0]: is no user: the words are Evictions and Controllers (found "${caller}")`,
+        `spec.policy.handOff[0]: looks like a misspelled keyword: write Evictions or Controllers (found "${caller}")`,
       );
     },
   );
@@ -118,7 +118,7 @@ describe('a document that would not do what it seems to', () => {
     const twice = [{ key: 'app', operator: 'In', values: ['web'] }];
     const selector = { matchLabels: { app: 'etcd' }, matchExpressions: twice };
     expect(problemsOf(guard({ selector }))).toEqual([
-      'spec.selector: no pod can meet all that it asks of the label app',
+      'spec.selector: no pod can meet all of its requirements for the label app',
     ]);
   });
 });
@@ -194,7 +194,7 @@ describe('a problem', () => {
     [
       'a certificate without its key',
       guard({}, { tls: { certFile: 'a' } }),
-      ['spec.members.tls: certFile and keyFile go together'],
+      ['spec.members.tls: certFile and keyFile must be set together'],
     ],
     [
       'a user without a password',

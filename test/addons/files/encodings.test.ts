@@ -64,6 +64,6 @@ it('a password in another code page is not taken for another password', async ()
   await writeFile(join(directory, 'password'), Buffer.from('pässword', 'latin1'));
   const { problems = [] } = await loadGuardFiles([guards]);
   expect(problems.map(({ path, message }) => `${path}: ${message}`)).toEqual([
-    'spec.members.auth.passwordFile: the file is not in UTF-8: save it so',
+    'spec.members.auth.passwordFile: the file is not in UTF-8: save it as UTF-8',
   ]);
 });

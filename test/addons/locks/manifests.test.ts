@@ -53,7 +53,7 @@ describe('the component exclusive-locks', () => {
     expect(parseConfig(['serve'])).toMatchObject({ capabilities: [] });
     expect(parseConfig(['serve', '--guards=guards.yaml', value])).toMatchObject({
       command: 'invalid',
-      problems: ['--guards and --exclusive-locks exclude each other'],
+      problems: ["--guards and --exclusive-locks can't be used together"],
     });
   });
 

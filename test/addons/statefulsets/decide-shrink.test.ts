@@ -93,7 +93,7 @@ describe('fewer replicas', () => {
       /\nNext: for fewer members, remove them from etcd first: see docs\/repair.md#\S+\nIf you mean/,
     );
     expect(scaled('delete target=a voters=(a*,b,c) losing=(a)', 2).message).toContain(
-      '[1 of 3 voters would stay healthy besides a, whose data is about to go; it needs 2]',
+      '[1 of 3 voters would stay healthy besides a, whose data is about to be deleted; it needs 2]',
     );
     const deleted = scaled('delete target=a voters=(a*,b,c)', 0, { operation: 'delete' });
     expect(deleted.message).toMatch(
@@ -104,7 +104,7 @@ describe('fewer replicas', () => {
   it('is told of other ordinals in their words', () => {
     const moved = scaled('delete target=a voters=(a*,b,c)', 3, { firstOrdinals: [0, 3] });
     expect(moved.message).toMatch(
-      /^Changing the ordinals of StatefulSet etcd from 0-2 to 3-5 would stop .*\nNext: take one pod at a time, and remove its member from etcd first:.+\[0 of 3 /s,
+      /^Changing the ordinals of StatefulSet etcd from 0-2 to 3-5 would stop .*\nNext: scale down one pod at a time, and remove its member from etcd first:.+\[0 of 3 /s,
     );
   });
 
@@ -113,7 +113,9 @@ describe('fewer replicas', () => {
     expect(scaled(`delete target=a ${cluster}`, 0).kind).toBe('allow');
     const { kind, message } = scaled(`delete target=a ${cluster}`, 0, { deletesClaims: true });
     expect(kind).toBe('deny');
-    expect(message).toMatch(/\nThe claims of its pods would go with them \(persistentVolume/);
+    expect(message).toMatch(
+      /\nThe claims of its pods would be deleted with them \(persistentVolume/,
+    );
     expect(play(parse(`delete target=a ${cluster} claimGoes`))).toMatch(/^deny /);
     const unseen = 'voters=(a*,b,c) silent=(a,b,c) unknown=Allow';
     expect(scaled(`delete target=a ${unseen}`, 0, { deletesClaims: true }).kind).toBe('deny');

@@ -160,14 +160,12 @@ describe('what is no reason', () => {
     const { streams, out, err } = said();
     expect(explain({ command: 'explain', reason }, streams)).toBe(2);
     expect(out()).toBe('');
-    expect(err()).toBe(
-      `etcd-guard: no reason is called '${reason}';${hint}\nTry: etcd-guard explain\n`,
-    );
+    expect(err()).toBe(`etcd-guard: unknown reason '${reason}';${hint}\nTry: etcd-guard explain\n`);
   });
 
   it('may be near none', () => {
     const { streams, err } = said();
     expect(explain({ command: 'explain', reason: 'xyzzy' }, streams)).toBe(2);
-    expect(err()).toBe("etcd-guard: no reason is called 'xyzzy'\nTry: etcd-guard explain\n");
+    expect(err()).toBe("etcd-guard: unknown reason 'xyzzy'\nTry: etcd-guard explain\n");
   });
 });

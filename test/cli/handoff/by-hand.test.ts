@@ -17,7 +17,8 @@ const SILENT = { pod: 'etcd-0', id: 'a1', health: 'Unknown' };
 
 it('says what to run in the pod of the leader that the guard has recorded', () => {
   const one = found([LEADER, FOLLOWER]);
-  const command = 'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which is etcd-1.';
+  const command =
+    'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which moves leadership to etcd-1.';
   expect(describeManualSteps(one)).toMatch(
     /^Run this where its members can be reached, or in the pod of /,
   );
@@ -27,7 +28,7 @@ it('says what to run in the pod of the leader that the guard has recorded', () =
 
 it('says that the members have to come back where the guard reaches none either', () => {
   expect(describeManualSteps(found([SILENT]))).toBe(
-    'Nor does the guard know of a healthy one: bring its members back first (kubectl get pods -n default, and their logs).',
+    "The EtcdGuard's status lists no healthy member either: bring the members back first (kubectl get pods -n default, and their logs).",
   );
   expect(describeEtcdctlFallback(found([SILENT]))).toBe('');
 });

@@ -218,7 +218,7 @@ describe('whoever sits there', () => {
     expect(await run({ yes: false })).toEqual({
       code: 1,
       out: '',
-      err: 'etcd-guard: another member leads by now; nothing was moved, try again\n',
+      err: 'etcd-guard: another member has become the leader; nothing was moved, try again\n',
     });
     expect(etcd.moves).toEqual([]);
   });
@@ -258,7 +258,7 @@ describe('which guard is meant', () => {
     expect(await run({ guard: 'mine' })).toEqual({
       code: 4,
       out: '',
-      err: "etcd-guard: EtcdGuard 'mine' does not apply until it has seen a quorum: its pods are guarded by auto. Give that to --guard\n",
+      err: "etcd-guard: EtcdGuard 'mine' does not apply until it has seen a quorum: its pods are guarded by auto. Pass that name to --guard\n",
     });
   });
 
@@ -285,7 +285,7 @@ describe('which guard is meant', () => {
     expect(await run({ guard: 'main' })).toEqual({
       code: 1,
       out: '',
-      err: 'etcd-guard: default/main is not the one EtcdGuard that selects etcd-0; nothing was moved\n',
+      err: 'etcd-guard: default/main does not select etcd-0, or another EtcdGuard does too; nothing was moved\n',
     });
     expect(etcd.moves).toEqual([]);
   });
@@ -300,7 +300,8 @@ describe('a cluster', () => {
     ...one,
     object: { ...one.object, status: { members } },
   });
-  const way = 'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which is etcd-1.\n';
+  const way =
+    'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which moves leadership to etcd-1.\n';
 
   it('that can’t be asked is told with the reason, and with the way round it', async () => {
     const fault = 'Secret default/tls does not exist';
@@ -310,7 +311,7 @@ describe('a cluster', () => {
     const { code, err } = await run();
     expect(code).toBe(3);
     expect(err).toMatch(
-      /^etcd-guard: default\/etcd can't be asked: Secret default\/tls does not exist\. What can be run meanwhile, in the pod /,
+      /^etcd-guard: default\/etcd can't be asked: Secret default\/tls does not exist\. Meanwhile you can run this in the pod /,
     );
     expect(err.endsWith(way)).toBe(true);
   });
@@ -349,7 +350,7 @@ describe('a cluster', () => {
 
   it.each([
     ['fails', 'leadership was not moved: '],
-    ['ignores', 'leadership may have been moved or not: no quorum has confirmed etcd-1 yet'],
+    ['ignores', 'leadership may or may not have moved: no quorum has confirmed etcd-1 yet'],
   ] as const)('whose leader %s says what is known', async (whenMoved, words) => {
     const etcd = new FakeEtcd(PODS);
     etcd.whenMoved = whenMoved;

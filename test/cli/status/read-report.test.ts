@@ -118,7 +118,7 @@ describe('the status of many guards', () => {
     const looking = look('webhook');
     expect(await answeredIn(20)).toEqual([8, 8, 4]);
     const [shown] = await looking;
-    const gone = { decision: null, message: expect.stringContaining('has just gone') };
+    const gone = { decision: null, message: expect.stringContaining('was just deleted') };
     expect(shown?.item.pods).toEqual(pods.map(() => expect.objectContaining(gone)));
   });
 });

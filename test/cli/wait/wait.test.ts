@@ -31,7 +31,7 @@ describe('waiting for a healthy member', () => {
     if (second !== undefined) second.running = true;
     expect(await checkPodHealth(clusters, 'etcd-1')).toEqual({
       reached: true,
-      message: 'etcd-1 is healthy; 3/3 voters are',
+      message: 'etcd-1 is healthy; 3/3 voters are healthy',
     });
   });
 
@@ -59,7 +59,7 @@ describe('waiting for a healthy member', () => {
     expect(await checkPodHealth(clusters, 'etcd-1')).toEqual({
       reached: false,
       message:
-        "no guard in namespace default has a pod etcd-1 now, as far as can be told (etcd: its pods can't be read: forbidden)",
+        "no guard in namespace default has a pod etcd-1 now, as far as is known (etcd: its pods can't be read: forbidden)",
     });
   });
 });

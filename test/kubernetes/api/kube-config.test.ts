@@ -134,7 +134,7 @@ describe('a kubeconfig', () => {
       'clusters:\n- name: c\n  cluster:\u00A0\n    server: s3cret',
       'it is not YAML from line 3 on; line 3, column 11: a no-break space (U+00A0): type a plain one',
     ],
-    ['another thing', 's3cret', 'it is no kubeconfig'],
+    ['another thing', 's3cret', 'it is not a kubeconfig'],
     [
       'a malformed entry',
       { ...WHOLE, users: [{ user: 's3cret' }] },
@@ -164,13 +164,13 @@ describe('a kubeconfig', () => {
     [
       'a malformed proxy',
       { ...WHOLE, clusters: [{ name: 'c', cluster: { server: 'https://a', 'proxy-url': 'b:1' } }] },
-      'its proxy-url is no URL that begins with http://, https:// or socks5://',
+      'its proxy-url is not a URL that begins with http://, https:// or socks5://',
     ],
   ];
   it('is missed where none of several files is there', async () => {
     const files = ['one', 'two'].map((name) => join(directory, name));
     await expect(readClusterAccess({ kind: 'kubeconfig', files })).rejects.toThrow(
-      `can't use the kubeconfig ${files.join(':')}: none of these files is there; give --kubeconfig FILE`,
+      `can't use the kubeconfig ${files.join(':')}: none of these files exists; give --kubeconfig FILE`,
     );
   });
 

@@ -220,7 +220,7 @@ describe('a watch', () => {
     await opened(2);
     expect(await heard(2)).toEqual([
       'listed a@5',
-      'failed timeout: the API server neither went on with a watch nor ended it within 2 s',
+      'failed timeout: the API server did not end a watch within 2 s',
     ]);
     expect(watches()[0]?.query['timeoutSeconds']).toBe('1');
     await until('the dead one is closed', () => server.openConnections === 1);

@@ -118,12 +118,12 @@ describe('a key that is of no use is named with its object:', () => {
     [
       'a missing ConfigMap',
       () => api.remove('ConfigMap', 'etcd-ca'),
-      'ConfigMap default/etcd-ca (spec.members.tls.ca) does not exist; it is to have the key bundle.crt',
+      'ConfigMap default/etcd-ca (spec.members.tls.ca) does not exist; it must have the key bundle.crt',
     ],
     [
       'a missing Secret',
       () => api.remove('Secret', 'etcd-client'),
-      `${CLIENT} (spec.members.tls.cert) does not exist; it is to have the keys cert.pem, key.pem and etcd-root-password`,
+      `${CLIENT} (spec.members.tls.cert) does not exist; it must have the keys cert.pem, key.pem and etcd-root-password`,
     ],
     [
       'a key by another name',
@@ -138,17 +138,17 @@ describe('a key that is of no use is named with its object:', () => {
     [
       'a client certificate that is none',
       () => api.put(client({ 'cert.pem': 'SECRET' })),
-      `${CLIENT} (spec.members.tls.cert) has an unusable cert.pem: it holds none in PEM (-----BEGIN …)`,
+      `${CLIENT} (spec.members.tls.cert) has an unusable cert.pem: it contains no PEM data (-----BEGIN …)`,
     ],
     [
       'a private key that is none',
       () => api.put(client({ 'key.pem': 'SECRET' })),
-      `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it holds none in PEM (-----BEGIN …)`,
+      `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it contains no PEM data (-----BEGIN …)`,
     ],
     [
       'the key of another certificate',
       () => api.put(client({ 'key.pem': other.key })),
-      `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it is not the key of the client certificate: put a pair there`,
+      `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it is not the key of the client certificate: store a matching pair`,
     ],
     [
       'an empty password',

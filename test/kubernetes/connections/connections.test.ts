@@ -142,7 +142,7 @@ describe('a Secret that is of no use', () => {
 
   test('is missing', async () => {
     expect(await faultOf({ tls: { secretName: 'none' } })).toBe(
-      'Secret default/none (spec.members.tls) does not exist; it is to have the keys ca.crt, tls.crt and tls.key',
+      'Secret default/none (spec.members.tls) does not exist; it must have the keys ca.crt, tls.crt and tls.key',
     );
     expect(made).toEqual([]);
   });

@@ -111,7 +111,7 @@ function withPolicy(policy: object): object {
   return { selector, policy };
 }
 
-const NO_PATH = 'must be an absolute path without colons, dots alone and a slash at its end';
+const NO_PATH = 'must be an absolute path without colons, . or .. segments, or a trailing slash';
 
 function withFiles(...files: readonly object[]): object {
   return { selector, inject: { files } };
@@ -196,7 +196,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     spec: withRequirement({ key: 'app name', operator: 'Exists' }),
     field: 'spec.selector.matchExpressions.key',
     problem:
-      'spec.selector.matchExpressions[0].key: must be a label key: letters, digits, -, _ and ., at most 63; before them may stand a DNS subdomain and / (found "app name")',
+      'spec.selector.matchExpressions[0].key: must be a label key: letters, digits, -, _ and ., at most 63; optionally prefixed by a DNS subdomain and / (found "app name")',
   },
   {
     name: 'a requirement with a value that no label can have',
@@ -314,7 +314,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     name: 'a server name with another variable',
     spec: withMembers({ tls: { secretName: 'tls', serverName: '{name}.etcd' } }),
     field: 'spec.members.tls.serverName',
-    problem: 'spec.members.tls.serverName: must be a host name; {pod} may stand in it',
+    problem: 'spec.members.tls.serverName: must be a host name; it may contain {pod}',
   },
   {
     name: 'a Secret with a namespace',
@@ -401,7 +401,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     ),
     field: 'spec.inject.files',
     problem:
-      'spec.inject.files[1].mountPath: must not be that of another file (found "/etc/config")',
+      'spec.inject.files[1].mountPath: must differ from the mountPath of every other file (found "/etc/config")',
   },
   {
     name: 'more files than there may be',
@@ -421,7 +421,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     name: 'a hand-off to one who is blank',
     spec: withPolicy({ handOff: ['Evictions', '  '] }),
     field: 'spec.policy.handOff',
-    problem: 'spec.policy.handOff[1]: must not begin or end with a blank (found "  ")',
+    problem: 'spec.policy.handOff[1]: must not begin or end with whitespace (found "  ")',
   },
   {
     name: 'a hand-off to one without a name',
@@ -442,7 +442,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     spec: withPolicy({ handOff: ['Eviction'] }),
     field: 'spec.policy.handOff[0]',
     problem:
-      'spec.policy.handOff[0]: is no user: the words are Evictions and Controllers (found "Eviction")',
+      'spec.policy.handOff[0]: looks like a misspelled keyword: write Evictions or Controllers (found "Eviction")',
     cel: true,
   },
   {
@@ -450,7 +450,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     spec: withPolicy({ handOff: ['Evictions', 'controllers'] }),
     field: 'spec.policy.handOff[1]',
     problem:
-      'spec.policy.handOff[1]: is no user: the words are Evictions and Controllers (found "controllers")',
+      'spec.policy.handOff[1]: looks like a misspelled keyword: write Evictions or Controllers (found "controllers")',
     cel: true,
   },
   {
@@ -458,7 +458,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     spec: withPolicy({ exempt: ['kate', 'Evictions'] }),
     field: 'spec.policy.exempt[1]',
     problem:
-      'spec.policy.exempt[1]: is no user: callers are exempt by name, or by group:NAME (found "Evictions")',
+      'spec.policy.exempt[1]: is not a user: exempt callers by user name, or by group:NAME (found "Evictions")',
     cel: true,
   },
   {
@@ -492,7 +492,7 @@ export const UNMEETABLE_SPECS: readonly {
     name: 'a key that no label can have',
     spec: { selector: { matchLabels: { 'app name': 'etcd' } } },
     problem:
-      'spec.selector.matchLabels["app name"]: the key must be a label key: letters, digits, -, _ and ., at most 63; before them may stand a DNS subdomain and /',
+      'spec.selector.matchLabels["app name"]: the key must be a label key: letters, digits, -, _ and ., at most 63; optionally prefixed by a DNS subdomain and /',
   },
   {
     name: 'two values for one label',
@@ -502,7 +502,7 @@ export const UNMEETABLE_SPECS: readonly {
         matchExpressions: [{ key: 'app', operator: 'In', values: ['web', 'api'] }],
       },
     },
-    problem: 'spec.selector: no pod can meet all that it asks of the label app',
+    problem: 'spec.selector: no pod can meet all of its requirements for the label app',
   },
   {
     name: 'a label that must be there and must not',
@@ -514,7 +514,7 @@ export const UNMEETABLE_SPECS: readonly {
         ],
       },
     },
-    problem: 'spec.selector: no pod can meet all that it asks of the label app',
+    problem: 'spec.selector: no pod can meet all of its requirements for the label app',
   },
   {
     name: 'a value that is excluded as well',
@@ -524,6 +524,6 @@ export const UNMEETABLE_SPECS: readonly {
         matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['etcd'] }],
       },
     },
-    problem: 'spec.selector: no pod can meet all that it asks of the label app',
+    problem: 'spec.selector: no pod can meet all of its requirements for the label app',
   },
 ];

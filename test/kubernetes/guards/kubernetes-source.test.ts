@@ -514,7 +514,9 @@ describe('where a dead member keeps its data, by its config file', () => {
   });
 
   test('is named where that can not be read', async () => {
-    expect(await untold('/host/e.yaml')).toBe(unread('it is on no ConfigMap', '/host/e.yaml'));
+    expect(await untold('/host/e.yaml')).toBe(
+      unread('it is not mounted from a ConfigMap', '/host/e.yaml'),
+    );
     configure({ 'e.yaml': 'data-dir: [' });
     expect(await untold()).toBe(unread('it is not YAML'));
     configure({});
@@ -528,7 +530,7 @@ describe('where a dead member keeps its data, by its config file', () => {
   test('is not told by one of several objects that may have it, since the last of them counts', async () => {
     expect(await place('/etc/etcd/e.yaml', 'two:/etc/etcd', 'claim:/var/etcd/data')).toEqual({
       kind: 'unknown',
-      why: unread('several objects on its volume may have it'),
+      why: unread('several sources of its volume may provide it'),
     });
   });
 
@@ -878,7 +880,7 @@ describe('when the API server fails', () => {
   test('without the CustomResourceDefinition everything is refused', async () => {
     failing('etcdguards', 'list', new ApiError('not-found', 'it is not served'));
     await expect(read(deleting('etcd-1'))).rejects.toThrow(
-      'it is not served. Next: install the CustomResourceDefinition, or delete the webhook configuration if etcd-guard is to go.',
+      'it is not served. Next: install the CustomResourceDefinition, or delete the webhook configuration if you are removing etcd-guard.',
     );
   });
 

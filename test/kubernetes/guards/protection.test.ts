@@ -41,7 +41,7 @@ describe('a namespace', () => {
     ],
     [
       { 'etcd-guard.io/protect': 'enabled', 'kubernetes.io/metadata.name': 'etcd-guard' },
-      `namespace shop is left out by the webhook's namespaceSelector, ${SO}`,
+      `namespace shop is excluded by the webhook's namespaceSelector, ${SO}`,
     ],
   ])('with the labels %j, the webhook being as it is shipped: %s', (labels, message) => {
     expect(whyNot(asShipped, labels)).toBe(message);
@@ -59,7 +59,7 @@ describe('a namespace', () => {
     [
       { matchExpressions: [{ key: 'c', operator: 'DoesNotExist' }] },
       { c: 'd' },
-      `namespace shop is left out because of its label c, ${SO}: kubectl label namespace shop c-`,
+      `namespace shop is excluded because of its label c, ${SO}: kubectl label namespace shop c-`,
     ],
   ])('by the selector %j with the labels %j: %s', (selector, labels, message) => {
     expect(whyNot(selector ?? {}, labels)).toBe(message);

@@ -38,7 +38,7 @@ test.each([...INVALID_SPECS, ...UNMEETABLE_SPECS])('denies $name', async ({ spec
 
 test("denies the node's certificates outside the control plane's namespace", async () => {
   const guard = guardObject({ spec: { members: { tls: { fromNode: true } } } });
-  expect((await write(guard)).status?.message).toContain('spec.members.tls.fromNode is for');
+  expect((await write(guard)).status?.message).toContain('spec.members.tls.fromNode is only for');
   const metadata = { ...guard.metadata, namespace: 'etcd-control-plane' };
   expect(await write({ ...guard, metadata })).toMatchObject({ allowed: true });
 });

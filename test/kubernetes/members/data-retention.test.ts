@@ -172,12 +172,12 @@ describe('the data of a pod', () => {
     [
       'a value that the pod does not show',
       { args: ['--data-dir=$(DIR)'], envFrom: [{ configMapRef: { name: 'x' } }] },
-      'its data directory depends on what its pod does not show',
+      'its data directory depends on values that its pod spec does not show',
     ],
     [
       'what a command prints',
       { args: ['-c', 'etcd --data-dir=/$(hostname)/x'] },
-      'its data directory depends on what its pod does not show',
+      'its data directory depends on values that its pod spec does not show',
     ],
     [
       'a config file',
@@ -189,7 +189,7 @@ describe('the data of a pod', () => {
       { env: [{ name: 'ETCD_CONFIG_FILE', value: '/etc/etcd.yaml' }] },
       'its config file /etc/etcd.yaml is not read',
     ],
-    ['nothing at all', {}, 'it names no data directory, and its image may have any'],
+    ['nothing at all', {}, "it names no data directory, and its image's default is not known"],
   ])('can not be told from %s', (_what, container, why) => {
     expect(place([{ ...container, ...mounting('claim:/data') }])).toEqual({ kind: 'unknown', why });
   });
@@ -199,7 +199,7 @@ describe('data for which no directory is named', () => {
   const ON_CLAIM = mounting('claim:/var/lib/etcd', 'scratch:/tmp');
   const UNKNOWN = {
     kind: 'unknown',
-    why: 'it names no data directory, and its image may have any',
+    why: "it names no data directory, and its image's default is not known",
   };
 
   it.each([

@@ -70,7 +70,7 @@ describe('the client certificate of the node', () => {
 
   it('is shown for no EtcdGuard of another namespace', async () => {
     expect((await connect('default')).failure).toBe(
-      'spec.members.tls.fromNode is for EtcdGuards of the namespace etcd-control-plane alone',
+      'spec.members.tls.fromNode is only for EtcdGuards in the namespace etcd-control-plane',
     );
     expect(made).toEqual([]);
   });
@@ -78,7 +78,7 @@ describe('the client certificate of the node', () => {
   it('is named by its path where it is missing', async () => {
     await rm(at('client.key'));
     expect((await connect()).failure).toBe(
-      `what the node has for its etcd (spec.members.tls.fromNode) can't be read: ${at('client.key')}: ENOENT: etcd's certificates are in another folder of the node than the guard's Deployment mounts; apply what etcd-guard init control-plane -n kube-system prints`,
+      `the node's etcd certificate set (spec.members.tls.fromNode) can't be read: ${at('client.key')}: ENOENT: etcd's certificates are not in the node directory that the guard's Deployment mounts; apply what etcd-guard init control-plane -n kube-system prints`,
     );
   });
 });

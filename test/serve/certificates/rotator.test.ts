@@ -570,7 +570,9 @@ describe('the Secret', () => {
     await replica.look();
     expect(world.stored).toStrictEqual(before);
     expect(replica.unusable).toBe(1);
-    expect(replica.complaints()[0]).toContain('ca.crt is not only PEM certificates');
+    expect(replica.complaints()[0]).toContain(
+      'ca.crt contains something other than PEM certificates',
+    );
     expect(trusts(world, replica)).toBe(true);
   });
 

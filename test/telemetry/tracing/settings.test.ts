@@ -58,7 +58,7 @@ describe('traces', () => {
       expect(parseTraceSettings({ OTEL_EXPORTER_OTLP_ENDPOINT: endpoint })).toMatchObject({
         enabled: true,
         problems: [
-          'OTEL_EXPORTER_OTLP_ENDPOINT is no URL such as http://collector:4318: traces do not arrive there',
+          'OTEL_EXPORTER_OTLP_ENDPOINT is not a URL such as http://collector:4318: traces do not arrive there',
         ],
       });
     }

@@ -702,7 +702,7 @@ describe('a running pod that gets a deadline', () => {
     const result = await settled(judge(source, ending('etcd-1', 60_000)));
     expect(outcome(result)).toBe('deny Unverifiable');
     expect(result.verdict.message).toContain(
-      ': this activeDeadlineSeconds ends it later, when nobody asks whether etcd needs it (evict it then instead).\n',
+      ': this activeDeadlineSeconds would end the pod later, without a check (evict the pod at that time instead).\n',
     );
   });
 });

@@ -43,7 +43,7 @@ describe('the token of the metrics port', () => {
       await writeFile(file, content);
       const error: unknown = await loadBearerToken(file).catch((caught: unknown) => caught);
       expect(String(error)).toBe(
-        `ServerError: ${file} holds no bearer token: one line of at least 8 letters, digits and -._~+/ is wanted`,
+        `ServerError: ${file} holds no bearer token: expected one line of at least 8 letters, digits and -._~+/`,
       );
     },
   );

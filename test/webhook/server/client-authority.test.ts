@@ -17,10 +17,10 @@ import { ALLOWED, listen, REVIEW, send, startWebhook, type Answer } from './clie
 import { certificateWithoutSubject } from './without-subject.ts';
 
 const NO_CERTIFICATE =
-  'no client certificate was presented, and this server wants one (--client-ca)';
+  'no client certificate was presented, and this server requires one (--client-ca)';
 const EXPIRED =
-  'the client certificate is not accepted (CERT_HAS_EXPIRED); --client-ca names who issues them';
-const WRONG_NAME = 'the client certificate has none of the names that are let in (--client-name)';
+  'the client certificate is not accepted (CERT_HAS_EXPIRED); --client-ca names the trusted CA';
+const WRONG_NAME = 'the client certificate has none of the allowed names (--client-name)';
 
 let authority: CertificateAuthority;
 let other: CertificateAuthority;

@@ -123,7 +123,7 @@ export class AutoProtectController {
   }
 
   #logFailure(cause: unknown): void {
-    const error = toApiError(cause, 'a namespace could not be looked at');
+    const error = toApiError(cause, 'a namespace could not be reconciled');
     // The write conflicted with another writer. The next reconcile reads the new state.
     if (error.code === 'conflict' || error.code === 'exists') return;
     this.#warnings.warn('auto-protect', 'auto-protect is held up, and tries again', error);

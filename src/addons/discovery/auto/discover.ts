@@ -34,7 +34,7 @@ interface ChosenConnection {
 const CONNECTION_UNKNOWN_MESSAGE =
   "its pods don't show how to reach it. Write its EtcdGuard by hand (docs/etcdguard.md).";
 const LISTENS_LOCALLY_MESSAGE =
-  'it listens on loopback or a Unix socket alone. Have it listen on the IP of its pod.';
+  'it listens only on loopback or a Unix socket. Make it listen on its pod IP.';
 
 /**
  * Finds out how to connect to the given pods of an etcd, as `etcd-guard init` does. On failure, returns a ReconcileResult

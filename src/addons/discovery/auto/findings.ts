@@ -19,10 +19,10 @@ export const UNPROTECTED_MESSAGES = {
   NotReached: (etcd) =>
     `no quorum of its members has answered yet. See why: kubectl describe etcdguard ${etcd.name} -n ${etcd.namespace}`,
   NeedsSecrets: (etcd) =>
-    `reaching it takes a Secret that etcd-guard may not read. Turn on autoProtect.secrets, or run: ${formatInitCommand(etcd)}`,
+    `connecting to it needs a Secret that etcd-guard may not read. Turn on autoProtect.secrets, or run: ${formatInitCommand(etcd)}`,
   UnknownConnection: (_, why) => why,
   HostNetwork: (etcd) =>
-    `its pods are on the host network, where etcd-guard asks only when told to: ${formatInitCommand(etcd)}`,
+    `its pods are on the host network, which auto-protect does not connect to. Protect it with: ${formatInitCommand(etcd)}`,
   NoStatefulSet: (etcd) =>
     `its pods belong to no StatefulSet, nor to one operator's headless Service with one owner. Protect it with: ${formatInitCommand(etcd)}`,
   SeveralStatefulSets: (etcd) =>
@@ -30,20 +30,20 @@ export const UNPROTECTED_MESSAGES = {
   SharedLabels: () =>
     'other pods of the namespace have the same labels. Give its pods a label of their own.',
   NameTaken: ({ name }) =>
-    `EtcdGuard ${name} selects other pods. Correct its selector, or write one of another name.`,
+    `EtcdGuard ${name} selects other pods. Correct its selector, or write an EtcdGuard with another name.`,
   SystemNamespace: ({ namespace }) =>
     `namespace ${namespace} is never protected. Run it in a namespace of its own.`,
   LabelRemoved: ({ namespace }, labelValue) =>
     labelValue === ''
-      ? `the label of its namespace was taken away. To protect it again: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`
-      : `its namespace has ${PROTECT_LABEL}=${labelValue}, which is none of auto, enabled and disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto --overwrite`,
+      ? `the label of its namespace was removed. To protect it again: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`
+      : `its namespace has ${PROTECT_LABEL}=${labelValue}, which is not auto, enabled or disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto --overwrite`,
   TooManyGuards: (etcd) =>
-    `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise that, or run: ${formatInitCommand(etcd)}`,
+    `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise the limit, or run: ${formatInitCommand(etcd)}`,
   NamespaceTooLarge: (etcd, why) =>
     `its namespace is too large for auto-protect (${why}). Protect it with: ${formatInitCommand(etcd)}`,
   GuardDeleted: (etcd) =>
-    `its EtcdGuard was deleted, and comes back after a pause. To do without: ${formatOptOutCommand(etcd)}`,
-  GuardRefused: (_, why) => `the API server refuses, and is asked again later: ${why}`,
+    `its EtcdGuard was deleted, and will be recreated after a delay. To opt out: ${formatOptOutCommand(etcd)}`,
+  GuardRefused: (_, why) => `the API server rejected a request, which will be retried: ${why}`,
 } satisfies Record<string, null | ((etcd: ObjectReference, why: string) => string)>;
 
 /** The state of one etcd after a reconcile. */
@@ -91,7 +91,7 @@ export function buildFindingEvent({
   if (reason === 'GuardRefused' && error !== undefined) return null;
   const event = { involvedObjects: [involvedObject], reason, action: 'Discovered' } as const;
   if (reason === 'AutoProtected') {
-    const message = `EtcdGuard ${involvedObject.name} protects this etcd. To do without: ${formatOptOutCommand(involvedObject)}`;
+    const message = `EtcdGuard ${involvedObject.name} protects this etcd. To opt out: ${formatOptOutCommand(involvedObject)}`;
     return { ...event, type: 'Normal', message };
   }
   if (reason === 'NotReplaced') {

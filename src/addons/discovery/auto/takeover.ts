@@ -23,7 +23,7 @@ export function getTakeoverState(
   const omittedPods = etcd.pods.filter((pod) => !isSelected(pod, guards));
   if (omittedPods.length > 0) {
     const podNames = omittedPods.map(({ metadata }) => metadata.name).toReversed();
-    const problem = `EtcdGuard ${guardNames} leaves out ${podNames.join(', ')}. Correct its selector.`;
+    const problem = `EtcdGuard ${guardNames} does not select ${podNames.join(', ')}. Correct its selector.`;
     return { kind: 'blocked', problem };
   }
   // `guard` is undefined if the EtcdGuard's spec is invalid.

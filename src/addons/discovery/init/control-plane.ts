@@ -21,7 +21,7 @@ export async function proposeControlPlaneProtection(
   reader: OptionalReader,
 ): Promise<Protection> {
   if (controlPlane.nodes.length < MIN_FAULT_TOLERANT_SIZE) {
-    const reason = `it has fewer than ${MIN_FAULT_TOLERANT_SIZE} members: each reboot of one stops it, and nothing can prevent that`;
+    const reason = `it has fewer than ${MIN_FAULT_TOLERANT_SIZE} members: rebooting any of them stops etcd, and nothing can prevent that`;
     return { objects: null, notes: [reason] };
   }
   if (controlPlane.obstacles.length > 0) return { objects: null, notes: controlPlane.obstacles };
@@ -46,7 +46,7 @@ function buildNotes({ distribution, addresses }: ControlPlane): readonly string[
   return [
     'gets a stand-in on each of these nodes; the guard moves there, and runs as root to read the client certificate of etcd',
     addressList !== '' &&
-      `its members are asked at ${addressList}: run init again when you add a node`,
+      `the guard connects to its members at ${addressList}: run init again when you add a node`,
     distribution === 'k0s' &&
       'its etcd has to listen on the address of the node: see docs/control-plane.md',
   ].filter((note) => note !== false);

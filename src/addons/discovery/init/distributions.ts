@@ -130,7 +130,7 @@ function describeDirectoryMismatch(directories: ReadonlyMap<string, readonly Etc
   const locations = [...directories].map(
     ([path, nodes]) => `${path} on ${nodes.map(({ name }) => name).join(', ')}`,
   );
-  return `the guard can be given one folder, and etcd's certificates are in ${locations.join('; ')}: set up these nodes alike`;
+  return `the guard can mount only one directory, but etcd's certificates are in ${locations.join('; ')}: use the same directory on all nodes`;
 }
 
 function listNodeObstacles(etcdNode: EtcdNode, { nodeLabel }: NodeEtcdSettings): readonly string[] {
@@ -138,8 +138,8 @@ function listNodeObstacles(etcdNode: EtcdNode, { nodeLabel }: NodeEtcdSettings):
   const lacksLabel = node !== null && node.metadata.labels?.[nodeLabel] === undefined;
   return [
     isLoopbackOnly(etcdNode) &&
-      `on ${name} it listens on loopback alone, where no other node reaches it: add the node's address to --listen-client-urls`,
-    lacksLabel && `${name} lacks the label of such nodes: kubectl label node ${name} ${nodeLabel}=`,
+      `on ${name} it listens only on loopback, so no other node can reach it: add the node's address to --listen-client-urls`,
+    lacksLabel && `${name} lacks the label of etcd nodes: kubectl label node ${name} ${nodeLabel}=`,
   ].filter((obstacle) => obstacle !== false);
 }
 

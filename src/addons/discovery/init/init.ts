@@ -164,14 +164,14 @@ function describeTransport(members: readonly Member[]): string {
   if (members.some(servesTls)) return 'TLS';
   if (members.some((member) => findClientUrl(member) !== null)) return 'plain HTTP';
   const isConfigUnreadable = members.some(({ settings }) => settings.unreadableConfigFile !== null);
-  return isConfigUnreadable ? 'plain HTTP or TLS' : 'plain HTTP as far as its pods tell';
+  return isConfigUnreadable ? 'plain HTTP or TLS' : 'plain HTTP as far as its pods show';
 }
 
 /** What the report says is the consequence if the user may not read a resource, by the resource's plural name. */
 const CONSEQUENCES: Readonly<Record<string, string>> = {
-  secrets: 'certificates and passwords are named as the pods show them, and not tried',
-  configmaps: 'what they tell an etcd is not known',
-  poddisruptionbudgets: 'none is printed',
+  secrets: 'references to certificates and passwords are taken from the pods, and not tested',
+  configmaps: 'etcd settings that come from them are not known',
+  poddisruptionbudgets: 'no PodDisruptionBudget is printed',
   nodes: 'the etcd of the control plane may be missed',
   services: "the selector for an operator's pods is guessed from their labels: check it",
 };

@@ -29,7 +29,7 @@ export async function proposeProtection(
 ): Promise<Protection> {
   const existingGuard = findExistingGuard(cluster, namespace);
   const skip = (reason: string): Protection => {
-    const note = `EtcdGuard ${existingGuard} selects its pods all the same: kubectl get etcdguards -n ${namespace.name} tells what that one makes of them`;
+    const note = `EtcdGuard ${existingGuard} already selects its pods: kubectl get etcdguards -n ${namespace.name} shows that EtcdGuard's status`;
     return { objects: null, notes: existingGuard === undefined ? [reason] : [reason, note] };
   };
   const obstacle = findObstacle(cluster, namespace);
@@ -39,7 +39,7 @@ export async function proposeProtection(
   }
   if (namespace.guards.some(({ name }) => name === cluster.name) && existingGuard === undefined) {
     return skip(
-      `EtcdGuard ${cluster.name} selects other pods, which one of that name would leave unprotected: delete it if they need none, or write one of another name (docs/etcdguard.md)`,
+      `EtcdGuard ${cluster.name} selects other pods, and replacing it would leave them unprotected: delete it if they need no protection, or write an EtcdGuard with another name (docs/etcdguard.md)`,
     );
   }
   const {
@@ -74,22 +74,22 @@ function findObstacle(
   }
   if (namespace.name === 'kube-system') return describeExcludedNamespace(namespace);
   if (namespace.name === 'etcd-guard') {
-    return 'the guard is never asked about the pods of its own namespace: run this etcd in another';
+    return 'the guard is never asked about the pods of its own namespace: run this etcd in another namespace';
   }
   if (members.every(listensOnlyLocally)) {
-    return 'it listens on loopback or a Unix socket alone, where only its own pod reaches it, and no guard';
+    return "it listens only on loopback or a Unix socket, so the guard can't reach it from outside its pod";
   }
   return selector === null
-    ? 'other pods of the namespace have the same labels: give its pods one of their own, by which an EtcdGuard can select them'
+    ? 'other pods of the namespace have the same labels: give its pods a label of their own, so that an EtcdGuard can select them'
     : null;
 }
 
 function describeExcludedNamespace({ name, object }: EtcdNamespace): string {
   const isLabelled = object?.metadata.labels?.['etcd-guard.io/protect'] !== undefined;
   const undo = isLabelled
-    ? `; it has the label now, so take it away: kubectl label namespace ${name} etcd-guard.io/protect-`
+    ? `; the namespace has the label now, so remove it: kubectl label namespace ${name} etcd-guard.io/protect-`
     : '';
-  return `${name} must not be protected: while no guard answers, its pods could not be evicted or even deleted, and the cluster not repair itself. Run this etcd in a namespace of its own${undo}`;
+  return `${name} must not be protected: while no guard answers, its pods could not be evicted or even deleted, and the cluster could not repair itself. Run this etcd in a namespace of its own${undo}`;
 }
 
 /**

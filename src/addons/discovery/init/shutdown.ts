@@ -28,16 +28,16 @@ export function proposeShutdown(
 ): { readonly isAllowed: boolean; readonly note: string } | null {
   const suspendCommand = formatSuspendCommand({ name, namespace });
   if (isOwnedByOperator(members[0].object)) {
-    const note = `an operator makes its pods: that operator is warned, not refused (shutdown: Allow), or it could never pause this etcd. The garbage collector is refused, so before you delete this etcd, run: ${suspendCommand}`;
+    const note = `an operator creates its pods: that operator is warned, not refused (shutdown: Allow); otherwise it could never pause this etcd. The garbage collector is refused, so before you delete this etcd, run: ${suspendCommand}`;
     return { isAllowed: true, note };
   }
   const [tool] = statefulSets.flatMap((statefulSet) => findTool(statefulSet) ?? []);
   if (tool === undefined) return null;
   if (members.every((member) => statefulSets.some((set) => keepsData(set, member)))) {
-    const note = `${tool} manages its StatefulSet, and its data outlives that: deleting it or scaling it to 0 is warned of, not refused (shutdown: Allow), or an uninstall would stop halfway`;
+    const note = `${tool} manages its StatefulSet, and its data outlives the StatefulSet: deleting it or scaling it to 0 is allowed with a warning (shutdown: Allow); otherwise an uninstall would stop halfway`;
     return { isAllowed: true, note };
   }
-  const note = `${tool} manages its StatefulSet, and its data may go with that: an uninstall is refused halfway. Before one, run: ${suspendCommand}`;
+  const note = `${tool} manages its StatefulSet, and its data may be deleted with it: an uninstall is refused halfway. Before you uninstall, run: ${suspendCommand}`;
   return { isAllowed: false, note };
 }
 

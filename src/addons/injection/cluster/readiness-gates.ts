@@ -155,7 +155,7 @@ function getMemberSyncState(member: MemberView, { leader }: ClusterView): Condit
   if (member.learner)
     return buildFalseCondition('Learner', 'Its member is a learner, without a vote.');
   if (leader.kind !== 'confirmed') {
-    return buildUnknownCondition('NoLeader', 'No leader is named by a quorum of the voters.');
+    return buildUnknownCondition('NoLeader', 'No quorum of voters agrees on a leader.');
   }
   if (member.health === 'Healthy') {
     return buildTrueCondition('HealthyVoter', 'Its member is a healthy voter that has caught up.');

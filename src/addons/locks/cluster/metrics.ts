@@ -10,8 +10,8 @@ export const metricDescriptions = {
     absent: 'Absent without the component exclusive-locks, and until the first refusal.',
     labels: {
       operation: ['CREATE', 'UPDATE', 'DELETE'],
-      resource: 'plural name and group, of those that locks name',
-      namespace: 'that of the lock',
+      resource: 'plural name and group of the locked resource',
+      namespace: 'namespace of the lock',
       lock: 'name of the ExclusiveLock',
     },
   },

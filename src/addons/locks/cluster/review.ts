@@ -15,9 +15,9 @@ const API_TIMEOUT_MS = 2_500;
 /** The next step that a denial suggests, by the code of the ApiError. */
 const ADVICE_BY_ERROR_CODE = {
   forbidden:
-    'give etcd-guard that permission and retry, or delete the webhook configuration etcd-guard-locks to be rid of all locks.',
+    'give etcd-guard that permission and retry, or delete the webhook configuration etcd-guard-locks to turn off all locks.',
   'not-found':
-    'install the CustomResourceDefinition of ExclusiveLock, or delete the webhook configuration etcd-guard-locks if locks are to go.',
+    'install the CustomResourceDefinition of ExclusiveLock, or delete the webhook configuration etcd-guard-locks if you no longer want locks.',
 };
 
 /**

@@ -44,7 +44,7 @@ const actor = z
       .string()
       .min(1)
       .max(MAX_USER_LENGTH)
-      .regex(/^\S(.*\S)?$/, 'must not begin or end with a blank'),
+      .regex(/^\S(.*\S)?$/, 'must not begin or end with whitespace'),
     namespace: objectName.optional(),
   })
   .superRefine(({ kind, name, namespace }, context) => {

@@ -154,7 +154,10 @@ export class LockStatusReconciler {
       }
       return Math.min(REFRESH_MS, getMsUntilExpiry(parsedLock));
     } catch (error) {
-      return this.#handleFailure(key, toApiError(error, 'the status of a lock could not be kept'));
+      return this.#handleFailure(
+        key,
+        toApiError(error, 'the status of a lock could not be updated'),
+      );
     }
   }
 

@@ -76,7 +76,7 @@ function buildAcceptedCondition(findings: LockFindings): ConditionState {
     );
   }
   if (unknownResources.length === 0) return buildTrueCondition('Accepted', 'the spec is valid');
-  const message = `the API server serves no such resource in namespaces: ${unknownResources.join(', ')}`;
+  const message = `the API server has no such namespaced resource: ${unknownResources.join(', ')}`;
   return buildFalseCondition('UnknownResource', message);
 }
 
@@ -85,12 +85,15 @@ function buildInForceCondition({
   enforcementGap,
 }: LockFindings): ConditionState {
   if (enforced === null)
-    return buildFalseCondition('InvalidSpec', 'it is not known what it covers');
+    return buildFalseCondition(
+      'InvalidSpec',
+      'the spec does not show which objects the lock covers',
+    );
   if (terminating) return buildFalseCondition('Terminating', 'the lock is being deleted');
   const { untilMs, enforcement } = enforced;
   if (untilMs !== null && Date.now() >= untilMs) {
     const end = new Date(untilMs).toISOString();
-    return buildFalseCondition('Expired', `it ended at ${end}: delete it, or move spec.until`);
+    return buildFalseCondition('Expired', `it ended at ${end}: delete it, or extend spec.until`);
   }
   if (enforcementGap !== null) return enforcementGap;
   return enforcement === 'Warn'

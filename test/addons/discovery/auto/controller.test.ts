@@ -608,7 +608,7 @@ describe('a guard that is in force', () => {
   it.each([
     ['has seen no quorum', {}, {}, 'EtcdGuard mine has not seen a quorum'],
     ['is invalid', HEALTHY, { members: { port: 0 } }, 'EtcdGuard mine has not seen a quorum'],
-    ['leaves out a pod', HEALTHY, twoPods, 'EtcdGuard mine leaves out etcd-2.'],
+    ['leaves out a pod', HEALTHY, twoPods, 'EtcdGuard mine does not select etcd-2.'],
   ])(
     'stays beside a user guard that %s, until that is corrected',
     async (_, status, spec, problem) => {

@@ -256,7 +256,9 @@ describe('the control plane', () => {
           },
         },
       ]);
-      expect(err).toContain(`its members are asked at ${Object.values(addresses).join(', ')}`);
+      expect(err).toContain(
+        `the guard connects to its members at ${Object.values(addresses).join(', ')}`,
+      );
     });
 
     it('at its nodes’ own addresses, of which nothing needs to be said', async () => {
@@ -308,7 +310,7 @@ describe('the control plane', () => {
     ];
     const { objects, err } = await run(new FakeKubernetes(...found, GUARD), 'kube-system');
     expect(objects).toEqual([]);
-    expect(err).toContain('on cp-1 it listens on loopback alone');
+    expect(err).toContain('on cp-1 it listens only on loopback');
     expect(err).toContain('kubectl label node cp-3 node-role.kubernetes.io/control-plane=\n');
     expect(err).not.toContain('label node cp-1');
   });

@@ -202,7 +202,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
       ),
       {},
       `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP
-  other pods of the namespace have the same labels: give its pods one of their own, by which an EtcdGuard can select them
+  other pods of the namespace have the same labels: give its pods a label of their own, so that an EtcdGuard can select them
 etcd-guard: no etcd to protect in namespace default (-A for all)
 `,
     ],
@@ -221,16 +221,16 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
       [
         'its pods say that they are several',
         PLAIN_FLAGS,
-        { kind: 'separate-clusters', message: 'its pods answer as several etcds' },
-        'its pods answer as several etcds: none of them can stand in for another',
+        { kind: 'separate-clusters', message: 'its pods belong to several etcd clusters' },
+        "its pods belong to several etcd clusters: they don't form one cluster",
       ],
       ['its config file is hidden', HIDDEN, INCONCLUSIVE, '/node/etcd.conf has its settings, and'],
-      ['nobody reaches it', LOCAL, reached(3), 'it listens on loopback or a Unix socket alone'],
+      ['nobody reaches it', LOCAL, reached(3), 'it listens only on loopback or a Unix socket'],
       [
         'it refuses the guard',
         PLAIN_FLAGS,
         { kind: 'refused', message: 'etcd-0 does not tell' },
-        "etcd-0 does not tell. Its pods don't show what it wants",
+        "etcd-0 does not tell. Its pods don't show which connection settings it needs",
       ],
     ])('prints nothing if %s', async (_title, spec, trial, why) => {
       const { out, err } = await run(new FakeKubernetes(...podsOf(spec)), {}, trial);
@@ -264,7 +264,7 @@ containers:
 
     it('tells of a guard that is there all the same', async () => {
       const kubernetes = new FakeKubernetes(...podsOf(ALONE), guardObject());
-      expect((await run(kubernetes)).err).toContain('EtcdGuard etcd selects its pods all the same');
+      expect((await run(kubernetes)).err).toContain('EtcdGuard etcd already selects its pods');
     });
 
     it.each([ALONE, HIDDEN])('goes by what the members say: %s', async (spec) => {
@@ -378,7 +378,9 @@ spec:
     ])('lets %s uninstall it if the data stays', async (tool, metadata) => {
       const { out, err } = await runWithStatefulSet(metadata, TEMPLATES);
       expect(out).toContain('    shutdown: Allow\n');
-      expect(err).toContain(`${tool} manages its StatefulSet, and its data outlives that`);
+      expect(err).toContain(
+        `${tool} manages its StatefulSet, and its data outlives the StatefulSet`,
+      );
     });
 
     const deleting = (when: string) => ({
@@ -395,7 +397,7 @@ spec:
       const { out, err } = await runWithStatefulSet(HELM, spec, podSpec);
       expect(out).toContain('kind: EtcdGuard');
       expect(out).not.toContain('shutdown');
-      expect(err).toContain('Before one, run: kubectl patch etcdguard etcd -n default');
+      expect(err).toContain('Before you uninstall, run: kubectl patch etcdguard etcd -n default');
     });
 
     it('refuses it if no tool does', async () => {
@@ -422,7 +424,7 @@ spec:
       plural === 'pods' ? null : new ApiError('forbidden', `no ${plural}`);
     const out = PROTECTION.replace(BUDGET, '');
     const err = expect.stringContaining(
-      'no right to read poddisruptionbudgets, so none is printed',
+      'no right to read poddisruptionbudgets, so no PodDisruptionBudget is printed',
     );
     expect(await run(kubernetes)).toMatchObject({ exitCode: 0, out, err });
     kubernetes.fault = () => new ApiError('forbidden', 'no pods');

@@ -133,7 +133,7 @@ describe('a pod with the gate', () => {
     [
       'has no leader, nor have the others',
       () => PODS.forEach((pod) => void (etcd.member(pod).names = null)),
-      'False NoLeader: No leader is named by a quorum of the voters.',
+      'False NoLeader: No quorum of voters agrees on a leader.',
     ],
     [
       'hears from nobody',

@@ -219,7 +219,7 @@ describe('a pod that asks', () => {
         guardObject({ spec: { inject: broken } }),
         guardObject({ name: 'nobodys', spec: { selector: { matchLabels: {} } } }),
       ],
-      'EtcdGuard default/etcd is not valid: spec.inject.files[0].mountPath: must be an absolute path without colons, dots alone and a slash at its end (found "etc").',
+      'EtcdGuard default/etcd is not valid: spec.inject.files[0].mountPath: must be an absolute path without colons, . or .. segments, or a trailing slash (found "etc").',
     ],
     [
       'a guard whose selector is broken',

@@ -74,7 +74,7 @@ describe('a lock', () => {
           matchExpressions: [{ key: 'a', operator: 'DoesNotExist' }],
         },
       },
-      'spec.selector: no object can meet all that it asks of the label a',
+      'spec.selector: no object can meet all of its requirements for the label a',
     ],
     [{ selector: undefined }, 'spec.selector: is missing (object)'],
     [

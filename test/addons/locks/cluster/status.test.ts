@@ -208,7 +208,7 @@ describe('whether changes are held against a lock', () => {
     ],
     [
       { ...LABELLED, 'kubernetes.io/metadata.name': 'etcd-guard' },
-      "namespace default is left out by the webhook's namespaceSelector, so the lock has no effect there",
+      "namespace default is excluded by the webhook's namespaceSelector, so the lock has no effect there",
     ],
   ])('they are not in a namespace labelled %j', (labels, message) => {
     expect(reasonFor({}, labels)).toBe(`NamespaceNotLabelled: ${message}`);
